@@ -50,9 +50,14 @@ func TestModesThatTheDaemonCannotRead(t *testing.T) {
 		})
 		b.settle()
 		b.settle()
-		st, err := b.s.Status(ctxOf(t))
-		must(t, err)
-		if len(st.Loop.Busy)+len(st.Loop.Failing)+len(st.Loop.Notes) > 0 || st.Loop.Unsettled > 0 {
+		var st Status
+		b.until("no path has work", func() bool { // the event of the step may cause one more look
+			var err error
+			st, err = b.s.Status(ctxOf(t))
+			must(t, err)
+			return st.Loop.Unsettled == 0
+		})
+		if len(st.Loop.Busy)+len(st.Loop.Failing)+len(st.Loop.Notes) > 0 {
 			t.Errorf("step %d: %+v", i, st.Loop)
 		}
 		if got := h.revision(); got != manifest.Revision(i+1) {
