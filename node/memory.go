@@ -5,18 +5,25 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
 	// gcPercent trades a little time for memory, because the gateway on the same machine
 	// needs the memory.
 	gcPercent = 50
+	// garbageLeast is how much garbage may gather before a collection, however little is in
+	// use. A daemon with a small tree would otherwise collect after every few writes.
+	garbageLeast = 16 << 20
+	// smallestHeap is the size with which Go reckons if less is in use.
+	smallestHeap = 4 << 20
 	// memoryEvery is how often the daemon looks for unused memory. memorySpare is how much
 	// of it is worth a collection. Large transfers leave that much behind.
 	memoryEvery = 20 * time.Second
@@ -59,26 +66,44 @@ func (k *memoryKeeper) run(ctx context.Context) error {
 	}
 	tick := time.NewTicker(budgetEvery)
 	defer tick.Stop()
-	looked := time.Now()
+	looked, percent, collected := time.Now(), gcPercent, nextCollection()
 	for {
 		pulse.Rests(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+		case <-collected:
+			collected = nextCollection()
 		}
 		pulse.Works(ctx, pulse.Short)
 		metrics.Read(samples)
 		free, held, live := samples[0].Value.Uint64(), samples[1].Value.Uint64(), samples[2].Value.Uint64()
+		if now := percentFor(live); now != percent {
+			percent = now
+			debug.SetGCPercent(percent)
+		}
 		k.compare(int64(live))
 		if time.Since(looked) < memoryEvery {
 			continue
 		}
 		looked = time.Now()
-		if free+max(held, live)-live > max(memorySpare, live/2) {
+		if free+max(held, live)-live > max(memorySpare, live/8) {
 			debug.FreeOSMemory()
 		}
 	}
+}
+
+// percentFor returns by how many percent the memory in use may grow until the next collection.
+func percentFor(live uint64) int {
+	return max(gcPercent, int(100*garbageLeast/max(live, smallestHeap)))
+}
+
+// nextCollection returns a signal that is sent after the next collection of garbage.
+func nextCollection() wait.Signal {
+	collected := wait.NewSignal()
+	runtime.AddCleanup(new(*byte), wait.Signal.Send, collected) // with a pointer, it shares its memory with nothing
+	return collected
 }
 
 // compare notes whether the budget is too small for what is in use.

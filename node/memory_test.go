@@ -1,0 +1,25 @@
+package node
+
+import (
+	"runtime"
+	"testing"
+	"time"
+)
+
+func TestSmallHeapsMayGatherMoreGarbage(t *testing.T) {
+	for live, want := range map[uint64]int{0: 400, 4 << 20: 400, 16 << 20: 100, 32 << 20: 50, 1 << 30: 50} {
+		if got := percentFor(live); got != want {
+			t.Errorf("%d bytes in use may grow by %d %%, want %d", live, got, want)
+		}
+	}
+}
+
+func TestACollectionIsNoticed(t *testing.T) {
+	collected := nextCollection()
+	runtime.GC()
+	select {
+	case <-collected:
+	case <-time.After(time.Minute):
+		t.Fatal("no signal after a collection")
+	}
+}
