@@ -24,9 +24,9 @@ type Reader struct {
 	digest  manifest.Digest
 	at      blobLocation
 	file    string
-	hash    manifest.Hasher
-	pos     int64 // of Read
-	err     error // that Read ended with
+	hash    manifest.Hasher // of a blob that is read in pieces
+	pos     int64           // of Read
+	err     error           // that Read ended with
 	close   func() error
 }
 
@@ -47,7 +47,7 @@ func (s *Store) open(d manifest.Digest) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{store: s, digest: d, at: at, hash: manifest.NewHasher()}
+	r := &Reader{store: s, digest: d, at: at}
 	if p != nil {
 		r.file, r.close = p.file.Name(), func() error { p.release(); return nil }
 		if rec := at.record(d); rec.compressed() {
@@ -122,12 +122,11 @@ func (r *Reader) Read(b []byte) (int, error) {
 		return 0, r.err
 	}
 	n, err := r.ReadAt(b[:min(int64(len(b)), r.Size()-r.pos)], r.pos)
-	_, _ = r.hash.Write(b[:n]) // never fails
-	r.pos += int64(n)
+	digest := r.advance(b[:n])
 	switch {
 	case r.pos == r.Size():
 		r.err = io.EOF
-		if r.hash.Digest() != r.digest {
+		if digest != r.digest {
 			r.err = r.corrupt()
 			return n, r.err
 		}
@@ -140,6 +139,24 @@ func (r *Reader) Read(b []byte) (int, error) {
 		return n, r.err
 	}
 	return n, err
+}
+
+// advance moves behind the next piece. After the last one it returns the digest of all pieces.
+func (r *Reader) advance(piece []byte) (digest manifest.Digest) {
+	first := r.pos == 0
+	r.pos += int64(len(piece))
+	last := r.pos == r.Size()
+	if first && last { // a Hasher takes more memory than most blobs
+		return manifest.DigestOf(piece)
+	}
+	if first {
+		r.hash = manifest.NewHasher()
+	}
+	_, _ = r.hash.Write(piece) // never fails
+	if last {
+		digest = r.hash.Digest()
+	}
+	return digest
 }
 
 func (r *Reader) corrupt() error {

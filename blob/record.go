@@ -89,6 +89,7 @@ func headerCRC(b []byte) uint32 {
 // match their digest. After damage it continues at the next record that verifies, because
 // bytes inside of some content can look like a header. It returns the end of the last record.
 func walk(r io.ReaderAt, size int64, verify bool, found func(record), bad func(offset, n int64)) (end int64, err error) {
+	r = &readAhead{from: r}
 	buf := make([]byte, 64<<10)
 	for end < size {
 		rec, ok, err := readRecord(r, end, size, verify, buf)
