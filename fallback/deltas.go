@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"bytes"
 	linked "container/list"
 	"context"
 	"errors"
@@ -204,7 +205,7 @@ func (d *deltas) make(ctx context.Context, m *cachedDelta, ref manifest.BlobRef,
 	out := &spool{dir: d.dir, most: maxUsefulDelta(ref.Size)}
 	m.form = formOf(ref.Size, size)
 	if m.form == formDictionary {
-		err = d.encodeWithDictionary(out, old, content)
+		err = d.encodeWithDictionary(out, old, size, content, ref.Size)
 	} else {
 		select {
 		case d.slots <- struct{}{}:
@@ -225,12 +226,19 @@ func (d *deltas) make(ctx context.Context, m *cachedDelta, ref manifest.BlobRef,
 	return errors.Join(err, out.Close())
 }
 
-func (d *deltas) encodeWithDictionary(out io.Writer, old, content io.Reader) error {
-	base, err := io.ReadAll(old)
+// readWhole is io.ReadAll for a blob of a known size.
+func readWhole(r io.Reader, size int64) ([]byte, error) {
+	b := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	_, err := b.ReadFrom(r)
+	return b.Bytes(), err
+}
+
+func (d *deltas) encodeWithDictionary(out io.Writer, old io.Reader, oldSize int64, content io.Reader, size int64) error {
+	base, err := readWhole(old, oldSize)
 	if err != nil {
 		return err
 	}
-	b, err := io.ReadAll(content)
+	b, err := readWhole(content, size)
 	if err != nil {
 		return err
 	}
@@ -361,13 +369,6 @@ func (d *deltas) shutdown() {
 type stoppable struct {
 	ctx context.Context
 	r   Reader
-}
-
-func (s stoppable) Read(b []byte) (int, error) {
-	if err := s.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return s.r.Read(b)
 }
 
 func (s stoppable) ReadAt(b []byte, off int64) (int, error) {

@@ -44,7 +44,7 @@ func (t *taker) takeDelta(first *pb.Piece) (blobErr, streamErr error) {
 	defer in.Close()
 	r.accept(first)
 	if r.fatal == nil && !r.broken && !t.push.store.Has(t.ref.Digest) {
-		_, err = io.CopyBuffer(struct{ io.Writer }{in}, struct{ io.Reader }{r}, make([]byte, 64<<10))
+		_, err = io.CopyBuffer(struct{ io.Writer }{in}, struct{ io.Reader }{r}, make([]byte, min(n, 64<<10)))
 	}
 	r.drain()
 	switch {
@@ -80,7 +80,7 @@ func (t *taker) patch(form uint32, base manifest.Digest, in *spool) error {
 	}
 	defer old.Close()
 	if form == formDictionary {
-		dict, err := io.ReadAll(old)
+		dict, err := readWhole(old, size)
 		if err != nil {
 			return &wholeNeededError{err}
 		}

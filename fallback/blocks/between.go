@@ -5,22 +5,15 @@ import (
 	"io"
 )
 
-// Version is a version that is here as a whole.
-type Version interface {
-	io.Reader
-	io.ReaderAt
-}
-
 // Between compares two versions that are both here. It returns the parts of the new one that are
-// in the old one, byte by byte. found is false if they are too different. Only the content of next
-// goes through its Read.
-func Between(old io.ReaderAt, oldLength int64, next Version, length int64) (copies []Copy, found bool, err error) {
+// in the old one, byte by byte. found is false if they are too different.
+func Between(old io.ReaderAt, oldLength int64, next io.ReaderAt, length int64) (copies []Copy, found bool, err error) {
 	ignore := func([]byte) {}
 	list, _, _, err := Scan(io.NewSectionReader(old, 0, oldLength), oldLength, nil, ignore)
 	if err != nil {
 		return nil, false, err
 	}
-	if _, copies, found, err = Scan(next, length, list, ignore); err != nil || !found {
+	if copies, found, err = new(scan).run(io.NewSectionReader(next, 0, length), length, list, ignore); err != nil || !found {
 		return nil, false, err
 	}
 	g := gaps{old: old, next: next, oldLength: oldLength, was: make([]byte, list.size), is: make([]byte, list.size)}

@@ -27,8 +27,18 @@ type Copy struct{ New, Old, Length int64 }
 // too different.
 func Scan(r io.Reader, length int64, old *List, also func([]byte)) (list *List, copies []Copy, found bool, err error) {
 	size := sizeFor(length)
+	s := &scan{list: &List{size: size, blocks: make([]block, 0, length/int64(size)+1)}}
+	if copies, found, err = s.run(r, length, old, also); err != nil {
+		return nil, nil, false, err
+	}
+	return s.list, copies, found, nil
+}
+
+// run does the work of Scan.
+func (s *scan) run(r io.Reader, length int64, old *List, also func([]byte)) (copies []Copy, found bool, err error) {
+	size := sizeFor(length)
 	plain := func(b []byte) int { return min(size, len(b)) }
-	s := &scan{cut: plain, list: &List{size: size, blocks: make([]block, 0, length/int64(size)+1)}}
+	s.cut = plain
 	need := max(size, 64<<10) + size // for a block, or for a long header
 	if old != nil && len(old.blocks) > 0 {
 		s.match = newMatcher(old)
@@ -42,7 +52,7 @@ func Scan(r io.Reader, length int64, old *List, also func([]byte)) (list *List, 
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
-			return nil, nil, false, err
+			return nil, false, err
 		}
 		fresh := buf[have : have+n]
 		have, left = have+n, left-int64(n)
@@ -62,18 +72,18 @@ func Scan(r io.Reader, length int64, old *List, also func([]byte)) (list *List, 
 		have = copy(buf, buf[used:have])
 	}
 	if s.match == nil || s.match.lost {
-		return s.list, nil, false, nil
+		return nil, false, nil
 	}
-	return s.list, s.match.copies, true, nil
+	return s.match.copies, true, nil
 }
 
 // scan is one call of Scan.
 type scan struct {
 	cut   func([]byte) int // returns the length of the next block
-	list  *List
-	match *matcher // nil: there is no old version
-	off   int64    // of the buffer in the new version
-	at    int      // where the next new block begins in the buffer
+	list  *List            // nil: the blocks of the new version are not wanted
+	match *matcher         // nil: there is no old version
+	off   int64            // of the buffer in the new version
+	at    int              // where the next new block begins in the buffer
 }
 
 // advance handles a buffer, except for the last need bytes if more will follow. It returns how
@@ -82,6 +92,9 @@ func (s *scan) advance(b []byte, need int, last bool) (used int) {
 	end := len(b)
 	if !last {
 		end -= need
+	}
+	if s.list == nil {
+		s.at = end
 	}
 	for s.at < end {
 		n := s.cut(b[s.at:])
