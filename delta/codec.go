@@ -51,11 +51,13 @@ func (p *pool[T]) get() (T, error) {
 
 // NewCodec returns a codec. It starts no goroutines.
 func NewCodec() *Codec {
-	encoder := func(level zstd.EncoderLevel, window int) func() (*zstd.Encoder, error) {
+	encoder := func(level zstd.EncoderLevel, window int, more ...zstd.EOption) func() (*zstd.Encoder, error) {
 		return func() (*zstd.Encoder, error) {
 			// No checksum, because the caller compares the digest of the whole content.
-			return zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1),
-				zstd.WithWindowSize(window), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true), zstd.WithZeroFrames(true))
+			return zstd.NewWriter(nil, append([]zstd.EOption{
+				zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1),
+				zstd.WithWindowSize(window), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true), zstd.WithZeroFrames(true),
+			}, more...)...)
 		}
 	}
 	decoder := func() (*zstd.Decoder, error) {
@@ -65,7 +67,8 @@ func NewCodec() *Codec {
 	c.tiny.make = encoder(zstd.SpeedFastest, 128<<10)
 	c.near.make = encoder(zstd.SpeedDefault, 1<<20)
 	c.far.make = encoder(zstd.SpeedBetterCompression, 4<<20)
-	c.plain.make = encoder(zstd.SpeedDefault, 4<<20)
+	// With less memory, the encoder of a stream moves its whole window after each block.
+	c.plain.make = encoder(zstd.SpeedDefault, 4<<20, zstd.WithLowerEncoderMem(false))
 	c.dicts.make, c.decoders.make = decoder, decoder
 	return c
 }
