@@ -18,7 +18,9 @@ import (
 // escaped, as in "caf\xe9.xml".
 type validText struct{ encoding.CodecV2 }
 
-func newValidText() validText { return validText{encoding.GetCodecV2(grpcproto.Name)} }
+func newValidText() validText {
+	return validText{pieceCodec{encoding.GetCodecV2(grpcproto.Name), new(piecePool)}}
+}
 
 func (c validText) Marshal(v any) (mem.BufferSlice, error) {
 	data, err := c.CodecV2.Marshal(v)
