@@ -167,11 +167,13 @@ func (ig *Ignore) matchOne(p Path, isDir bool) bool {
 
 // deciding returns the last rule that matches p, or nil.
 func (ig *Ignore) deciding(p Path, isDir bool) *ignoreRule {
-	for i, r := range slices.Backward(ig.rules) {
+	base := p.Base()
+	for i := len(ig.rules) - 1; i >= 0; i-- {
+		r := &ig.rules[i]
 		if r.dirOnly && !isDir {
 			continue
 		}
-		name := p.Base()
+		name := base
 		if r.rooted {
 			name = string(p)
 		}
@@ -179,7 +181,7 @@ func (ig *Ignore) deciding(p Path, isDir bool) *ignoreRule {
 			continue
 		}
 		if ok, _ := doublestar.Match(r.glob, name); ok { // NewIgnore has checked the pattern
-			return &ig.rules[i]
+			return r
 		}
 	}
 	return nil

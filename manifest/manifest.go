@@ -57,6 +57,15 @@ func (m *Manifest) Node(p Path) *Node {
 	return it.node
 }
 
+// Shared is Node, and also returns the manifest's own copy of p, or else p. A caller that keeps
+// both needs no memory for them.
+func (m *Manifest) Shared(p Path) (Path, *Node) {
+	if it, ok := m.nodes.Get(item{path: p}); ok {
+		return it.path, it.node
+	}
+	return p, nil
+}
+
 // Set puts n at p.
 func (m *Manifest) Set(p Path, n Node) { m.Put(p, &n) }
 
@@ -69,6 +78,21 @@ func (m *Manifest) Delete(p Path) { m.nodes.Delete(item{path: p}) }
 // All calls fn for each path in order until it returns false.
 func (m *Manifest) All(fn func(Path, Node) bool) {
 	m.nodes.Scan(func(it item) bool { return fn(it.path, *it.node) })
+}
+
+// Pull returns a function that returns one path after the other, in order, with its Node. The
+// node is nil at the end. The manifest must not change meanwhile.
+func (m *Manifest) Pull() func() (Path, *Node) {
+	at := m.nodes.Iter() // without locks there is nothing to release
+	more := at.First()
+	return func() (Path, *Node) {
+		if !more {
+			return "", nil
+		}
+		it := at.Item()
+		more = at.Next()
+		return it.path, it.node
+	}
 }
 
 // Under calls fn for each path strictly below dir, in order, until it returns

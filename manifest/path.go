@@ -3,6 +3,7 @@ package manifest
 import (
 	"errors"
 	"fmt"
+	"math/bits"
 	"strings"
 )
 
@@ -128,8 +129,11 @@ func (p Path) Depth() int {
 // after it ("a", "a/b", "a.x").
 func Compare(a, b Path) int {
 	n, same := min(len(a), len(b)), 0
-	for same+8 <= n && eight(a[same:]) == eight(b[same:]) { // most neighbours begin alike
-		same += 8
+	for ; same+8 <= n; same += 8 { // most neighbours begin alike
+		if differ := eight(a[same:same+8]) ^ eight(b[same:same+8]); differ != 0 {
+			same += bits.TrailingZeros64(differ) / 8
+			break
+		}
 	}
 	for i := same; i < n; i++ {
 		if a[i] == b[i] {

@@ -1,8 +1,6 @@
 package loop
 
 import (
-	"iter"
-
 	"github.com/tidwall/btree"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -137,31 +135,28 @@ func (a Ancestor) Node() manifest.Node {
 func (m *AncestorMap) meet(committed *manifest.Manifest, differs func(p manifest.Path, is manifest.Node)) *AncestorMap {
 	out := NewAncestorMap()
 	out.files, out.bytes = m.files, m.bytes
-	next, stop := iter.Pull2(committed.All)
-	defer stop()
-	p, is, more := next()
+	next := committed.Pull()
+	p, is := next()
 	m.tree.Scan(func(it ancestorItem) bool {
-		for more && manifest.Compare(p, it.path) < 0 {
-			differs(p, is)
-			p, is, more = next()
+		for ; is != nil && manifest.Compare(p, it.path) < 0; p, is = next() {
+			differs(p, *is)
 		}
 		switch {
-		case !more || p != it.path:
+		case is == nil || p != it.path:
 			differs(it.path, manifest.Node{})
-			out.tree.Set(it)
+			out.tree.Load(it)
 			return true
-		case *it.anc.node == is:
-			it.anc = &stamped{committed.Node(p), it.anc.stamp}
+		case *it.anc.node == *is:
+			it = ancestorItem{p, &stamped{is, it.anc.stamp}}
 		default:
-			differs(p, is)
+			differs(p, *is)
 		}
-		out.tree.Set(it)
-		p, is, more = next()
+		out.tree.Load(it)
+		p, is = next()
 		return true
 	})
-	for more {
-		differs(p, is)
-		p, is, more = next()
+	for ; is != nil; p, is = next() {
+		differs(p, *is)
 	}
 	return out
 }

@@ -177,7 +177,7 @@ func (l *Loop) applySteps() {
 // nextSteps returns the steps of the next Apply. All staged steps are put in order
 // once, and then used up, because there can be hundreds of thousands.
 func (l *Loop) nextSteps() []Step {
-	var next []Step
+	next := make([]Step, 0, min(len(l.toApply), ApplyMost))
 	for len(next) == 0 { // toApply is not empty
 		if len(l.inOrder) == 0 {
 			l.inOrder = l.orderStaged()

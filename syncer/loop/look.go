@@ -176,7 +176,7 @@ func (l *Loop) sendLooks() {
 
 // look asks for a look at those of the paths that are still due.
 func (l *Loop) look(paths []manifest.Path) {
-	look := Look{}
+	look := Look{Paths: make([]LookAt, 0, len(paths))}
 	for _, p := range paths {
 		w := l.works.get(p)
 		if w == nil || w.state != lookDue || !w.at.IsZero() {

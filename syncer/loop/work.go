@@ -3,6 +3,7 @@ package loop
 import (
 	"container/heap"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -151,7 +152,10 @@ func (w *work) own(a Ancestor, c manifest.Node) bool {
 // workMap holds works in path order.
 type workMap struct {
 	tree    *btree.BTreeG[workItem]
-	mark    uint32 // the newest, see Loop.Mark
+	byPath  map[manifest.Path]*work // the same works; most questions are for one path
+	most    int                     // works that byPath has had at a time
+	hint    btree.PathHint          // where the last change was, because most come in path order
+	mark    uint32                  // the newest, see Loop.Mark
 	tally   tally
 	touched []*work // to be counted again
 }
@@ -162,16 +166,16 @@ type workItem struct {
 }
 
 func newWorkMap() *workMap {
-	return &workMap{tally: newTally(), tree: btree.NewBTreeGOptions(
+	return &workMap{tally: newTally(), byPath: map[manifest.Path]*work{}, tree: btree.NewBTreeGOptions(
 		func(a, b workItem) bool { return manifest.Compare(a.path, b.path) < 0 },
 		btree.Options{NoLocks: true, Degree: 32},
 	)}
 }
 
 func (m *workMap) get(p manifest.Path) *work {
-	it, _ := m.tree.Get(workItem{path: p})
-	m.touch(it.work)
-	return it.work
+	w := m.byPath[p]
+	m.touch(w)
+	return w
 }
 
 func (m *workMap) ensure(p manifest.Path) *work {
@@ -179,15 +183,21 @@ func (m *workMap) ensure(p manifest.Path) *work {
 		return w
 	}
 	w := &work{path: p, unsettledSince: m.mark, obs: &unseen}
-	m.tree.Set(workItem{p, w})
+	m.tree.SetHint(workItem{p, w}, &m.hint)
+	m.byPath[p] = w
+	m.most = max(m.most, len(m.byPath))
 	m.touch(w)
 	return w
 }
 
 func (m *workMap) drop(p manifest.Path) {
-	if it, had := m.tree.Delete(workItem{path: p}); had {
+	if it, had := m.tree.DeleteHint(workItem{path: p}, &m.hint); had {
 		m.tally.replace(p, it.work.counted, count{})
 		it.work.dropped = true
+		delete(m.byPath, p)
+	}
+	if m.most > 1000 && len(m.byPath) < m.most/8 { // a map keeps the memory of deleted entries
+		m.byPath, m.most = maps.Collect(maps.All(m.byPath)), len(m.byPath)
 	}
 }
 
@@ -200,9 +210,9 @@ func (m *workMap) each(fn func(*work) bool) {
 }
 
 func (m *workMap) under(dir manifest.Path, fn func(*work) bool) {
-	m.tree.Ascend(workItem{path: dir + "/"}, func(it workItem) bool {
-		return it.path.Under(dir) && fn(it.work)
-	})
+	m.tree.AscendHint(workItem{path: dir}, func(it workItem) bool {
+		return it.path == dir || it.path.Under(dir) && fn(it.work)
+	}, &m.hint)
 }
 
 // pathSet is a set of paths. sorted returns them in path order, so that the loop never
@@ -260,7 +270,11 @@ func (q pathQueue) at(p manifest.Path) queued { return queued{q.order.Rank(p), p
 
 func (q pathQueue) add(p manifest.Path) { q.tree.Set(q.at(p)) }
 
-func (q pathQueue) drop(p manifest.Path) { q.tree.Delete(q.at(p)) }
+func (q pathQueue) drop(p manifest.Path) {
+	if q.len() > 0 {
+		q.tree.Delete(q.at(p))
+	}
+}
 
 func (q pathQueue) has(p manifest.Path) bool { _, ok := q.tree.Get(q.at(p)); return ok }
 

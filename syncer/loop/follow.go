@@ -1,0 +1,161 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// This file prepares the steps by which the disk follows the log.
+
+// follow makes the disk equal to the committed entry. If why is not empty, the disk's
+// content loses and is kept aside for that reason.
+func (l *Loop) follow(w *work, a Ancestor, d manifest.Entry, c manifest.Node, why string) {
+	l.unqueue(w)
+	if err := c.Entry.ValidateAt(w.path); err != nil && !c.Entry.Absent() {
+		// The machine refuses such entries. If one was committed anyway, it is not
+		// written to a disk, and other paths do not wait for it.
+		l.note(w.path, Note{Guard: GuardUnfit, Why: "what is committed there is no entry for a tree: " + err.Error()})
+		l.finish(w)
+		return
+	}
+	switch {
+	case c.Entry.Absent() && d.IsDir() && w.dirToPropose && !l.replacedAbove(w.path):
+		// Another node deleted the directory, and this node has a new file in it.
+		l.enqueue(w, d, c)
+		return
+	case c.Entry.Absent() && d.Absent():
+		l.agree(w, Ancestor{}, false)
+		l.finish(w)
+		return
+	case c.Entry.Absent() && d.IsDir() && l.hasHeldBelow(w.path) && !l.replacedAbove(w.path):
+		// Another node deleted the directory, and a file in it is held here.
+		l.agree(w, Ancestor{}, false)
+		l.holdBack(w, GuardLeft, "what is held back stands in it", d)
+		return
+	case d.IsDir() && !c.Entry.IsDir() && (l.steward() || l.rulings[w.path] == Restore):
+		w.step = l.plan(l.step(w, a, d, c, ""))
+		l.wait(w)
+		l.leaving.add(w.path)
+		l.wakeReplaced(w.path)
+		if !c.Entry.Absent() {
+			l.wakeHeld(w.path)
+		}
+		return
+	}
+	if !l.steward() && l.rulings[w.path] != Restore {
+		l.lookForCommitted(w) // the steward writes it
+		return
+	}
+	if parent := w.path.Dir(); parent != "" && !c.Entry.Absent() && !l.dirComes(parent) {
+		l.needDir(parent)
+		l.wait(w)
+		return
+	}
+	w.step = l.plan(l.step(w, a, d, c, why))
+	if w.step.Op == PutFile {
+		l.fetch(w, c.Entry.Blob())
+		return
+	}
+	l.stage(w)
+}
+
+// dirComes reports whether dir is a directory on disk, or will be after a step that
+// goes first.
+func (l *Loop) dirComes(dir manifest.Path) bool {
+	w := l.works.get(dir)
+	if n, noted := l.notes[dir]; noted && (n.Guard == GuardMassDelete || n.Guard == GuardHidden || n.Guard == GuardCheck && n.Entry.Absent() || n.Guard.covers() || n.Guard.IsEdit() && !n.Entry.IsDir()) && (w == nil || w.state != staged && w.state != applying) {
+		return false // it is missing or hidden, and held
+	}
+	if w == nil || w.assumed() {
+		a, _ := l.anc.Get(dir)
+		return a.Entry.IsDir()
+	}
+	if w.state == staged || w.state == applying {
+		return w.step.Op == PutDir
+	}
+	return w.seen() && w.obs.Entry.IsDir() && !l.leaving.has(dir)
+}
+
+// needDir asks for a committed directory to be materialized, because a path below it
+// is to be.
+func (l *Loop) needDir(dir manifest.Path) {
+	w := l.works.get(dir)
+	if w == nil {
+		w = l.works.ensure(dir)
+		w.dirToMake = true
+		l.lookNow(w)
+		return
+	}
+	if !w.dirToMake {
+		w.dirToMake = true
+		l.ready.add(dir)
+	}
+}
+
+// replacedAbove reports whether p must make room, because the log has a file in the
+// place of a directory above it and that is about to be materialized. If the directory
+// was only deleted, new files in it bring it back.
+func (l *Loop) replacedAbove(p manifest.Path) bool {
+	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
+		e := l.view.Manifest.Entry(dir)
+		if e.Absent() {
+			continue
+		}
+		w := l.works.get(dir)
+		return !e.IsDir() && w != nil && (l.leaving.has(dir) || w.state == fetching || w.state == staged || w.state == applying)
+	}
+	return false
+}
+
+// wakeReplaced decides again the paths below dir that wait to be proposed.
+func (l *Loop) wakeReplaced(dir manifest.Path) {
+	l.works.under(dir, func(w *work) bool {
+		if w.state == waiting && !l.leaving.has(w.path) && l.replacedAbove(w.path) || l.queue.has(w.path) || l.links.has(w.path) {
+			l.ready.add(w.path)
+		}
+		return true
+	})
+}
+
+// wakeHeld asks for a look at every held path below dir. They are kept aside, because
+// a file takes the directory's place.
+func (l *Loop) wakeHeld(dir manifest.Path) {
+	held := pathSet{}
+	for p, n := range l.notes {
+		if p.Under(dir) && (!n.Entry.Absent() || n.Guard == GuardJoiner) && l.works.get(p) == nil {
+			held.add(p)
+		}
+	}
+	for _, p := range held.sorted() {
+		l.hint(p)
+	}
+}
+
+// step returns the step that changes the disk from d to c.
+func (l *Loop) step(w *work, a Ancestor, d manifest.Entry, c manifest.Node, why string) Step {
+	s := Step{Path: w.path, New: c, Ordered: l.rulings[w.path] == Restore, Repair: w.repair, Volume: l.volumeAbove(w.path)}
+	if w.assumed() {
+		s.Expect = a
+	} else if !d.Absent() {
+		s.Expect = Ancestor{Entry: d, Stamp: w.obs.Stamp}
+	}
+	if s.Op = OpFor(d, c.Entry); s.Op == Remove {
+		s.New.Revision = l.view.Revision
+	}
+	if why != "" && d.IsLeaf() {
+		s.Aside = &Aside{Lost: d, Winner: c.Revision, Why: why}
+	}
+	return s
+}
+
+// OpFor returns the operation that changes one entry into another.
+func OpFor(from, to manifest.Entry) Op {
+	switch {
+	case to.Absent():
+		return Remove
+	case to.IsDir():
+		return PutDir
+	case to.Kind == manifest.Symlink:
+		return PutSymlink
+	case from.SameContent(to):
+		return SetMode
+	}
+	return PutFile
+}
