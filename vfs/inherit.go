@@ -5,8 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Owner is the user and the group that everything gets which is written into a tree.
@@ -107,9 +108,11 @@ func inherit(fd int, mine Stat, dirfd int, name string, owner Owner) (err error)
 	if err := chown(fd, mine, owner, like); err != nil || mine.Kind != manifest.File {
 		return err
 	}
-	attributes := directoryGives(dirfd)
+	var attributes map[string][]byte
 	if from >= 0 {
 		attributes = attributesOf(from)
+	} else {
+		attributes = directoryGives(dirfd)
 	}
 	for name, value := range attributes {
 		if err := unix.Setxattr(procPath(fd), name, value, 0); err != nil && !refused(err) {

@@ -18,6 +18,7 @@ import (
 // a signal can get lost (a library masks it, a thread ends). It has one goroutine from
 // newLeaseKeeper to close.
 type leaseKeeper struct {
+	pid     int
 	signals chan os.Signal
 	taken   wait.Signal // wakes run: there is a lease to poll for
 	stop    chan struct{}
@@ -35,6 +36,7 @@ const pollEvery = 100 * time.Millisecond
 
 func newLeaseKeeper() *leaseKeeper {
 	k := &leaseKeeper{
+		pid:     os.Getpid(),
 		signals: make(chan os.Signal, 1), // one pending signal is as good as many
 		taken:   wait.NewSignal(),
 		stop:    make(chan struct{}),
@@ -90,7 +92,7 @@ func (k *leaseKeeper) take(f *os.File) (*lease, error) {
 	err := control(f, func(fd int) error {
 		// Without an owner the kernel sends the signal to the current thread, which can
 		// have ended by then.
-		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETOWN, os.Getpid()); err != nil {
+		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETOWN, k.pid); err != nil {
 			return err
 		}
 		_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_RDLCK)

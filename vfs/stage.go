@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
 )
 
@@ -79,14 +78,11 @@ func (r *Root) ReadlinkStaged(name string) (target string, err error) {
 // RemoveStaged implements Stager.
 func (r *Root) RemoveStaged(name string) error {
 	return r.staged("remove", name, func(dirfd int) error {
-		st, err := lstatat(dirfd, name)
-		if err != nil {
-			return err
-		}
-		if st.Kind == manifest.Dir {
+		err := unix.Unlinkat(dirfd, name, 0)
+		if errors.Is(err, unix.EISDIR) {
 			return unix.Unlinkat(dirfd, name, unix.AT_REMOVEDIR)
 		}
-		return unix.Unlinkat(dirfd, name, 0)
+		return err
 	})
 }
 
