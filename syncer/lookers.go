@@ -138,7 +138,7 @@ func (l *lookers) work(ctx context.Context, tokens <-chan struct{}, big bool) {
 // chunk looks at some paths and posts the results. Results from a lost root are
 // dropped.
 func (l *lookers) chunk(ctx context.Context, paths []loop.LookAt, big bool) {
-	var out []loop.Observation
+	out := make([]loop.Observation, 0, len(paths))
 	find := l.s.tree.Root().Finding()
 	g, done, err := l.s.tree.Root().Borrow()
 	if err == nil {

@@ -184,10 +184,16 @@ func (s *Syncer) Close() error {
 	return errors.Join(s.watcher.close(), s.tree.Close())
 }
 
+// sweepEvery is how often an idle loop is told the time, so that it can free what its deletion
+// guard remembers of new files.
+const sweepEvery = 30 * time.Second
+
 // runLoop is the goroutine that owns the Loop.
 func (s *Syncer) runLoop(ctx context.Context) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
+	sweep := time.NewTicker(sweepEvery)
+	defer sweep.Stop()
 	s.handle(ctx, loop.Tick{}, timer)
 	for {
 		pulse.Rests(ctx)
@@ -195,6 +201,8 @@ func (s *Syncer) runLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
+			s.inbox.post(loop.Tick{})
+		case <-sweep.C:
 			s.inbox.post(loop.Tick{})
 		case <-s.inbox.ready:
 		}
@@ -235,7 +243,7 @@ func (s *Syncer) handle(ctx context.Context, ev loop.Event, timer *time.Timer) {
 	if _, back := ev.(loop.RootBack); back {
 		s.mounts.setHoldsUnknown(s.loop.UnknownHeld())
 	}
-	for _, e := range effects {
+	for _, e := range joinRecords(effects) {
 		switch e := e.(type) {
 		case loop.Look:
 			s.lookers.add(e.Paths)
@@ -271,6 +279,26 @@ func (s *Syncer) handle(ctx context.Context, ev loop.Event, timer *time.Timer) {
 			timer.Reset(max(0, e.At.Sub(s.cfg.Now())))
 		}
 	}
+}
+
+// joinRecords makes one Record of those that follow each other, because the loop emits one for
+// each path. It changes the list.
+func joinRecords(effects []loop.Effect) []loop.Effect {
+	joined := effects[:0]
+	var updates []loop.Update
+	for i, e := range effects {
+		if r, ok := e.(loop.Record); ok {
+			updates = append(updates, r.Updates...)
+			if i+1 < len(effects) {
+				if _, more := effects[i+1].(loop.Record); more {
+					continue
+				}
+			}
+			e, updates = loop.Record{Updates: updates}, nil
+		}
+		joined = append(joined, e)
+	}
+	return joined
 }
 
 // tellHeld informs the other nodes of a mount whether anything here is unknown.

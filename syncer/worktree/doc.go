@@ -26,7 +26,7 @@
 // # The files
 //
 // look.go looks at a path, and lookshared.go does so on a shared mount.
-// materialize.go carries out a group of steps with stage.go, swap.go and
+// materialize.go carries out a group of steps with stage.go, fill.go, swap.go and
 // remove.go. plan.go recovers after a crash. quarantine.go judges displaced files,
 // and conflicts.go keeps their content. root.go knows the root and its marker.
 // record.go, persist.go and codec.go save the records. target.go is for pushes,

@@ -7,11 +7,12 @@ import (
 	"io/fs"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
-	"golang.org/x/sys/unix"
 )
 
 // groupBytes limits how much is staged before it is moved into place.
@@ -41,6 +42,7 @@ type stepJob struct {
 	err         error
 	ancestor    *loop.Ancestor
 	conflict    string // id of the conflict that was recorded in advance
+	outdated    string // staged name of the displaced file, if that was as expected and can be deleted
 	secondName  bool   // the displaced file has, or may have, the staged name besideName
 	planDone    bool   // nothing of the job is left in the staging directory
 	leftTree    bool   // the displaced file has left the tree, as far as is known
@@ -103,6 +105,7 @@ func (t *Tree) Apply(ctx context.Context, steps []loop.Step, reached manifest.Re
 		}
 		a.step(j)
 	}
+	a.removeOutdated()
 	return a.finish()
 }
 

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -119,9 +121,8 @@ func (a *applier) takeOut(j *stepJob) (gone bool, err error) {
 	}
 	expected := differs == ""
 	switch {
-	case expected && !unsure && a.fs.RemoveStaged(j.name) == nil:
-		j.leftTree = true
-		j.planDone = true
+	case expected && !unsure:
+		j.leftTree, j.outdated = true, j.name
 		return true, nil
 	case expected:
 		j.leftTree = true
@@ -173,6 +174,28 @@ func (a *applier) putBack(j *stepJob, differs string) error {
 	a.t.logger.Info("a file that was to be removed is not what was expected: it was put back", "path", j.step.Path, "differs", differs)
 	j.surprise("it was changed a moment ago (%s)", differs)
 	return nil
+}
+
+// removers is how many outdated files are deleted at the same time.
+const removers = 8
+
+// removeOutdated deletes the displaced files that were as expected. Freeing a file can wait for the
+// disk. Between two steps it would lengthen the time in which a gateway sees a part of the group.
+func (a *applier) removeOutdated() {
+	var all errgroup.Group
+	all.SetLimit(removers)
+	for _, j := range a.jobs {
+		if j.outdated == "" {
+			continue
+		}
+		all.Go(func() error {
+			if j.planDone = a.fs.RemoveStaged(j.outdated) == nil; !j.planDone {
+				a.quarantine(j, j.outdated)
+			}
+			return nil
+		})
+	}
+	_ = all.Wait() // they return no errors
 }
 
 // quarantine hands over a displaced file, which is judged when it is at rest.

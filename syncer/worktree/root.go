@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -53,6 +54,12 @@ type Marker struct {
 	vfs.DirIdentity
 }
 
+// readMarker is a Marker with the content of its file.
+type readMarker struct {
+	Marker
+	content []byte
+}
+
 // OpenedRoot is one opening of the root. After another opening has replaced it,
 // its last user closes it.
 type OpenedRoot struct {
@@ -75,9 +82,10 @@ type rootKeeper struct {
 	onMake func(made string) error
 	// onFound decides what the records say about the found root, and saves that
 	// in one step before the root is used.
-	onFound func(*Found) error
-	Kick    wait.Signal // ends a pause of the goroutine that looks for the root
-	free    atomic.Int64
+	onFound  func(*Found) error
+	Kick     wait.Signal // ends a pause of the goroutine that looks for the root
+	free     atomic.Int64
+	accepted atomic.Pointer[readMarker] // the last one that was in order; it need not be parsed again
 
 	mu           sync.Mutex
 	findings     uint64      // how often the root was found
@@ -176,7 +184,13 @@ func (k *rootKeeper) inspect(root vfs.FS) (m Marker, err error) {
 	if err != nil {
 		return m, fmt.Errorf("cannot read the root's marker: %w", err)
 	}
-	return inspectMarker(b, k.want, k.since)
+	if last := k.accepted.Load(); last != nil && bytes.Equal(b, last.content) {
+		return last.Marker, nil
+	}
+	if m, err = inspectMarker(b, k.want, k.since); err == nil {
+		k.accepted.Store(&readMarker{m, b})
+	}
+	return m, err
 }
 
 // inspectMarker compares the content of a marker with the expected values. since

@@ -1,23 +1,15 @@
 package worktree
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
-)
-
-const (
-	// stagers is how many files of a group are written at the same time.
-	stagers = 4
-	// copyChunk is how much is copied between two checks of ctx.
-	copyChunk = 256 << 10
 )
 
 // stage prepares everything that the steps of the group will move into place. It
@@ -25,42 +17,19 @@ const (
 // that fails ends here.
 func (a *applier) stage() {
 	a.makeRoom()
-	var files []*stepJob
-	writers := map[*stepJob]vfs.WFile{}
+	fill := a.startFilling()
 	for _, j := range a.jobs {
 		if j.outcome != 0 {
 			continue
 		}
-		if err := a.create(j, writers); err != nil {
+		if err := a.create(j, fill); err != nil {
 			a.failed(j, err)
 		}
-		if writers[j] != nil {
-			files = append(files, j)
-		}
 	}
-	each := len(files) <= fewSyncs
-
-	var both errgroup.Group
+	var planning errgroup.Group
 	plan := a.plan()
-	both.Go(func() error { return a.t.persistPlan(plan) }) // at the same time as the writing, because both wait for the disk
-	both.Go(func() error {
-		var g errgroup.Group
-		g.SetLimit(stagers)
-		for _, j := range files {
-			g.Go(func() error {
-				if err := a.fill(j, writers[j], each); err != nil {
-					a.failed(j, err)
-				}
-				return nil
-			})
-		}
-		_ = g.Wait()
-		if each {
-			return nil
-		}
-		return a.fs.SyncFS()
-	})
-	if err := both.Wait(); err != nil {
+	planning.Go(func() error { return a.t.persistPlan(plan) }) // at the same time as the flush, because both wait for the disk
+	if err := cmp.Or(fill.finish(), planning.Wait()); err != nil {
 		for _, j := range a.jobs {
 			if j.outcome == 0 {
 				a.failed(j, fmt.Errorf("prepare: %w", err))
@@ -100,7 +69,7 @@ func (a *applier) makeRoom() {
 }
 
 // create makes the staged name of a job and remembers its inode.
-func (a *applier) create(j *stepJob, writers map[*stepJob]vfs.WFile) error {
+func (a *applier) create(j *stepJob, fill *filling) error {
 	switch j.step.Op {
 	case loop.PutFile:
 		j.name = a.t.stagedName()
@@ -112,7 +81,8 @@ func (a *applier) create(j *stepJob, writers map[*stepJob]vfs.WFile) error {
 		if err != nil {
 			return errors.Join(err, w.Close())
 		}
-		j.ino, writers[j] = st.Ino, w
+		j.ino = st.Ino
+		fill.add(j, w)
 	case loop.PutSymlink:
 		j.name = a.t.stagedName()
 		if err := a.fs.StageLink(j.name, j.step.New.Entry.Target); err != nil {
@@ -129,66 +99,4 @@ func (a *applier) create(j *stepJob, writers map[*stepJob]vfs.WFile) error {
 		}
 	}
 	return nil
-}
-
-// fill writes the content of a job, sets its times, and closes it.
-func (a *applier) fill(j *stepJob, w vfs.WFile, flush bool) (err error) {
-	defer func() { err = errors.Join(err, w.Close()) }()
-	if err := a.copyContent(w, j.step.New.Entry); err != nil {
-		return err
-	}
-	if err := w.Chtimes(newMTime(j.step.New.Entry.MTime, j.step.Expect.Stamp.MTime, a.t.cfg.Now())); err != nil {
-		return err
-	}
-	st, err := w.Stat()
-	if err != nil {
-		return err
-	}
-	j.mtime = st.MTime // in the resolution of the file system
-	if flush {
-		return w.Sync()
-	}
-	return nil
-}
-
-// copyContent copies a blob. The reader verifies its digest.
-func (a *applier) copyContent(w vfs.WFile, e manifest.Entry) error {
-	r, err := a.t.cfg.Blobs.Open(e.Digest)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	into := io.Writer(w)
-	if f := r.File(); f != nil {
-		switch err := w.Clone(f); {
-		case err == nil:
-			into = io.Discard // the content is only verified
-		case !errors.Is(err, errors.ErrUnsupported):
-			return err
-		}
-	}
-	r.Pass() // its memory goes to the copy in the tree
-	buf := make([]byte, min(copyChunk, max(e.Size, 512)))
-	var total int64
-	for {
-		if err := a.ctx.Err(); err != nil {
-			return err
-		}
-		n, err := r.Read(buf)
-		if n > 0 {
-			if _, err := into.Write(buf[:n]); err != nil {
-				return err
-			}
-			total += int64(n)
-		}
-		switch {
-		case errors.Is(err, io.EOF):
-			if total != e.Size {
-				return fmt.Errorf("blob %s has %d bytes, not %d", e.Digest.Short(), total, e.Size)
-			}
-			return nil
-		case err != nil:
-			return err
-		}
-	}
 }

@@ -331,8 +331,8 @@ func (a *applier) judgeDisplaced(j *stepJob, h *openedFile, out string) error {
 	if h != nil && !h.release() {
 		clean = false
 	}
-	if clean && a.fs.RemoveStaged(out) == nil {
-		j.planDone = true
+	if clean {
+		j.outdated = out
 		return nil
 	}
 	// This is a local edit that no look has seen, or a program may still write to

@@ -1,0 +1,143 @@
+package worktree
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+const (
+	// fillers is how many files of a group are written at the same time.
+	fillers = 4
+	// fillQueue is how many open files wait for their content at most. A process with several
+	// threads stands still for milliseconds whenever its table of open files has to grow.
+	fillQueue = 16
+	// copyChunk is how much is copied between two checks of ctx.
+	copyChunk = 256 << 10
+)
+
+// filling writes the content of a group's staged files while further ones are created. The
+// goroutine of the applier calls its methods.
+type filling struct {
+	a         *applier
+	flushEach bool // the files are few; otherwise one syncfs flushes them all
+	files     []*stagedFile
+	queue     chan *stagedFile
+	running   sync.WaitGroup
+}
+
+// stagedFile is a file that gets its content.
+type stagedFile struct {
+	job *stepJob
+	w   vfs.WFile
+	err error
+}
+
+// startFilling starts the goroutines, which finish ends.
+func (a *applier) startFilling() *filling {
+	count, largest := 0, int64(1)
+	for _, j := range a.jobs {
+		if j.outcome == 0 && j.step.Op == loop.PutFile {
+			count, largest = count+1, max(largest, j.step.New.Entry.Size)
+		}
+	}
+	f := &filling{a: a, flushEach: count <= fewSyncs, queue: make(chan *stagedFile, fillQueue)}
+	for range min(count, fillers) {
+		f.running.Go(func() {
+			buf := make([]byte, min(copyChunk, largest))
+			for file := range f.queue {
+				file.err = a.fill(file.job, file.w, buf, f.flushEach)
+			}
+		})
+	}
+	return f
+}
+
+// add hands over the empty file of a job.
+func (f *filling) add(j *stepJob, w vfs.WFile) {
+	file := &stagedFile{job: j, w: w}
+	f.files = append(f.files, file)
+	f.queue <- file
+}
+
+// finish waits until all files are written and flushed, and ends the jobs of those that could not
+// be. Its error concerns all files.
+func (f *filling) finish() error {
+	close(f.queue)
+	f.running.Wait()
+	for _, file := range f.files {
+		if file.err != nil {
+			f.a.failed(file.job, file.err)
+		}
+	}
+	if f.flushEach {
+		return nil
+	}
+	return f.a.fs.SyncFS()
+}
+
+// fill writes the content of a job, sets its times, and closes it.
+func (a *applier) fill(j *stepJob, w vfs.WFile, buf []byte, flush bool) (err error) {
+	defer func() { err = errors.Join(err, w.Close()) }()
+	if err := a.copyContent(w, j.step.New.Entry, buf); err != nil {
+		return err
+	}
+	if err := w.Chtimes(newMTime(j.step.New.Entry.MTime, j.step.Expect.Stamp.MTime, a.t.cfg.Now())); err != nil {
+		return err
+	}
+	st, err := w.Stat()
+	if err != nil {
+		return err
+	}
+	j.mtime = st.MTime // in the resolution of the file system
+	if flush {
+		return w.Sync()
+	}
+	return nil
+}
+
+// copyContent copies a blob. The reader verifies its digest.
+func (a *applier) copyContent(w vfs.WFile, e manifest.Entry, buf []byte) error {
+	r, err := a.t.cfg.Blobs.Open(e.Digest)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	into := io.Writer(w)
+	if f := r.File(); f != nil {
+		switch err := w.Clone(f); {
+		case err == nil:
+			into = io.Discard // the content is only verified
+		case !errors.Is(err, errors.ErrUnsupported):
+			return err
+		}
+	}
+	r.Pass() // its memory goes to the copy in the tree
+	var total int64
+	for {
+		if err := a.ctx.Err(); err != nil {
+			return err
+		}
+		n, err := r.Read(buf)
+		if n > 0 {
+			if _, err := into.Write(buf[:n]); err != nil {
+				return err
+			}
+			total += int64(n)
+		}
+		switch {
+		case errors.Is(err, io.EOF):
+			if total != e.Size {
+				return fmt.Errorf("blob %s has %d bytes, not %d", e.Digest.Short(), total, e.Size)
+			}
+			return nil
+		case err != nil:
+			return err
+		}
+	}
+}
