@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"runtime"
 	"slices"
 	"sync"
@@ -161,18 +162,12 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 	if err := s.tree.Root().Verify(g); err != nil {
 		return err
 	}
-	known := map[manifest.Path]struct{}{}
-	anc.All(func(p manifest.Path, _ loop.Ancestor) bool { known[p] = struct{}{}; return true })
-	view.Manifest.All(func(p manifest.Path, _ manifest.Node) bool { known[p] = struct{}{}; return true })
+	paths := make([]manifest.Path, 0, anc.Len())
 	unread := map[manifest.Path]error{} // directories that cannot be listed
-	if err := s.listAll(ctx, g.FS, "", known, unread); err != nil {
+	if err := s.listAll(ctx, g.FS, "", &paths, unread); err != nil {
 		return err
 	}
-	paths := make([]manifest.Path, 0, len(known))
-	for p := range known {
-		paths = append(paths, p)
-	}
-	slices.SortFunc(paths, manifest.Compare)
+	paths = union(union(paths, anc.All), view.Manifest.All)
 	digests := newDigester()
 	look := func(v *surveyed) {
 		was := v.anc
@@ -229,6 +224,20 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 	return s.tree.Root().Verify(g)
 }
 
+// union merges two lists that are in path order.
+func union[V any](some []manifest.Path, others iter.Seq2[manifest.Path, V]) []manifest.Path {
+	all := make([]manifest.Path, 0, len(some))
+	for p := range others {
+		for ; len(some) > 0 && manifest.Compare(some[0], p) <= 0; some = some[1:] {
+			if some[0] != p {
+				all = append(all, some[0])
+			}
+		}
+		all = append(all, p)
+	}
+	return append(all, some...)
+}
+
 // below reports whether p is below one of these directories.
 func below(p manifest.Path, dirs map[manifest.Path]error) bool {
 	for d := p.Dir(); d != "" && len(dirs) > 0; d = d.Dir() {
@@ -239,9 +248,9 @@ func below(p manifest.Path, dirs map[manifest.Path]error) bool {
 	return false
 }
 
-// listAll adds everything below dir. It adds a directory that cannot be listed to
-// unread, and goes on. Only the root must be readable.
-func (s *Syncer) listAll(ctx context.Context, root vfs.FS, dir manifest.Path, into map[manifest.Path]struct{}, unread map[manifest.Path]error) error {
+// listAll adds everything below dir, in path order. It adds a directory that cannot be listed
+// to unread, and goes on. Only the root must be readable.
+func (s *Syncer) listAll(ctx context.Context, root vfs.FS, dir manifest.Path, into *[]manifest.Path, unread map[manifest.Path]error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -261,7 +270,7 @@ func (s *Syncer) listAll(ctx context.Context, root vfs.FS, dir manifest.Path, in
 		if s.cfg.Ignore.Match(p, e.Stat.Kind == manifest.Dir) {
 			continue
 		}
-		into[p] = struct{}{}
+		*into = append(*into, p)
 		if p.Unfit() == "" && e.Stat.Kind == manifest.Dir {
 			if err := s.listAll(ctx, root, p, into, unread); err != nil {
 				return err

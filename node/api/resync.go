@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -203,6 +202,14 @@ func (s *localService) Verify(req *pb.VerifyRequest, stream grpc.ServerStreaming
 		sum.Differences++
 		return send(&pb.VerifyEvent{Of: &pb.VerifyEvent_Drift{Drift: d}})
 	}
+	var store storeCheck
+	var beside sync.WaitGroup // one large file keeps only one processor busy
+	defer beside.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if len(req.GetTrees()) == 0 {
+		beside.Go(func() { store = s.verifyStore(ctx) })
+	}
 	for _, t := range trees {
 		done, err := t.Syncer.Verify(ctx, func(d syncer.Drift) error {
 			return drift(&pb.Difference{Tree: t.Config.Name, Path: []byte(d.Path), What: d.What, Size: d.Size, Why: d.Why})
@@ -212,20 +219,35 @@ func (s *localService) Verify(req *pb.VerifyRequest, stream grpc.ServerStreaming
 		}
 		sum.Bytes += uint64(done.Bytes)
 	}
-	if len(req.GetTrees()) == 0 {
-		var failed error
-		err := s.cfg.Blobs.Verify(ctx, func(ref manifest.BlobRef, bad error) {
-			sum.Bytes += uint64(ref.Size)
-			work.Did(ctx, work.Amount{Items: 1, Bytes: uint64(ref.Size)})
-			if bad != nil && failed == nil {
-				failed = drift(&pb.Difference{Tree: "(blob store)", Path: []byte(ref.Digest.String()), What: "corrupt", Size: ref.Size, Why: bad.Error()})
-			}
-		})
-		if err = errors.Join(err, failed); err != nil {
-			return fmt.Errorf("blob store: %w", err)
+	beside.Wait()
+	sum.Bytes += store.bytes
+	for _, d := range store.corrupt {
+		if err := drift(d); err != nil {
+			return err
 		}
 	}
+	if store.err != nil {
+		return fmt.Errorf("blob store: %w", store.err)
+	}
 	return send(&pb.VerifyEvent{Of: &pb.VerifyEvent_Summary{Summary: sum}})
+}
+
+// storeCheck is the result of reading the whole blob store.
+type storeCheck struct {
+	bytes   uint64
+	corrupt []*pb.Difference
+	err     error
+}
+
+func (s *localService) verifyStore(ctx context.Context) (c storeCheck) {
+	c.err = s.cfg.Blobs.Verify(ctx, func(ref manifest.BlobRef, bad error) {
+		c.bytes += uint64(ref.Size)
+		work.Did(ctx, work.Amount{Items: 1, Bytes: uint64(ref.Size)})
+		if bad != nil {
+			c.corrupt = append(c.corrupt, &pb.Difference{Tree: "(blob store)", Path: []byte(ref.Digest.String()), What: "corrupt", Size: ref.Size, Why: bad.Error()})
+		}
+	})
+	return c
 }
 
 // QuorumWithin is how long a resync goes on without a quorum.
