@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"google.golang.org/grpc"
@@ -54,8 +55,9 @@ type Renewer struct {
 	Life     time.Duration // of the certificates that this node signs; 0 means any
 	Logger   *slog.Logger
 
-	warned   time.Time // when the Renewer last warned that the certificate ends soon
-	failures int       // in a row
+	warned   time.Time           // when the Renewer last warned that the certificate ends soon
+	failures int                 // in a row
+	followed machine.Authorities // of the log, when follow last succeeded with them
 }
 
 // renewLog is what the Renewer needs of the log.
@@ -87,8 +89,15 @@ func (r *Renewer) Run(ctx context.Context) error {
 				continue // writes change the log all the time, and must not shorten the pause
 			}
 			pulse.Works(ctx, pulse.Short)
-			if err = r.follow(ctx); err == nil {
+			now, read := r.Log.Authorities(), r.LogRead()
+			if reflect.DeepEqual(now, r.followed) && !r.due() {
 				continue // most changes of the log do not concern certificates
+			}
+			if err = r.follow(ctx); err == nil {
+				if read {
+					r.followed = now
+				}
+				continue
 			}
 		}
 		pause := r.pause(err)
