@@ -71,6 +71,9 @@ const (
 	logFile = "log.db"
 	// keepSnapshots is 2, because the newest one may turn out to be damaged.
 	keepSnapshots = 2
+	// cachedEntries is how many of the newest entries stay in memory: two full requests of Raft.
+	// After an import each of them has nearly machine.MaxEntry bytes.
+	cachedEntries = 128
 	// maxInside bounds the commands that wait inside Raft.
 	maxInside = 1024
 	// defaultReserve is the space that stays free, so that Raft can always save
@@ -210,7 +213,7 @@ func (s *Store) start() (err error) {
 	if err := s.whole(kept); err != nil {
 		return err
 	}
-	cache, err := raft.NewLogCache(512, &guardedLogs{logs: s.logs, store: s, keep: kept.oldest})
+	cache, err := raft.NewLogCache(cachedEntries, &guardedLogs{logs: s.logs, store: s, keep: kept.oldest})
 	if err != nil {
 		return err
 	}

@@ -101,6 +101,7 @@ func originOf(c *pb.Changeset) manifest.Origin {
 // alone.
 func parse(in []*pb.Change) (changes []manifest.Change, refused []manifest.Refusal) {
 	seen := make(map[manifest.Path]bool, len(in))
+	changes = make([]manifest.Change, 0, len(in))
 	for _, c := range in {
 		path, err := manifest.ParsePath(string(c.GetPath()))
 		if err != nil || seen[path] {
