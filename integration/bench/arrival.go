@@ -53,7 +53,8 @@ func (a *arrival) wait(ctx context.Context) error {
 			if ctx.Err() != nil || waited > 10*time.Minute {
 				return errors.Join(fmt.Errorf("after %v %s is not in %s", waited, c.path, root), ctx.Err())
 			}
-			time.Sleep(min(max(waited/100, 50*time.Microsecond), 5*time.Millisecond))
+			pause := syscall.NsecToTimespec(int64(min(max(waited/100, 200*time.Microsecond), 5*time.Millisecond)))
+			_ = syscall.Nanosleep(&pause, nil) // time.Sleep takes a millisecond at least
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -37,6 +38,21 @@ func rsync(name string, flags ...string) program {
 			c.verify = func() error { return send(1, "-c") }
 		}
 		return c, nil
+	}}
+}
+
+// thenFlush is a program after which the whole disk is flushed once. That is the cheapest way to a
+// durable copy.
+func thenFlush(name string, p program) program {
+	return program{name, p.needs, func(b *bed, count int) (*copies, error) {
+		c, err := p.open(b, count)
+		if err != nil {
+			return nil, err
+		}
+		return &copies{source: c.source, roots: c.roots, sync: func(count int) error {
+			defer syscall.Sync()
+			return c.sync(count)
+		}}, nil
 	}}
 }
 

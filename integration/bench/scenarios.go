@@ -34,7 +34,9 @@ func scenarios(c corpora, binary, base string) []scenario {
 		}
 		return all
 	}
-	plain, flushed, packed := []program{rsync("rsync")}, []program{rsync("rsync --fsync", "--fsync")}, []program{rsync("rsync -z", "-z"), rsync("rsync -z --fsync", "-z", "--fsync")}
+	plain := []program{rsync("rsync")}
+	flushed := []program{thenFlush("rsync, sync", plain[0]), rsync("rsync --fsync", "--fsync")}
+	packed := []program{rsync("rsync -z", "-z"), rsync("rsync -z --fsync", "-z", "--fsync")}
 	others := []program{unison, syncthing}
 	list := []scenario{
 		{"S", with(plain, flushed, daemons, pushes, others), 1, whole("S", c.params('S'))},

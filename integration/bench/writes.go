@@ -110,7 +110,7 @@ func crowd(clients clients, count int, span time.Duration) (took []float64, err 
 			put := clients(count + i) // not those of an earlier crowd
 			var mine []float64
 			for n := 0; n == 0 || time.Now().Before(end); n++ {
-				content, begun := fmt.Appendf(nil, "%0256d", n), time.Now()
+				content, begun := fmt.Appendf(nil, "%08d%0248d", count+i, n), time.Now() // no node has it yet
 				if err := put(content); err != nil {
 					return err
 				}
