@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
@@ -19,7 +20,16 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// disk is the log and the stable store in a boltLog, sealed: each
+// The buckets of raft-boltdb's file.
+var (
+	bucketLogs = []byte("logs") // index (8 bytes, big endian) → entry
+	bucketConf = []byte("conf") // term, vote, and what else must survive
+)
+
+// errKeyNotFound is returned for a stable value that was never set. Raft compares its text.
+var errKeyNotFound = raftboltdb.ErrKeyNotFound
+
+// disk is the log and the stable store in raft-boltdb's file, sealed: each
 // entry and each value carries its checksum, and entry 0, which Raft never
 // sees, says where the log ends. So what is read is what was written, or a
 // *sealed.DamagedError. The entries are without a gap: an entry that does not
@@ -27,7 +37,7 @@ import (
 // Safe for concurrent use.
 type disk struct {
 	file string
-	bolt *boltLog
+	bolt *raftboltdb.BoltStore
 	size int64                 // of the file, at least
 	hurt atomic.Pointer[error] // a *sealed.DamagedError: nothing works any more
 
@@ -61,7 +71,7 @@ func makeDisk(file string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(bolt.StoreLogs(end{}.entry()), bolt.Close()); err != nil {
+	if err := errors.Join(bolt.StoreLog(end{}.entry()), bolt.Close()); err != nil {
 		return err
 	}
 	if err := os.Rename(beside, file); err != nil {
@@ -70,15 +80,15 @@ func makeDisk(file string) error {
 	return vfs.SyncDir(filepath.Dir(file))
 }
 
-func openBolt(file string, readOnly bool) (bolt *boltLog, err error) {
+func openBolt(file string, readOnly bool) (bolt *raftboltdb.BoltStore, err error) {
 	err = sealed.Guard(file, func() error {
-		bolt, err = openBoltLog(file, &bbolt.Options{
+		bolt, err = raftboltdb.New(raftboltdb.Options{Path: file, BoltOptions: &bbolt.Options{
 			// The free list is built at the start, because nothing would check
 			// one on disk. As a map, it stays fast after the log was truncated.
 			NoFreelistSync: true, FreelistType: bbolt.FreelistMapType,
 			Timeout:  time.Second, // of the file lock
 			ReadOnly: readOnly,
-		})
+		}})
 		return err
 	})
 	if errors.Is(err, bbolterrors.ErrTimeout) {
@@ -162,7 +172,7 @@ func (d *disk) verify(readOnly bool) error {
 			d.first, d.last = 0, 0
 		}
 	}
-	return d.write(func() error { return d.bolt.StoreLogs(end{last: d.last}.entry()) })
+	return d.write(func() error { return d.bolt.StoreLog(end{last: d.last}.entry()) })
 }
 
 // damaged makes all calls from now on fail.
@@ -286,7 +296,7 @@ func (d *disk) StoreLogs(entries []*raft.Log) error {
 		stored = append(stored, seal(e))
 	}
 	stored = append(stored, end{last: last}.entry())
-	if err := d.write(func() error { return d.bolt.StoreLogs(stored...) }); err != nil {
+	if err := d.write(func() error { return d.bolt.StoreLogs(stored) }); err != nil {
 		return err
 	}
 	d.setEnds(first, last)
@@ -323,9 +333,9 @@ func (d *disk) deleteRange(from, to uint64) error {
 	d.setEnds(start, left) // before the deletion, as above
 	// Three transactions. After a crash, verify completes the deletion.
 	for i, step := range []func() error{
-		func() error { return d.bolt.StoreLogs(end{last: last, cutting: true, cut: left}.entry()) },
+		func() error { return d.bolt.StoreLog(end{last: last, cutting: true, cut: left}.entry()) },
 		func() error { return d.bolt.DeleteRange(from, to) },
-		func() error { return d.bolt.StoreLogs(end{last: left}.entry()) },
+		func() error { return d.bolt.StoreLog(end{last: left}.entry()) },
 	} {
 		if err := d.write(step); err != nil {
 			if i < 2 { // the entries are still there
@@ -382,6 +392,8 @@ func (d *disk) Close() error {
 	}
 	return d.do(d.bolt.Close)
 }
+
+func indexKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
 
 // end is the content of entry 0: the index of the last entry and, while the tail
 // is being deleted, the index of the future last entry.

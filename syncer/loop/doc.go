@@ -48,8 +48,8 @@
 // # The files
 //
 // loop.go takes the events, look.go asks for looks, and decide.go compares and
-// chooses. offer.go has the way up to the log, and apply.go the way down to the
-// disk. order.go, together.go and links.go see to it that a gateway meets what belongs
+// chooses. offer.go has the way up to the log, and follow.go and apply.go the way down
+// to the disk. order.go, together.go and links.go see to it that a gateway meets what belongs
 // together in the right order and at once. guard.go holds edits, deletions.go holds mass
 // deletions, moves.go tells these from moves, and cover.go holds files that are out of
 // sight. refusal.go keeps what a gateway does to artifacts that it

@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"errors"
 	"path/filepath"
 	"reflect"
 	"testing"
@@ -10,23 +11,29 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// TestEntriesAreStoredAsRaftBoltdbStoresThem compares an entry with the bytes
+// TestEntriesAreStoredAsInFormat1 compares an entry with the bytes
 // that raft-boltdb v2.3.1 stored for it, because existing logs contain such entries.
-func TestEntriesAreStoredAsRaftBoltdbStoresThem(t *testing.T) {
+func TestEntriesAreStoredAsInFormat1(t *testing.T) {
 	t.Parallel()
 	const want = "\x86\xaaAppendedAt\xaf\x01\x00\x00\x00\x0e\xe19\xb4\xbf\x00\x00\x00Y\xff\xff" +
 		"\xa4Data\xa4data\xaaExtensions\xa4seal\xa5Index\a\xa4Term\x03\xa4Type\x00"
-	b, err := openBoltLog(filepath.Join(t.TempDir(), "log"), &bbolt.Options{})
+	file := filepath.Join(t.TempDir(), "log")
+	b, err := openBolt(file, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer b.Close()
 	entry := raft.Log{Index: 7, Term: 3, Type: raft.LogCommand, Data: []byte("data"), Extensions: []byte("seal"),
 		AppendedAt: time.Date(2026, 3, 4, 5, 6, 7, 89, time.UTC)}
-	if err := b.StoreLogs(&entry); err != nil {
+	var read raft.Log
+	if err := errors.Join(b.StoreLog(&entry), b.GetLog(7, &read), b.Close()); err != nil {
 		t.Fatal(err)
 	}
-	err = b.db.View(func(tx *bbolt.Tx) error {
+	db, err := bbolt.Open(file, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	err = db.View(func(tx *bbolt.Tx) error {
 		if got := string(tx.Bucket([]byte("logs")).Get([]byte{0, 0, 0, 0, 0, 0, 0, 7})); got != want {
 			t.Errorf("stored as\n%q, not as\n%q", got, want)
 		}
@@ -35,8 +42,7 @@ func TestEntriesAreStoredAsRaftBoltdbStoresThem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var read raft.Log
-	if err := b.GetLog(7, &read); err != nil || !reflect.DeepEqual(read, entry) {
-		t.Errorf("read %+v, %v; stored %+v", read, err, entry)
+	if !reflect.DeepEqual(read, entry) {
+		t.Errorf("read %+v; stored %+v", read, entry)
 	}
 }
