@@ -101,6 +101,9 @@ func (c *Carrier) ask(blobs []manifest.BlobRef, more int) {
 			delete(c.asking, ref.Digest)
 		}
 	}
+	if len(c.asking) == 0 {
+		c.asking = nil // a map keeps its memory when it becomes empty
+	}
 }
 
 // Coming reports whether a blob is being fetched now.

@@ -101,6 +101,9 @@ func (l *Loop) fetched(ev Fetched) {
 		l.lacks[d] = k
 		l.arrived(d, false)
 	}
+	if len(l.wants) == 0 { // a map keeps its memory when it becomes empty
+		l.wants = map[manifest.Digest][]manifest.Path{}
+	}
 }
 
 func (l *Loop) arrived(d manifest.Digest, have bool) {
@@ -169,6 +172,9 @@ func (l *Loop) applySteps() {
 	small := l.nextSteps()
 	for _, s := range small {
 		l.start(l.works.get(s.Path))
+	}
+	if len(l.toApply) == 0 && len(l.inOrder) == 0 { // after a join, both have memory for all paths
+		l.toApply, l.inOrder = pathSet{}, nil
 	}
 	l.applying = len(small)
 	l.emit(Apply{Steps: small, Reached: l.view.Revision, Begun: l.begun})
