@@ -70,6 +70,7 @@ func TestPromise_NoLoss_RemovedStewardWakesUp(t *testing.T) {
 	m.follow(1)
 	m.steward(m.b)
 	sleeps := errorfs.Hang("Replace")
+	defer sleeps.Release()
 	m.faults["b"].Set(sleeps)
 	m.c.write("f", "two")
 	m.b.until("it is about to write", func() bool {
@@ -80,9 +81,18 @@ func TestPromise_NoLoss_RemovedStewardWakesUp(t *testing.T) {
 			return false
 		}
 	})
+	staged, err := os.ReadDir(m.staging("b"))
+	if err != nil || len(staged) == 0 {
+		t.Fatalf("it has staged %v, %v", staged, err)
+	}
 	m.mountLog.remove("b")
 	m.a.until("the one that is left writes", func() bool { return m.a.read("f") == "two" })
-	m.a.until("what the other one had staged is gone", func() bool { return !m.left("b") })
+	for _, file := range staged { // only its step is stopped, so it may make an empty directory anew
+		m.a.until("what the other one had staged is gone", func() bool {
+			_, err := os.Lstat(filepath.Join(m.staging("b"), file.Name()))
+			return errors.Is(err, fs.ErrNotExist)
+		})
+	}
 	m.a.write("f", "three")
 	m.c.until("an edit passes", func() bool { return m.c.read("f") == "three" })
 	before := m.commits()
