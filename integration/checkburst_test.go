@@ -29,7 +29,11 @@ func TestCheckOfABurst(t *testing.T) {
 	for _, n := range c.nodes {
 		runs := strings.Count(content(c.dir, n.name+".runs"), "run")
 		t.Logf("%s: %d runs of the check for %d files", n.name, runs, files)
-		if runs == 0 || runs > 12 {
+		most := 12
+		if n == author { // it checks what it has found so far, more often the longer the writing takes
+			most = files / 100
+		}
+		if runs == 0 || runs > most {
 			t.Errorf("%s: %d runs of the check for %d files", n.name, runs, files)
 		}
 	}
