@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -57,10 +58,14 @@ func TestPromise_NoLoss_MembershipUnderFire(t *testing.T) {
 				if leader == a {
 					via = b
 				}
-				if got := newcomer.ask("join", append([]string{via.addr, "--token", token}, c.joinFlags(newcomer)...)...); got.code != 0 {
-					return fmt.Errorf("join: exit code %d: %s", got.code, got.stderr)
+				got := newcomer.ask("join", append([]string{via.addr, "--token", token}, c.joinFlags(newcomer)...)...)
+				if got.code == 0 {
+					return nil
 				}
-				return nil
+				if strings.Contains(got.stderr, "does not know the token") { // the removal came first, and has ended it
+					token = cmp.Or(tokenForm.FindString(via.ask("token").stdout), token)
+				}
+				return fmt.Errorf("join: exit code %d: %s", got.code, got.stderr)
 			})
 			if err != nil {
 				t.Error(err)

@@ -103,6 +103,42 @@ func TestANoteOfAJoinThatOutlivedItMakesNoOldSelf(t *testing.T) {
 	}
 }
 
+// The cluster has admitted a node, the answer was lost, and the token has ended since. The new
+// token that the error advises completes the join, and a used one does not.
+func TestAJoinWithoutAnAnswerEndsWithANewToken(t *testing.T) {
+	t.Parallel()
+	member, joiner := newGateway(t, "gw1"), newGateway(t, "gw2")
+	if _, err := offline.Init(t.Context(), member.cfg); err != nil {
+		t.Fatal(err)
+	}
+	member.run()
+	join := func(g *gateway, name, token string, as datadir.Joining) (offline.Made, error) {
+		d := datadir.Dir(g.cfg.DataDir)
+		if err := errors.Join(os.RemoveAll(string(d)), os.Mkdir(string(d), 0o700), datadir.WriteJSON(d.JoiningPath(), as)); err != nil {
+			t.Fatal(err)
+		}
+		g.cfg.Name = name
+		return offline.Join(t.Context(), g.cfg, offline.JoinOptions{Via: member.address(), Token: token, Version: "test"})
+	}
+	begun, used := newJoining(t), member.token(time.Minute, 1)
+	if _, err := join(newGateway(t, "gw3"), "gw3", used, newJoining(t)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := join(joiner, "gw2", member.token(time.Minute, 1), begun); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := join(joiner, "gw2", used, begun); err == nil || !strings.Contains(err.Error(), "used up") {
+		t.Errorf("with the token of another node: %v", err)
+	}
+	fresh := member.token(time.Minute, 1)
+	if _, err := join(joiner, "gw4", fresh, begun); err == nil || !strings.Contains(err.Error(), "gatesync remove gw2") {
+		t.Errorf("with another name: %v", err)
+	}
+	if made, err := join(joiner, "gw2", fresh, begun); err != nil || made.Node != begun.Node {
+		t.Fatalf("with a new token it joins as %q, want %s: %v", made.Node, begun.Node, err)
+	}
+}
+
 // All errors that stop a node from continuing as itself advise the same: to join again.
 func TestOneRemedyForWhoCannotGoOn(t *testing.T) {
 	t.Parallel()

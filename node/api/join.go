@@ -32,6 +32,8 @@ const joinWithin = 10 * time.Second
 // joinLog has the methods of the log that the service uses.
 type joinLog interface {
 	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
+	Barrier(ctx context.Context) error
+	CheckToken(id string, secretDigest []byte, node string) error
 	Cluster() (id string, caCert, caKey []byte)
 	Trees() []machine.TreeInfo
 	Incarnation() cluster.Incarnation
@@ -127,9 +129,14 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 	if err != nil {
 		return nil, err
 	}
-	if err := machine.OutcomeErr(out); isCode(err, machine.CodeRemoved) {
+	switch err := machine.OutcomeErr(out); {
+	case isCode(err, machine.CodeRemoved):
 		return nil, cluster.ErrNotMember // of a join that was interrupted, see Join
-	} else if err != nil {
+	case isCode(err, machine.CodeMemberExists):
+		if member.Follower, err = s.admittedBefore(ctx, req); err != nil {
+			return nil, err
+		}
+	case err != nil:
 		return nil, status.Error(codes.PermissionDenied, tokenAdvice(err))
 	}
 	res := &pb.JoinResponse{
@@ -141,6 +148,29 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 		res.Trees = append(res.Trees, &pb.PutTree{Name: t.Name, Id: t.ID, Generation: t.Generation})
 	}
 	return res, nil
+}
+
+// admittedBefore checks a joiner that is a member already: the answer to its join was lost, and
+// it comes with another token. It needs the member's key and name, and a token that is still good.
+// The result says whether that member is an observer.
+func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest) (follower bool, err error) {
+	if err := s.cfg.Log.Barrier(ctx); err != nil {
+		return false, err
+	}
+	if err := s.cfg.Log.CheckToken(req.GetTokenId(), transport.SecretDigest(req.GetSecret()), req.GetNodeId()); err != nil {
+		return false, status.Error(codes.PermissionDenied, tokenAdvice(err))
+	}
+	for _, m := range s.cfg.Log.Members() {
+		if string(m.ID) != req.GetNodeId() {
+			continue
+		}
+		if len(req.GetCsrDer()) == 0 || m.Name != req.GetName() { // plausible has compared the key with the id
+			return false, status.Errorf(codes.PermissionDenied,
+				"an earlier join has made this node the member %s: run `gatesync remove %[1]s` on a member, then join with a new token", m.Name)
+		}
+		return m.Role == cluster.Follower, nil
+	}
+	return false, cluster.ErrNotMember
 }
 
 // follower reports whether a joining node becomes an observer. It does if it asks for that,
