@@ -129,6 +129,10 @@ func (b stepBlobs) Put(r io.Reader) (manifest.BlobRef, error) {
 	return b.store.Put(r)
 }
 
+func (b stepBlobs) TakeFile(ref manifest.BlobRef, path string) error {
+	return b.store.TakeFile(ref, path)
+}
+
 func (b stepBlobs) Flush() (err error) {
 	if err := b.Op("Blobs.Flush", ""); err != nil {
 		return err

@@ -52,6 +52,10 @@ type Looker interface {
 type Stager interface {
 	// Create makes a file with exactly this mode. fs.ErrExist if the name exists.
 	Create(name string, mode uint32) (WFile, error)
+	// Adopt is Create for content that is in a file outside of the root. That file gets the
+	// staged name as a second one, so nothing is copied, and no Write may follow.
+	// errors.ErrUnsupported if that is not possible, as between two file systems.
+	Adopt(name string, mode uint32, file string) (WFile, error)
 	// StageLink makes a symlink. fs.ErrExist if the name exists.
 	StageLink(name, target string) error
 	StatStaged(name string) (Stat, error)

@@ -124,7 +124,15 @@ func (f *gated) file(op, path string, open func() (File, error)) (File, error) {
 }
 
 func (f *gated) Create(name string, mode uint32) (WFile, error) {
-	w, err := ask(f, "create", name, func() (WFile, error) { return f.FS.Create(name, mode) }, func(late WFile) { _ = late.Close() })
+	return f.stageFile("create", name, func() (WFile, error) { return f.FS.Create(name, mode) })
+}
+
+func (f *gated) Adopt(name string, mode uint32, file string) (WFile, error) {
+	return f.stageFile("link", name, func() (WFile, error) { return f.FS.Adopt(name, mode, file) })
+}
+
+func (f *gated) stageFile(op, name string, stage func() (WFile, error)) (WFile, error) {
+	w, err := ask(f, op, name, stage, func(late WFile) { _ = late.Close() })
 	if err != nil {
 		return nil, err
 	}

@@ -38,6 +38,31 @@ func (r *Root) Create(name string, mode uint32) (WFile, error) {
 	return w, nil
 }
 
+// Adopt implements Stager.
+func (r *Root) Adopt(name string, mode uint32, file string) (WFile, error) {
+	f, err := os.OpenFile(file, os.O_RDONLY|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return nil, err
+	}
+	err = r.staged("link", name, func(dirfd int) error {
+		return control(f, func(fd int) error {
+			// An access list comes from the other directory, and does not belong into the tree.
+			if mode&0o400 == 0 || xattr(fd, xattrACL) != nil || unix.Fchmod(fd, mode&0o7777) != nil {
+				return errors.ErrUnsupported
+			}
+			err := unix.Linkat(unix.AT_FDCWD, file, dirfd, name, 0)
+			if errors.Is(err, unix.EXDEV) || refused(err) {
+				return errors.ErrUnsupported
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &wfile{file: f, stage: r.stage, name: name}, nil
+}
+
 // StageLink implements Stager.
 func (r *Root) StageLink(name, target string) error {
 	return r.staged("symlink", name, func(dirfd int) error { return unix.Symlinkat(target, dirfd, name) })

@@ -37,9 +37,9 @@
 //
 // Files: link.go is the stream. push.go and pushcontent.go are the end of the source, and
 // folder.go, folderfile.go, early.go, digests.go and versions.go read a folder for it.
-// receiver.go, receivetree.go, receiveunchanged.go, receivecompare.go, receiveask.go and
-// receivecontent.go are the end of the target, and plan.go decides, as a pure function, what
-// happens there. Both ends use ahead.go to list a tree, and footprint.go to find out that it
-// has not changed. listen.go and ssh.go open streams. upkeep.go and targetpusher.go are the
-// pushes of a daemon.
+// receiver.go, receivetree.go, receiveunchanged.go, receivecompare.go, receiveask.go,
+// receivecontent.go and receivelarge.go are the end of the target, and plan.go decides, as a pure
+// function, what happens there. Both ends use ahead.go to list a tree, and footprint.go to find
+// out that it has not changed. listen.go and ssh.go open streams. upkeep.go and targetpusher.go
+// are the pushes of a daemon.
 package target

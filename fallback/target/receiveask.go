@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
@@ -92,7 +91,7 @@ func (f *contentReceive) sign(i int) (*base, delta.Signature) {
 		}
 	}
 	if w.entry.Size > delta.SmallLimit { // smaller content never arrives in parts
-		part := f.x.r.partial(w.entry.Digest)
+		part := f.x.partial(w.entry.Digest)
 		if file, err := os.Open(part); err == nil {
 			n := fileSize(part)
 			open = append(open, file)
@@ -139,19 +138,4 @@ func (f *contentReceive) sign(i int) (*base, delta.Signature) {
 	b.Base, b.signed = at, true
 	b.cost += 16 * sig.Chunks()
 	return b, sig
-}
-
-// partial returns the file with the first part of a blob from an earlier push, or "".
-func (r *Receiver) partial(d manifest.Digest) string {
-	spool := filepath.Join(r.partialDir(), d.String())
-	before := spool + ".before"
-	if fileSize(spool) > fileSize(before) {
-		if err := os.Rename(spool, before); err != nil {
-			return ""
-		}
-	}
-	if fileSize(before) == 0 {
-		return ""
-	}
-	return before
 }

@@ -2,20 +2,20 @@ package target
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 const (
@@ -44,7 +44,10 @@ type contentReceive struct {
 	openBases  map[int]*base
 	ended      error
 	open       map[int]bool // requested and not here yet
-	arrived    int64        // bytes since the last flush
+
+	arrived   int64          // bytes since the last flush
+	unflushed []string       // the files among them that are not in the blob store
+	flushing  errgroup.Group // one flush at most
 
 	unavailable map[manifest.Digest]string // content that the source cannot send, with the reason
 }
@@ -72,6 +75,9 @@ func (x *treeReceive) fetch(ctx context.Context, p *plan) error {
 	var bytes int64
 	for _, i := range p.need {
 		e := x.wants[i].entry
+		if err := x.resumeWhole(e.Blob()); err != nil {
+			return err
+		}
 		if x.r.blobs.Has(e.Digest) {
 			x.report.Resumed += uint64(e.Size)
 			continue
@@ -99,7 +105,7 @@ func (x *treeReceive) fetch(ctx context.Context, p *plan) error {
 			x.l.abort(err)
 		}
 	})
-	err := f.receiveAll(ctx)
+	err := cmp.Or(f.receiveAll(ctx), f.flushing.Wait())
 	f.mu.Lock()
 	f.ended = err
 	if f.ended == nil {
@@ -313,97 +319,25 @@ func (f *contentReceive) put(ref manifest.BlobRef, content []byte) error {
 	return f.flushSome(ref.Size)
 }
 
-// flushSome flushes after flushEvery bytes. It is not necessary for the last content,
+// flushSome begins a flush after flushEvery bytes. It is not necessary for the last content,
 // which is soon flushed in the tree.
 func (f *contentReceive) flushSome(n int64) error {
 	if f.arrived += n; f.arrived < flushEvery || len(f.open) <= 1 {
 		return nil
 	}
-	f.arrived = 0
-	return roomError(f.x.r.blobs.Flush())
-}
-
-// receiveStream stores large content. It writes a file first, so that after a cut the
-// next push can continue from it.
-func (f *contentReceive) receiveStream(i int, how uint32) (err error) {
-	ref := f.x.wants[i].entry.Blob()
-	spool := filepath.Join(f.x.r.partialDir(), ref.Digest.String())
-	data := &dataReader{l: f.x.l}
-	file, err := os.OpenFile(spool, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return roomError(err)
+	if err := f.flushing.Wait(); err != nil {
+		return err
 	}
-	b := f.baseOf(i)
-	codec := f.x.r.codec
-	out := &digesting{file: file, h: manifest.NewHasher()}
-	switch {
-	case how == howDelta && b != nil:
-		err = codec.PatchTo(out, b.Base, data, ref.Size)
-	case how == howOver && b != nil && !b.signed:
-		err = f.patchOver(out, b, data, ref.Size)
-	case how == howPacked:
-		err = codec.UnpackTo(out, data, ref.Size)
-	default:
-		err = fmt.Errorf("%w: streamed content in the form %d", ErrProtocol, how)
-	}
-	err = errors.Join(err, file.Close())
-	if derr := data.drain(); derr != nil {
-		return derr // the stream has failed, and the file stays for the next push
-	}
-	if data.whyIncomplete != "" {
-		_ = os.Remove(spool)
-		return f.closeWant(i, data.whyIncomplete)
-	}
-	if err == nil {
-		if have := (manifest.BlobRef{Digest: out.h.Digest(), Size: out.n}); have != ref {
-			err = &blob.MismatchError{Want: ref, Have: have}
-		} else {
-			err = f.x.r.blobs.TakeFile(ref, spool)
+	files := f.unflushed
+	f.arrived, f.unflushed = 0, nil
+	f.flushing.Go(func() error {
+		err := f.x.r.blobs.Flush()
+		for _, name := range files {
+			err = errors.Join(err, flushFile(name))
 		}
-	}
-	if err != nil {
-		_ = os.Remove(spool)
-		return f.wantEnded(i, how, roomError(err))
-	}
-	_ = os.Remove(spool + ".before")
-	if err := f.wantEnded(i, how, nil); err != nil {
-		return err
-	}
-	return f.flushSome(ref.Size)
-}
-
-// patchOver writes what a delta for a whole old version describes.
-func (f *contentReceive) patchOver(w io.Writer, b *base, data io.Reader, size int64) error {
-	r, err := f.x.r.codec.PatchOver(b, surveyedAt(f.x.disk, b.path).Entry.Size, data, size)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	_, err = io.CopyBuffer(struct{ io.Writer }{w}, r, make([]byte, 128<<10))
-	return err
-}
-
-// digesting digests what is written to a new file, at the same time.
-type digesting struct {
-	file *os.File
-	back vfs.Writeback
-	h    manifest.Hasher
-	n    int64
-}
-
-func (d *digesting) Write(b []byte) (int, error) {
-	digested := make(chan struct{})
-	go func() {
-		defer close(digested)
-		_, _ = d.h.Write(b) // never fails
-	}()
-	n, err := d.file.Write(b)
-	<-digested // of no use after an error
-	d.n += int64(n)
-	if err == nil {
-		err = d.back.Wrote(d.file, d.n)
-	}
-	return n, err
+		return roomError(err)
+	})
+	return nil
 }
 
 // dropUnavailable removes the steps whose content the source cannot send.

@@ -45,6 +45,7 @@ type treeReceive struct {
 	gone     map[manifest.Path]bool
 	skip     map[manifest.Path]bool           // not to be changed, nor anything below
 	keptDirs map[manifest.Path]bool           // directories that cannot be deleted because of what is in them
+	arrived  worktree.Arrived                 // large files, which need not pass the blob store
 	foot     *footprint                       // of the tree before this push, or nil
 	placed   map[manifest.Path]*loop.Ancestor // what this push has changed; nil: deleted
 
@@ -88,7 +89,10 @@ func (r *Receiver) receiveTree(ctx context.Context, l *link, hello *pb.PushHello
 		return err
 	}
 	defer release()
-	x := &treeReceive{r: r, l: l, hello: hello, tree: tree, model: manifest.New(), gone: map[manifest.Path]bool{}, skip: map[manifest.Path]bool{}, keptDirs: map[manifest.Path]bool{}, placed: map[manifest.Path]*loop.Ancestor{}}
+	x := &treeReceive{
+		r: r, l: l, hello: hello, tree: tree, model: manifest.New(), arrived: worktree.Arrived{},
+		gone: map[manifest.Path]bool{}, skip: map[manifest.Path]bool{}, keptDirs: map[manifest.Path]bool{}, placed: map[manifest.Path]*loop.Ancestor{},
+	}
 	stateFile := filepath.Join(r.treeDir(tree.Name), "pushed.json")
 	if x.state, err = readState(stateFile); err != nil {
 		return err
@@ -179,7 +183,7 @@ func (x *treeReceive) apply(ctx context.Context, p plan) (deleted int, err error
 		for _, st := range steps {
 			byPath[st.Path] = st
 		}
-		results, err := x.t.Apply(ctx, steps, func(n int) {
+		results, err := x.t.Apply(ctx, steps, x.arrived, func(n int) {
 			if time.Since(last) > time.Second {
 				last = time.Now()
 				_ = x.l.send(frameProgress, &pb.PushProgress{Phase: "apply", Done: uint64(done + n), Total: uint64(total)})

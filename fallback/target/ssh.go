@@ -9,7 +9,10 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // SSH is a target that is reached by ssh: ssh://[user@]host[:port]/path.
@@ -117,12 +120,23 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 	if c.out, err = c.cmd.StdoutPipe(); err != nil {
 		return nil, err
 	}
+	if pipe, ok := c.in.(syscall.Conn); ok {
+		widen(pipe)
+	}
 	c.cmd.Stderr = &c.said
 	c.cmd.WaitDelay = 5 * time.Second
 	if err := c.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start ssh: %w; install the ssh client, or name it with --ssh", err)
 	}
 	return c, nil
+}
+
+// widen lets a pipe hold several pieces, so that its two ends need not take turns. It works
+// without that, too.
+func widen(pipe syscall.Conn) {
+	if raw, err := pipe.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, 1<<20) })
+	}
 }
 
 // quote makes a string one word for the shell of the other host.

@@ -30,5 +30,5 @@
 // remove.go. plan.go recovers after a crash. quarantine.go judges displaced files,
 // and conflicts.go keeps their content. root.go knows the root and its marker.
 // record.go, persist.go and codec.go save the records. target.go is for pushes,
-// and lister.go lists the tree for them.
+// lister.go lists the tree for them, and arrived.go takes in their large files.
 package worktree

@@ -84,8 +84,10 @@ func (f *filling) finish() error {
 // fill writes the content of a job, sets its times, and closes it.
 func (a *applier) fill(j *stepJob, w vfs.WFile, buf []byte, flush bool) (err error) {
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if err := a.copyContent(w, j.step.New.Entry, buf); err != nil {
-		return err
+	if !j.adopted {
+		if err := a.copyContent(w, j.step.New.Entry, buf); err != nil {
+			return err
+		}
 	}
 	if err := w.Chtimes(newMTime(j.step.New.Entry.MTime, j.step.Expect.Stamp.MTime, a.t.cfg.Now())); err != nil {
 		return err

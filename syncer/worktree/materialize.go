@@ -43,6 +43,7 @@ type stepJob struct {
 	ancestor    *loop.Ancestor
 	conflict    string // id of the conflict that was recorded in advance
 	outdated    string // staged name of the displaced file, if that was as expected and can be deleted
+	adopted     bool   // the staged file is one that has Arrived
 	secondName  bool   // the displaced file has, or may have, the staged name besideName
 	planDone    bool   // nothing of the job is left in the staging directory
 	leftTree    bool   // the displaced file has left the tree, as far as is known
@@ -62,11 +63,13 @@ func (j *stepJob) surprise(format string, args ...any) {
 
 // applier carries out one group of steps. It lives as long as the group.
 type applier struct {
-	t      *Tree
-	ctx    context.Context
-	fs     vfs.FS
-	jobs   []*stepJob
-	marker string // marker of the root before the first step
+	t          *Tree
+	ctx        context.Context
+	fs         vfs.FS // nil if the root is lost
+	returnRoot func()
+	jobs       []*stepJob
+	arrived    Arrived
+	marker     string // marker of the root before the first step
 	// reached is the revision of the steps.
 	reached manifest.Revision
 }
@@ -76,7 +79,12 @@ type applier struct {
 // saves the ancestor. It returns a result for each step that it has reached
 // before ctx ended.
 func (t *Tree) Apply(ctx context.Context, steps []loop.Step, reached manifest.Revision) []loop.StepResult {
-	a := &applier{t: t, ctx: ctx, jobs: make([]*stepJob, len(steps)), reached: reached, marker: t.root.Name()}
+	return t.prepare(ctx, steps, reached, nil).place()
+}
+
+// prepare is the part of Apply that does not change the tree. The caller must call place.
+func (t *Tree) prepare(ctx context.Context, steps []loop.Step, reached manifest.Revision, arrived Arrived) *applier {
+	a := &applier{t: t, ctx: ctx, arrived: arrived, jobs: make([]*stepJob, len(steps)), reached: reached, marker: t.root.Name()}
 	for i, st := range steps {
 		a.jobs[i] = &stepJob{step: st}
 		if err := fit(st); err != nil {
@@ -85,19 +93,29 @@ func (t *Tree) Apply(ctx context.Context, steps []loop.Step, reached manifest.Re
 	}
 	g, done, err := t.root.Borrow()
 	if err == nil {
-		defer done()
-		err = t.root.Verify(g)
+		if err = t.root.Verify(g); err != nil {
+			done()
+		}
 	}
 	if err != nil {
 		for _, j := range a.jobs {
 			j.end(loop.StepFailed, err)
 		}
+		return a
+	}
+	a.fs, a.returnRoot = g.FS, done
+	a.stage()
+	return a
+}
+
+// place is the rest of Apply.
+func (a *applier) place() []loop.StepResult {
+	if a.fs == nil {
 		return a.results()
 	}
-	a.fs = g.FS
-	a.stage()
+	defer a.returnRoot()
 	for i, j := range a.jobs {
-		if j.outcome != 0 || ctx.Err() != nil {
+		if j.outcome != 0 || a.ctx.Err() != nil {
 			continue
 		}
 		if next := a.successor(i); next != nil && a.rename(j, next) {

@@ -73,7 +73,7 @@ func (a *applier) create(j *stepJob, fill *filling) error {
 	switch j.step.Op {
 	case loop.PutFile:
 		j.name = a.t.stagedName()
-		w, err := a.fs.Create(j.name, j.step.New.Entry.Mode)
+		w, err := a.stageFile(j)
 		if err != nil {
 			return err
 		}

@@ -80,6 +80,9 @@ func (a *applier) placed(j *stepJob) {
 // written to the file already, its stamp differs from the one that is recorded, and the
 // next look reads it.
 func (a *applier) placedAs(j *stepJob, st vfs.Stat) {
+	if j.adopted {
+		st = a.dropArrived(j)
+	}
 	stamp := loop.Stamp{Ino: j.ino, Racy: true, Volume: st.Volume}
 	if st.Ino == j.ino && st.MTime == j.mtime && st.Size == j.step.New.Entry.Size {
 		stamp = a.newStamp(st)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -200,16 +201,25 @@ func NewStep(obs loop.Observation, to manifest.Node, why string) loop.Step {
 
 // Apply does the steps in an order that suits a gateway. Removals come last, and
 // the deepest paths first. It returns one result for each step, and fewer only if
-// ctx has ended.
-func (t *Target) Apply(ctx context.Context, steps []loop.Step, progress func(done int)) ([]loop.StepResult, error) {
+// ctx has ended. While new files are placed, the next ones are staged.
+func (t *Target) Apply(ctx context.Context, steps []loop.Step, arrived Arrived, progress func(done int)) ([]loop.StepResult, error) {
 	loop.Arrange(steps, t.order)
 	var out []loop.StepResult
+	var placing sync.WaitGroup
 	for rest := steps; len(rest) > 0 && ctx.Err() == nil; {
-		n := min(GroupLen(rest), loop.ApplyMost)
-		out = append(out, t.tree.Apply(ctx, rest[:n], rest[0].New.Revision)...)
-		rest = rest[n:]
-		progress(len(out))
+		group := rest[:min(GroupLen(rest), loop.ApplyMost)]
+		rest = rest[len(group):]
+		staged := t.tree.prepare(ctx, group, group[0].New.Revision, arrived)
+		placing.Wait()
+		placing.Go(func() {
+			out = append(out, staged.place()...)
+			progress(len(out))
+		})
+		if slices.ContainsFunc(group, func(s loop.Step) bool { return s.Expect.Entry.HasContent() }) {
+			placing.Wait() // the next group may need the space that this one frees
+		}
 	}
+	placing.Wait()
 	for _, r := range out {
 		switch {
 		case r.Outcome == loop.StepLeft, r.Outcome == loop.StepDone && r.Ancestor == nil:

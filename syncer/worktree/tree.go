@@ -18,6 +18,7 @@ import (
 // it.
 type Blobs interface {
 	PutContent
+	TakeFile(ref manifest.BlobRef, path string) error
 	Flush() error
 	Has(manifest.Digest) bool
 	Open(manifest.Digest) (*blob.Reader, error)

@@ -9,9 +9,10 @@ import (
 	"slices"
 	"testing"
 
+	"go.uber.org/goleak"
+
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
-	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -45,6 +46,19 @@ func openRoot(t *testing.T) *vfs.Root {
 	return as("self")
 }
 
+// adopt stages a file that it makes beside the root.
+func adopt(f vfs.FS) error {
+	file := f.Path() + "-outside"
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		return err
+	}
+	w, err := f.Adopt("adopted", 0o644, file)
+	if err == nil {
+		_ = w.Close()
+	}
+	return err
+}
+
 // everything calls all operations in an order in which they succeed, and returns the error of
 // each one by its name.
 func everything(f vfs.FS) map[string]error {
@@ -69,6 +83,7 @@ func everything(f vfs.FS) map[string]error {
 		one(WFileStat, st, err)
 		did(WFileClose, w.Close())
 	}
+	did("Adopt", adopt(f))
 	did("WriteNote", f.WriteNote("note-a", []byte("n")))
 	note, err := f.ReadNote("note-a")
 	one("ReadNote", note, err)

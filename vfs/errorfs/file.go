@@ -44,6 +44,18 @@ func (f *FS) Create(name string, mode uint32) (vfs.WFile, error) {
 	return &wfile{below, f.inject, name}, nil
 }
 
+// Adopt implements vfs.FS.
+func (f *FS) Adopt(name string, mode uint32, file string) (vfs.WFile, error) {
+	if err := f.inject.Op("Adopt", name); err != nil {
+		return nil, err
+	}
+	below, err := f.FS.Adopt(name, mode, file)
+	if err != nil {
+		return nil, err
+	}
+	return &wfile{below, f.inject, name}, nil
+}
+
 type file struct {
 	vfs.File
 	inject Injector

@@ -1,0 +1,79 @@
+package target_test
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+const large = 3 << 20
+
+// cutAfterOne interrupts a push of two large files after the first, and returns where that waits.
+func cutAfterOne(t *testing.T) (b *bed, whole string) {
+	t.Helper()
+	b = newBed(t)
+	write(t, b.src, map[string]string{"a": noise(1, large), "b": noise(2, large)})
+	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &cutter{c, -1, large + large/4} }
+	_, err := b.push()
+	b.through = nil
+	files, _ := filepath.Glob(filepath.Join(b.data, "partial", "*.whole"))
+	if err == nil || len(files) != 1 {
+		t.Fatalf("after the cut: %v, %v", files, err)
+	}
+	return b, files[0]
+}
+
+func TestALargeFileThatHasArrivedIsNotSentAgain(t *testing.T) {
+	b, _ := cutAfterOne(t)
+	if s := b.must(); s.Resumed != large || s.Sent > large {
+		t.Errorf("%d bytes were there, and %d were sent", s.Resumed, s.Sent)
+	}
+	if left := read(t, filepath.Join(b.data, "partial")); len(left) > 0 {
+		t.Errorf("%d files are left in the data directory", len(left))
+	}
+}
+
+// A target that is killed can leave one file with two names, in the tree and where it has arrived.
+// A later edit is neither taken for the pushed content nor overwritten.
+func TestAnEditOfAFileThatStillHasItsFirstName(t *testing.T) {
+	b, whole := cutAfterOne(t)
+	elsewhere := t.TempDir()
+	if err := os.Link(whole, filepath.Join(elsewhere, "a")); err != nil {
+		t.Fatal(err)
+	}
+	edit := noise(3, large)
+	if err := os.WriteFile(filepath.Join(elsewhere, "a"), []byte(edit), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if s := b.must(); s.Resumed != 0 || read(t, elsewhere)["a"] != edit {
+		t.Errorf("%d bytes of the edit were used, or it is gone", s.Resumed)
+	}
+}
+
+func TestEqualLargeFilesAreTwoFiles(t *testing.T) {
+	b := newBed(t)
+	content := noise(1, large)
+	write(t, b.src, map[string]string{"a": content, "b": content})
+	b.must()
+	if err := os.Truncate(filepath.Join(b.dst, "a"), 1); err != nil {
+		t.Fatal(err)
+	}
+	if read(t, b.dst)["b"] != content {
+		t.Error("an edit of one has changed the other")
+	}
+}
+
+func TestPushResumesWhatAnOlderVersionBegan(t *testing.T) {
+	b := newBed(t)
+	content := noise(1, large)
+	write(t, b.src, map[string]string{"small": "x"})
+	b.must()
+	write(t, b.src, map[string]string{"a": content})
+	write(t, b.data, map[string]string{"partial/" + manifest.DigestOf([]byte(content)).String(): content[:large*3/4]})
+	if s := b.must(); s.Sent > large/3 {
+		t.Errorf("%d bytes were sent for the last quarter", s.Sent)
+	}
+}

@@ -1,0 +1,38 @@
+package worktree
+
+import (
+	"errors"
+	"os"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// Arrived names files that have the new content of paths instead of the blob store. The caller
+// has verified them, and needs them for nothing else. Such a file itself goes into the tree. It
+// keeps its name until it is there, so it survives a crash and a step that fails.
+type Arrived map[manifest.Path]string
+
+// stageFile makes the staged file of a job. It is empty unless the job has adopted one.
+func (a *applier) stageFile(j *stepJob) (vfs.WFile, error) {
+	e := j.step.New.Entry
+	if file, ok := a.arrived[j.step.Path]; ok && !a.t.cfg.Blobs.Has(e.Digest) {
+		w, err := a.fs.Adopt(j.name, e.Mode, file)
+		if !errors.Is(err, errors.ErrUnsupported) {
+			j.adopted = err == nil
+			return w, err
+		}
+		if err := a.t.cfg.Blobs.TakeFile(e.Blob(), file); err != nil {
+			return nil, err
+		}
+	}
+	return a.fs.Create(j.name, e.Mode)
+}
+
+// dropArrived removes the first name of an adopted file that is in the tree now. That changes its
+// stamp, so it returns what is at the path afterwards.
+func (a *applier) dropArrived(j *stepJob) vfs.Stat {
+	_ = os.Remove(a.arrived[j.step.Path]) // the caller removes what is left
+	st, _ := a.fs.Lstat(j.step.Path)      // the zero Stat is no file
+	return st
+}
