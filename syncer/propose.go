@@ -52,6 +52,7 @@ func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
 	}
 	res, err := s.proposeBatch(ctx, e, refs, size)
 	if ctx.Err() == nil {
+		s.flood.answered(res.AsOf)
 		s.inbox.post(loop.Proposed{Batch: e.Batch, Result: res, Err: err})
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,6 +38,7 @@ type Syncer struct {
 	lanes        lanes
 	closes       *closeWatch
 	mounts       *mountDetector
+	flood        flood
 	rulings      rulings
 	rootLooks    rootLooks
 	noteCheck    noteCheck
@@ -307,95 +307,6 @@ func (s *Syncer) tellHeld() {
 	if s.finding == s.tree.Root().Finding() {
 		s.mounts.setHoldsUnknown(s.loop.UnknownHeld())
 	}
-}
-
-// watchLog informs the loop about committed revisions.
-func (s *Syncer) watchLog(ctx context.Context) {
-	ch, stop := s.cfg.Log.Watch()
-	defer stop()
-	for {
-		pulse.Works(ctx, pulse.Short)
-		s.readLog()
-		pulse.Rests(ctx)
-		select {
-		case <-ctx.Done():
-			return
-		case _, ok := <-ch:
-			if !ok {
-				<-ctx.Done()
-				return
-			}
-		}
-	}
-}
-
-// readLog posts what was committed since the last call.
-func (s *Syncer) readLog() {
-	view, ok := s.cfg.Log.View(s.cfg.Tree)
-	// Raft restarts at its snapshot and applies the log again. Until that has
-	// reached the revisions that this disk may have, the log has no news.
-	if s.agreementVoid.Swap(false) && !s.logRead {
-		s.readUpTo, s.initial = 0, loop.State{Joiner: true, Lost: s.initial.Lost} // from another incarnation, or from a root that was given up
-	}
-	if !ok || view.Revision < s.readUpTo || !s.logRead && uint64(view.Revision) < s.agreedFloor.Load() || s.logRead && view.Revision == s.readUpTo {
-		return
-	}
-	// Without the records it is unknown which revisions the disk has followed. A
-	// log that is still being read would bring back files that were deleted long
-	// ago.
-	if !s.logRead && s.initial.Lost && !s.cfg.Log.CaughtUp() {
-		return
-	}
-	ev := loop.Committed{View: view}
-	commits, whole := s.cfg.Log.Since(s.cfg.Tree, s.readUpTo)
-	ev.Jump = !whole
-	if !s.logRead {
-		ev.Lately = s.lately(view.Revision)
-	}
-	for _, c := range commits {
-		if c.Revision > view.Revision {
-			break // committed after the view, so it belongs to the next call
-		}
-		if !s.logRead {
-			c.Changes = s.news(c)
-		}
-		ev.Commits = append(ev.Commits, c)
-	}
-	s.readUpTo, s.logRead, s.initial = view.Revision, true, loop.State{}
-	s.inbox.post(ev)
-}
-
-// lately lists the commits up to a revision that are within the window of the
-// deletion guard, by the authors' clocks. With them the guard continues the count
-// of the last run.
-func (s *Syncer) lately(upTo manifest.Revision) (lately []manifest.Commit) {
-	for _, reach := range []manifest.Revision{1000, 100} { // the history mostly has the first number of revisions, and always the second
-		commits, whole := s.cfg.Log.Since(s.cfg.Tree, upTo-min(upTo, reach))
-		if !whole {
-			continue
-		}
-		now, window := s.cfg.Now(), s.cfg.Loop.Window
-		for _, c := range commits {
-			if c.Revision <= upTo && now.Sub(time.Unix(0, c.Time)).Abs() <= window {
-				lately = append(lately, c)
-			}
-		}
-		break
-	}
-	return lately
-}
-
-// news returns the changes of a commit that are news to the state with which this
-// run began. For a joiner, revisions from before it joined are no news. A file
-// that was once committed and removed is as unknown as any other file.
-func (s *Syncer) news(c manifest.Commit) []manifest.Committed {
-	if s.initial.Joiner && !s.initial.Begun {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(c.Changes), func(ch manifest.Committed) bool {
-		a, ok := s.initial.Ancestors.Get(ch.Path)
-		return ok && a.Revision >= c.Revision
-	})
 }
 
 // Hint reports paths that may differ. The loop asks for looks at them.
