@@ -2,6 +2,8 @@ package syncer
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +23,8 @@ const hintChunk = 1024
 type inbox struct {
 	mu       sync.Mutex
 	hints    map[manifest.Path]bool      // true: this machine's file events reported the path
+	hinted   []manifest.Path             // the same paths as they came, which is mostly in path order
+	sweepAt  time.Time                   // of newDirs
 	newDirs  map[manifest.Path]time.Time // directories that have just appeared: what a scan finds in them appeared, too
 	location loop.LocationChanged
 	events   []loop.Event
@@ -43,10 +47,18 @@ func (b *inbox) hint(paths ...manifest.Path) {
 	}
 	b.mu.Lock()
 	for _, p := range paths {
-		b.hints[p] = b.hints[p] || b.inNewDir(p)
+		b.addHint(p, b.inNewDir(p))
 	}
 	b.mu.Unlock()
 	b.signal()
+}
+
+func (b *inbox) addHint(p manifest.Path, witnessed bool) {
+	was, known := b.hints[p]
+	if !known {
+		b.hinted = append(b.hinted, p)
+	}
+	b.hints[p] = was || witnessed
 }
 
 // newDirWindow is the time after the appearance of a directory in which files
@@ -58,13 +70,12 @@ const newDirWindow = 30 * time.Second
 func (b *inbox) hintWitnessed(paths, dirs []manifest.Path) {
 	b.mu.Lock()
 	for _, p := range paths {
-		b.hints[p] = true
+		b.addHint(p, true)
 	}
 	now := time.Now()
-	for d, at := range b.newDirs {
-		if now.Sub(at) > newDirWindow {
-			delete(b.newDirs, d)
-		}
+	if now.After(b.sweepAt) {
+		maps.DeleteFunc(b.newDirs, func(_ manifest.Path, at time.Time) bool { return now.Sub(at) > newDirWindow })
+		b.sweepAt = now.Add(newDirWindow)
 	}
 	for _, d := range dirs {
 		b.newDirs[d] = now
@@ -143,28 +154,24 @@ func (b *inbox) take() ([]loop.Event, []func(*loop.Loop)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var out []loop.Event
-	if len(b.hints) > hintChunk { // a map keeps its memory when it becomes empty
-		defer func() { b.hints = map[manifest.Path]bool{} }()
-	}
-	for len(b.hints) > 0 {
+	for chunk := range slices.Chunk(b.hinted, hintChunk) {
 		var seen, others loop.Hinted
 		seen.Witnessed = true
-		for p, witnessed := range b.hints {
+		for _, p := range chunk {
 			to := &others
-			if witnessed {
+			if b.hints[p] {
 				to = &seen
 			}
 			to.Paths = append(to.Paths, p)
-			delete(b.hints, p)
-			if len(to.Paths) == hintChunk {
-				break
-			}
 		}
 		for _, h := range []loop.Hinted{seen, others} {
 			if len(h.Paths) > 0 {
 				out = append(out, h)
 			}
 		}
+	}
+	if len(b.hinted) > 0 { // a map keeps its memory when it becomes empty
+		b.hints, b.hinted = map[manifest.Path]bool{}, nil
 	}
 	out = append(out, b.events...)
 	calls := b.calls

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -186,8 +184,7 @@ func (w *watcher) readAll(ctx context.Context) {
 // written file was closed. A look finds the file busy, and the loop looks again
 // soon.
 func (w *watcher) take(n *notifier, batch []fileEvent) {
-	now := map[manifest.Path]struct{}{}
-	var dirs []manifest.Path
+	var paths, dirs []manifest.Path
 	for _, ev := range batch {
 		if ev.path == "" {
 			w.takeRoot(ev)
@@ -209,10 +206,10 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 			w.s.scanner.request(ev.path)
 			dirs = append(dirs, ev.path)
 		}
-		now[ev.path] = struct{}{}
+		paths = append(paths, ev.path)
 	}
-	if len(now) > 0 {
-		w.s.inbox.hintWitnessed(slices.Collect(maps.Keys(now)), dirs)
+	if len(paths) > 0 {
+		w.s.inbox.hintWitnessed(paths, dirs)
 	}
 }
 

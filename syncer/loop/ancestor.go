@@ -21,14 +21,27 @@ type ancestorItem struct {
 }
 
 // stamped is an Ancestor as the map keeps it. Nearly every node is also a committed one.
-// Then both maps have the same one.
+// Then both maps have the same one. It fills 48 bytes, and would take 64 with a whole Stamp.
 type stamped struct {
-	node  *manifest.Node
-	stamp Stamp
+	node               *manifest.Node
+	ino                uint64
+	size, mtime, ctime int64
+	volume             int64 // never negative in a Stamp; inverted here if that is racy
+}
+
+func newStamped(node *manifest.Node, s Stamp) *stamped {
+	if s.Racy {
+		s.Volume = ^s.Volume
+	}
+	return &stamped{node, s.Ino, s.Size, s.MTime, s.CTime, s.Volume}
+}
+
+func (s *stamped) stamp() Stamp {
+	return Stamp{Ino: s.ino, Size: s.size, MTime: s.mtime, CTime: s.ctime, Racy: s.volume < 0, Volume: max(s.volume, ^s.volume)}
 }
 
 func (s *stamped) ancestor() Ancestor {
-	return Ancestor{Entry: s.node.Entry, Revision: s.node.Revision, Author: s.node.Author, Stamp: s.stamp}
+	return Ancestor{Entry: s.node.Entry, Revision: s.node.Revision, Author: s.node.Author, Stamp: s.stamp()}
 }
 
 // NewAncestorMap returns an empty map.
@@ -69,7 +82,7 @@ func (m *AncestorMap) set(p manifest.Path, a Ancestor, committed *manifest.Node)
 		own := node
 		committed = &own
 	}
-	is := ancestorItem{p, &stamped{committed, a.Stamp}}
+	is := ancestorItem{p, newStamped(committed, a.Stamp)}
 	was, _ := m.tree.SetHint(is, &m.hint)
 	m.count(was, -1)
 	m.count(is, 1)
@@ -147,7 +160,7 @@ func (m *AncestorMap) meet(committed *manifest.Manifest, differs func(p manifest
 			out.tree.Load(it)
 			return true
 		case *it.anc.node == *is:
-			it = ancestorItem{p, &stamped{is, it.anc.stamp}}
+			it = ancestorItem{p, newStamped(is, it.anc.stamp())}
 		default:
 			differs(p, *is)
 		}

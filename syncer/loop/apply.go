@@ -216,10 +216,9 @@ func (l *Loop) orderStaged() []manifest.Path {
 	for _, p := range l.toApply.sorted() {
 		steps = append(steps, l.works.get(p).step.full(p))
 	}
-	Arrange(steps, l.cfg.Order)
 	paths := make([]manifest.Path, len(steps))
-	for i, s := range steps {
-		paths[i] = s.Path
+	for i, p := range arrange(steps, l.cfg.Order) {
+		paths[i] = steps[p.step].Path
 	}
 	return paths
 }

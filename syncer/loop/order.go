@@ -18,17 +18,25 @@ import (
 // name comes directly before the new one. The same holds for an old file that clashes with a new
 // one.
 func Arrange(steps []Step, order manifest.Order) {
+	places := arrange(steps, order)
+	if slices.IsSortedFunc(places, func(p, q rung) int { return p.step - q.step }) {
+		return
+	}
+	byPath := slices.Clone(steps)
+	for i, p := range places {
+		steps[i] = byPath[p.step]
+	}
+}
+
+// arrange sorts steps by path, and returns their places in the order of Arrange.
+func arrange(steps []Step, order manifest.Order) []rung {
 	slices.SortFunc(steps, func(a, b Step) int { return manifest.Compare(a.Path, b.Path) })
 	a := arrangement{order: order, steps: steps, places: make([]rung, len(steps))}
 	a.placeAlone()
 	a.placeLinks()
 	a.placeOldNames()
 	slices.SortFunc(a.places, rung.compare)
-	sorted := make([]Step, len(steps))
-	for i, p := range a.places {
-		sorted[i] = steps[p.step]
-	}
-	copy(steps, sorted)
+	return a.places
 }
 
 type arrangement struct {

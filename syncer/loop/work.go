@@ -250,6 +250,7 @@ func (s pathSet) sorted() []manifest.Path {
 type pathQueue struct {
 	order manifest.Order
 	tree  *btree.BTreeG[queued]
+	hint  *btree.PathHint // where the last change was
 }
 
 type queued struct {
@@ -263,16 +264,16 @@ func newPathQueue(order manifest.Order) pathQueue {
 			return a.rank < b.rank || a.rank == b.rank && manifest.Compare(a.path, b.path) < 0
 		},
 		btree.Options{NoLocks: true, Degree: 64},
-	)}
+	), new(btree.PathHint)}
 }
 
 func (q pathQueue) at(p manifest.Path) queued { return queued{q.order.Rank(p), p} }
 
-func (q pathQueue) add(p manifest.Path) { q.tree.Set(q.at(p)) }
+func (q pathQueue) add(p manifest.Path) { q.tree.SetHint(q.at(p), q.hint) }
 
 func (q pathQueue) drop(p manifest.Path) {
 	if q.len() > 0 {
-		q.tree.Delete(q.at(p))
+		q.tree.DeleteHint(q.at(p), q.hint)
 	}
 }
 
