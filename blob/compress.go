@@ -3,6 +3,7 @@ package blob
 import (
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -43,23 +44,25 @@ func (s *Store) compressed(buf, into []byte) []byte {
 	return into[:headerSize+n]
 }
 
-// unpack reads the content of a compressed record. ok is false if the record is damaged. Some
-// damage only shows in the digest, which unpack does not compare.
-func unpack(r io.ReaderAt, rec record) (content []byte, ok bool, err error) {
-	packed := make([]byte, rec.stored)
-	if _, err := r.ReadAt(packed, rec.offset); err != nil && !errors.Is(err, io.EOF) {
+// unpacker has the memory in which one goroutine reads records, one after the other.
+type unpacker struct{ stored, plain []byte }
+
+// content reads the content of a record, which is valid until the next call. ok is false if the
+// record is damaged. Some damage only shows in the digest, which is not compared here.
+func (u *unpacker) content(r io.ReaderAt, rec record) (content []byte, ok bool, err error) {
+	u.stored = slices.Grow(u.stored[:0], int(rec.stored))[:rec.stored]
+	if n, err := r.ReadAt(u.stored, rec.offset); n < len(u.stored) {
+		if errors.Is(err, io.EOF) {
+			err = nil
+		}
 		return nil, false, err
 	}
-	content, ok = decompressed(packed, rec, nil)
-	return content, ok, nil
-}
-
-// decompressed returns the content of a compressed record, in the memory of into if that is
-// enough. ok is false if the record is damaged.
-func decompressed(packed []byte, rec record, into []byte) (content []byte, ok bool) {
-	if n, err := s2.DecodedLen(packed); err != nil || int64(n) != rec.size {
-		return nil, false
+	if !rec.compressed() {
+		return u.stored, true, nil
 	}
-	content, err := s2.Decode(into[:cap(into)], packed)
-	return content, err == nil
+	if n, err := s2.DecodedLen(u.stored); err != nil || int64(n) != rec.size {
+		return nil, false, nil
+	}
+	u.plain, err = s2.Decode(u.plain[:cap(u.plain)], u.stored)
+	return u.plain, err == nil, nil
 }

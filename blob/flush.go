@@ -139,7 +139,7 @@ func (s *Store) move(p *pack, r record) error {
 	}
 	content, ok := buf[headerSize:], true
 	if r.compressed() {
-		content, ok, _ = unpack(bytes.NewReader(content), record{size: r.size, stored: r.stored})
+		content, ok, _ = new(unpacker).content(bytes.NewReader(content), record{size: r.size, stored: r.stored})
 	}
 	if !ok || manifest.DigestOf(content) != r.digest {
 		s.forgetCorrupt(r.digest, locationOf(r, p.number))

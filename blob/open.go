@@ -53,6 +53,7 @@ func open(dir string, o Options, d disk) (_ *Store, err error) {
 		b := make([]byte, headerSize+s2.MaxEncodedLen(int(o.SmallLimit)))
 		return &b
 	}}
+	s.unpackers.New = func() any { return new(unpacker) }
 	s.room.spare = func() bool { return s.trimPartials(0) }
 	defer func() {
 		if err != nil {

@@ -75,7 +75,13 @@ func (s *Store) open(d manifest.Digest) (*Reader, error) {
 
 // openCompressed prepares the Reader of a compressed blob, whose content is in memory.
 func (s *Store) openCompressed(r *Reader, p *pack, rec record) (*Reader, error) {
-	content, ok, err := unpack(p.file, rec)
+	u := s.unpackers.Get().(*unpacker)
+	r.close = func() error {
+		s.unpackers.Put(u)
+		p.release()
+		return nil
+	}
+	content, ok, err := u.content(p.file, rec)
 	if err == nil && !ok {
 		err = r.corrupt()
 	}

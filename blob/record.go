@@ -131,7 +131,7 @@ func readRecord(r io.ReaderAt, offset, size int64, verify bool, buf []byte) (rec
 		return rec, true, nil
 	}
 	if rec.compressed() {
-		content, ok, err := unpack(r, rec)
+		content, ok, err := new(unpacker).content(r, rec)
 		return rec, ok && manifest.DigestOf(content) == rec.digest, err
 	}
 	h := manifest.NewHasher()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -163,5 +164,22 @@ func TestScrubComesByEverywhere(t *testing.T) {
 	enough := errors.New("enough")
 	if err := s.Scrub(context.Background(), func(int) error { return enough }, func(manifest.BlobRef, error) { t.Error("read") }); !errors.Is(err, enough) {
 		t.Error(err)
+	}
+}
+
+func TestPortionsHaveEachBlobOnce(t *testing.T) {
+	s := openAt(t, t.TempDir(), Options{})
+	want := map[manifest.Digest]int{}
+	for i := range uint64(100) {
+		want[put(t, s, content(i, 50)).Digest] = 1
+	}
+	for _, size := range []int{1, 7, 100, 1000} {
+		got := map[manifest.Digest]int{}
+		for it := range s.inPortions(size) {
+			got[it.digest]++
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("portions of %d have %d blobs, or some twice", size, len(got))
+		}
 	}
 }

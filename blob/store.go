@@ -32,16 +32,17 @@ type Options struct {
 // is held, a file can be renamed, but nothing is written or flushed. So Has never waits for
 // the disk.
 type Store struct {
-	dir     string
-	id      string
-	opts    Options
-	log     *slog.Logger
-	disk    disk
-	room    room
-	damage  []Damage
-	buffers sync.Pool // *[]byte of headerSize+SmallLimit+1
-	packing sync.Pool // *[]byte for any record in compressed form
-	tmp     *os.File  // the tmp directory, held open so that syncfs reports what went wrong since
+	dir       string
+	id        string
+	opts      Options
+	log       *slog.Logger
+	disk      disk
+	room      room
+	damage    []Damage
+	buffers   sync.Pool // *[]byte of headerSize+SmallLimit+1
+	packing   sync.Pool // *[]byte for any record in compressed form
+	unpackers sync.Pool // *unpacker
+	tmp       *os.File  // the tmp directory, held open so that syncfs reports what went wrong since
 
 	collecting sync.Mutex // one Collect at a time
 

@@ -3,8 +3,10 @@ package blob
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
+	"iter"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -29,7 +31,7 @@ type placed struct {
 func (s *Store) Verify(ctx context.Context, fn func(manifest.BlobRef, error)) error {
 	readers := make([]checker, runtime.GOMAXPROCS(0))
 	errs := make([]error, verifyTogether)
-	for some := range slices.Chunk(s.asTheyLie(), verifyTogether) {
+	for some := range slices.Chunk(s.asTheyLie(0, 1), verifyTogether) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -59,10 +61,8 @@ func (s *Store) Verify(ctx context.Context, fn func(manifest.BlobRef, error)) er
 // if no run gets to its end. Before each blob it calls pace with the number of bytes that it
 // is about to read. It ends with the error of pace.
 func (s *Store) Scrub(ctx context.Context, pace func(bytes int) error, fn func(manifest.BlobRef, error)) error {
-	all := s.asTheyLie()
-	begin := int(rand.Float64() * float64(len(all)))
 	buf := make([]byte, 256<<10)
-	for _, it := range append(all[begin:], all[:begin]...) {
+	for it := range s.inPortions(scrubPortion) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -89,12 +89,34 @@ func report(it placed, err error, fn func(manifest.BlobRef, error)) error {
 	return nil
 }
 
-// asTheyLie lists all blobs in the order in which they lie on disk.
-func (s *Store) asTheyLie() []placed {
+// scrubPortion is about how many blobs Scrub lists at a time. It keeps the list for hours.
+const scrubPortion = 20_000
+
+// inPortions returns all blobs from a random one on. It lists about size of them at a time.
+func (s *Store) inPortions(size int) iter.Seq[placed] {
+	return func(yield func(placed) bool) {
+		parts := 1 + s.Stats().Blobs/size
+		for _, part := range rand.Perm(parts) {
+			some := s.asTheyLie(part, parts)
+			begin := rand.N(len(some) + 1)
+			for i := range some {
+				if !yield(some[(begin+i)%len(some)]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// asTheyLie divides the blobs into parts by their digests, and lists one part in the order in
+// which it lies on disk.
+func (s *Store) asTheyLie(part, parts int) []placed {
 	s.mu.RLock()
-	all := make([]placed, 0, len(s.index))
+	all := make([]placed, 0, len(s.index)/parts)
 	for d, at := range s.index {
-		all = append(all, placed{d, at})
+		if int(binary.BigEndian.Uint16(d[:]))%parts == part {
+			all = append(all, placed{d, at})
+		}
 	}
 	s.mu.RUnlock()
 	slices.SortFunc(all, func(a, b placed) int {
@@ -124,23 +146,15 @@ func (s *Store) check(ctx context.Context, it placed, c *checker) error {
 }
 
 // checker has the memory in which one goroutine reads blobs, one after the other.
-type checker struct{ stored, content, buf []byte }
+type checker struct {
+	unpacker
+	buf []byte
+}
 
 // whole reports whether a record of a pack has the content that its digest says.
 func (c *checker) whole(r io.ReaderAt, rec record) bool {
-	c.stored = slices.Grow(c.stored[:0], int(rec.stored))[:rec.stored]
-	if n, _ := r.ReadAt(c.stored, rec.offset); n < len(c.stored) {
-		return false // the Reader says why
-	}
-	content := c.stored
-	if rec.compressed() {
-		var ok bool
-		if content, ok = decompressed(c.stored, rec, c.content); !ok {
-			return false
-		}
-		c.content = content
-	}
-	return manifest.DigestOf(content) == rec.digest
+	content, ok, _ := c.content(r, rec) // the Reader says why
+	return ok && manifest.DigestOf(content) == rec.digest
 }
 
 // verify reads one blob; paceErr is what pace ended it with.

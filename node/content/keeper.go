@@ -20,6 +20,9 @@ import (
 )
 
 const (
+	// keepShare bounds the cost of watching content arrive. The pause between two looks is at
+	// least this many times as long as a look.
+	keepShare = 10
 	// keepEvery is how often the Keeper checks all content again, for example for a damaged
 	// blob that was removed.
 	keepEvery = time.Hour
@@ -112,7 +115,9 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 		if !all && uint64(upTo) == k.whole.Load() {
 			return
 		}
+		begun := time.Now()
 		missing, whole := k.lacks(upTo, all)
+		took := time.Since(begun)
 		k.missing.Store(uint64(len(missing)))
 		k.looked.Store(uint64(upTo))
 		work.Left(ctx, amount(missing))
@@ -125,7 +130,7 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 		}
 		overdue, next := k.overdue(missing, missed)
 		if len(overdue) == 0 {
-			_ = wait.For(ctx, next)
+			_ = wait.For(ctx, max(next, keepShare*took))
 			continue
 		}
 		got, full, err := k.bring(ctx, overdue)

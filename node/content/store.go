@@ -27,32 +27,27 @@ type Store struct {
 
 	opened time.Time
 
-	mu      sync.Mutex
-	round   uint32 // counts collections
-	touched map[brief]touch
+	mu sync.Mutex
+	// When content was put or found last, in seconds since opened: after the last collection, and
+	// between that and the one before it.
+	touched, earlier map[brief]uint32
 }
 
-// brief is the beginning of a digest, which takes a quarter of the memory. If two blobs
+// brief is the beginning of a digest, which takes an eighth of the memory. If two blobs
 // have the same one, either counts as touched with the other, and is kept a little longer.
-type brief uint64
+type brief uint32
 
-func briefOf(d manifest.Digest) brief { return brief(binary.BigEndian.Uint64(d[:8])) }
-
-// touch is when content was put or found last.
-type touch struct {
-	round   uint32
-	seconds uint32 // since the store was opened
-}
+func briefOf(d manifest.Digest) brief { return brief(binary.BigEndian.Uint32(d[:4])) }
 
 // NewStore makes a Store from its parts.
 func NewStore(s *blob.Store, dropped *Dropped) *Store {
-	return &Store{Store: s, Dropped: dropped, opened: time.Now(), touched: map[brief]touch{}}
+	return &Store{Store: s, Dropped: dropped, opened: time.Now(), touched: map[brief]uint32{}}
 }
 
 func (b *Store) Touch(d manifest.Digest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.touched[briefOf(d)] = touch{round: b.round, seconds: uint32(time.Since(b.opened) / time.Second)}
+	b.touched[briefOf(d)] = uint32(time.Since(b.opened) / time.Second)
 	b.Dropped.forget(d)
 }
 
@@ -64,8 +59,16 @@ func (b *Store) usedWithin(d manifest.Digest, within time.Duration) bool {
 }
 
 func (b *Store) usedWithinLocked(d manifest.Digest, within time.Duration) bool {
-	t, ok := b.touched[briefOf(d)]
-	return ok && time.Since(b.opened)-time.Duration(t.seconds)*time.Second <= within
+	seconds, ok := b.lastTouch(d)
+	return ok && time.Since(b.opened)-time.Duration(seconds)*time.Second <= within
+}
+
+// lastTouch returns when recent content was touched. mu is held.
+func (b *Store) lastTouch(d manifest.Digest) (seconds uint32, ok bool) {
+	if seconds, ok = b.touched[briefOf(d)]; !ok {
+		seconds, ok = b.earlier[briefOf(d)]
+	}
+	return seconds, ok
 }
 
 // drop marks content that nothing but the history needs, so that the next collection
@@ -113,8 +116,8 @@ func (b *Store) Has(d manifest.Digest) bool {
 func (b *Store) recent(d manifest.Digest) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	t, ok := b.touched[briefOf(d)]
-	return ok && b.round-t.round <= 1
+	_, ok := b.lastTouch(d)
+	return ok
 }
 
 // age starts the time until the next cleanup, and forgets blobs that are not recent any
@@ -122,14 +125,7 @@ func (b *Store) recent(d manifest.Digest) bool {
 func (b *Store) age() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.round++
-	recent := map[brief]touch{} // a new one, because a map keeps its memory when its content is deleted
-	for d, t := range b.touched {
-		if b.round-t.round <= 1 {
-			recent[d] = t
-		}
-	}
-	b.touched = recent
+	b.earlier, b.touched = b.touched, map[brief]uint32{}
 }
 
 // Open opens the blob store of a data directory.
