@@ -334,7 +334,7 @@ func (n *Node) wire() {
 	n.upkeep = n.newUpkeep()
 	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.slog}
 	n.steering = &leader.VoterControl{
-		Self: n.file.Node, Group: n.log, Peers: n.peers, Now: time.Now, Logger: n.slog,
+		Self: n.file.Node, Group: n.clusterLog(), Peers: n.peers, Now: time.Now, Logger: n.slog,
 		Lacks:  n.keeper.LacksBlobs,
 		Policy: n.settings.votes,
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/gatesync/gatesync/node/report"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -120,16 +121,16 @@ func (n *Node) start(s *stages) {
 	if len(n.cfg.Seeds) > 0 {
 		s.run("seeds", time.Second, (&peers.Seeds{Addresses: n.cfg.Seeds, Dial: n.server, Peers: n.peers, Logger: n.slog}).Run)
 	}
-	s.run("announcements", time.Second, (&peers.Announcer{Self: n.self(), Log: n.log, Logger: n.slog}).Run)
+	s.run("announcements", time.Second, (&peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.slog}).Run)
 	s.run("membership", time.Second, n.steering.Run)
-	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.log, Peers: n.peers, Fit: n.trees.MaySteward, Logger: n.slog}).Run)
+	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward, Logger: n.slog}).Run)
 	s.run("pushers", time.Second, n.pushers().Run)
 	s.run("rollouts", time.Second, n.rollouts().Run)
 	s.run("formats", time.Second, n.format.Run)
 	s.run("compression", time.Second, func(ctx context.Context) error { return n.blobs.CompressLater(ctx, n.log) })
-	s.run("upgrade", time.Second, (&leader.FormatUpgrade{Self: n.file.Node, Log: n.log, Logger: n.slog}).Run)
+	s.run("upgrade", time.Second, (&leader.FormatUpgrade{Self: n.file.Node, Log: n.clusterLog(), Logger: n.slog}).Run)
 	s.run("certificate", time.Second, n.renewer().Run).flushes()
-	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.log, Certs: n.report.Certificates, Logger: n.slog}).Run)
+	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.report.Certificates, Logger: n.slog}).Run)
 	s.run("memory", time.Second, n.memory.run)
 	s.run("settings", time.Second, n.reloadSettings)
 	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
@@ -141,6 +142,7 @@ func (n *Node) start(s *stages) {
 		return
 	}
 	s.run("states of the trees", time.Second, n.trees.Observe)
+	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)
 	s.run("last hour", time.Second, n.report.RecordLastHour)
 	s.run("keeper", time.Second, n.keeper.Run).flushes()
@@ -156,6 +158,9 @@ func (n *Node) start(s *stages) {
 	}
 	s.run("local socket", time.Second, n.serveLocal)
 }
+
+// clusterLog returns the log for parts that a change of files need not wake.
+func (n *Node) clusterLog() raftstore.WithoutFiles { return raftstore.WithoutFiles{Store: n.log} }
 
 func (n *Node) janitor() *content.Cleanup {
 	return &content.Cleanup{
@@ -184,7 +189,7 @@ func (n *Node) serveLocal(ctx context.Context) error {
 func (n *Node) renewer() *certificates.Renewer {
 	return &certificates.Renewer{
 		Identity: n.identity, Files: datadir.IdentityFiles(n.cfg), OwnPKI: n.cfg.TLS.Own(), Dial: n.server, Now: time.Now, Logger: n.slog,
-		Log: n.log, LogRead: n.members.LogRead, Prune: n.server.Prune, Reload: n.renew, Life: n.cfg.TLS.Lifetime.Std(),
+		Log: n.clusterLog(), LogRead: n.members.LogRead, Prune: n.server.Prune, Reload: n.renew, Life: n.cfg.TLS.Lifetime.Std(),
 		Others: n.members.OtherIDs, Sign: n.selfSigner().SignWith(n.signer(), n.members.LogRead),
 	}
 }

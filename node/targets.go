@@ -42,6 +42,6 @@ func (n *Node) openOrFetch(ctx context.Context, ref manifest.BlobRef) (io.ReadCl
 // pushers makes the duty that names the pushers of the targets.
 func (n *Node) pushers() *leader.TargetPushers {
 	return &leader.TargetPushers{
-		Self: n.file.Node, Log: n.log, Peers: n.peers, Own: n.report.PushedTo, Visit: n.opts.Visit, Logger: n.slog, Now: time.Now,
+		Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Own: n.report.PushedTo, Visit: n.opts.Visit, Logger: n.slog, Now: time.Now,
 	}
 }

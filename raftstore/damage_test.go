@@ -59,7 +59,7 @@ func replay(t testing.TB, dir string) (state []byte, err error) {
 	if err := s.whole(kept); err != nil {
 		return nil, promised(err)
 	}
-	f := &fsm{machine: machine.NewMachine(), moved: func() {}}
+	f := &fsm{machine: machine.NewMachine(), moved: func(bool) {}}
 	list, err := kept.List()
 	if err != nil {
 		return nil, err

@@ -19,11 +19,11 @@ import (
 type fsm struct {
 	machine *machine.Machine
 	mu      sync.Mutex
-	resumed uint64        // the machine has applied the entries up to this one (resume), and Raft brings them again
-	brought uint64        // index of the newest entry that Raft has brought
-	applied atomic.Uint64 // index of the newest entry that the machine has seen
-	moved   func()        // called after each entry
-	ahead   func(uint32)  // called when the log has a format that this version does not know
+	resumed uint64               // the machine has applied the entries up to this one (resume), and Raft brings them again
+	brought uint64               // index of the newest entry that Raft has brought
+	applied atomic.Uint64        // index of the newest entry that the machine has seen
+	moved   func(changeset bool) // called after each entry
+	ahead   func(uint32)         // called when the log has a format that this version does not know
 }
 
 // Apply implements raft.FSM; its answer is a *pb.Outcome.
@@ -43,7 +43,7 @@ func (f *fsm) apply(l *raft.Log) *pb.Outcome {
 		f.ahead(n) // the index does not advance, because the machine has stopped
 		return out
 	}
-	f.reached(l.Index)
+	f.reached(l.Index, out.GetResult() != nil)
 	return out
 }
 
@@ -65,12 +65,12 @@ func (f *fsm) configure(index uint64, c raft.Configuration) {
 		}
 	}
 	f.machine.SetVoters(voters)
-	f.reached(index)
+	f.reached(index, false)
 }
 
-func (f *fsm) reached(index uint64) {
+func (f *fsm) reached(index uint64, changeset bool) {
 	f.applied.Store(index)
-	f.moved()
+	f.moved(changeset)
 }
 
 // Snapshot implements raft.FSM. It is quick: Apply waits for it.
@@ -103,7 +103,7 @@ func (f *fsm) Restore(in io.ReadCloser) error {
 		return err
 	}
 	f.resumed, f.brought = 0, binary.BigEndian.Uint64(index[:])
-	f.reached(f.brought)
+	f.reached(f.brought, false)
 	return nil
 }
 

@@ -442,7 +442,7 @@ func unseal(e *raft.Log) bool {
 }
 
 func checksum(e *raft.Log) uint64 {
-	b := make([]byte, 0, 32+len(e.Extensions)+len(e.Data))
+	b := make([]byte, 0, 32+len(e.Extensions))
 	b = append(b, byte(e.Type))
 	b = binary.AppendUvarint(b, e.Term)
 	var at int64
@@ -452,5 +452,5 @@ func checksum(e *raft.Log) uint64 {
 	b = binary.AppendVarint(b, at)
 	b = binary.AppendUvarint(b, uint64(len(e.Extensions)))
 	b = append(b, e.Extensions...)
-	return sealed.Checksum(bucketLogs, indexKey(e.Index), append(b, e.Data...))
+	return sealed.Checksum(bucketLogs, indexKey(e.Index), b, e.Data)
 }

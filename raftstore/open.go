@@ -182,7 +182,7 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 		slots: make(chan struct{}, maxInside), closing: make(chan struct{}), damaged: make(chan struct{}),
 		outdated: make(chan uint32, 1), failed: make(chan error, 1),
 	}
-	s.fsm = &fsm{machine: s.machine, moved: func() { s.applied.signal(); s.watchers.notify() }, ahead: s.fellBehind}
+	s.fsm = &fsm{machine: s.machine, moved: func(changeset bool) { s.applied.signal(); s.watchers.notifyOf(changeset) }, ahead: s.fellBehind}
 	s.logs = &watchedLogs{logs: wrap(disk)}
 	s.stable = &steadfast{
 		StableStore: cfg.saves(guardedStable{disk, s}), log: s.log, closing: s.closing, failed: s.failed, fence: func() { s.stream.fence(termNotSaved) },

@@ -63,7 +63,7 @@ func Replay(dir string, upTo, mark uint64, tail func(Tailing)) (r Replayed, err 
 	defer func() { err = errors.Join(err, disk.Close()) }()
 	r.Machine = machine.NewMachine()
 	newer := uint32(0)
-	f := &fsm{machine: r.Machine, moved: func() {}, ahead: func(n uint32) { newer = n }}
+	f := &fsm{machine: r.Machine, moved: func(bool) {}, ahead: func(n uint32) { newer = n }}
 	if err := r.restore(dir, f); err != nil {
 		return r, err
 	}

@@ -71,7 +71,7 @@ func TestASnapshotThatCannotBeReadIsNotDamaged(t *testing.T) {
 		}
 		if c.refused {
 			kept.SnapshotStore = &refusingSnapshots{inner, c.err, 1}
-			fsm := &fsm{machine: machine.NewMachine(), moved: func() {}}
+			fsm := &fsm{machine: machine.NewMachine(), moved: func(bool) {}}
 			if err := new(Replayed).restoreFrom(kept, fsm); !errors.Is(err, c.err) {
 				t.Errorf("%v: a replay goes on: %v", c.err, err)
 			}

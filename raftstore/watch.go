@@ -6,22 +6,28 @@ import "sync"
 // one slot, so that several changes may wake it once.
 type watchers struct {
 	mu  sync.Mutex
-	all map[chan struct{}]struct{}
+	all map[chan struct{}]bool // true: also for changes of files
 }
 
 // Watch returns a channel that becomes readable after each applied entry,
 // restored snapshot and change of leader; several may be told as one. stop ends
 // it; the channel is never closed.
-func (s *Store) Watch() (ch <-chan struct{}, stop func()) { return s.watchers.add() }
+func (s *Store) Watch() (ch <-chan struct{}, stop func()) { return s.watchers.add(true) }
 
-func (w *watchers) add() (<-chan struct{}, func()) {
+// WithoutFiles is a Store for those who look after the cluster and not after its files.
+type WithoutFiles struct{ *Store }
+
+// Watch is the Store's, but no changeset makes the channel readable.
+func (s WithoutFiles) Watch() (ch <-chan struct{}, stop func()) { return s.watchers.add(false) }
+
+func (w *watchers) add(files bool) (<-chan struct{}, func()) {
 	ch := make(chan struct{}, 1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.all == nil {
-		w.all = make(map[chan struct{}]struct{})
+		w.all = make(map[chan struct{}]bool)
 	}
-	w.all[ch] = struct{}{}
+	w.all[ch] = files
 	return ch, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -29,10 +35,15 @@ func (w *watchers) add() (<-chan struct{}, func()) {
 	}
 }
 
-func (w *watchers) notify() {
+func (w *watchers) notify() { w.notifyOf(false) }
+
+func (w *watchers) notifyOf(changeset bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for ch := range w.all {
+	for ch, files := range w.all {
+		if changeset && !files {
+			continue
+		}
 		select {
 		case ch <- struct{}{}:
 		default: // it was woken already

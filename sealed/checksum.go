@@ -52,8 +52,10 @@ func Unwrap(bucket, key, stored []byte) (value []byte, ok bool) {
 	return value, ok
 }
 
-// Checksum returns the checksum that Wrap adds.
-func Checksum(bucket, key, value []byte) uint64 { return checksum(bucket, key, value) }
+// Checksum returns the checksum that Wrap adds, of a value in two parts.
+func Checksum(bucket, key, head, rest []byte) uint64 {
+	return crc64.Update(checksum(bucket, key, head), table, rest)
+}
 
 // seal describes the whole content of a file: the number of all values and the sum of their checksums.
 // The sum does not depend on the order of the changes.

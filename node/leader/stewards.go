@@ -21,7 +21,7 @@ const stewardDead = 4 * time.Second
 // present state each time, so a change of leaders loses nothing.
 type StewardControl struct {
 	Self   cluster.NodeID
-	Log    *raftstore.Store
+	Log    raftstore.WithoutFiles
 	Peers  *peers.Heartbeats
 	Fit    func(tree string) bool // reports whether this node's root of a tree works
 	Logger *slog.Logger

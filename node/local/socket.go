@@ -89,6 +89,10 @@ func (e *HungError) Error() string {
 	return fmt.Sprintf("%s runs and %s: look at its log, its disks and the machine's load; `gatesync doctor` says more", who, answers)
 }
 
+// window is how much may be under way. Without a fixed one, gRPC measures the socket with a
+// ping for each message.
+const window = 4 * Piece
+
 // Dial connects to the daemon of a data directory. It returns a *NotRunningError if there
 // is none, and a *HungError if the daemon does not answer. Later calls also fail with a
 // *HungError when the daemon stops answering meanwhile.
@@ -103,6 +107,7 @@ func Dial(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: answerWithin}),
+		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 		grpc.WithChainUnaryInterceptor(hungUnary(dir)),
 		grpc.WithChainStreamInterceptor(hungStream(dir)),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dialSocket(ctx, dir) }))
@@ -139,6 +144,7 @@ func answers(ctx context.Context, conn *grpc.ClientConn) bool {
 func ServerOptions() []grpc.ServerOption {
 	return append(transport.StatusServerOptions(),
 		grpc.ConnectionTimeout(answerWithin),
+		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingEvery / 2}))
 }
 

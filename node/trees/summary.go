@@ -3,9 +3,11 @@ package trees
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // summary has figures about the entries that the disk of a tree agrees with.
@@ -86,4 +88,22 @@ func HeldCount(st loop.Status) int {
 		n++
 	}
 	return n
+}
+
+// summaryShare bounds the cost of KeepSummaries. It pauses this many times as long as it works.
+const summaryShare = 10
+
+// KeepSummaries sums up the trees until ctx ends, so that little is left to do when somebody asks.
+func (s *Set) KeepSummaries(ctx context.Context) error {
+	for {
+		begun := time.Now()
+		for _, t := range s.All() {
+			try, cancel := context.WithTimeout(ctx, statesEvery) // whoever asks waits behind this
+			_, _ = t.Summarize(try)                              // and gets the error again
+			cancel()
+		}
+		if wait.For(ctx, max(statesEvery, summaryShare*time.Since(begun))) != nil {
+			return nil
+		}
+	}
 }
