@@ -86,18 +86,19 @@ func (r *Renewer) Run(ctx context.Context) error {
 			err = r.look(ctx)
 		case <-ch:
 			if r.failures > 0 {
-				continue // writes change the log all the time, and must not shorten the pause
+				continue // a change of the log must not shorten the pause
 			}
 			pulse.Works(ctx, pulse.Short)
 			now, read := r.Log.Authorities(), r.LogRead()
 			if reflect.DeepEqual(now, r.followed) && !r.due() {
 				continue // most changes of the log do not concern certificates
 			}
-			if err = r.follow(ctx); err == nil {
-				if read {
-					r.followed = now
-				}
-				continue
+			planned := renewalTime(r.Identity)
+			if err = r.follow(ctx); err == nil && read {
+				r.followed = now
+			}
+			if err == nil && renewalTime(r.Identity).Equal(planned) {
+				continue // otherwise the next look is planned anew, because it may have to come sooner
 			}
 		}
 		pause := r.pause(err)
