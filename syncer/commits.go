@@ -2,7 +2,6 @@ package syncer
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -59,7 +58,7 @@ func (s *Syncer) readLog() int {
 			break // committed after the view, so it belongs to the next call
 		}
 		if !s.logRead {
-			c.Changes = s.news(c)
+			c.Changes = s.initial.News(c)
 		}
 		ev.Commits = append(ev.Commits, c)
 	}
@@ -86,17 +85,4 @@ func (s *Syncer) lately(upTo manifest.Revision) (lately []manifest.Commit) {
 		break
 	}
 	return lately
-}
-
-// news returns the changes of a commit that are news to the state with which this
-// run began. For a joiner, revisions from before it joined are no news. A file
-// that was once committed and removed is as unknown as any other file.
-func (s *Syncer) news(c manifest.Commit) []manifest.Committed {
-	if s.initial.Joiner && !s.initial.Begun {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(c.Changes), func(ch manifest.Committed) bool {
-		a, ok := s.initial.Ancestors.Get(ch.Path)
-		return ok && a.Revision >= c.Revision
-	})
 }

@@ -246,7 +246,7 @@ func (n *node) readLog() {
 			break
 		}
 		if !r.read {
-			c.Changes = r.news(c)
+			c.Changes = r.began.News(c)
 		}
 		ev.Commits = append(ev.Commits, c)
 	}
@@ -263,15 +263,4 @@ func (n *node) lately() (lately []manifest.Commit) {
 		}
 	}
 	return lately
-}
-
-// news returns the changes of a commit that are new to the saved state, as the syncer does.
-func (r *reader) news(c manifest.Commit) []manifest.Committed {
-	if r.began.Joiner && !r.began.Begun {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(c.Changes), func(ch manifest.Committed) bool {
-		a, ok := r.began.Ancestors.Get(ch.Path)
-		return ok && a.Revision >= c.Revision
-	})
 }

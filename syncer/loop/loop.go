@@ -49,52 +49,6 @@ func DefaultConfig(self, tree string) Config {
 	}
 }
 
-// State survives a restart. The executor loads it and passes it to New.
-type State struct {
-	Ancestors *AncestorMap // nil: none
-	Notes     map[manifest.Path]Note
-	// Joiner: this tree has never agreed with the log, so the cluster does not know
-	// its files.
-	Joiner bool
-	// Lost, with Joiner: it did agree, and the records of that are lost. Everything
-	// that differs from the log is held, because the newer side is unknown.
-	Lost bool
-	// Aside, with Joiner: files that the log does not have are kept aside instead of
-	// being held, because they belong to an earlier incarnation of the cluster.
-	Aside bool
-	// Closed: the tree took no edits in the last run. Edits made then are held, even
-	// if the tree takes edits now.
-	Closed bool
-	// Followed: the disk has followed every revision up to this one, as the last
-	// Follow said.
-	Followed manifest.Revision
-	// Begun, with Joiner: changes may have been proposed or materialized since the
-	// node joined. The log was at Followed then, and later revisions are news to the
-	// disk.
-	Begun bool
-	// Reached: the disk may hold revisions up to this one, as the last Apply said.
-	Reached manifest.Revision
-	// SameBoot: the machine has not lost power since the last Follow, so the disk
-	// still holds everything that was seen on it.
-	SameBoot bool
-	// MountsKnown: the ancestors say which files were mounted, as since the last Follow.
-	// Earlier versions did not record it.
-	MountsKnown bool
-}
-
-// Floor returns the revision that the log must reach before it says anything about
-// this disk. After a restart Raft replays older revisions first.
-func (st State) Floor() manifest.Revision {
-	floor := max(st.Followed, st.Reached)
-	if st.Ancestors != nil {
-		st.Ancestors.All(func(_ manifest.Path, a Ancestor) bool {
-			floor = max(floor, a.Revision)
-			return true
-		})
-	}
-	return floor
-}
-
 // Loop decides what is to be done for one tree. It is pure: Handle takes what happened
 // and returns what to do. One goroutine at a time may use it.
 //
