@@ -13,13 +13,14 @@
 //     sends short sums of them (the signature). The sender refers to the chunks that
 //     are in the new version, too. The new bytes are compressed with zstd. For small
 //     files the old bytes serve as the dictionary, as deflate does it in `rsync -z`.
+//     A Group compresses the new bytes of many small files together instead.
 //   - Pack and Unpack are for a receiver that has nothing similar. They use zstd alone.
 //
 // # What it promises
 //
 //   - Patch(old, Encode(Sign(old), new)) returns new, unless two chunks have the same
-//     48 bits of sums. The caller must therefore compare the digest of the result, and
-//     send the whole content if it differs.
+//     sum of 48 bits, or of 24 in a brief signature. The caller must therefore compare
+//     the digest of the result, and send the whole content if it differs.
 //   - Whatever the input is, no more memory is allocated and no more output is written
 //     than the caller allows. Every decoder is told the size of its result, and fails
 //     with ErrMalformed before it exceeds it.

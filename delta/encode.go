@@ -86,7 +86,7 @@ func (c *Codec) Encode(sig Signature, content []byte) ([]byte, error) {
 		}
 	}
 	err := chunks(bytes.NewReader(content), int64(len(content)), sig.Average, sig.cutter(c.gear), func(b []byte) error {
-		k := c.sums.of(b)
+		k := sig.shorten(c.sums.of(b))
 		_, known := t.at[k]
 		if known && t.count == 0 { // the current token is one of new bytes
 			literal()
@@ -120,6 +120,14 @@ func (c *Codec) EncodeTo(w io.Writer, sig Signature, r io.Reader, size int64) er
 	if err != nil {
 		return err
 	}
+	if err := c.writeTokens(p, sig, r, size); err != nil {
+		return err
+	}
+	return p.Close()
+}
+
+// writeTokens writes tokens that are followed by their new bytes.
+func (c *Codec) writeTokens(w io.Writer, sig Signature, r io.Reader, size int64) error {
 	t := sig.tokens()
 	var out, fresh []byte
 	literal := func() error {
@@ -127,12 +135,12 @@ func (c *Codec) EncodeTo(w io.Writer, sig Signature, r io.Reader, size int64) er
 			return nil
 		}
 		out = binary.AppendUvarint(out, uint64(len(fresh))<<1)
-		_, err := p.Write(append(out, fresh...))
+		_, err := w.Write(append(out, fresh...))
 		out, fresh = out[:0], fresh[:0]
 		return err
 	}
-	err = chunks(r, size, sig.Average, sig.cutter(c.gear), func(b []byte) error {
-		k := c.sums.of(b)
+	err := chunks(r, size, sig.Average, sig.cutter(c.gear), func(b []byte) error {
+		k := sig.shorten(c.sums.of(b))
 		_, known := t.at[k]
 		if known && t.count == 0 {
 			if err := literal(); err != nil {
@@ -143,7 +151,7 @@ func (c *Codec) EncodeTo(w io.Writer, sig Signature, r io.Reader, size int64) er
 			if len(out) < 4<<10 {
 				return nil
 			}
-			_, err := p.Write(out)
+			_, err := w.Write(out)
 			out = out[:0]
 			return err
 		}
@@ -159,12 +167,8 @@ func (c *Codec) EncodeTo(w io.Writer, sig Signature, r io.Reader, size int64) er
 	}
 	out = t.flush(out)
 	if len(fresh) > 0 {
-		err = literal()
-	} else {
-		_, err = p.Write(out)
+		return literal()
 	}
-	if err != nil {
-		return err
-	}
-	return p.Close()
+	_, err = w.Write(out)
+	return err
 }

@@ -11,6 +11,7 @@ func FuzzSignature(f *testing.F) {
 	c := delta.NewCodec()
 	sig, _, _ := c.Sign(bytes.NewReader(noise(1, 5000)), 5000, nil)
 	f.Add(sig.Append(nil), noise(2, 3000))
+	f.Add(sig.Brief().Append(nil), noise(1, 3000))
 	f.Fuzz(func(t *testing.T, b, content []byte) {
 		sig, err := delta.ParseSignature(b)
 		if err != nil {
@@ -51,6 +52,13 @@ func FuzzPatch(f *testing.F) {
 		if out, err := c.Patch(base, b, int(size)); err == nil && len(out) != int(size) {
 			t.Fatalf("%d bytes instead of %d", len(out), size)
 		}
+		_ = c.PatchGroup(b, func(next func(delta.Base, int64) ([]byte, error)) error {
+			out, err := next(base, int64(size))
+			if len(out) > int(size) || err == nil && len(out) != int(size) {
+				t.Fatalf("%v: %d bytes instead of %d", err, len(out), size)
+			}
+			return err
+		})
 		var out bytes.Buffer
 		if err := c.PatchTo(&out, base, bytes.NewReader(b), int64(size)); out.Len() > int(size) || err == nil && out.Len() != int(size) {
 			t.Fatalf("%v: %d bytes instead of %d", err, out.Len(), size)

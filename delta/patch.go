@@ -3,6 +3,7 @@ package delta
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -115,36 +116,44 @@ func readAt(base io.ReaderAt, b []byte, off int64) error {
 func (c *Codec) PatchTo(w io.Writer, base Base, delta io.Reader, size int64) error {
 	return c.withDecoder(delta, func(r io.Reader) error {
 		in := bufio.NewReaderSize(r, 64<<10)
-		buf := make([]byte, min(128<<10, max(size, 1)))
-		var behind uint64
-		for left := size; ; {
-			fresh, first, count, err := readToken(in, &behind)
-			if errors.Is(err, io.EOF) && left == 0 {
-				return nil
-			}
-			if err != nil {
-				return malformed(err)
-			}
-			var from io.Reader = in
-			length := int64(fresh)
-			if count > 0 {
-				var off int64
-				if off, length, err = base.span(first, count); err != nil {
-					return err
-				}
-				from = io.NewSectionReader(base, off, length)
-			}
-			if length < 0 || length > left {
-				return fmt.Errorf("%w: more than %d bytes", ErrMalformed, size)
-			}
-			n, err := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{io.LimitReader(from, length)}, buf)
-			if err != nil {
+		if err := followTokens(w, base, in, size, make([]byte, min(128<<10, max(size, 1)))); err != nil {
+			return err
+		}
+		if _, err := in.ReadByte(); !errors.Is(err, io.EOF) {
+			return cmp.Or(err, fmt.Errorf("%w: more than %d bytes", ErrMalformed, size))
+		}
+		return nil
+	})
+}
+
+// followTokens reads what writeTokens wrote, until it has written size bytes.
+func followTokens(w io.Writer, base Base, in *bufio.Reader, size int64, buf []byte) error {
+	var behind uint64
+	for left := size; left > 0; {
+		fresh, first, count, err := readToken(in, &behind)
+		if err != nil {
+			return malformed(err)
+		}
+		var from io.Reader = in
+		length := int64(fresh)
+		if count > 0 {
+			var off int64
+			if off, length, err = base.span(first, count); err != nil {
 				return err
 			}
-			if n < length {
-				return fmt.Errorf("%w: %d bytes are missing", ErrMalformed, length-n)
-			}
-			left -= length
+			from = io.NewSectionReader(base, off, length)
 		}
-	})
+		if length < 0 || length > left {
+			return fmt.Errorf("%w: more than %d bytes", ErrMalformed, size)
+		}
+		n, err := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{io.LimitReader(from, length)}, buf)
+		if err != nil {
+			return err
+		}
+		if n < length {
+			return fmt.Errorf("%w: %d bytes are missing", ErrMalformed, length-n)
+		}
+		left -= length
+	}
+	return nil
 }

@@ -8,11 +8,16 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+	"slices"
 )
 
 const (
 	// sumSize is the length of the sum of one chunk.
 	sumSize = 6
+	// briefSum is that length in a brief signature, which has briefChunks at most. A new chunk is
+	// taken for one of them once in 130,000 times.
+	briefSum    = 3
+	briefChunks = 128
 	// MaxChunks bounds a signature. It is enough for 1 TiB in the longest chunks.
 	MaxChunks = 1 << 26
 )
@@ -44,7 +49,33 @@ func (m sums) of(b []byte) (s sum) {
 type Signature struct {
 	Average int  // length of the chunks
 	archive bool // cut by a ZipCutter; on the wire, the average is odd then
+	brief   bool // the sums are short; on the wire, 2 is added to the average then
 	sums    []sum
+}
+
+// Brief returns a signature with shorter sums, if it has few. Older senders do not understand it.
+func (s Signature) Brief() Signature {
+	if len(s.sums) > briefChunks {
+		return s
+	}
+	s.brief, s.sums = true, slices.Clone(s.sums)
+	for i, c := range s.sums {
+		s.sums[i] = s.shorten(c)
+	}
+	return s
+}
+
+func (s Signature) sumSize() int {
+	if s.brief {
+		return briefSum
+	}
+	return sumSize
+}
+
+// shorten returns the part of a sum that the signature has.
+func (s Signature) shorten(c sum) sum {
+	clear(c[s.sumSize():])
+	return c
 }
 
 // cutter returns the function that cuts a new version as the old one was.
@@ -65,9 +96,12 @@ func (s Signature) Append(b []byte) []byte {
 	if s.archive {
 		avg |= 1
 	}
+	if s.brief {
+		avg |= 2
+	}
 	b = binary.AppendUvarint(b, avg)
 	for _, c := range s.sums {
-		b = append(b, c[:]...)
+		b = append(b, c[:s.sumSize()]...)
 	}
 	return b
 }
@@ -75,14 +109,15 @@ func (s Signature) Append(b []byte) []byte {
 // ParseSignature reads what Append wrote.
 func ParseSignature(b []byte) (Signature, error) {
 	avg, n := binary.Uvarint(b)
-	archive := avg&1 == 1
-	avg &^= 1
-	if n <= 0 || avg < minAverage || avg > maxAverage || avg&(avg-1) != 0 || (len(b)-n)%sumSize != 0 {
+	s := Signature{archive: avg&1 != 0, brief: avg&2 != 0}
+	size := s.sumSize()
+	avg &^= 3
+	if n <= 0 || avg < minAverage || avg > maxAverage || avg&(avg-1) != 0 || (len(b)-n)%size != 0 {
 		return Signature{}, fmt.Errorf("%w: no signature", ErrMalformed)
 	}
-	s := Signature{Average: int(avg), archive: archive, sums: make([]sum, (len(b)-n)/sumSize)}
+	s.Average, s.sums = int(avg), make([]sum, (len(b)-n)/size)
 	for i := range s.sums {
-		copy(s.sums[i][:], b[n+i*sumSize:])
+		copy(s.sums[i][:size], b[n+i*size:])
 	}
 	return s, nil
 }

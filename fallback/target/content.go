@@ -16,6 +16,7 @@ const (
 	howAgainst = 2 // zstd with the old version as its dictionary
 	howDelta   = 3 // a delta of package delta, for the signature of the old version
 	howOver    = 4 // blocks.Delta, compressed, for an old version that the source knows
+	howDeltas  = 5 // a delta.Group, for the signatures of several small files
 )
 
 // dataReader reads the frames of streamed content up to their end.

@@ -35,8 +35,9 @@
 //     end that is silent for 30 seconds is given up.
 //   - Memory is bounded. Every declared size is checked before it is used.
 //
-// Files: link.go is the stream. push.go and pushcontent.go are the end of the source, and
-// folder.go, folderfile.go, early.go, digests.go and versions.go read a folder for it.
+// Files: link.go is the stream. push.go, pushcompare.go and pushcontent.go are the end of the
+// source. folder.go, folderfile.go, early.go, digests.go and versions.go read a folder for it, and
+// sums.go remembers what it has pushed.
 // receiver.go, receivetree.go, receiveunchanged.go, receivecompare.go, receiveask.go,
 // receivecontent.go and receivelarge.go are the end of the target, and plan.go decides, as a pure
 // function, what happens there. Both ends use ahead.go to list a tree, and footprint.go to find

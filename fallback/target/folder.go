@@ -138,6 +138,14 @@ func (f *Folder) noteRoot(rules []byte, k knownRoot) {
 	_ = k.write(f.rootFile()) // the next push takes longer without it
 }
 
+// sumsFile implements recaller.
+func (f *Folder) sumsFile() string {
+	if f.digests.file == "" {
+		return ""
+	}
+	return f.digests.file + ".sums"
+}
+
 func (f *Folder) rootFile() string { return f.digests.file + ".root" }
 
 // folderScan is one walk of a folder.

@@ -2,16 +2,16 @@ package target
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -55,7 +55,7 @@ func Push(ctx context.Context, conn io.ReadWriteCloser, src Source, o Options) (
 	}
 	for _, p := range pairs {
 		in, out := l.in.Load(), l.out.Load()
-		x := &treePush{ctx: ctx, l: l, src: src, o: o, tree: p.from, to: p.to, early: welcome.GetLooksEarly()}
+		x := &treePush{ctx: ctx, l: l, src: src, o: o, tree: p.from, to: p.to, welcome: welcome, codec: delta.NewCodec()}
 		sum, err := x.run()
 		if err != nil {
 			return done, err
@@ -105,7 +105,7 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 	err := l.send(frameHello, &pb.PushHello{
 		Protocol: protocol, Version: o.Version, Token: o.TokenID, Secret: o.Secret,
 		Cluster: o.Cluster, Incarnation: o.Incarnation, Epoch: o.Epoch, Revision: o.Revision, Target: o.Target, Targets: o.Targets,
-		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true,
+		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe
@@ -174,8 +174,9 @@ type treePush struct {
 	o    Options
 	tree string
 	to   *pb.PushTarget
-	// early is set if the target can read its tree while this end reads the source.
-	early bool
+
+	welcome *pb.PushWelcome // says what the target understands
+	codec   *delta.Codec
 
 	root    knownRoot          // of want
 	want    *manifest.Manifest // nil until it is needed, if the folder has not changed
@@ -188,7 +189,7 @@ type treePush struct {
 func (x *treePush) run() (Summary, error) {
 	x.sum.Tree = printable(x.to.GetName())
 	x.progress(Progress{Phase: "look"})
-	if x.early {
+	if x.welcome.GetLooksEarly() {
 		if err := x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName()}); err != nil {
 			return x.sum, err
 		}
@@ -196,24 +197,31 @@ func (x *treePush) run() (Summary, error) {
 	if err := x.findRoot(); err != nil {
 		return x.sum, err
 	}
-	nonce := make([]byte, 16)
-	_, _ = rand.Read(nonce) // never fails (crypto/rand)
-	err := x.l.send(frameTree, &pb.PushTree{
-		Name: x.to.GetName(), RootDigest: x.root.Root, Nonce: nonce, Entries: x.root.Entries, Bytes: uint64(x.root.Bytes),
-	})
-	if cerr := x.compare(nonce); cerr != nil { // a refusal explains more than a broken pipe
-		return x.sum, cerr
-	}
+	earlier := loadPushedSums(x.src)
+	err := x.exchange(earlier)
 	if err != nil {
-		return x.sum, err
+		earlier.forget()
+	} else if !x.o.DryRun {
+		earlier.save()
 	}
-	if err := x.sendWants(); err != nil {
-		return x.sum, err
-	}
-	err = x.sendContent()
 	x.sum.Lines = append(x.sum.Lines, x.skipped...)
 	slices.SortStableFunc(x.sum.Lines, func(a, b Line) int { return manifest.Compare(a.Path, b.Path) })
 	return x.sum, err
+}
+
+// exchange compares the tree with that of the target, and sends what differs.
+func (x *treePush) exchange(earlier *pushedSums) error {
+	err := x.l.send(frameTree, &pb.PushTree{
+		Name: x.to.GetName(), RootDigest: x.root.Root, Entries: x.root.Entries, Bytes: uint64(x.root.Bytes),
+		Nonce: earlier.nonce, Known: earlier.roots(x.root.Root),
+	})
+	if err := cmp.Or(x.compare(earlier), err); err != nil { // a refusal explains more than a broken pipe
+		return err
+	}
+	if err := x.sendWants(); err != nil {
+		return err
+	}
+	return x.sendContent()
 }
 
 func (x *treePush) progress(p Progress) {
@@ -228,6 +236,8 @@ type recaller interface {
 	unchanged(ctx context.Context, rules []byte) (k knownRoot, ok bool)
 	// noteRoot notes the root of what Tree has just returned.
 	noteRoot(rules []byte, k knownRoot)
+	// sumsFile returns where pushedSums are kept, or "".
+	sumsFile() string
 }
 
 // findRoot finds out the root digest of the source. It reads the source if it has changed.
@@ -308,122 +318,6 @@ func (x *treePush) read() error {
 // whyNoMode is the reason for a file or directory that nobody may use. A target cannot
 // keep such a directory current, and takes mode 0 for "the usual mode".
 const whyNoMode = "has no permissions (mode 000); give it some with chmod, and push again"
-
-// compare reads the list of what the target has.
-func (x *treePush) compare(nonce []byte) error {
-	var entries []want // of the source
-	var has []bool     // which of them the target has
-	var at map[uint64]int
-	place, before := uint64(0), uint64(0)
-	for {
-		kind, payload, err := x.l.next()
-		if err != nil {
-			return err
-		}
-		if kind == frameProgress {
-			var m pb.PushProgress
-			if err := parse(payload, &m); err != nil {
-				return err
-			}
-			x.progress(Progress{Phase: "look", Done: int64(m.GetDone())})
-			continue
-		}
-		if err := refusal(kind, payload); err != nil {
-			return err
-		}
-		var m pb.PushHave
-		if kind != frameHave {
-			return fmt.Errorf("%w: a frame of kind %d where a list was expected", ErrProtocol, kind)
-		}
-		if err := parse(payload, &m); err != nil {
-			return err
-		}
-		if m.GetSame() {
-			return nil
-		}
-		if x.want == nil {
-			if err := x.read(); err != nil {
-				return err
-			}
-		}
-		if at == nil {
-			at, entries, has = make(map[uint64]int, x.want.Len()), make([]want, 0, x.want.Len()), make([]bool, x.want.Len())
-			x.want.All(func(p manifest.Path, n manifest.Node) bool {
-				at[sumOf(nonce, p, n.Entry)] = len(entries)
-				entries = append(entries, want{path: p, entry: n.Entry})
-				return true
-			})
-		}
-		for sums := m.GetSums(); len(sums) >= sumSize; sums = sums[sumSize:] {
-			var s uint64
-			for _, b := range sums[:sumSize] {
-				s = s<<8 | uint64(b)
-			}
-			if i, ok := at[s]; ok {
-				has[i] = true
-			} else {
-				x.gone = append(x.gone, place+1-before)
-				before = place + 1
-			}
-			place++
-		}
-		if !m.GetEnd() {
-			continue
-		}
-		for i, w := range entries {
-			if !has[i] {
-				x.wants = append(x.wants, w)
-			}
-		}
-		return nil
-	}
-}
-
-// sendWants sends the differences.
-func (x *treePush) sendWants() error {
-	if src, ok := x.src.(versioned); ok {
-		if old := src.oldVersions(); len(old) > 0 {
-			if err := x.l.write(frameHeartbeat, old); err != nil {
-				return err
-			}
-		}
-	}
-	m, size := &pb.PushWants{}, 0
-	piece := func() error {
-		if size < pieceSize {
-			return nil
-		}
-		err := x.l.writeMsg(frameWants, m)
-		m, size = &pb.PushWants{}, 0
-		return err
-	}
-	for _, g := range x.gone {
-		m.Gone = append(m.Gone, g)
-		size += 4
-		if err := piece(); err != nil {
-			return err
-		}
-	}
-	for _, l := range x.skipped {
-		if l.Path.Unfit() != "" {
-			continue // no target can have it
-		}
-		m.Skip = append(m.Skip, []byte(l.Path))
-		size += len(l.Path) + 4
-		if err := piece(); err != nil {
-			return err
-		}
-	}
-	for _, w := range x.wants {
-		m.Wants = append(m.Wants, &pb.PushWant{Path: []byte(w.path), Entry: proto.FromEntry(w.entry)})
-		size += len(w.path) + 80
-		if err := piece(); err != nil {
-			return err
-		}
-	}
-	m.End = true
-	return x.l.send(frameWants, m)
-}
 
 // takeReport reads a part of the report. more is true if another part follows.
 func (x *treePush) takeReport(m *pb.PushReport) (more bool, err error) {

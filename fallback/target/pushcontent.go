@@ -17,6 +17,8 @@ const (
 	// Files up to groupFile are sent together, in groups of up to groupSize.
 	groupFile = 64 << 10
 	groupSize = 512 << 10
+	// Among fewer changes, the rest of a file says more about its new bytes than the other files do.
+	groupDeltasFrom = 32
 )
 
 // need is a request of the target for content.
@@ -81,7 +83,7 @@ func (x *treePush) sendContent() error {
 		}
 		q.end(err)
 	})
-	s := &contentSender{x: x, codec: delta.NewCodec(), q: q}
+	s := &contentSender{x: x, codec: x.codec, q: q, counted: make([]bool, len(x.wants))}
 	err := s.run()
 	if err != nil {
 		x.l.abort(err)
@@ -157,12 +159,25 @@ func (x *treePush) readAnswers(q *needQueue) error {
 
 // contentSender sends the content of one tree. It is for one goroutine.
 type contentSender struct {
-	x     *treePush
-	codec *delta.Codec
-	q     *needQueue
-	group []uint64
-	body  []byte
-	of    int64 // size of all content that may be requested
+	x       *treePush
+	codec   *delta.Codec
+	q       *needQueue
+	of      int64  // size of all content that may be requested
+	counted []bool // the wants that were sent; after a useless delta one is sent again
+
+	group  []uint64 // wants whose content waits in body
+	body   []byte
+	edited []uint64 // wants whose deltas wait
+	deltas delta.Group
+}
+
+// count notes that the content of a want was sent.
+func (s *contentSender) count(want int) {
+	if !s.counted[want] {
+		s.counted[want] = true
+		s.x.sum.Files++
+		s.x.sum.Content += s.x.wants[want].entry.Size
+	}
 }
 
 func (s *contentSender) run() error {
@@ -174,7 +189,7 @@ func (s *contentSender) run() error {
 	for {
 		n, ok := s.q.take(false)
 		if !ok { // send what is queued, then wait
-			if err := errors.Join(s.flushGroup(), s.x.l.flush()); err != nil {
+			if err := errors.Join(s.flushGroup(), s.flushDeltas(), s.x.l.flush()); err != nil {
 				return err
 			}
 			if n, ok = s.q.take(true); !ok {
@@ -207,8 +222,10 @@ func (s *contentSender) sendOne(n need) error {
 	if _, err := io.ReadFull(r, content); err != nil && ref.Size > 0 || manifest.DigestOf(content) != ref.Digest {
 		return s.void(n, "was written while it was pushed; push again")
 	}
-	s.x.sum.Files++
-	s.x.sum.Content += ref.Size
+	s.count(n.want)
+	if len(n.signature) > 0 && ref.Size <= groupFile && s.x.welcome.GetCompact() && len(s.x.wants) >= groupDeltasFrom {
+		return s.addDelta(n, content)
+	}
 	if n.base.IsZero() && len(n.signature) == 0 && ref.Size <= groupFile {
 		s.group = append(s.group, uint64(n.want))
 		s.body = append(s.body, content...)
@@ -280,6 +297,31 @@ func (s *contentSender) flushGroup() error {
 	return s.x.l.writeMsg(frameContent, m)
 }
 
+func (s *contentSender) addDelta(n need, content []byte) error {
+	sig, err := delta.ParseSignature(n.signature)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrProtocol, err)
+	}
+	s.edited = append(s.edited, uint64(n.want))
+	if err := s.codec.Add(&s.deltas, sig, content); err != nil || s.deltas.Len() < groupFile {
+		return err
+	}
+	return s.flushDeltas()
+}
+
+func (s *contentSender) flushDeltas() error {
+	if len(s.edited) == 0 {
+		return nil
+	}
+	data, err := s.codec.PackGroup(&s.deltas)
+	if err != nil {
+		return err
+	}
+	m := &pb.PushContent{Wants: s.edited, How: howDeltas, Data: data}
+	s.edited = nil
+	return s.x.l.writeMsg(frameContent, m)
+}
+
 func (s *contentSender) void(n need, why string) error {
 	return s.x.l.writeMsg(frameVoid, &pb.PushVoid{Want: uint64(n.want), Why: why})
 }
@@ -337,8 +379,7 @@ func (s *contentSender) stream(n need, r io.Reader, ref manifest.BlobRef) error 
 	if !end.Whole {
 		end.Why = "was written while it was pushed; push again"
 	} else {
-		s.x.sum.Files++
-		s.x.sum.Content += ref.Size
+		s.count(n.want)
 	}
 	return s.x.l.writeMsg(frameEnd, end)
 }

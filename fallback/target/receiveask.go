@@ -33,7 +33,10 @@ func (f *contentReceive) askFor(ctx context.Context, i int) error {
 	if b == nil {
 		return f.x.l.writeMsg(frameNeed, m)
 	}
-	if !b.digest.IsZero() {
+	if f.x.hello.GetBrief() && f.x.wants[i].entry.Size <= groupFile {
+		sig = sig.Brief()
+	}
+	if !b.digest.IsZero() && !b.signed {
 		m.Base = b.digest[:]
 	}
 	f.mu.Lock()

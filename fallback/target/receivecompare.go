@@ -1,9 +1,12 @@
 package target
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -42,12 +45,12 @@ func (x *treeReceive) sendList(ctx context.Context, m *pb.PushTree) error {
 	if string(x.root[:]) == string(m.GetRootDigest()) {
 		return x.l.send(frameHave, &pb.PushHave{Same: true, End: true})
 	}
+	if slices.ContainsFunc(m.GetKnown(), func(root []byte) bool { return bytes.Equal(root, x.root[:]) }) {
+		return x.l.send(frameHave, &pb.PushHave{Known: x.root[:], End: true})
+	}
 	var sums []byte
 	for i, p := range x.listed {
-		s := sumOf(m.GetNonce(), p, x.model.Entry(p))
-		for shift := 56; shift >= 0; shift -= 8 {
-			sums = append(sums, byte(s>>shift))
-		}
+		sums = binary.BigEndian.AppendUint64(sums, sumOf(m.GetNonce(), p, x.model.Entry(p)))
 		if len(sums) >= pieceSize && i+1 < len(x.listed) {
 			if err := x.l.writeMsg(frameHave, &pb.PushHave{Sums: sums}); err != nil {
 				return err
@@ -77,8 +80,8 @@ func (x *treeReceive) awaitRoot(m *pb.PushTree) error {
 func (x *treeReceive) readWants() error {
 	place := -1
 	for {
-		var m pb.PushWants
-		if err := x.l.expect(frameWants, &m); err != nil {
+		m, err := x.nextWants()
+		if err != nil {
 			return err
 		}
 		for _, g := range m.GetGone() {
@@ -108,6 +111,19 @@ func (x *treeReceive) readWants() error {
 			return nil
 		}
 	}
+}
+
+// nextWants reads a part of the differences.
+func (x *treeReceive) nextWants() (*pb.PushWants, error) {
+	m := &pb.PushWants{}
+	if err := x.l.expect(frameWants, m); err != nil || len(m.GetPacked()) == 0 {
+		return m, err
+	}
+	plain, err := x.r.codec.Unpack(m.GetPacked(), int(m.GetSize()))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
+	}
+	return m, parse(plain, m)
 }
 
 // skipped reports whether a path must not be changed.

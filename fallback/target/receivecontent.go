@@ -215,6 +215,9 @@ func (f *contentReceive) receiveContent(m *pb.PushContent) error {
 	if m.GetStreamed() {
 		return f.receiveStream(int(m.GetWants()[0]), m.GetHow())
 	}
+	if m.GetHow() == howDeltas {
+		return f.receiveDeltas(m)
+	}
 	if len(m.GetWants()) > 1 {
 		return f.receiveGroup(m)
 	}
@@ -264,6 +267,38 @@ func (f *contentReceive) receiveGroup(m *pb.PushContent) error {
 		}
 		all = all[ref.Size:]
 		if err := f.closeWant(int(w), ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// receiveDeltas stores several small files whose deltas were packed together. If one is of no use,
+// that file and those after it are requested whole.
+func (f *contentReceive) receiveDeltas(m *pb.PushContent) error {
+	rest := m.GetWants()
+	failed := f.x.r.codec.PatchGroup(m.GetData(), func(next func(delta.Base, int64) ([]byte, error)) error {
+		for ; len(rest) > 0; rest = rest[1:] {
+			i := int(rest[0])
+			b, ref := f.baseOf(i), f.x.wants[i].entry.Blob()
+			if b == nil {
+				return fmt.Errorf("%w: a delta without an old version", ErrProtocol)
+			}
+			content, err := next(b.Base, ref.Size)
+			if err == nil {
+				err = f.put(ref, content)
+			}
+			if err == nil {
+				err = f.closeWant(i, "")
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	for _, w := range rest {
+		if err := f.wantEnded(int(w), howDeltas, failed); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,11 @@
 package target
 
 import (
+	"bytes"
+	"crypto/rand"
+	"os"
+	"slices"
+
 	"encoding/binary"
 
 	"github.com/zeebo/blake3"
@@ -11,11 +16,10 @@ import (
 // sumSize is the length of the sum that a target sends for each entry.
 const sumSize = 8
 
-// sumOf returns a short digest of a path and its entry. Each session has another nonce,
-// so two entries with the same sum do not stay undetected. The root digest shows when
-// that happens.
+// sumOf returns a short digest of a path and its entry. The root digest shows when two entries
+// have the same sum, and the next push has another nonce then.
 func sumOf(nonce []byte, p manifest.Path, e manifest.Entry) uint64 {
-	b := make([]byte, 0, 128)
+	b := make([]byte, 0, 256)
 	b = append(b, nonce...)
 	b = append(b, byte(e.Kind))
 	b = binary.AppendUvarint(b, uint64(e.Mode))
@@ -24,4 +28,91 @@ func sumOf(nonce []byte, p manifest.Path, e manifest.Entry) uint64 {
 	b = append(b, p...)
 	d := blake3.Sum256(b)
 	return binary.BigEndian.Uint64(d[:])
+}
+
+const (
+	nonceSize = 16
+	// sumsKept is of how many trees the sums are kept. When a folder goes to several targets, all
+	// but the first still have the tree before the last one.
+	sumsKept = 2
+)
+
+// pushedSums are the sums of the trees that a source has pushed last. A target that has one of them
+// names it instead of listing its entries. Without them a push has the same result.
+//
+// Their file has the digest of the rest, the nonce, and then for each tree its root digest, the length
+// of its sums (4 bytes), and these.
+type pushedSums struct {
+	file    string // "": they are not kept
+	nonce   []byte
+	trees   []treeSums // newest first
+	changed bool
+}
+
+type treeSums struct{ root, sums []byte }
+
+// loadPushedSums returns no sums and a new nonce if the source has kept none, or damaged ones.
+func loadPushedSums(src Source) *pushedSums {
+	s := &pushedSums{nonce: make([]byte, nonceSize)}
+	_, _ = rand.Read(s.nonce) // never fails
+	if src, ok := src.(recaller); ok {
+		s.file = src.sumsFile()
+	}
+	file, _ := os.ReadFile(s.file)
+	b := bytes.NewBuffer(file)
+	if sum, have := b.Next(manifest.DigestSize), manifest.DigestOf(b.Bytes()); !bytes.Equal(sum, have[:]) {
+		return s
+	}
+	s.nonce = b.Next(nonceSize)
+	for b.Len() >= manifest.DigestSize+4 {
+		root, length := b.Next(manifest.DigestSize), binary.BigEndian.Uint32(b.Next(4))
+		s.trees = append(s.trees, treeSums{root, b.Next(int(length))})
+	}
+	return s
+}
+
+// roots returns the root digests of the trees but one.
+func (s *pushedSums) roots(except []byte) (roots [][]byte) {
+	for _, t := range s.trees {
+		if !bytes.Equal(t.root, except) {
+			roots = append(roots, t.root)
+		}
+	}
+	return roots
+}
+
+// of returns the sums of a tree, or nil.
+func (s *pushedSums) of(root []byte) []byte {
+	for _, t := range s.trees {
+		if bytes.Equal(t.root, root) {
+			return t.sums
+		}
+	}
+	return nil
+}
+
+// add makes a tree the newest one.
+func (s *pushedSums) add(root, sums []byte) {
+	older := slices.DeleteFunc(s.trees, func(t treeSums) bool { return bytes.Equal(t.root, root) })
+	s.trees, s.changed = append([]treeSums{{root, sums}}, older[:min(len(older), sumsKept-1)]...), true
+}
+
+func (s *pushedSums) save() {
+	if s.file == "" || !s.changed {
+		return
+	}
+	b := append(make([]byte, manifest.DigestSize), s.nonce...)
+	for _, t := range s.trees {
+		b = append(binary.BigEndian.AppendUint32(append(b, t.root...), uint32(len(t.sums))), t.sums...)
+	}
+	sum := manifest.DigestOf(b[manifest.DigestSize:])
+	copy(b, sum[:])
+	_ = writeCache(s.file, b) // the next push takes longer without it
+}
+
+// forget is called after a failure, of which the sums or their nonce may be the cause.
+func (s *pushedSums) forget() {
+	if s.file != "" {
+		_ = os.Remove(s.file)
+	}
 }

@@ -7,11 +7,12 @@
 package gatesyncv1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -39,6 +40,7 @@ type PushHello struct {
 	Target        string                 `protobuf:"bytes,13,opt,name=target,proto3" json:"target,omitempty"`            // this target's name in the cluster
 	Targets       []string               `protobuf:"bytes,14,rep,name=targets,proto3" json:"targets,omitempty"`          // names of all targets of the cluster
 	Archives      bool                   `protobuf:"varint,15,opt,name=archives,proto3" json:"archives,omitempty"`       // the pusher understands signatures of zips that are cut at their entries
+	Brief         bool                   `protobuf:"varint,16,opt,name=brief,proto3" json:"brief,omitempty"`             // the pusher understands signatures with short sums
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -178,6 +180,13 @@ func (x *PushHello) GetArchives() bool {
 	return false
 }
 
+func (x *PushHello) GetBrief() bool {
+	if x != nil {
+		return x.Brief
+	}
+	return false
+}
+
 // PushWelcome is the target's answer.
 type PushWelcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -185,6 +194,7 @@ type PushWelcome struct {
 	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	Trees         []*PushTarget          `protobuf:"bytes,3,rep,name=trees,proto3" json:"trees,omitempty"`
 	LooksEarly    bool                   `protobuf:"varint,4,opt,name=looks_early,json=looksEarly,proto3" json:"looks_early,omitempty"` // the target reads a tree while the pusher reads the source
+	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                         // the target understands packed wants and groups of deltas
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -243,6 +253,13 @@ func (x *PushWelcome) GetTrees() []*PushTarget {
 func (x *PushWelcome) GetLooksEarly() bool {
 	if x != nil {
 		return x.LooksEarly
+	}
+	return false
+}
+
+func (x *PushWelcome) GetCompact() bool {
+	if x != nil {
+		return x.Compact
 	}
 	return false
 }
@@ -376,6 +393,7 @@ type PushTree struct {
 	Nonce         []byte                 `protobuf:"bytes,3,opt,name=nonce,proto3" json:"nonce,omitempty"` // for the sums in PushHave
 	Entries       uint64                 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
 	Bytes         uint64                 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Known         [][]byte               `protobuf:"bytes,6,rep,name=known,proto3" json:"known,omitempty"` // root digests of earlier trees whose sums the pusher has kept
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -445,12 +463,20 @@ func (x *PushTree) GetBytes() uint64 {
 	return 0
 }
 
+func (x *PushTree) GetKnown() [][]byte {
+	if x != nil {
+		return x.Known
+	}
+	return nil
+}
+
 // PushHave says which entries the target has, with a sum of 8 bytes for each, in path order.
 type PushHave struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sums          []byte                 `protobuf:"bytes,1,opt,name=sums,proto3" json:"sums,omitempty"`
 	End           bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
-	Same          bool                   `protobuf:"varint,3,opt,name=same,proto3" json:"same,omitempty"` // nothing differs, so there are no sums
+	Same          bool                   `protobuf:"varint,3,opt,name=same,proto3" json:"same,omitempty"`  // nothing differs, so there are no sums
+	Known         []byte                 `protobuf:"bytes,4,opt,name=known,proto3" json:"known,omitempty"` // instead of the sums: the tree is this one of PushTree.known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -506,14 +532,24 @@ func (x *PushHave) GetSame() bool {
 	return false
 }
 
+func (x *PushHave) GetKnown() []byte {
+	if x != nil {
+		return x.Known
+	}
+	return nil
+}
+
 // PushWants lists the entries that the target lacks, in path order, and those of its entries that
 // must be removed.
 type PushWants struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Wants         []*PushWant            `protobuf:"bytes,1,rep,name=wants,proto3" json:"wants,omitempty"`
-	Gone          []uint64               `protobuf:"varint,2,rep,packed,name=gone,proto3" json:"gone,omitempty"` // positions in the sums, each as the difference from the previous one
-	End           bool                   `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
-	Skip          [][]byte               `protobuf:"bytes,4,rep,name=skip,proto3" json:"skip,omitempty"` // paths that the pusher could not read; the target leaves them as they are, with everything below
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Wants []*PushWant            `protobuf:"bytes,1,rep,name=wants,proto3" json:"wants,omitempty"`
+	Gone  []uint64               `protobuf:"varint,2,rep,packed,name=gone,proto3" json:"gone,omitempty"` // positions in the sums, each as the difference from the previous one
+	End   bool                   `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
+	Skip  [][]byte               `protobuf:"bytes,4,rep,name=skip,proto3" json:"skip,omitempty"` // paths that the pusher could not read; the target leaves them as they are, with everything below
+	// Instead of all other fields: such a message, compressed by zstd, and its size before that.
+	Packed        []byte `protobuf:"bytes,5,opt,name=packed,proto3" json:"packed,omitempty"`
+	Size          uint32 `protobuf:"varint,6,opt,name=size,proto3" json:"size,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -574,6 +610,20 @@ func (x *PushWants) GetSkip() [][]byte {
 		return x.Skip
 	}
 	return nil
+}
+
+func (x *PushWants) GetPacked() []byte {
+	if x != nil {
+		return x.Packed
+	}
+	return nil
+}
+
+func (x *PushWants) GetSize() uint32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
 }
 
 type PushWant struct {
@@ -1096,7 +1146,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\x8c\x03\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xa2\x03\n" +
 	"\tPushHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x14\n" +
@@ -1113,13 +1163,15 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\vincarnation\x18\f \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06target\x18\r \x01(\tR\x06target\x12\x18\n" +
 	"\atargets\x18\x0e \x03(\tR\atargets\x12\x1a\n" +
-	"\barchives\x18\x0f \x01(\bR\barchives\"\x93\x01\n" +
+	"\barchives\x18\x0f \x01(\bR\barchives\x12\x14\n" +
+	"\x05brief\x18\x10 \x01(\bR\x05brief\"\xad\x01\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
 	"\x05trees\x18\x03 \x03(\v2\x17.gatesync.v1.PushTargetR\x05trees\x12\x1f\n" +
 	"\vlooks_early\x18\x04 \x01(\bR\n" +
-	"looksEarly\"m\n" +
+	"looksEarly\x12\x18\n" +
+	"\acompact\x18\x05 \x01(\bR\acompact\"m\n" +
 	"\n" +
 	"PushTarget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1128,23 +1180,27 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\tmode_mask\x18\x04 \x01(\rR\bmodeMask\";\n" +
 	"\vPushRefused\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"\x85\x01\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\"\x9b\x01\n" +
 	"\bPushTree\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vroot_digest\x18\x02 \x01(\fR\n" +
 	"rootDigest\x12\x14\n" +
 	"\x05nonce\x18\x03 \x01(\fR\x05nonce\x12\x18\n" +
 	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x14\n" +
-	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"D\n" +
+	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x14\n" +
+	"\x05known\x18\x06 \x03(\fR\x05known\"Z\n" +
 	"\bPushHave\x12\x12\n" +
 	"\x04sums\x18\x01 \x01(\fR\x04sums\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x12\n" +
-	"\x04same\x18\x03 \x01(\bR\x04same\"r\n" +
+	"\x04same\x18\x03 \x01(\bR\x04same\x12\x14\n" +
+	"\x05known\x18\x04 \x01(\fR\x05known\"\x9e\x01\n" +
 	"\tPushWants\x12+\n" +
 	"\x05wants\x18\x01 \x03(\v2\x15.gatesync.v1.PushWantR\x05wants\x12\x12\n" +
 	"\x04gone\x18\x02 \x03(\x04R\x04gone\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\bR\x03end\x12\x12\n" +
-	"\x04skip\x18\x04 \x03(\fR\x04skip\"H\n" +
+	"\x04skip\x18\x04 \x03(\fR\x04skip\x12\x16\n" +
+	"\x06packed\x18\x05 \x01(\fR\x06packed\x12\x12\n" +
+	"\x04size\x18\x06 \x01(\rR\x04size\"H\n" +
 	"\bPushWant\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12(\n" +
 	"\x05entry\x18\x02 \x01(\v2\x12.gatesync.v1.EntryR\x05entry\"d\n" +
