@@ -14,7 +14,7 @@ import (
 )
 
 // change is one file that is going to change in the copies. Size is that of the new version, or
-// gone. All measured programs rename new versions into place, so a new inode is a whole file.
+// gone. All measured programs rename new versions into place, so a new one is a whole file.
 type change struct {
 	path string
 	size int64
@@ -27,8 +27,17 @@ const gone = -1
 type arrival struct {
 	changes []change
 	roots   []string
-	before  []uint64 // the old inode of each change, root by root; 0 if there was none
+	before  []version // of each change, root by root; zero if there was none
 }
+
+// version tells files at one path apart. One that is replaced twice can have its first inode again.
+type version struct {
+	inode   uint64
+	size    int64
+	written syscall.Timespec
+}
+
+func versionOf(st *syscall.Stat_t) version { return version{st.Ino, st.Size, st.Mtim} }
 
 // expect must be called before the changes are made.
 func expect(changes []change, roots []string) *arrival {
@@ -37,7 +46,7 @@ func expect(changes []change, roots []string) *arrival {
 		for _, c := range changes {
 			var st syscall.Stat_t
 			_ = syscall.Lstat(filepath.Join(root, c.path), &st)
-			a.before = append(a.before, st.Ino)
+			a.before = append(a.before, versionOf(&st))
 		}
 	}
 	return a
@@ -60,13 +69,13 @@ func (a *arrival) wait(ctx context.Context) error {
 	return nil
 }
 
-func (c change) arrived(root string, old uint64) bool {
+func (c change) arrived(root string, old version) bool {
 	var st syscall.Stat_t
 	err := syscall.Lstat(filepath.Join(root, c.path), &st)
 	if c.size == gone {
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	return err == nil && st.Size == c.size && st.Ino != old
+	return err == nil && st.Size == c.size && versionOf(&st) != old
 }
 
 // filesOf returns all files below a directory as changes. It leaves out what a program keeps in

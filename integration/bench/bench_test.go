@@ -114,3 +114,20 @@ func TestProcessorTimeOfChildren(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// A file that is replaced twice can have its first inode again.
+func TestArrivalOfAFileWithItsOldInode(t *testing.T) {
+	root := t.TempDir()
+	if err := os.WriteFile(filepath.Join(root, "a"), []byte("old"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	a := expect([]change{{"a", 5}}, []string{root})
+	if err := os.WriteFile(filepath.Join(root, "a"), []byte("newer"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	ended, end := context.WithCancel(t.Context())
+	end()
+	if err := a.wait(ended); err != nil {
+		t.Error(err)
+	}
+}

@@ -69,6 +69,9 @@ func (l *life) spread(row string, changes []change, count int, make func() error
 				return err
 			}
 		}
+		if l.bring != nil {
+			return l.bring(changes)
+		}
 		return a.wait(l.ctx)
 	})
 }

@@ -16,6 +16,7 @@ type copies struct {
 	roots  []string
 
 	sync   func(count int) error // makes the first copies equal, and returns then
+	bring  func([]change) error  // the same for a program that is told what has changed
 	again  func() error          // finds out that nothing has changed
 	verify func() error          // reads the content of all files again
 	leave  func() error          // ends the program at the first copy

@@ -22,7 +22,7 @@ func push(name, binary string) program {
 		c.sync = func(int) error {
 			cmd := exec.CommandContext(b.ctx, binary, "push", "--json", "--from", c.source, "ssh://there"+c.roots[0],
 				"--ssh", ssh, "--remote-binary", binary, "--remote-data-dir", filepath.Join(b.dir, "data"))
-			cmd.Env = append(os.Environ(), "GATESYNC_FREE_RESERVE=1MB")
+			cmd.Env = append(os.Environ(), "GATESYNC_FREE_RESERVE=1MB", "XDG_CACHE_HOME="+filepath.Join(b.dir, "cache"))
 			out, err := b.runs(cmd)
 			var trees []struct {
 				Sent     int64 `json:"wire_sent"`

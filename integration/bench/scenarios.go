@@ -38,14 +38,15 @@ func scenarios(c corpora, binary, base string) []scenario {
 	flushed := []program{thenFlush("rsync, sync", plain[0]), rsync("rsync --fsync", "--fsync")}
 	packed := []program{rsync("rsync -z", "-z"), rsync("rsync -z --fsync", "-z", "--fsync")}
 	others := []program{unison, syncthing}
+	clusterFloor, pushFloor := []program{floor("floor of a cluster", true)}, []program{floor("floor of a push", false)}
 	list := []scenario{
-		{"S", with(plain, flushed, daemons, pushes, others), 1, whole("S", c.params('S'))},
-		{"L", with(plain, flushed, daemons, pushes, others), 1, whole("L", c.params('L'))},
-		{"L2", with(plain, daemons), 2, whole("L", c.params('L'))},
-		{"E", with(packed, daemons, pushes, others), 1, editedText},
-		{"W", with(packed, daemons, pushes, others), 1, editedWeb},
-		{"B", with(packed, daemons, pushes, others), 1, editedBinary},
-		{"writes", with([]program{lsyncd}, daemons, []program{syncthing}), 2, writes},
+		{"S", with(plain, flushed, daemons, clusterFloor, pushes, pushFloor, others), 1, whole("S", c.params('S'))},
+		{"L", with(plain, flushed, daemons, clusterFloor, pushes, pushFloor, others), 1, whole("L", c.params('L'))},
+		{"L2", with(plain, daemons, clusterFloor), 2, whole("L", c.params('L'))},
+		{"E", with(packed, daemons, clusterFloor, pushes, pushFloor, others), 1, editedText},
+		{"W", with(packed, daemons, clusterFloor, pushes, pushFloor, others), 1, editedWeb},
+		{"B", with(packed, daemons, clusterFloor, pushes, pushFloor, others), 1, editedBinary},
+		{"writes", with([]program{lsyncd}, daemons, clusterFloor, []program{syncthing}), 2, writes},
 	}
 	for _, part := range []struct {
 		name string
@@ -75,6 +76,9 @@ func whole(name string, p gen.Params) func(l *life) error {
 		if err := l.take(row, corpus, len(l.roots)); err != nil {
 			return err
 		}
+		if l.again == nil {
+			return l.equal()
+		}
 		// Programs read files again that have changed a moment ago, and a person comes later.
 		if err := wait.For(l.ctx, 3*time.Second); err != nil {
 			return err
@@ -102,7 +106,7 @@ func whole(name string, p gen.Params) func(l *life) error {
 			}
 		}
 		// A cluster of two cannot commit while one is away.
-		if l.again != nil && (l.leave == nil) == (len(l.roots) == 1) {
+		if (l.leave == nil) == (len(l.roots) == 1) {
 			if err := outage(l, "after an outage, "+name, p); err != nil {
 				return err
 			}

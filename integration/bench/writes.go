@@ -13,8 +13,18 @@ import (
 	"github.com/gatesync/gatesync/testkit/gen"
 )
 
-// writes measures single writes, each from its close until the last copy has it, and many at once.
+// writes measures single writes, if the program watches for them, and many at once.
 func writes(l *life) error {
+	if l.bring == nil {
+		if err := singleWrites(l); err != nil {
+			return err
+		}
+	}
+	return manyWrites(l)
+}
+
+// singleWrites measures each write from its close until the last copy has it.
+func singleWrites(l *life) error {
 	const most, least, file = 200, 5, "api/edited.xml"
 	text := gen.Config(gen.Params{Seed: 5, MinConfig: 6000, MaxConfig: 6000}, 2).Data
 	if err := os.MkdirAll(filepath.Join(l.source, "api"), 0o755); err != nil {
@@ -45,7 +55,10 @@ func writes(l *life) error {
 	if len(took) >= 50 {
 		l.note("one write on two copies: 99 of 100", sample{Seconds: took[len(took)*99/100]})
 	}
+	return nil
+}
 
+func manyWrites(l *life) error {
 	files := gen.Params{Seed: 6, Configs: 500, MinConfig: 6000, MaxConfig: 6000}
 	var changes []change
 	for f := range gen.Tree(files) {
