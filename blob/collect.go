@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"path/filepath"
 	"slices"
 
@@ -40,12 +39,12 @@ func (s *Store) Collect(ctx context.Context, live func(manifest.Digest) bool) (c
 	s.trimPartials(partialMost)
 
 	dead := map[manifest.Digest]blobLocation{}
-	for d, at := range all {
+	for _, b := range all {
 		if err := ctx.Err(); err != nil {
 			return c, err
 		}
-		if !live(d) {
-			dead[d] = at
+		if !live(b.digest) {
+			dead[b.digest] = b.at
 		}
 	}
 	for d, at := range dead {
@@ -71,7 +70,7 @@ func (s *Store) Discard(keep func(manifest.Digest) bool) error {
 	for d := range s.pending {
 		if !keep(d) {
 			paths = append(paths, s.pendingPath(d))
-			s.used -= s.index[d].size
+			s.used -= s.index.at(d).size
 			s.unset(d)
 			delete(s.pending, d)
 			delete(s.suspects, d)
@@ -87,15 +86,19 @@ func (s *Store) Discard(keep func(manifest.Digest) bool) error {
 
 // beginCollect lists the blobs that may be removed. From now on the store records which
 // blobs are used. Pending blobs are new, so this Collect leaves them.
-func (s *Store) beginCollect() (map[manifest.Digest]blobLocation, error) {
+func (s *Store) beginCollect() ([]placed, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return nil, ErrClosed
 	}
 	s.touched = map[manifest.Digest]struct{}{}
-	all := maps.Clone(s.index)
-	maps.DeleteFunc(all, func(_ manifest.Digest, at blobLocation) bool { return at.pack == pending })
+	all := make([]placed, 0, s.index.count)
+	for d, at := range s.index.all() {
+		if at.pack != pending {
+			all = append(all, placed{d, at})
+		}
+	}
 	return all, nil
 }
 
@@ -109,7 +112,7 @@ func (s *Store) endCollect() {
 // before, and must not have been used since. mu is held.
 func (s *Store) doomed(d manifest.Digest, at blobLocation) bool {
 	_, touched := s.touched[d]
-	return !touched && s.index[d] == at
+	return !touched && s.index.at(d) == at
 }
 
 func (s *Store) collectLoose(d manifest.Digest, at blobLocation, c *Collected) error {
@@ -187,7 +190,7 @@ func (s *Store) living(dead map[manifest.Digest]blobLocation) map[uint32]int64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	n := map[uint32]int64{}
-	for d, at := range s.index {
+	for d, at := range s.index.all() {
 		if seen, ok := dead[d]; !ok || !s.doomed(d, seen) {
 			n[at.pack] += headerSize + int64(at.stored)
 		}

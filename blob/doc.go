@@ -13,7 +13,7 @@
 //     when to do so. Scrub finds damage in blobs that nobody reads.
 //   - If the disk has less free space than the reserve, new blobs are refused
 //     (RoomError). Nothing is lost, and no restart is needed when there is space again.
-//   - A large blob is never held in memory as a whole. The index takes about 100 bytes for
+//   - A large blob is never held in memory as a whole. The index takes about 64 bytes for
 //     each blob.
 //
 // # Files

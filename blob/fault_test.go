@@ -10,8 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 func TestRoomBelowTheReserveIsRefusedAndComesBack(t *testing.T) {
@@ -177,7 +178,7 @@ func TestFailedFlushAtTheEndOfAPackIsHeardOf(t *testing.T) {
 	flush(t, s)
 	for _, b := range all {
 		mustHold(t, s, b)
-		if s.index[manifest.DigestOf(b)].pack == 1 {
+		if s.index.at(manifest.DigestOf(b)).pack == 1 {
 			t.Error("a blob still lies in the pack whose flush failed")
 		}
 	}

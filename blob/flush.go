@@ -153,7 +153,7 @@ func (s *Store) recordsOf(p *pack) []record {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var list []record
-	for d, at := range s.index {
+	for d, at := range s.index.all() {
 		if at.pack == p.number {
 			list = append(list, at.record(d))
 		}
@@ -168,7 +168,7 @@ func (s *Store) flushLoose() error {
 	files := map[manifest.Digest]blobLocation{}
 	s.mu.RLock()
 	for d := range s.pending {
-		files[d] = s.index[d]
+		files[d] = s.index.at(d)
 	}
 	s.mu.RUnlock()
 	errs := s.syncFiles(slices.Collect(maps.Keys(files)))
@@ -248,7 +248,7 @@ func (s *Store) respool(d manifest.Digest) error {
 func (s *Store) settle(d manifest.Digest, at blobLocation) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.index[d] != at {
+	if s.index.at(d) != at {
 		return nil // found corrupt meanwhile
 	}
 	if err := s.disk.rename(s.pendingPath(d), s.loosePath(d)); err != nil {

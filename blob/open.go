@@ -37,7 +37,7 @@ func open(dir string, o Options, d disk) (_ *Store, err error) {
 		log:   cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
 		disk:  d,
 		room:  room{dir: dir, reserve: o.Reserve, free: d.free, low: wait.NewSignal()},
-		index: map[manifest.Digest]blobLocation{},
+		index: newIndex(),
 		packs: map[uint32]*pack{},
 
 		pending:  map[manifest.Digest]struct{}{},

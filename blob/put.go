@@ -337,7 +337,7 @@ func (s *Store) rename(path string, ref manifest.BlobRef) (taken bool, err error
 	if s.closed {
 		return false, ErrClosed
 	}
-	if _, ok := s.index[ref.Digest]; ok {
+	if _, ok := s.index.get(ref.Digest); ok {
 		s.touch(ref.Digest)
 		return false, nil
 	}

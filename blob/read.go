@@ -99,7 +99,7 @@ func (s *Store) acquire(d manifest.Digest) (blobLocation, *pack, error) {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	at, ok := s.index[d]
+	at, ok := s.index.get(d)
 	switch {
 	case s.closed:
 		return at, nil, ErrClosed
@@ -118,7 +118,7 @@ func (s *Store) lostFile(d manifest.Digest, at blobLocation, path string) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock() // under mu alone files are renamed
 	_, err := os.Lstat(path)
-	return s.index[d] == at && errors.Is(err, fs.ErrNotExist)
+	return s.index.at(d) == at && errors.Is(err, fs.ErrNotExist)
 }
 
 // Read implements io.Reader. The call that delivers the last byte verifies the whole blob. If

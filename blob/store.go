@@ -60,7 +60,7 @@ type Store struct {
 
 	mu      sync.RWMutex
 	closed  bool
-	index   map[manifest.Digest]blobLocation
+	index   *index
 	packs   map[uint32]*pack
 	pending map[manifest.Digest]struct{} // the loose blobs that lie in tmp/, not flushed
 	spooled uint32                       // counts loose blobs
@@ -134,7 +134,7 @@ func (s *Store) Size(d manifest.Digest) (size int64, ok bool) {
 func (s *Store) Stats() Stats {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return Stats{Blobs: len(s.index), Bytes: s.bytes, Disk: s.used}
+	return Stats{Blobs: s.index.count, Bytes: s.bytes, Disk: s.used}
 }
 
 // Close flushes and closes the store. Open Readers stay usable. All other calls return
@@ -167,7 +167,7 @@ func (s *Store) Close() error {
 // lookup finds a blob and protects it from a Collect that is running.
 func (s *Store) lookup(d manifest.Digest) (blobLocation, bool) {
 	s.mu.RLock()
-	at, ok := s.index[d]
+	at, ok := s.index.get(d)
 	collecting := s.touched != nil
 	s.mu.RUnlock()
 	if !ok || !collecting {
@@ -175,7 +175,7 @@ func (s *Store) lookup(d manifest.Digest) (blobLocation, bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at, ok = s.index[d]; ok {
+	if at, ok = s.index.get(d); ok {
 		s.touch(d)
 	}
 	return at, ok
@@ -190,19 +190,12 @@ func (s *Store) touch(d manifest.Digest) {
 
 // set records the location of a blob. mu is held.
 func (s *Store) set(d manifest.Digest, at blobLocation) {
-	if was, ok := s.index[d]; ok {
-		s.bytes -= was.size
-	}
-	s.bytes += at.size
-	s.index[d] = at
+	s.bytes += at.size - s.index.set(d, at).size
 }
 
 // unset forgets a blob. mu is held.
 func (s *Store) unset(d manifest.Digest) {
-	if at, ok := s.index[d]; ok {
-		s.bytes -= at.size
-		delete(s.index, d)
-	}
+	s.bytes -= s.index.delete(d).size
 }
 
 func (s *Store) packPath(n uint32) string { return filepath.Join(s.dir, "packs", packName(n)) }

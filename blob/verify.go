@@ -112,8 +112,8 @@ func (s *Store) inPortions(size int) iter.Seq[placed] {
 // which it lies on disk.
 func (s *Store) asTheyLie(part, parts int) []placed {
 	s.mu.RLock()
-	all := make([]placed, 0, len(s.index)/parts)
-	for d, at := range s.index {
+	all := make([]placed, 0, s.index.count/parts)
+	for d, at := range s.index.all() {
 		if int(binary.BigEndian.Uint16(d[:]))%parts == part {
 			all = append(all, placed{d, at})
 		}
