@@ -14,13 +14,14 @@ var table = crc64.MakeTable(crc64.ECMA)
 // checksum covers the bucket, the key and the value. It detects accidents. It is no protection against a
 // program that writes the file on purpose.
 func checksum(bucket, key, value []byte) uint64 {
-	var head [8]byte
-	binary.LittleEndian.PutUint32(head[:], uint32(len(bucket)))
-	binary.LittleEndian.PutUint32(head[4:], uint32(len(key)))
-	sum := crc64.Update(0, table, head[:])
-	sum = crc64.Update(sum, table, bucket)
-	sum = crc64.Update(sum, table, key)
-	return crc64.Update(sum, table, value)
+	// crc64 takes eight bytes at a time only from pieces of 64 bytes, so short ones are joined.
+	const joined = 256
+	b := make([]byte, 8, 2*joined)
+	binary.LittleEndian.PutUint32(b, uint32(len(bucket)))
+	binary.LittleEndian.PutUint32(b[4:], uint32(len(key)))
+	n := min(len(value), joined)
+	b = append(append(append(b, bucket...), key...), value[:n]...)
+	return crc64.Update(crc64.Checksum(b, table), table, value[n:])
 }
 
 // wrap appends a value's checksum to a copy of it.
