@@ -88,7 +88,7 @@ func (k *memoryKeeper) run(ctx context.Context) error {
 			continue
 		}
 		looked = time.Now()
-		if free+max(held, live)-live > max(memorySpare, live/8) {
+		if free+max(held, live)-live > max(memorySpare, live/16) {
 			debug.FreeOSMemory()
 		}
 	}

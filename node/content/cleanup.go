@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -109,7 +108,11 @@ func (j *Cleanup) trim(ctx context.Context) error {
 	if leader, ok := j.Log.Leader(); !ok || leader != j.Self {
 		return nil
 	}
-	below := trimBelow(j.Log.History("", 0, math.MaxInt), j.Log.Revision(), j.Keep(), j.Now())
+	var times []manifest.Commit
+	for c := range allCommits(j.Log) {
+		times = append(times, manifest.Commit{Revision: c.Revision, Time: c.Time}) // the changes can be millions
+	}
+	below := trimBelow(times, j.Log.Revision(), j.Keep(), j.Now())
 	if below == 0 {
 		return nil
 	}

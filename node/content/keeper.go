@@ -185,17 +185,18 @@ func (k *Keeper) overdue(missing []manifest.BlobRef, missed map[manifest.Digest]
 	now, still := time.Now(), map[manifest.Digest]bool{}
 	next = keepPatience
 	for _, ref := range missing {
+		if k.Coming(ref.Digest) { // on a node that joins, nearly all content is
+			continue
+		}
 		still[ref.Digest] = true
 		since, known := missed[ref.Digest]
 		if !known {
 			since = now
 			missed[ref.Digest] = now
 		}
-		switch left := keepPatience - now.Sub(since); {
-		case k.Coming(ref.Digest):
-		case left <= 0:
+		if left := keepPatience - now.Sub(since); left <= 0 {
 			overdue = append(overdue, ref)
-		default:
+		} else {
 			next = min(next, left)
 		}
 	}

@@ -53,7 +53,8 @@ func keep(c manifest.Commit, nodes *manifest.Manifest) kept {
 		if k.changes[i].new = &is; nodes == nil {
 			continue
 		}
-		if newest := nodes.Node(ch.Path); newest != nil && *newest == is {
+		path, newest := nodes.Shared(ch.Path)
+		if k.changes[i].path = path; newest != nil && *newest == is {
 			k.changes[i].new = newest
 		}
 	}

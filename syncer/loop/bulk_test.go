@@ -176,3 +176,24 @@ func BenchmarkImport(b *testing.B) {
 		})
 	}
 }
+
+// What the deletion guard remembers of an import is freed without any further event.
+func TestArrivalsAreForgottenAtRest(t *testing.T) {
+	b := newBulk(State{SameBoot: true})
+	var files Hinted
+	for i := range 2 * manyArrivals {
+		files.Paths = append(files.Paths, manifest.Path(fmt.Sprint("file", i)))
+	}
+	b.run(Committed{View: b.view}, Scanned{}, files)
+	if n := len(b.loop.deletions.arrivals); n != len(files.Paths) {
+		t.Fatalf("%d arrivals, want %d", n, len(files.Paths))
+	}
+	begun, window := b.now, b.loop.cfg.Window
+	for at, ok := b.loop.timers.next(); ok && b.now.Sub(begun) < time.Hour; at, ok = b.loop.timers.next() {
+		b.now = at
+		b.run(Tick{})
+	}
+	if n, took := len(b.loop.deletions.arrivals), b.now.Sub(begun); n > 0 || took < window || took > 3*window {
+		t.Errorf("%d arrivals at the last timer, after %v", n, took)
+	}
+}

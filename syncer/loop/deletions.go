@@ -29,6 +29,7 @@ type deletionGuard struct {
 	moves      map[manifest.Path]place        // deletions in hand that have a successor
 	uncounted  []manifest.Commit              // commits that wait until the nodes with this disk are known
 	swept      time.Time                      // when old arrivals were last dropped
+	sweepAt    time.Time                      // for which a timer is set to do that again
 	came       bool                           // there was an arrival since held deletions were last compared
 	above      pathSet                        // directories above the candidates that were looked at for this series
 }
@@ -180,10 +181,8 @@ func (l *Loop) countCommit(c manifest.Commit) {
 func (l *Loop) judgeDeletes() {
 	l.releaseMoves()
 	l.judgeUnsentAgain()
+	l.sweepArrivals()
 	b := &l.deletions
-	if len(b.arrivals) > 0 && l.now.Sub(b.swept) > l.cfg.Window {
-		b.expire(l.now, l.cfg.Window)
-	}
 	if len(b.candidates) == 0 {
 		return
 	}
@@ -220,6 +219,21 @@ func (l *Loop) judgeDeletes() {
 		l.together.missing.drop(p)
 	}
 	b.void()
+}
+
+// manyArrivals is the number from which their memory is worth waking a tree in which nothing happens.
+const manyArrivals = 1000
+
+// sweepArrivals drops old arrivals once in a window.
+func (l *Loop) sweepArrivals() {
+	b := &l.deletions
+	if len(b.arrivals) > 0 && l.now.Sub(b.swept) > l.cfg.Window {
+		b.expire(l.now, l.cfg.Window)
+	}
+	if at := b.swept.Add(l.cfg.Window + time.Second); len(b.arrivals) >= manyArrivals && !at.Equal(b.sweepAt) {
+		b.sweepAt = at
+		l.timers.add(at, "")
+	}
 }
 
 // judgeAt returns when the current series is judged: after the settle time without a
