@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -196,4 +197,18 @@ func TestArrivalsAreForgottenAtRest(t *testing.T) {
 	if n, took := len(b.loop.deletions.arrivals), b.now.Sub(begun); n > 0 || took < window || took > 3*window {
 		t.Errorf("%d arrivals at the last timer, after %v", n, took)
 	}
+}
+
+// The ancestors that were read from the records have paths and nodes of their own. They are freed
+// once the loop has those of the log.
+func TestSavedAncestorsAreFreed(t *testing.T) {
+	saved := NewAncestorMap()
+	kept := weak.Make(saved)
+	b := newBulk(State{SameBoot: true, Ancestors: saved})
+	b.run(Committed{View: b.view})
+	runtime.GC()
+	if kept.Value() != nil {
+		t.Error("the loop still has them")
+	}
+	runtime.KeepAlive(b)
 }

@@ -143,6 +143,7 @@ func New(cfg Config, st State) *Loop {
 		wants: map[manifest.Digest][]manifest.Path{}, deletions: newDeletionGuard(), careful: pathSet{}, covers: pathSet{}, volumes: pathSet{},
 		lacks: map[manifest.Digest]lack{}, repairs: newRepairs(),
 	}
+	l.state.Ancestors = nil // the first view replaces them by ones that share its memory
 	if l.anc == nil {
 		l.anc = NewAncestorMap()
 	}
