@@ -1,6 +1,7 @@
 package target_test
 
 import (
+	"bytes"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -103,5 +104,44 @@ func TestPushOfEditsWithEqualSums(t *testing.T) {
 	write(t, b.src, map[string]string{"api/file020.xml": edited})
 	if s := b.must(); s.Files != 40 || s.Changed != 40 {
 		t.Errorf("%+v", s)
+	}
+}
+
+// older is a stream on which both greetings say that their end knows no short forms.
+type older struct {
+	io.ReadWriteCloser
+	greeted bool
+	sent    *bytes.Buffer
+}
+
+func (o *older) Write(b []byte) (int, error) {
+	if o.sent.Len() == 0 {
+		b = bytes.Replace(b, []byte("\x80\x01\x01"), []byte("\x80\x01\x00"), 1) // PushHello.brief
+	}
+	o.sent.Write(b)
+	return o.ReadWriteCloser.Write(b)
+}
+
+func (o *older) Read(b []byte) (int, error) {
+	n, err := o.ReadWriteCloser.Read(b)
+	if !o.greeted && bytes.HasSuffix(b[:n], []byte("\x28\x01")) { // PushWelcome.compact
+		b[n-1], o.greeted = 0, true
+	}
+	return n, err
+}
+
+// An older target gets plain names and a delta for each file, and an older pusher long sums.
+func TestPushOfManyEditsWithOlderVersions(t *testing.T) {
+	const files, zstdFrame = 100, "\x28\xb5\x2f\xfd"
+	b := keepingBed(t)
+	write(t, b.src, version(files, 0))
+	b.must()
+	write(t, b.src, version(files, 1))
+	var sent bytes.Buffer
+	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &older{ReadWriteCloser: c, sent: &sent} }
+	s := b.must()
+	names, frames := strings.Count(sent.String(), "api/file"), strings.Count(sent.String(), zstdFrame)
+	if names != files || frames != files || s.Received <= files*50 {
+		t.Errorf("%d names and %d frames were sent, and %d bytes received", names, frames, s.Received)
 	}
 }
