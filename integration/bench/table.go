@@ -69,7 +69,8 @@ func ratio(v, of float64) string {
 	if v == 0 || of == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.2g×", v/of)
+	digits := max(2, len(fmt.Sprintf("%.0f", v/of))) // 120, not 1.2e+02
+	return fmt.Sprintf("%.*g×", digits, v/of)
 }
 
 func seconds(v float64) string {
