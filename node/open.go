@@ -245,6 +245,7 @@ func (n *Node) listen(instance transport.Instance) (err error) {
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.members.Is, Lookup: n.members.Lookup, Log: n.slog,
 		Formats:  transport.Formats{Knows: machine.Newest, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.life.Refused, Proof: n.life.Proof,
+		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	})
 	if err != nil {
 		return err

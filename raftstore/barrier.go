@@ -19,7 +19,7 @@ func (s *Store) Barrier(ctx context.Context) error {
 		return err
 	}
 	for {
-		moved := s.applied.wait()
+		moved := s.applied.Next()
 		if s.fsm.applied.Load() >= index {
 			return nil
 		}

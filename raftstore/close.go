@@ -120,12 +120,17 @@ func (s *Store) transfer(to cluster.NodeID) error {
 // for a moment, so transferTo tries a few times.
 func (s *Store) transferTo(id cluster.NodeID) error {
 	const tries, pause = 20, 5 * time.Millisecond
+	release := func() { s.transport.absent.release(s.raft.CurrentTerm()) }
+	release()
 	for i := 0; ; i++ {
 		var err error
 		if id == "" {
 			err = s.raft.LeadershipTransfer().Error()
 		} else {
 			err = s.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error()
+		}
+		if err != nil {
+			release() // this node may lead in a later term by now
 		}
 		if !errors.Is(err, raft.ErrEnqueueTimeout) || i == tries {
 			return err

@@ -46,7 +46,7 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 		return cluster.OutcomeUnknown(err)
 	}
 	for pause := shortest; ; pause = min(2*pause, longest) {
-		changed := s.leaders.wait()
+		changed := s.leaders.Next()
 		out, index, err := s.attempt(ctx, changed, cmd)
 		if err == nil {
 			return out, index, nil
@@ -123,7 +123,7 @@ func (s *Store) cancelWhenLost(ctx context.Context, cancel context.CancelFunc, c
 			return
 		case <-changed:
 		}
-		changed = s.leaders.wait()
+		changed = s.leaders.Next()
 		if now, _ := s.Leader(); now != leader {
 			cancel()
 			return

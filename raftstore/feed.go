@@ -154,7 +154,7 @@ func (s *Store) committed() (known, logged uint64) {
 // newest snapshot.
 func (f *Feed) Next(ctx context.Context) (Portion, error) {
 	for {
-		moved := f.s.applied.wait()
+		moved := f.s.applied.Next()
 		if max(f.s.raft.CommitIndex(), f.s.raft.AppliedIndex()) > f.prev {
 			return f.behind()
 		}

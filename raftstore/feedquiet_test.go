@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // A parent whose whole log is in a snapshot feeds its children at once, even if nothing more is
@@ -135,16 +137,12 @@ func TestWaitingAsAFollowerEndsWithTheFeeding(t *testing.T) {
 	child := c.openFollower("f-1")
 	// This parent knows no leader, so the Store itself waits for nothing.
 	c.must(child.Take(c.ctx(), Told{Quorum: true}, 0, 0, nil))
-	waited := make(chan bool, 1)
+	waited, ctx := make(chan bool, 1), awaited{c.ctx(), wait.NewSignal()}
 	go func() {
-		fed, _ := child.fedUp(c.ctx())
+		fed, _ := child.fedUp(ctx)
 		waited <- fed
 	}()
-	c.await(child, "waits", func() bool {
-		child.applied.mu.Lock()
-		defer child.applied.mu.Unlock()
-		return child.applied.next != nil
-	})
+	<-ctx.begun
 	child.Unfed()
 	if <-waited {
 		t.Error("it waits for a parent that it has not")
@@ -205,4 +203,15 @@ func TestPromise_Converge_APortionFitsASlowLink(t *testing.T) {
 	if portions < 3 {
 		t.Errorf("%d portions: nothing was tested", portions)
 	}
+}
+
+// awaited is a context that says when a goroutine begins to wait for it.
+type awaited struct {
+	context.Context
+	begun wait.Signal
+}
+
+func (a awaited) Done() <-chan struct{} {
+	a.begun.Send()
+	return a.Context.Done()
 }

@@ -41,7 +41,7 @@ func (s *Store) follow(ctx context.Context) {
 			s.tellLeader(id, first)
 			leader, stop = id, s.beginCatchUp(id != "")
 		}
-		s.leaders.signal()
+		s.leaders.Send()
 		s.watchers.notify()
 		pulse.Rests(ctx)
 		select {

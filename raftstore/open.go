@@ -19,6 +19,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Store is this node's part of the replicated log. Open starts it and Close stops
@@ -40,8 +41,8 @@ type Store struct {
 	barriers  barriers
 
 	watchers watchers
-	leaders  beacon // signalled when the leader may have changed
-	applied  beacon // signalled when the machine has applied an entry
+	leaders  wait.Broadcast // signalled when the leader may have changed
+	applied  wait.Broadcast // signalled when the machine has applied an entry
 	silent   silence
 	outdated chan uint32
 
@@ -182,7 +183,7 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 		slots: make(chan struct{}, maxInside), closing: make(chan struct{}), damaged: make(chan struct{}),
 		outdated: make(chan uint32, 1), failed: make(chan error, 1),
 	}
-	s.fsm = &fsm{machine: s.machine, moved: func(changeset bool) { s.applied.signal(); s.watchers.notifyOf(changeset) }, ahead: s.fellBehind}
+	s.fsm = &fsm{machine: s.machine, moved: func(changeset bool) { s.applied.Send(); s.watchers.notifyOf(changeset) }, ahead: s.fellBehind}
 	s.logs = &watchedLogs{logs: wrap(disk)}
 	s.stable = &steadfast{
 		StableStore: cfg.saves(guardedStable{disk, s}), log: s.log, closing: s.closing, failed: s.failed, fence: func() { s.stream.fence(termNotSaved) },

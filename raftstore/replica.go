@@ -87,8 +87,8 @@ func (s *Store) Take(ctx context.Context, told Told, prev, prevTerm uint64, entr
 	if r, ok := answer.(*raft.AppendEntriesResponse); !ok || !r.Success {
 		return fmt.Errorf("the log does not take the %d entries up to %d, it ends with %d", len(entries), through, s.raft.LastIndex())
 	}
-	s.applied.signal() // also of entries that are Raft's own
-	s.leaders.signal()
+	s.applied.Send() // also of entries that are Raft's own
+	s.leaders.Send()
 	return nil
 }
 
@@ -188,7 +188,7 @@ func (p *Spool) Install(ctx context.Context, told Told) error {
 	if r, ok := answer.(*raft.InstallSnapshotResponse); !ok || !r.Success {
 		return fmt.Errorf("the snapshot of entry %d was not taken", p.meta.Index)
 	}
-	s.applied.signal()
+	s.applied.Send()
 	return nil
 }
 
@@ -206,7 +206,7 @@ func DecodeSnapshotConfiguration(b []byte) (raft.Configuration, error) {
 // Unfed notes that no parent feeds this node any more.
 func (s *Store) Unfed() {
 	s.fed.Store(nil)
-	s.applied.signal() // wakes fedUp, which waits for a report of the parent
+	s.applied.Send() // wakes fedUp, which waits for a report of the parent
 }
 
 // fedUp waits until a node that is fed has applied everything that its parent had
@@ -215,7 +215,7 @@ func (s *Store) Unfed() {
 func (s *Store) fedUp(ctx context.Context) (bool, error) {
 	mark, known := uint64(0), false
 	for {
-		moved := s.applied.wait()
+		moved := s.applied.Next()
 		told := s.fed.Load()
 		if told == nil {
 			return false, nil

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -29,7 +30,7 @@ type sequence struct {
 	next     uint64
 	reserved uint64              // the first sequence that is not reserved on disk
 	open     map[uint64]struct{} // sequences of proposals without an answer
-	freed    beacon
+	freed    wait.Broadcast
 }
 
 // newSequence continues after the last sequence that an earlier run may have
@@ -47,7 +48,7 @@ func newSequence(stable *disk, floor uint64) (*sequence, error) {
 // caller must release the sequence when the proposal has ended.
 func (q *sequence) take(ctx context.Context) (uint64, error) {
 	for {
-		freed := q.freed.wait()
+		freed := q.freed.Next()
 		seq, err := q.tryTake()
 		if seq != 0 || err != nil {
 			return seq, err
@@ -85,5 +86,5 @@ func (q *sequence) release(seq uint64) {
 	q.mu.Lock()
 	delete(q.open, seq)
 	q.mu.Unlock()
-	q.freed.signal()
+	q.freed.Send()
 }

@@ -79,10 +79,15 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	}
 	c, err := s.StreamLayer.Dial(address, min(timeout, dialWithin))
 	if err != nil {
-		return nil, err
+		return nil, dialError{err}
 	}
 	return s.track(c, false)
 }
+
+// dialError says that there was no connection, so nothing of a request was read or sent.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
 
 var errFenced = errors.New("raft's connections are shut")
 

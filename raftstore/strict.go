@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,7 @@ type strict struct {
 	refused atomic.Bool // a refusal was logged once
 
 	announcer announcer
+	absent    absentees
 }
 
 const (
@@ -48,6 +50,7 @@ func newStrict(inner *raft.NetworkTransport, log *slog.Logger, dir string) *stri
 		ready: make(chan struct{}), passed: make(chan raft.RPC), stop: make(chan struct{}),
 	}
 	t.announcer = announcer{send: inner.AppendEntries, members: map[raft.ServerID]*announced{}}
+	t.absent = absentees{leads: t.leads, stop: t.stop}
 	t.running.Go(t.pass)
 	return t
 }
@@ -79,12 +82,21 @@ const appendBytes = 256 << 10
 // AppendEntries implements raft.Transport. It sends fewer entries than Raft asks
 // for if they are large. Raft reads back from args how many were sent.
 func (t *strict) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	send := func() error { return t.NetworkTransport.AppendEntries(id, to, args, resp) }
+	if isHeartbeat(args) {
+		return send()
+	}
 	args.Entries = fitting(args.Entries)
-	err := t.NetworkTransport.AppendEntries(id, to, args, resp)
+	err := t.absent.deliver(id, args.Term, send)
 	if err == nil && resp.Success && len(args.Entries) > 0 {
 		t.announcer.stored(id, to, args)
 	}
 	return err
+}
+
+// InstallSnapshot implements raft.Transport.
+func (t *strict) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	return t.absent.deliver(id, args.Term, func() error { return t.NetworkTransport.InstallSnapshot(id, to, args, resp, data) })
 }
 
 // fitting returns the first entries, at least one, that have appendBytes together.

@@ -50,29 +50,3 @@ func (w *watchers) notifyOf(changeset bool) {
 		}
 	}
 }
-
-// beacon lets any number of goroutines wait for the next signal.
-type beacon struct {
-	mu   sync.Mutex
-	next chan struct{}
-}
-
-// wait returns a channel that is closed at the next signal. Callers take the
-// channel first and then check the state, so that they miss no signal.
-func (b *beacon) wait() <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.next == nil {
-		b.next = make(chan struct{})
-	}
-	return b.next
-}
-
-func (b *beacon) signal() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.next != nil {
-		close(b.next)
-		b.next = nil
-	}
-}

@@ -79,7 +79,7 @@ func (s *Store) lookAtDisk() {
 			s.stream.lift(diskHangs)
 			s.log.Info("the disk of the log answers again", "dir", s.cfg.Dir)
 		}
-		s.leaders.signal()
+		s.leaders.Send()
 		s.watchers.notify()
 	}
 	if stalled || s.cfg.Reserve < 0 {

@@ -54,9 +54,12 @@ func (s *Server) admit(raw net.Conn) {
 	}
 	if in.protocol == protoRaft {
 		s.raft.deliver(ctx, in.peerConn)
-	} else {
-		s.toGRPC.deliver(ctx, in.peerConn)
+		return
 	}
+	if s.cfg.Arrived != nil {
+		s.cfg.Arrived()
+	}
+	s.toGRPC.deliver(ctx, in.peerConn)
 }
 
 // shake does the handshake.

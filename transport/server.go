@@ -29,6 +29,9 @@ type Config struct {
 	// Found and Failed are called after each attempt to connect to a member, so
 	// that Resolve can return another address.
 	Found, Failed func(id cluster.NodeID, addr string)
+	// Arrived is called when a member has connected for calls, which it does at its start. It may
+	// be nil and must not block.
+	Arrived func()
 	// Member reports whether a node is a member. It is called for each handshake,
 	// call and message, so it must be fast. A node whose log is behind must
 	// return true for nodes that it does not know yet, because otherwise it could
