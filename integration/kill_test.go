@@ -1,8 +1,10 @@
 package integration
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -119,7 +121,18 @@ func signal(t testing.TB, n *node, s syscall.Signal) {
 	if err := daemon.Signal(s); err != nil {
 		t.Fatal(err)
 	}
-	if s == syscall.SIGSTOP {
-		t.Cleanup(func() { _ = daemon.Signal(syscall.SIGCONT) })
+	if s != syscall.SIGSTOP {
+		return
 	}
+	t.Cleanup(func() { _ = daemon.Signal(syscall.SIGCONT) })
+	// While the thread that gets the signal waits for the disk, the others run on.
+	eventually(t, patience, n.name+" stands still", func() error {
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", daemon.Pid))
+		for _, thread := range threads {
+			if stat, _ := os.ReadFile(thread); !strings.Contains(string(stat), ") T ") {
+				return fmt.Errorf("a thread runs: %.40s", stat)
+			}
+		}
+		return err
+	})
 }

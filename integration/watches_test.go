@@ -62,22 +62,6 @@ func TestPromise_Converge_FewWatches(t *testing.T) {
 	c.waitEqual(30 * time.Second)
 }
 
-// standStill pauses a daemon and waits for that. While the thread that gets the signal waits for
-// the disk, the others run on.
-func standStill(t *testing.T, n *node) {
-	t.Helper()
-	signal(t, n, syscall.SIGSTOP)
-	eventually(t, patience, n.name+" stands still", func() error {
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", n.daemon.Process.Pid))
-		for _, thread := range threads {
-			if stat, _ := os.ReadFile(thread); !strings.Contains(string(stat), ") T ") {
-				return fmt.Errorf("a thread runs: %.40s", stat)
-			}
-		}
-		return err
-	})
-}
-
 // All files of a large tree are touched while the daemon is paused, which makes more events
 // than the kernel keeps. Only the few real edits become revisions, within limits for time and
 // memory.
@@ -99,7 +83,7 @@ func TestPromise_Converge_AllTouchedAtOnce(t *testing.T) {
 	t.Logf("%d files stood everywhere after %v", files, time.Since(start).Round(time.Millisecond))
 	was, before := revision(t, a), peakMemory(t, a)
 
-	standStill(t, a)
+	signal(t, a, syscall.SIGSTOP)
 	now := time.Now()
 	for i := range files {
 		if err := os.Chtimes(filepath.Join(a.tree, path(i)), now, now); err != nil {

@@ -193,3 +193,15 @@ func (h Hasher) AddChild(name string, e Entry) {
 	b = append(b, e.Digest[:]...)
 	_, _ = h.Write(b) // a Hasher's Write never fails
 }
+
+// Authors lets the many nodes that one member has written share its id.
+type Authors map[string]string
+
+// Shared returns the first string that it got with this text.
+func (a Authors) Shared(id string) string {
+	if first, ok := a[id]; ok {
+		return first
+	}
+	a[id] = id
+	return id
+}

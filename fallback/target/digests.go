@@ -1,11 +1,7 @@
 package target
 
 import (
-	"bytes"
 	"encoding/binary"
-	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -56,12 +52,8 @@ func newDigests(file string) *digests { return &digests{file: file, now: time.No
 // load reads the digests that an earlier push has kept. A damaged file has none.
 func (d *digests) load() {
 	d.known, d.next, d.same, d.fresh, d.read, d.files, d.unsure = nil, 0, nil, nil, 0, 0, 0
-	b, err := os.ReadFile(d.file)
-	if err != nil || !bytes.HasPrefix(b, []byte(digestsHead)) || len(b) < len(digestsHead)+manifest.DigestSize {
-		return
-	}
-	sum, body := b[len(digestsHead):][:manifest.DigestSize], b[len(digestsHead)+manifest.DigestSize:]
-	if have := manifest.DigestOf(body); !bytes.Equal(sum, have[:]) {
+	body, ok := readSummed(d.file, digestsHead)
+	if !ok {
 		return
 	}
 	text := string(body) // all paths share it
@@ -133,13 +125,13 @@ func (d *digests) save() error {
 		return nil
 	}
 	slices.SortFunc(d.fresh, func(a, b digested) int { return manifest.Compare(a.path, b.path) })
-	size := len(digestsHead) + manifest.DigestSize
+	size := 0
 	for _, list := range [][]digested{d.same, d.fresh} {
 		for _, k := range list {
 			size += digestedSize + len(k.path)
 		}
 	}
-	b := make([]byte, len(digestsHead)+manifest.DigestSize, size)
+	b := make([]byte, 0, size)
 	for same, fresh := d.same, d.fresh; len(same)+len(fresh) > 0; {
 		next := &same
 		if len(same) == 0 || len(fresh) > 0 && manifest.Compare(fresh[0].path, same[0].path) < 0 {
@@ -148,9 +140,7 @@ func (d *digests) save() error {
 		b = (*next)[0].append(b)
 		*next = (*next)[1:]
 	}
-	sum := manifest.DigestOf(b[len(digestsHead)+manifest.DigestSize:])
-	copy(b[copy(b, digestsHead):], sum[:])
-	return writeCache(d.file, b)
+	return writeSummed(d.file, digestsHead, b)
 }
 
 func (k digested) append(b []byte) []byte {
@@ -159,24 +149,4 @@ func (k digested) append(b []byte) []byte {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
 	return append(append(b, k.digest[:]...), k.path...)
-}
-
-// writeCache replaces a file that only saves time. It does not flush it, because a damaged one
-// is noticed.
-func writeCache(file string, content []byte) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".new-*") // another push may write it, too
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), file)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
 }

@@ -37,7 +37,7 @@
 //
 // Files: link.go is the stream. push.go, pushcompare.go and pushcontent.go are the end of the
 // source. folder.go, folderfile.go, early.go, digests.go and versions.go read a folder for it, and
-// sums.go remembers what it has pushed.
+// sums.go remembers what it has pushed. cache.go writes the files that only save time.
 // receiver.go, receivetree.go, receiveunchanged.go, receivecompare.go, receiveask.go,
 // receivecontent.go and receivelarge.go are the end of the target, and plan.go decides, as a pure
 // function, what happens there. Both ends use ahead.go to list a tree, and footprint.go to find

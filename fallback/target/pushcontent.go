@@ -83,7 +83,7 @@ func (x *treePush) sendContent() error {
 		}
 		q.end(err)
 	})
-	s := &contentSender{x: x, codec: x.codec, q: q, counted: make([]bool, len(x.wants))}
+	s := &contentSender{x: x, q: q, counted: make([]bool, len(x.wants))}
 	err := s.run()
 	if err != nil {
 		x.l.abort(err)
@@ -160,7 +160,6 @@ func (x *treePush) readAnswers(q *needQueue) error {
 // contentSender sends the content of one tree. It is for one goroutine.
 type contentSender struct {
 	x       *treePush
-	codec   *delta.Codec
 	q       *needQueue
 	of      int64  // size of all content that may be requested
 	counted []bool // the wants that were sent; after a useless delta one is sent again
@@ -246,20 +245,20 @@ func (s *contentSender) small(n need, content []byte) (how uint32, data []byte, 
 	if !n.base.IsZero() && len(n.signature) == 0 {
 		if old, ok := s.readOld(n.base); ok {
 			how = howAgainst
-			data, err = s.codec.Against(old, content)
+			data, err = s.x.codec.Against(old, content)
 		}
 	} else if len(n.signature) > 0 {
 		var sig delta.Signature
 		if sig, err = delta.ParseSignature(n.signature); err == nil {
 			how = howDelta
-			data, err = s.codec.Encode(sig, content)
+			data, err = s.x.codec.Encode(sig, content)
 		}
 	}
 	if err != nil {
 		return 0, nil, err
 	}
 	if how == 0 || len(data) > len(content)/2 {
-		packed, err := s.codec.Pack(content)
+		packed, err := s.x.codec.Pack(content)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -288,7 +287,7 @@ func (s *contentSender) flushGroup() error {
 	if len(s.group) == 0 {
 		return nil
 	}
-	data, err := s.codec.Pack(s.body)
+	data, err := s.x.codec.Pack(s.body)
 	if err != nil {
 		return err
 	}
@@ -303,7 +302,7 @@ func (s *contentSender) addDelta(n need, content []byte) error {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	s.edited = append(s.edited, uint64(n.want))
-	if err := s.codec.Add(&s.deltas, sig, content); err != nil || s.deltas.Len() < groupFile {
+	if err := s.x.codec.Add(&s.deltas, sig, content); err != nil || s.deltas.Len() < groupFile {
 		return err
 	}
 	return s.flushDeltas()
@@ -313,7 +312,7 @@ func (s *contentSender) flushDeltas() error {
 	if len(s.edited) == 0 {
 		return nil
 	}
-	data, err := s.codec.PackGroup(&s.deltas)
+	data, err := s.x.codec.PackGroup(&s.deltas)
 	if err != nil {
 		return err
 	}
@@ -357,12 +356,12 @@ func (s *contentSender) stream(n need, r io.Reader, ref manifest.BlobRef) error 
 	var err error
 	switch how {
 	case howDelta:
-		err = s.codec.EncodeTo(out, sig, in, ref.Size)
+		err = s.x.codec.EncodeTo(out, sig, in, ref.Size)
 	case howOver:
-		err = s.codec.PackTo(out, blocks.Delta(sure, ref.Size, copies))
+		err = s.x.codec.PackTo(out, blocks.Delta(sure, ref.Size, copies))
 		in.n = ref.Size
 	default:
-		err = s.codec.PackTo(out, in)
+		err = s.x.codec.PackTo(out, in)
 	}
 	if err == nil {
 		err = out.flush()

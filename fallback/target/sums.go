@@ -3,10 +3,9 @@ package target
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/binary"
 	"os"
 	"slices"
-
-	"encoding/binary"
 
 	"github.com/zeebo/blake3"
 
@@ -58,11 +57,11 @@ func loadPushedSums(src Source) *pushedSums {
 	if src, ok := src.(recaller); ok {
 		s.file = src.sumsFile()
 	}
-	file, _ := os.ReadFile(s.file)
-	b := bytes.NewBuffer(file)
-	if sum, have := b.Next(manifest.DigestSize), manifest.DigestOf(b.Bytes()); !bytes.Equal(sum, have[:]) {
+	body, ok := readSummed(s.file, "")
+	if !ok {
 		return s
 	}
+	b := bytes.NewBuffer(body)
 	s.nonce = b.Next(nonceSize)
 	for b.Len() >= manifest.DigestSize+4 {
 		root, length := b.Next(manifest.DigestSize), binary.BigEndian.Uint32(b.Next(4))
@@ -101,13 +100,11 @@ func (s *pushedSums) save() {
 	if s.file == "" || !s.changed {
 		return
 	}
-	b := append(make([]byte, manifest.DigestSize), s.nonce...)
+	b := slices.Clone(s.nonce)
 	for _, t := range s.trees {
 		b = append(binary.BigEndian.AppendUint32(append(b, t.root...), uint32(len(t.sums))), t.sums...)
 	}
-	sum := manifest.DigestOf(b[manifest.DigestSize:])
-	copy(b, sum[:])
-	_ = writeCache(s.file, b) // the next push takes longer without it
+	_ = writeSummed(s.file, "", b) // the next push takes longer without it
 }
 
 // forget is called after a failure, of which the sums or their nonce may be the cause.

@@ -24,7 +24,7 @@ var ErrSnapshot = errors.New("unusable snapshot")
 // Restore replaces the state by that of a snapshot. If the snapshot is unusable
 // (ErrSnapshot), the machine does not change.
 func (m *Machine) Restore(in io.Reader) error {
-	fresh := restoring{state: newState(), authors: map[string]string{}}
+	fresh := restoring{state: newState(), authors: manifest.Authors{}}
 	if err := fresh.read(in); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
@@ -39,15 +39,7 @@ func (m *Machine) Restore(in io.Reader) error {
 type restoring struct {
 	state
 	tree    *tree // the tree of the nodes that follow
-	authors map[string]string
-}
-
-// author returns the same string for each path that a node has written.
-func (r *restoring) author(id string) string {
-	if _, ok := r.authors[id]; !ok {
-		r.authors[id] = id
-	}
-	return r.authors[id]
+	authors manifest.Authors
 }
 
 func (r *restoring) read(from io.Reader) error {
@@ -160,7 +152,7 @@ func (r *restoring) addNode(n *pb.SnapshotNode) error {
 	case p.Dir() != "" && !r.tree.nodes.Entry(p.Dir()).IsDir():
 		return fmt.Errorf("path %q has no parent directory", p)
 	}
-	node.Author = r.author(node.Author)
+	node.Author = r.authors.Shared(node.Author)
 	r.tree.nodes.Set(p, node)
 	return nil
 }
@@ -175,7 +167,7 @@ func (r *restoring) addCommit(c *pb.Commit) error {
 	}
 	for i := range commit.Changes {
 		old := &commit.Changes[i].Old
-		old.Author = r.author(old.Author)
+		old.Author = r.authors.Shared(old.Author)
 	}
 	var nodes *manifest.Manifest
 	if t := r.trees[commit.Tree]; t != nil {

@@ -117,8 +117,8 @@ func (e *NewerRecordsError) Error() string {
 func (r *records) load(bootID string) (out loaded, err error) {
 	out.state = loop.State{Ancestors: loop.NewAncestorMap(), Notes: map[manifest.Path]loop.Note{}}
 	r.boot = bootID
-	authors := map[string]string{} // few nodes wrote many paths, so they share strings
-	known := false                 // whether the file names the boot in which the disk was last looked at
+	authors := manifest.Authors{}
+	known := false // whether the file names the boot in which the disk was last looked at
 	err = r.db.View(func(tx *sealed.Tx) error {
 		err := tx.Bucket(bucketMeta).ForEach(func(k, v []byte) error {
 			switch string(k) {
@@ -160,10 +160,7 @@ func (r *records) load(bootID string) (out loaded, err error) {
 			if err != nil {
 				return fmt.Errorf("%s: %q: %w", r.file, k, err)
 			}
-			if _, ok := authors[a.Author]; !ok {
-				authors[a.Author] = a.Author
-			}
-			a.Author = authors[a.Author]
+			a.Author = authors.Shared(a.Author)
 			out.state.Ancestors.Set(manifest.Path(k), a)
 			return nil
 		})

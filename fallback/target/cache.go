@@ -1,0 +1,50 @@
+package target
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// writeCache replaces a file that only saves time. It does not flush it, because a damaged one
+// is noticed.
+func writeCache(file string, parts ...[]byte) error {
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".new-*") // another push may write it, too
+	if err != nil {
+		return err
+	}
+	for _, part := range parts {
+		if err == nil {
+			_, err = f.Write(part)
+		}
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(f.Name(), file)
+	}
+	if err != nil {
+		_ = os.Remove(f.Name())
+	}
+	return err
+}
+
+// writeSummed is writeCache for a file that has a head, the digest of its body, and the body.
+func writeSummed(file, head string, body []byte) error {
+	sum := manifest.DigestOf(body)
+	return writeCache(file, append([]byte(head), sum[:]...), body)
+}
+
+// readSummed returns the body of such a file, unless it is missing or damaged.
+func readSummed(file, head string) (body []byte, ok bool) {
+	b, err := os.ReadFile(file)
+	if b, ok = bytes.CutPrefix(b, []byte(head)); err != nil || !ok || len(b) < manifest.DigestSize {
+		return nil, false
+	}
+	body = b[manifest.DigestSize:]
+	return body, manifest.Digest(b) == manifest.DigestOf(body)
+}
