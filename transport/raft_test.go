@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -319,5 +320,17 @@ func TestServerCloseCutsStreams(t *testing.T) {
 	}
 	if _, err := stream.Recv(); err == nil {
 		t.Error("the stream outlived its server")
+	}
+}
+
+func TestMemberThatConnectsForCallsIsReported(t *testing.T) {
+	ca, b := newTestCA(t), newBook()
+	var arrivals atomic.Int32
+	loggedNode(t, ca, b, func(c *Config) { c.Arrived = func() { arrivals.Add(1) } })
+	other := startNode(t, ca, b, "n-2")
+	for range 2 {
+		if _, err := hello(t, other, "n-1"); err != nil || arrivals.Load() != 1 {
+			t.Fatalf("%d arrivals: %v", arrivals.Load(), err)
+		}
 	}
 }
