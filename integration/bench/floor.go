@@ -21,7 +21,7 @@ const packedUpTo = 128 << 10
 
 // floor does only what the promises of gatesync ask of disk and processors, to show what bounds a
 // row. It is told which files have changed. It digests them once for each node, writes them beside
-// each tree, flushes, renames, and flushes again. It has no network, log, records or checks. With
+// each tree, flushes, and renames them. It has no network, log, records or checks. With
 // stores, each node keeps a copy of large files, as the members of a cluster do.
 func floor(name string, stores bool) program {
 	return program{name, nil, func(b *bed, count int) (*copies, error) {
@@ -74,7 +74,9 @@ func (c bareCopy) run() error {
 			return flushAndRename(staged)
 		})
 	}
-	defer unix.Sync()
+	if !c.stores { // a push ends with a flush, and the row of a cluster when the files are visible
+		defer unix.Sync()
+	}
 	return all.Wait()
 }
 

@@ -42,6 +42,7 @@ func gatesync(name, binary string) program {
 		c.settle = func() error { return first.quiet("wait", "--timeout", "10m") }
 		c.again = func() error { return first.ask("resync") }
 		c.verify = func() error { return first.ask("verify") }
+		c.verifyTree = func() error { return first.ask("verify", "--tree", "server") }
 		c.tell = func() error { return first.ask("status", "--json") }
 		c.leave = func() error { b.stop(other.daemon, syscall.SIGTERM); return nil }
 		c.back = other.start

@@ -15,16 +15,17 @@ type copies struct {
 	source string
 	roots  []string
 
-	sync   func(count int) error // makes the first copies equal, and returns then
-	bring  func([]change) error  // the same for a program that is told what has changed
-	again  func() error          // finds out that nothing has changed
-	verify func() error          // reads the content of all files again
-	leave  func() error          // ends the program at the first copy
-	back   func() error          // starts it again
-	settle func() error          // waits until no work is left
-	store  string                // what the program keeps beside each tree
-	sent   func() int64          // bytes so far that did not go over the loopback
-	tell   func() error          // asks the program how it is
+	sync       func(count int) error // makes the first copies equal, and returns then
+	bring      func([]change) error  // the same for a program that is told what has changed
+	again      func() error          // finds out that nothing has changed
+	verify     func() error          // reads the content of all files again
+	verifyTree func() error          // the same without what the program keeps beside them
+	leave      func() error          // ends the program at the first copy
+	back       func() error          // starts it again
+	settle     func() error          // waits until no work is left
+	store      string                // what the program keeps beside each tree
+	sent       func() int64          // bytes so far that did not go over the loopback
+	tell       func() error          // asks the program how it is
 
 	clients clients // of a program that is a log and has no directories
 }

@@ -36,6 +36,7 @@ func rsync(name string, flags ...string) program {
 		if len(flags) == 0 {
 			c.again = func() error { return send(1) }
 			c.verify = func() error { return send(1, "-c") }
+			c.verifyTree = c.verify
 		}
 		return c, nil
 	}}

@@ -86,7 +86,7 @@ func whole(name string, p gen.Params) func(l *life) error {
 		for _, step := range []struct {
 			row string
 			do  func() error
-		}{{"nothing changed, " + name, l.again}, {"every byte read again, " + name, l.verify}, {"status, " + name, l.tell}} {
+		}{{"nothing changed, " + name, l.again}, {"every byte read again, " + name, l.verify}, {"the same of the tree alone, " + name, l.verifyTree}, {"status, " + name, l.tell}} {
 			if step.do != nil && len(l.roots) == 1 {
 				if err := l.time(step.row, step.do); err != nil {
 					return err
@@ -162,6 +162,10 @@ func outage(l *life, row string, p gen.Params) error {
 	back := func() error { return nil }
 	if l.leave != nil {
 		if err := there.wait(l.ctx); err != nil {
+			return err
+		}
+		// Programs try less often to reach a node that has been away for a while.
+		if err := wait.For(l.ctx, l.span(20*time.Second)); err != nil {
 			return err
 		}
 		back = l.back

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -56,16 +57,13 @@ var syncthing = program{"Syncthing", []string{"syncthing", "syncthing"}, func(b 
 	}
 	for _, d := range all {
 		err := b.until("Syncthing has scanned and connected", func() error {
-			if err := ask(d.gui, "GET", "/rest/db/completion?folder=tree"); err != nil {
-				return err
-			}
-			return ask(d.gui, "POST", "/rest/db/scan?folder=tree")
+			return errors.Join(connected(d.gui, count), rescan(d.gui))
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	c.again = func() error { return ask(all[0].gui, "POST", "/rest/db/scan?folder=tree") }
+	c.again = func() error { return rescan(all[0].gui) }
 	c.leave = func() error { b.stop(daemons[1], 15); return nil }
 	c.back = func() error { return launch(all[1]) }
 	return c, nil
@@ -82,20 +80,46 @@ const syncthingConfig = `<configuration version="36">
 </configuration>
 `
 
+func rescan(gui string) error {
+	_, err := ask(gui, "POST", "/rest/db/scan?folder=tree")
+	return err
+}
+
+// connected returns an error until a Syncthing has connections to so many others.
+func connected(gui string, others int) error {
+	var s struct {
+		Connections map[string]struct{ Connected bool }
+	}
+	text, err := ask(gui, "GET", "/rest/system/connections")
+	if err = errors.Join(err, json.Unmarshal(text, &s)); err != nil {
+		return err
+	}
+	for _, c := range s.Connections {
+		if c.Connected {
+			others--
+		}
+	}
+	if others > 0 {
+		return fmt.Errorf("%d devices are not connected", others)
+	}
+	return nil
+}
+
 // ask calls the REST interface of a Syncthing.
-func ask(gui, method, path string) error {
+func ask(gui, method, path string) ([]byte, error) {
 	req, err := http.NewRequest(method, "http://"+gui+path, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	req.Header.Set("X-API-Key", "bench")
 	res, err := (&http.Client{Timeout: 10 * time.Minute}).Do(req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer res.Body.Close()
-	if text, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusOK {
-		return fmt.Errorf("from Syncthing: %s: %s", res.Status, text)
+	text, err := io.ReadAll(res.Body)
+	if res.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("from Syncthing: %s: %s", res.Status, text)
 	}
-	return nil
+	return text, err
 }
