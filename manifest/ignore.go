@@ -113,21 +113,36 @@ func isException(pattern string) bool { return strings.HasPrefix(pattern, "!") }
 // Match reports whether p or a directory above it is ignored. A nil Ignore has no
 // patterns.
 func (ig *Ignore) Match(p Path, isDir bool) bool {
+	return ig.matchItself(p, isDir) || ig.covers(p.Dir())
+}
+
+// In returns Match for the entries of one directory. It applies the patterns to the directory and
+// to those above it only once.
+func (ig *Ignore) In(dir Path) func(p Path, isDir bool) bool {
+	covered := ig.covers(dir)
+	return func(p Path, isDir bool) bool { return ig.matchItself(p, isDir) || covered }
+}
+
+// covers reports whether a pattern ignores a directory or one above it.
+func (ig *Ignore) covers(dir Path) bool {
+	for ; ig != nil && dir != ""; dir = dir.Dir() {
+		if ig.matchOne(dir, true) {
+			return true
+		}
+	}
+	return false
+}
+
+// matchItself is Match without what the patterns say about the directories above p.
+func (ig *Ignore) matchItself(p Path, isDir bool) bool {
 	if p == MarkerDir || p.Under(MarkerDir) || SillyRenamed(p) || strings.HasPrefix(p.Base(), CopyPrefix) {
 		return true
 	}
 	if ig == nil {
 		return false
 	}
-	if _, unpacked := ig.inUnpacked(p, isDir); unpacked {
-		return true
-	}
-	for i := 0; i < len(p); i++ {
-		if p[i] == '/' && ig.matchOne(p[:i], true) {
-			return true
-		}
-	}
-	return ig.matchOne(p, isDir)
+	_, unpacked := ig.inUnpacked(p, isDir)
+	return unpacked || ig.matchOne(p, isDir)
 }
 
 // SillyRenamed reports whether an NFS client made the name. The client does so when

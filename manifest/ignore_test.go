@@ -119,6 +119,9 @@ func TestIgnoreAsGitDoes(t *testing.T) {
 			if got, want := ig.Match(Path(p), info.IsDir()), slices.Contains(ignored, p); got != want {
 				rt.Errorf("%q: Match(%q) = %v, and git says %v", patterns, p, got, want)
 			}
+			if got := ig.In(Path(p).Dir())(Path(p), info.IsDir()); got != slices.Contains(ignored, p) {
+				rt.Errorf("%q: in its directory, %q is ignored: %v, and git disagrees", patterns, p, got)
+			}
 		}
 	})
 }

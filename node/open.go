@@ -100,6 +100,7 @@ type Node struct {
 	following  *observer.Receiver
 	trees      *trees.Set
 	opener     *opener.Opener
+	ahead      opener.Ahead
 	apart      *datadir.OverlapGuard
 	counted    *opener.CountedLog
 	carrier    *content.Carrier
@@ -156,6 +157,7 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
+	n.ahead = opener.ReadAhead(n.cfg, bootID())
 	if err := n.loadIdentity(); err != nil {
 		return err
 	}
@@ -340,7 +342,7 @@ func (n *Node) wire() {
 		Policy: n.settings.votes,
 	}
 	n.opener = &opener.Opener{
-		Config: n.cfg, File: n.file, Record: n.record, Guard: n.apart, Ignores: n.ignores, BootID: bootID(), DryRun: n.opts.DryRun,
+		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, Ignores: n.ignores, BootID: bootID(), DryRun: n.opts.DryRun,
 		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.slog,
 	}
 	n.fillReport()
@@ -388,7 +390,7 @@ func (n *Node) openDoors() (err error) {
 
 // Close gives up a node that was never run. Run closes by itself.
 func (n *Node) Close() error {
-	var errs []error
+	errs := []error{n.ahead.Close()}
 	if n.local != nil {
 		errs = append(errs, n.local.Close(), os.Remove(local.Socket(n.cfg.DataDir)))
 	}

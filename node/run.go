@@ -103,6 +103,7 @@ const treeLimit = 2500 * time.Millisecond
 // directory are marked with flushes.
 func (n *Node) start(s *stages) {
 	s.closer("lock", time.Second, n.lock.Close)
+	s.closer("unused records", time.Second, n.ahead.Close)
 	s.closer("blob store", time.Second, n.blobs.Close).flushes()
 	s.run("identity", time.Second, func(ctx context.Context) error { return n.life.Run(ctx, n.record) }).flushes()
 	s.run("network", time.Second, n.server.Run).flushes()        // calls of other nodes may be writing

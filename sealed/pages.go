@@ -85,9 +85,10 @@ func readMetas(r io.ReaderAt, size int64) (meta, error) {
 
 // walker reads every page that a file refers to.
 type walker struct {
-	r    io.ReaderAt
-	meta meta
-	seen map[uint64]bool
+	r     io.ReaderAt
+	meta  meta
+	seen  map[uint64]bool
+	spare [][]byte // the memory of pages that were walked
 	// found is called for each value; what it gets is valid until it returns.
 	found func(bucket, key, stored []byte) error
 }
@@ -103,7 +104,9 @@ func (w *walker) page(bucket []byte, id uint64, low, high []byte) error {
 	if err != nil {
 		return err
 	}
-	return w.content(bucket, b, id, low, high)
+	err = w.content(bucket, b, id, low, high)
+	w.spare = append(w.spare, b)
+	return err
 }
 
 // read reads a page with its overflow.
@@ -111,13 +114,18 @@ func (w *walker) read(id uint64) ([]byte, error) {
 	if id < 2 || id >= w.meta.pages {
 		return nil, fmt.Errorf("page %d is referred to, and there are %d", id, w.meta.pages)
 	}
-	head := make([]byte, pageHeader)
+	var b []byte
+	if last := len(w.spare) - 1; last >= 0 {
+		b, w.spare = w.spare[last][:w.meta.pageSize], w.spare[:last]
+	} else {
+		b = make([]byte, w.meta.pageSize)
+	}
 	offset := int64(id * w.meta.pageSize)
-	if _, err := w.r.ReadAt(head, offset); err != nil {
+	if _, err := w.r.ReadAt(b, offset); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
-	more := uint64(order.Uint32(head[12:]))
-	if order.Uint64(head) != id || more >= w.meta.pages-id {
+	more := uint64(order.Uint32(b[12:]))
+	if order.Uint64(b) != id || more >= w.meta.pages-id {
 		return nil, fmt.Errorf("page %d has a header that is not its own", id)
 	}
 	for n := id; n <= id+more; n++ {
@@ -126,7 +134,10 @@ func (w *walker) read(id uint64) ([]byte, error) {
 		}
 		w.seen[n] = true
 	}
-	b := make([]byte, (more+1)*w.meta.pageSize)
+	if more == 0 {
+		return b, nil
+	}
+	b = append(b, make([]byte, more*w.meta.pageSize)...)
 	if _, err := w.r.ReadAt(b, offset); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}

@@ -265,9 +265,10 @@ func (s *Syncer) listAll(ctx context.Context, root vfs.FS, dir manifest.Path, in
 		unread[dir] = err
 		return nil
 	}
+	ignored := s.cfg.Ignore.In(dir)
 	for _, e := range names {
 		p := dir.Join(e.Name)
-		if s.cfg.Ignore.Match(p, e.Stat.Kind == manifest.Dir) {
+		if ignored(p, e.Stat.Kind == manifest.Dir) {
 			continue
 		}
 		*into = append(*into, p)

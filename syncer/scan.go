@@ -342,9 +342,10 @@ func (w *walk) list(dir manifest.Path) error {
 		}
 		return nil
 	}
+	ignored := w.s.cfg.Ignore.In(dir)
 	for _, e := range names {
 		p := dir.Join(e.Name)
-		if w.s.cfg.Ignore.Match(p, e.Stat.Kind == manifest.Dir) {
+		if ignored(p, e.Stat.Kind == manifest.Dir) {
 			continue
 		}
 		w.entries++

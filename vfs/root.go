@@ -6,8 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Options of OpenRoot.
@@ -178,35 +179,6 @@ func (r *Root) Lstat(p manifest.Path) (st Stat, err error) {
 		return err
 	})
 	return st, err
-}
-
-// ReadDir implements Looker.
-func (r *Root) ReadDir(p manifest.Path) (list []Entry, err error) {
-	err = r.at("readdir", p, func(fd int) error {
-		all, err := names(fd)
-		if err != nil {
-			return err
-		}
-		list = make([]Entry, 0, len(all))
-		for _, name := range all {
-			if p == "" && name == manifest.MarkerDir {
-				continue
-			}
-			st, err := lstatat(fd, name)
-			if errors.Is(err, unix.ENOENT) {
-				continue
-			}
-			if err != nil {
-				return err
-			}
-			list = append(list, Entry{name, st})
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return list, nil
 }
 
 // Readlink implements Looker.

@@ -61,9 +61,10 @@ func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask ui
 		var below []manifest.Path
 		entries, err := root.ReadDir(dir)
 		foot.noteError(err)
+		ignored := ignore.In(dir)
 		for _, e := range entries {
 			p := dir.Join(e.Name)
-			if p.Unfit() != "" || ignore.Match(p, e.Stat.Kind == manifest.Dir) {
+			if p.Unfit() != "" || ignored(p, e.Stat.Kind == manifest.Dir) {
 				continue
 			}
 			foot.add(p, e.Stat.Kind, e.Stat.Mode&mask, stampOf(e.Stat))

@@ -171,19 +171,19 @@ func (j *Cleanup) collect(ctx context.Context) error {
 // live returns the digests of all content that something refers to.
 func (j *Cleanup) live() (map[manifest.Digest]struct{}, error) {
 	live := map[manifest.Digest]struct{}{}
-	err := j.stands(func(ref manifest.BlobRef, _ func() string) { live[ref.Digest] = struct{}{} })
+	err := j.stands(func(ref manifest.BlobRef, _ referrer) { live[ref.Digest] = struct{}{} })
 	return live, err
 }
 
-// stands calls fn for all content that something refers to, with a text that names it. That
+// stands calls fn for all content that something refers to, with what refers to it. That
 // is all needed content, and the history without dropped versions.
-func (j *Cleanup) stands(fn func(ref manifest.BlobRef, what func() string)) error {
+func (j *Cleanup) stands(fn func(ref manifest.BlobRef, at referrer)) error {
 	if err := j.needed(fn); err != nil {
 		return err
 	}
-	eachChange(allCommits(j.Log), func(ref manifest.BlobRef, _ manifest.Revision, what func() string) {
+	eachChange(allCommits(j.Log), func(ref manifest.BlobRef, at referrer) {
 		if !j.Blobs.Dropped.Has(ref.Digest) {
-			fn(ref, what)
+			fn(ref, at)
 		}
 	})
 	return nil
@@ -192,17 +192,15 @@ func (j *Cleanup) stands(fn func(ref manifest.BlobRef, what func() string)) erro
 // needed calls fn for the content of the trees' ancestors, conflicts and notes, and of the
 // committed entries. The trees come first. So content that moves from a tree's records into
 // the log meanwhile is found in at least one of them.
-func (j *Cleanup) needed(fn func(ref manifest.BlobRef, what func() string)) error {
+func (j *Cleanup) needed(fn func(ref manifest.BlobRef, at referrer)) error {
 	for _, t := range j.Trees.All() {
 		err := t.Syncer.Worktree().Live(func(p manifest.Path, e manifest.Entry, why string) {
-			if e.HasContent() {
-				fn(e.Blob(), func() string { return fmt.Sprintf("%s: %s (%s)", t.Config.Name, p, why) })
-			}
+			tellEntry(e, referrer{tree: t.Config.Name, path: p, keptAs: why}, fn)
 		})
 		if err != nil {
 			return fmt.Errorf("tree %s: %w", t.Config.Name, err)
 		}
 	}
-	eachCurrent(j.Log, func(ref manifest.BlobRef, _ manifest.Revision, what func() string) { fn(ref, what) })
+	eachCurrent(j.Log, fn)
 	return nil
 }

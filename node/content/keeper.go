@@ -155,26 +155,25 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 func (k *Keeper) lacks(upTo manifest.Revision, all bool) (missing []manifest.BlobRef, whole manifest.Revision) {
 	whole = upTo
 	seen := map[manifest.Digest]bool{}
-	note := func(ref manifest.BlobRef, rev manifest.Revision) {
+	note := func(ref manifest.BlobRef, at referrer) {
 		if seen[ref.Digest] {
-			whole = min(whole, max(rev, 1)-1)
+			whole = min(whole, max(at.revision, 1)-1)
 		} else if !k.Blobs.Has(ref.Digest) {
 			seen[ref.Digest] = true
 			missing = append(missing, ref)
-			whole = min(whole, max(rev, 1)-1)
+			whole = min(whole, max(at.revision, 1)-1)
 		}
 	}
 	from := k.CompleteTo()
 	if all || from == 0 || from > upTo || from+1 < k.Log.Oldest() {
-		current := func(ref manifest.BlobRef, rev manifest.Revision, _ func() string) { note(ref, rev) }
-		eachCurrent(k.Log, current)
-		eachChange(allCommits(k.Log), func(ref manifest.BlobRef, rev manifest.Revision, _ func() string) {
+		eachCurrent(k.Log, note)
+		eachChange(allCommits(k.Log), func(ref manifest.BlobRef, at referrer) {
 			if !k.Dropped.Has(ref.Digest) {
-				note(ref, rev)
+				note(ref, at)
 			}
 		})
 	} else {
-		eachCommitted(commits(k.Log, upTo, int(upTo-from)), note)
+		eachChange(commits(k.Log, upTo, int(upTo-from)), note)
 	}
 	return missing, whole
 }
@@ -283,12 +282,12 @@ func (k *Keeper) name(refs []manifest.BlobRef) {
 		stands[ref.Digest] = ""
 	}
 	left := len(stands)
-	eachStand(k.Log, func(ref manifest.BlobRef, _ manifest.Revision, what func() string) {
+	eachStand(k.Log, func(ref manifest.BlobRef, at referrer) {
 		if left == 0 {
 			return
 		}
 		if is, wanted := stands[ref.Digest]; wanted && is == "" {
-			stands[ref.Digest] = what()
+			stands[ref.Digest] = at.String()
 			left--
 		}
 	})

@@ -108,7 +108,7 @@ func choose(here []oldVersion, newest manifest.Revision, short blob.Shortage) []
 // past returns the content that only the history has.
 func (j *Cleanup) past() (map[manifest.Digest]oldVersion, error) {
 	needed := map[manifest.Digest]struct{}{}
-	err := j.needed(func(ref manifest.BlobRef, _ func() string) { needed[ref.Digest] = struct{}{} })
+	err := j.needed(func(ref manifest.BlobRef, _ referrer) { needed[ref.Digest] = struct{}{} })
 	past := map[manifest.Digest]oldVersion{}
 	for c := range allCommits(j.Log) { // the newest first
 		for _, ch := range c.Changes {

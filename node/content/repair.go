@@ -123,7 +123,7 @@ func (m *Repair) mend(ctx context.Context) (left bool, err error) {
 // lacking returns the content that something refers to and the store does not have.
 func (m *Repair) lacking() (map[manifest.Digest]*stand, error) {
 	wanted := map[manifest.Digest]*stand{}
-	err := m.Cleanup.stands(func(ref manifest.BlobRef, what func() string) {
+	err := m.Cleanup.stands(func(ref manifest.BlobRef, at referrer) {
 		w, ok := wanted[ref.Digest]
 		if !ok && m.Blobs.Store.Has(ref.Digest) {
 			return
@@ -132,7 +132,7 @@ func (m *Repair) lacking() (map[manifest.Digest]*stand, error) {
 			w = &stand{blob: ref}
 			wanted[ref.Digest] = w
 		}
-		w.where = append(w.where, what())
+		w.where = append(w.where, at.String())
 	})
 	return wanted, err
 }

@@ -20,11 +20,30 @@ type contentLog interface {
 // The committed entries come first, then the history with the newest revision first. Each
 // blob comes with a revision that added it.
 func EachContent(log contentLog, tell func(manifest.BlobRef, manifest.Revision)) {
-	eachStand(log, func(ref manifest.BlobRef, rev manifest.Revision, _ func() string) { tell(ref, rev) })
+	eachStand(log, func(ref manifest.BlobRef, at referrer) { tell(ref, at.revision) })
+}
+
+// referrer is the entry that refers to a blob.
+type referrer struct {
+	tree     string
+	path     manifest.Path
+	revision manifest.Revision // which added it
+	current  bool
+	keptAs   string // instead of these two: why the records of the tree have it
+}
+
+func (r referrer) String() string {
+	switch {
+	case r.keptAs != "":
+		return fmt.Sprintf("%s: %s (%s)", r.tree, r.path, r.keptAs)
+	case r.current:
+		return fmt.Sprintf("%s: %s (revision %d, current)", r.tree, r.path, r.revision)
+	}
+	return fmt.Sprintf("%s: %s (revision %d)", r.tree, r.path, r.revision)
 }
 
 // eachStand is EachContent, and also says what refers to each blob.
-func eachStand(log contentLog, tell func(ref manifest.BlobRef, rev manifest.Revision, what func() string)) {
+func eachStand(log contentLog, tell func(ref manifest.BlobRef, at referrer)) {
 	eachCurrent(log, tell)
 	eachChange(allCommits(log), tell)
 }
@@ -54,36 +73,29 @@ func commits(log contentLog, from manifest.Revision, limit int) iter.Seq[manifes
 }
 
 // eachCurrent is eachStand without the history.
-func eachCurrent(log contentLog, tell func(ref manifest.BlobRef, rev manifest.Revision, what func() string)) {
+func eachCurrent(log contentLog, tell func(ref manifest.BlobRef, at referrer)) {
 	for _, info := range log.Trees() {
 		if view, ok := log.View(info.Name); ok {
 			view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
-				tellEntry(n.Entry, n.Revision, tell, func() string { return fmt.Sprintf("%s: %s (revision %d, current)", info.Name, p, n.Revision) })
+				tellEntry(n.Entry, referrer{tree: info.Name, path: p, revision: n.Revision, current: true}, tell)
 				return true
 			})
 		}
 	}
 }
 
-// eachCommitted calls tell for the blobs that some commits added or replaced.
-func eachCommitted(commits iter.Seq[manifest.Commit], tell func(manifest.BlobRef, manifest.Revision)) {
-	eachChange(commits, func(ref manifest.BlobRef, rev manifest.Revision, _ func() string) { tell(ref, rev) })
-}
-
-func eachChange(commits iter.Seq[manifest.Commit], tell func(manifest.BlobRef, manifest.Revision, func() string)) {
+// eachChange calls tell for the blobs that some commits added or replaced.
+func eachChange(commits iter.Seq[manifest.Commit], tell func(manifest.BlobRef, referrer)) {
 	for c := range commits {
 		for _, ch := range c.Changes {
-			what := func(rev manifest.Revision) func() string {
-				return func() string { return fmt.Sprintf("%s: %s (revision %d)", c.Tree, ch.Path, rev) }
-			}
-			tellEntry(ch.New, c.Revision, tell, what(c.Revision))
-			tellEntry(ch.Old.Entry, ch.Old.Revision, tell, what(ch.Old.Revision))
+			tellEntry(ch.New, referrer{tree: c.Tree, path: ch.Path, revision: c.Revision}, tell)
+			tellEntry(ch.Old.Entry, referrer{tree: c.Tree, path: ch.Path, revision: ch.Old.Revision}, tell)
 		}
 	}
 }
 
-func tellEntry(e manifest.Entry, rev manifest.Revision, tell func(manifest.BlobRef, manifest.Revision, func() string), what func() string) {
+func tellEntry(e manifest.Entry, at referrer, tell func(manifest.BlobRef, referrer)) {
 	if e.HasContent() {
-		tell(e.Blob(), rev, what)
+		tell(e.Blob(), at)
 	}
 }

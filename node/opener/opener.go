@@ -30,6 +30,7 @@ type Opener struct {
 	Config  config.Config
 	File    datadir.NodeFile
 	Record  *datadir.Record
+	Ahead   Ahead
 	Guard   *datadir.OverlapGuard
 	Ignores map[string]*manifest.Ignore // by tree
 	BootID  string                      // of this boot of the machine
@@ -124,7 +125,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 			OpenRoot: func() (vfs.FS, error) {
 				return o.Guard.OpenRoot(t.Name, gate, t.Path, vfs.Options{Node: self, Owner: vfs.Owner{UID: uid, GID: gid}})
 			},
-			Records: datadir.Dir(o.Config.DataDir).Records(t.Name), Blobs: o.Blobs,
+			Records: datadir.Dir(o.Config.DataDir).Records(t.Name), Ahead: o.Ahead[t.Name], Blobs: o.Blobs,
 			Ignore: o.Ignores[t.Name], ModeMask: mask, Reserve: int64(o.Config.FreeReserve),
 			Earlier: earlier, BootID: o.BootID, Logger: o.Logger,
 		},

@@ -29,6 +29,7 @@
 // materialize.go carries out a group of steps with stage.go, fill.go, swap.go and
 // remove.go. plan.go recovers after a crash. quarantine.go judges displaced files,
 // and conflicts.go keeps their content. root.go knows the root and its marker.
-// record.go, persist.go and codec.go save the records. target.go is for pushes,
-// lister.go lists the tree for them, and arrived.go takes in their large files.
+// record.go, persist.go and codec.go save the records, and ahead.go reads them early.
+// target.go is for pushes, lister.go lists the tree for them, and arrived.go
+// takes in their large files.
 package worktree

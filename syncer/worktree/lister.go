@@ -40,9 +40,10 @@ func (l *lister) list(dir manifest.Path) error {
 		l.closed[dir] = err
 		return nil
 	}
+	ignored := l.ignore.In(dir)
 	for _, e := range names {
 		p, err := manifest.ParsePath(string(dir.Join(e.Name)))
-		if err != nil || l.ignore.Match(p, e.Stat.Kind == manifest.Dir) {
+		if err != nil || ignored(p, e.Stat.Kind == manifest.Dir) {
 			continue
 		}
 		l.found = append(l.found, foundPath{p, e.Stat})

@@ -49,7 +49,8 @@ type Config struct {
 	// OpenRoot opens the root. The Tree calls it again when another directory has
 	// replaced the root (a remount), and closes what it has opened.
 	OpenRoot func() (vfs.FS, error)
-	Records  string // path of the record file, created if missing
+	Records  string        // path of the record file, created if missing
+	Ahead    *RecordsAhead // of that file; may be nil
 	Blobs    Blobs
 
 	Ignore   *manifest.Ignore
@@ -149,31 +150,27 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 		cfg: cfg, hooks: hooks, logger: cfg.Logger.With("tree", cfg.Tree),
 		quarantine: newQuarantine(), rests: newRests(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
 	}
-	rec, err := t.openOrReplace()
+	read, err := t.readRecords()
 	if err != nil {
 		return nil, Opened{}, fmt.Errorf("tree %s: %w", cfg.Tree, err)
 	}
-	t.records = rec
+	t.records = read.records
 	t.root = newRootKeeper(cfg.OpenRoot, Marker{
 		Format: markerFormat, Cluster: cfg.ClusterID, Tree: cfg.TreeID, Generation: cfg.Generation,
 	}, t.logger)
 	t.cfg.Ignore = cfg.Ignore.Unpacked((&unpackedDirs{root: t.root, seen: map[manifest.Path]bool{}}).has)
 	t.root.since = cfg.Since
 	t.root.onLost = hooks.RootLost
-	t.persister = newPersister(rec, t.root, t.logger)
-	opened, err := t.load()
+	t.persister = newPersister(t.records, t.root, t.logger)
+	opened, err := t.resume(read.known)
 	if err != nil {
 		return nil, opened, fmt.Errorf("tree %s: %w", cfg.Tree, errors.Join(err, t.Close()))
 	}
 	return t, opened, nil
 }
 
-// load reads the records and looks for the root.
-func (t *Tree) load() (out Opened, err error) {
-	known, err := t.records.load(t.cfg.BootID)
-	if err != nil {
-		return out, err
-	}
+// resume goes on from what the records say, and looks for the root.
+func (t *Tree) resume(known loaded) (out Opened, err error) {
 	if known, err = t.ofThisLife(known); err != nil {
 		return out, err
 	}
