@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -60,8 +61,9 @@ type fetch struct {
 	mu          sync.Mutex
 	changed     *sync.Cond // signals changes of the fields below
 	queue       []*item
-	incoming    []*item        // already arriving through another stream
-	unfinished  map[*item]bool // not yet reported to done
+	exhausted   map[cluster.NodeID]bool // peers that were asked for the whole queue
+	incoming    []*item                 // already arriving through another stream
+	unfinished  map[*item]bool          // not yet reported to done
 	working     []cluster.NodeID
 	failed      []cluster.NodeID // not asked again by this call
 	failedQuiet []cluster.NodeID // of the failed ones, those that were only silent for a while
@@ -85,7 +87,7 @@ type item struct {
 
 func newFetch(p *Push, ctx context.Context, done func(manifest.Digest, error), peers []cluster.NodeID) *fetch {
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
-	f := &fetch{push: p, ctx: ctx, done: done, peers: peers, unfinished: map[*item]bool{}}
+	f := &fetch{push: p, ctx: ctx, done: done, peers: peers, unfinished: map[*item]bool{}, exhausted: map[cluster.NodeID]bool{}}
 	f.changed = sync.NewCond(&f.mu)
 	return f
 }
@@ -174,7 +176,9 @@ func (f *fetch) finish(it *item, err error) {
 		f.failures++
 		f.first = cmp.Or(f.first, err)
 	}
-	f.changed.Broadcast()
+	if len(f.unfinished) == 0 {
+		f.changed.Broadcast()
+	}
 	f.mu.Unlock()
 	if f.done != nil {
 		f.doneMu.Lock()
@@ -184,21 +188,29 @@ func (f *fetch) finish(it *item, err error) {
 }
 
 // requeue puts a blob back into the queue. If peer is not "", that peer is not asked
-// for this blob again.
+// for this blob again. It is given up if no peer is left.
 func (f *fetch) requeue(it *item, peer cluster.NodeID, why error) {
 	f.mu.Lock()
 	if peer != "" {
 		it.tried = append(it.tried, peer)
 		it.err = why
 	}
+	if !f.hasSource(it) && len(f.failedQuiet) > 0 {
+		f.retryQuiet()
+	}
+	if !f.hasSource(it) {
+		f.mu.Unlock()
+		f.finish(it, it.err)
+		return
+	}
+	defer f.mu.Unlock()
 	f.queue = append(f.queue, it)
+	maps.DeleteFunc(f.exhausted, func(p cluster.NodeID, _ bool) bool { return !slices.Contains(it.tried, p) })
 	// If no working peer can send it, one more has to start.
 	if !slices.ContainsFunc(f.working, func(p cluster.NodeID) bool { return !slices.Contains(it.tried, p) }) {
-		f.maxWorking = len(f.working) + 1
+		f.maxWorking = max(f.maxWorking, len(f.working)+1)
 	}
 	f.changed.Broadcast()
-	f.mu.Unlock()
-	f.dropHopeless()
 }
 
 // fail stops asking a peer. A peer that was only silent is asked again if no other one
@@ -256,6 +268,7 @@ func (f *fetch) retryQuiet() {
 	f.maxWorking = len(f.working) + len(f.failedQuiet)
 	f.retried = append(f.retried, f.failedQuiet...)
 	f.failedQuiet = nil
+	clear(f.exhausted)
 	f.changed.Broadcast()
 }
 
@@ -290,24 +303,28 @@ func (f *fetch) nextItems(peer cluster.NodeID, wait bool) []*item {
 }
 
 // pick takes a fair share of the queue, without the blobs that the peer was already
-// asked for.
+// asked for. It touches only the front of the queue, which can have a million blobs.
 func (f *fetch) pick(peer cluster.NodeID) (taken []*item) {
+	if f.exhausted[peer] {
+		return nil
+	}
 	share := min(fetchChunk, len(f.queue)/(2*max(1, len(f.working)))+1)
 	var size int64
-	kept := f.queue[:0:0]
-	for i, it := range f.queue {
+	var passed []*item
+	for _, it := range f.queue {
 		if len(taken) == share || len(taken) > 0 && size+it.ref.Size > fetchBytes {
-			kept = append(kept, f.queue[i:]...)
 			break
 		}
 		if slices.Contains(it.tried, peer) {
-			kept = append(kept, it)
+			passed = append(passed, it)
 			continue
 		}
 		taken = append(taken, it)
 		size += it.ref.Size
 	}
-	f.queue = kept
+	f.queue = f.queue[len(taken):]
+	copy(f.queue, passed)
+	f.exhausted[peer] = len(taken) == 0
 	return taken
 }
 
