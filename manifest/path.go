@@ -117,6 +117,17 @@ func (p Path) Under(dir Path) bool {
 	return len(p) > len(dir)+1 && p[len(dir)] == '/' && p[:len(dir)] == dir
 }
 
+// UnderAny reports whether p is Under one of the keys of dirs, however many there are.
+func UnderAny[V any](p Path, dirs map[Path]V) bool {
+	for p != "" && len(dirs) > 0 {
+		p = p.Dir()
+		if _, ok := dirs[p]; ok {
+			return true
+		}
+	}
+	return false
+}
+
 // Depth counts the elements; the root has none.
 func (p Path) Depth() int {
 	if p == "" {

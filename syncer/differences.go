@@ -192,7 +192,7 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 		}
 		seen := make([]surveyed, 0, len(some))
 		for _, p := range some {
-			if below(p, unread) {
+			if manifest.UnderAny(p, unread) {
 				continue // its state is unknown, and its directory is reported
 			}
 			v := surveyed{path: p, unread: unread[p]}
@@ -236,16 +236,6 @@ func union[V any](some []manifest.Path, others iter.Seq2[manifest.Path, V]) []ma
 		all = append(all, p)
 	}
 	return append(all, some...)
-}
-
-// below reports whether p is below one of these directories.
-func below(p manifest.Path, dirs map[manifest.Path]error) bool {
-	for d := p.Dir(); d != "" && len(dirs) > 0; d = d.Dir() {
-		if dirs[d] != nil {
-			return true
-		}
-	}
-	return false
 }
 
 // listAll adds everything below dir, in path order. It adds a directory that cannot be listed

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/fsnotify/fsnotify"
+	"github.com/tidwall/btree"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -46,8 +47,8 @@ type notifier struct {
 	overflow wait.Signal   // has a token while lost events have not been reported
 	drained  chan struct{} // closed when drainErrors has ended
 
-	order sync.Mutex                 // held during add and drop; the gate bounds their calls
-	dirs  map[manifest.Path]struct{} // the watched directories
+	order sync.Mutex                   // held during add and drop; the gate bounds their calls
+	dirs  *btree.BTreeG[manifest.Path] // the watched directories, in path order
 }
 
 func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
@@ -56,7 +57,8 @@ func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
 		return nil, fmt.Errorf("inotify: %w", err)
 	}
 	n := &notifier{
-		base: base, gate: gate, watch: w, dirs: map[manifest.Path]struct{}{}, closed: make(chan struct{}),
+		base: base, gate: gate, watch: w, closed: make(chan struct{}),
+		dirs:     btree.NewBTreeG(func(a, b manifest.Path) bool { return manifest.Compare(a, b) < 0 }),
 		overflow: wait.NewSignal(), drained: make(chan struct{}),
 	}
 	go n.drainErrors()
@@ -108,14 +110,14 @@ func (n *notifier) add(dir manifest.Path) error {
 	if n.hangs.Load() {
 		return nil // the root is lost anyway
 	}
-	if _, known := n.dirs[dir]; known {
+	if _, known := n.dirs.Get(dir); known {
 		return nil
 	}
 	if err := n.call("watch", func() error { return n.watch.Add(n.abs(dir)) }); err != nil {
 		return err
 	}
-	n.dirs[dir] = struct{}{}
-	n.count.Store(int64(len(n.dirs)))
+	n.dirs.Set(dir)
+	n.count.Store(int64(n.dirs.Len()))
 	return nil
 }
 
@@ -124,20 +126,24 @@ func (n *notifier) add(dir manifest.Path) error {
 func (n *notifier) drop(dir manifest.Path) bool {
 	n.order.Lock()
 	defer n.order.Unlock()
-	if _, known := n.dirs[dir]; !known || n.hangs.Load() {
+	if _, known := n.dirs.Get(dir); !known || n.hangs.Load() {
 		return false
 	}
-	var gone []string
-	for p := range n.dirs {
-		if p == dir || p.Under(dir) {
-			delete(n.dirs, p)
-			gone = append(gone, n.abs(p))
+	var gone []manifest.Path
+	n.dirs.Ascend(dir, func(p manifest.Path) bool {
+		if p != dir && !p.Under(dir) {
+			return false
 		}
+		gone = append(gone, p)
+		return true
+	})
+	for _, p := range gone {
+		n.dirs.Delete(p)
 	}
-	n.count.Store(int64(len(n.dirs)))
+	n.count.Store(int64(n.dirs.Len()))
 	_ = n.call("unwatch", func() error {
-		for _, path := range gone {
-			_ = n.watch.Remove(path) // an error means that the watch is gone already
+		for _, p := range gone {
+			_ = n.watch.Remove(n.abs(p)) // an error means that the watch is gone already
 		}
 		return nil
 	})
@@ -150,7 +156,7 @@ func (n *notifier) watches(dir manifest.Path) bool {
 		return false
 	}
 	defer n.order.Unlock()
-	_, known := n.dirs[dir]
+	_, known := n.dirs.Get(dir)
 	return known
 }
 

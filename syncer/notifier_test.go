@@ -62,3 +62,24 @@ func TestEventsGoOnAfterAMovedDirectoryIsRemoved(t *testing.T) {
 	must(t, n.close())
 	<-ended
 }
+
+func TestADirectoryTakesOnlyItsOwnWatchesWithIt(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	n, err := newNotifier(root, nil)
+	must(t, err)
+	stays := map[manifest.Path]bool{"": true, "a": true, "b": false, "b/c": false, "b/c/d": false, "b-c": true, "bc": true}
+	for dir := range stays {
+		must(t, os.MkdirAll(n.abs(dir), 0o755))
+		must(t, n.add(dir))
+	}
+	if !n.drop("b") || n.drop("b") || n.len() != 4 || len(n.watch.WatchList()) != 4 {
+		t.Errorf("%d are left: %v", n.len(), n.watch.WatchList())
+	}
+	for dir, want := range stays {
+		if n.watches(dir) != want {
+			t.Errorf("%q is watched: %v", dir, !want)
+		}
+	}
+	must(t, n.close())
+}

@@ -39,7 +39,7 @@ type scanner struct {
 
 	mu     sync.Mutex
 	whole  bool
-	dirs   map[manifest.Path]struct{}
+	dirs   map[manifest.Path]bool
 	asked  uint64 // number of complete scans that were requested …
 	ended  uint64 // … and number of the last one that has ended
 	failed error  // error of the last complete scan
@@ -61,7 +61,7 @@ type ScanStatus struct {
 }
 
 func newScanner(s *Syncer) *scanner {
-	return &scanner{s: s, wake: wait.NewSignal(), dirs: map[manifest.Path]struct{}{}}
+	return &scanner{s: s, wake: wait.NewSignal(), dirs: map[manifest.Path]bool{}}
 }
 
 // request asks for the scan of a directory, or with "" for a complete scan. It
@@ -72,7 +72,7 @@ func (sc *scanner) request(dir manifest.Path) (ticket uint64) {
 		sc.whole = true
 		sc.asked++
 	} else {
-		sc.dirs[dir] = struct{}{}
+		sc.dirs[dir] = true
 	}
 	ticket = sc.asked
 	sc.mu.Unlock()
@@ -174,14 +174,11 @@ func (sc *scanner) pause() time.Duration {
 // next does the next requested scan, if there is one.
 func (sc *scanner) next(ctx context.Context) (scanned, whole bool) {
 	sc.mu.Lock()
-	var dirs []manifest.Path
+	var dirs map[manifest.Path]bool
 	var ticket uint64
 	switch {
 	case len(sc.dirs) > 0 && !(sc.whole && sc.wholeNext):
-		for d := range sc.dirs {
-			dirs = append(dirs, d)
-		}
-		clear(sc.dirs)
+		dirs, sc.dirs = sc.dirs, map[manifest.Path]bool{}
 		sc.wholeNext = true
 	case sc.whole:
 		sc.whole, sc.wholeNext, ticket = false, false, sc.asked
@@ -214,7 +211,7 @@ func (sc *scanner) next(ctx context.Context) (scanned, whole bool) {
 
 // scan compares directories with the ancestor and posts hints. Without
 // directories it compares the whole tree.
-func (sc *scanner) scan(ctx context.Context, dirs []manifest.Path) (entries int, err error) {
+func (sc *scanner) scan(ctx context.Context, dirs map[manifest.Path]bool) (entries int, err error) {
 	g, done, err := sc.s.tree.Root().Borrow()
 	if err != nil {
 		return 0, err
@@ -236,7 +233,7 @@ func (sc *scanner) scan(ctx context.Context, dirs []manifest.Path) (entries int,
 	if len(dirs) == 0 {
 		err = w.compare("", known.Ancestors)
 	}
-	for _, d := range dirs {
+	for d := range dirs {
 		w.hint(d)
 		err = errors.Join(err, w.compare(d, known.Ancestors))
 	}
@@ -250,7 +247,7 @@ func (sc *scanner) scan(ctx context.Context, dirs []manifest.Path) (entries int,
 	}
 	for _, p := range known.Noted { // the path may agree with the ancestor again, or not exist any more
 		unread := slices.ContainsFunc(w.unread, func(t loop.Trouble) bool { return p.Under(t.Path) })
-		if !unread && (len(dirs) == 0 || slices.ContainsFunc(dirs, p.Under)) {
+		if !unread && (len(dirs) == 0 || manifest.UnderAny(p, dirs)) {
 			w.hint(p)
 		}
 	}
@@ -261,7 +258,7 @@ func (sc *scanner) scan(ctx context.Context, dirs []manifest.Path) (entries int,
 	sc.unread = w.unread
 	if len(dirs) > 0 {
 		sc.unread = append(slices.DeleteFunc(slices.Clone(had), func(t loop.Trouble) bool {
-			return slices.ContainsFunc(dirs, func(d manifest.Path) bool { return t.Path == d || t.Path.Under(d) })
+			return dirs[t.Path] || manifest.UnderAny(t.Path, dirs)
 		}), w.unread...)
 		if len(had) > 0 && len(sc.unread) == 0 {
 			sc.request("") // only a complete scan can report that everything was read

@@ -66,8 +66,8 @@ func (l *Loop) dropCover(dir manifest.Path) {
 	}
 	l.covers.drop(dir)
 	hidden := pathSet{}
-	for p, n := range l.notes {
-		if n.Guard == GuardHidden && p.Under(dir) {
+	for p, n := range l.notesUnder(dir) {
+		if n.Guard == GuardHidden {
 			hidden.add(p)
 		}
 	}
@@ -184,8 +184,8 @@ func (l *Loop) hidesAnything(cover manifest.Path) (hides bool) {
 	if hides {
 		return true
 	}
-	for p, n := range l.notes {
-		if n.Guard == GuardHidden && p.Under(cover) {
+	for _, n := range l.notesUnder(cover) {
+		if n.Guard == GuardHidden {
 			return true
 		}
 	}

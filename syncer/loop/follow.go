@@ -118,8 +118,8 @@ func (l *Loop) wakeReplaced(dir manifest.Path) {
 // a file takes the directory's place.
 func (l *Loop) wakeHeld(dir manifest.Path) {
 	held := pathSet{}
-	for p, n := range l.notes {
-		if p.Under(dir) && (!n.Entry.Absent() || n.Guard == GuardJoiner) && l.works.get(p) == nil {
+	for p, n := range l.notesUnder(dir) {
+		if (!n.Entry.Absent() || n.Guard == GuardJoiner) && l.works.get(p) == nil {
 			held.add(p)
 		}
 	}

@@ -95,8 +95,10 @@ func (l *Loop) note(p manifest.Path, n Note) {
 		if old == n {
 			return
 		}
+		l.noted.drop(p, old)
 	}
 	l.notes[p] = n
+	l.noted.add(p, n)
 	if l.careful.drop(p); n.Guard.IsUnread() {
 		l.careful.add(p)
 	}
@@ -114,6 +116,7 @@ func (l *Loop) forget(p manifest.Path) {
 		return
 	}
 	delete(l.notes, p)
+	l.noted.drop(p, n)
 	l.emit(Remember{Path: p})
 	l.dropCover(p)
 	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
@@ -131,8 +134,8 @@ func (l *Loop) forget(p manifest.Path) {
 
 // hasHeldBelow reports whether a file below dir is held.
 func (l *Loop) hasHeldBelow(dir manifest.Path) bool {
-	for p, n := range l.notes {
-		if p.Under(dir) && (!n.Entry.Absent() || n.Guard == GuardUnfit || n.Guard == GuardJoiner) {
+	for _, n := range l.notesUnder(dir) {
+		if !n.Entry.Absent() || n.Guard == GuardUnfit || n.Guard == GuardJoiner {
 			return true
 		}
 	}

@@ -1,8 +1,6 @@
 package loop
 
 import (
-	"slices"
-
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -50,7 +48,7 @@ func (l *Loop) stageLater() {
 	if len(l.later) == 0 {
 		return
 	}
-	var ledTo []manifest.Path // by links that are to be replaced
+	ledTo := pathSet{} // by links that are to be replaced
 	waits := func(p manifest.Path) bool {
 		w := l.works.get(p)
 		if w.step.Op == PutSymlink {
@@ -68,7 +66,7 @@ func (l *Loop) stageLater() {
 				l.later.drop(p)
 				l.toApply.add(p)
 			} else if old := w.step.Expect.Entry; links && old.Kind == manifest.Symlink {
-				ledTo = append(ledTo, manifest.LeadsTo(p, old.Target))
+				ledTo.add(manifest.LeadsTo(p, old.Target))
 			}
 		}
 	}
@@ -105,6 +103,6 @@ func (l *Loop) comesAnew(w *work) bool {
 	return false
 }
 
-func isAtOrUnderAny(p manifest.Path, dirs []manifest.Path) bool {
-	return slices.ContainsFunc(dirs, func(dir manifest.Path) bool { return p == dir || p.Under(dir) })
+func isAtOrUnderAny(p manifest.Path, dirs pathSet) bool {
+	return dirs.has(p) || manifest.UnderAny(p, dirs)
 }

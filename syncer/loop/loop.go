@@ -62,6 +62,7 @@ type Loop struct {
 	anc         *AncestorMap
 	changedDirs changedDirs
 	notes       map[manifest.Path]Note
+	noted       noteIndex
 	view        manifest.View
 	floor       manifest.Revision // State.Floor, which the view must have reached
 
@@ -97,7 +98,7 @@ type Loop struct {
 	rootLost  string             // why nothing may be done; empty if the root is there
 
 	queue    pathQueue       // known, to be proposed with the next batch
-	links    pathSet         // … once what they lead to is
+	links    pathQueue       // … once what they lead to is
 	removals pathQueue       // judged deletions, to be proposed with the next batch
 	leaving  pathSet         // directories to be deleted or replaced once they are empty
 	toApply  pathSet         // staged steps
@@ -135,9 +136,9 @@ type Loop struct {
 func New(cfg Config, st State) *Loop {
 	l := &Loop{
 		cfg: cfg, state: st, anc: st.Ancestors, notes: st.Notes,
-		changedDirs: newChangedDirs(),
-		works:       newWorkMap(), troubled: map[manifest.Path]time.Time{}, ready: pathSet{}, looks: pathSet{}, laterLooks: newPathQueue(manifest.Order{}), answered: pathSet{},
-		queue: newPathQueue(cfg.Order), links: pathSet{}, removals: newPathQueue(manifest.Order{}), leaving: pathSet{}, toApply: pathSet{}, later: pathSet{},
+		changedDirs: newChangedDirs(), noted: newNoteIndex(),
+		works: newWorkMap(), troubled: map[manifest.Path]time.Time{}, ready: pathSet{}, looks: pathSet{}, laterLooks: newPathQueue(manifest.Order{}), answered: pathSet{},
+		queue: newPathQueue(cfg.Order), links: newPathQueue(manifest.Order{}), removals: newPathQueue(manifest.Order{}), leaving: pathSet{}, toApply: pathSet{}, later: pathSet{},
 		bigQueue: pathSet{}, bigToApply: pathSet{}, bigComing: pathSet{}, together: newTogether(),
 		batches: map[uint64][]manifest.Path{}, rulings: map[manifest.Path]Verb{},
 		wants: map[manifest.Digest][]manifest.Path{}, deletions: newDeletionGuard(), careful: pathSet{}, covers: pathSet{}, volumes: pathSet{},
@@ -154,6 +155,7 @@ func New(cfg Config, st State) *Loop {
 		l.notes = map[manifest.Path]Note{}
 	}
 	for p, n := range l.notes {
+		l.noted.add(p, n)
 		if n.Guard.IsUnread() {
 			l.careful.add(p)
 		}

@@ -13,11 +13,11 @@ const changeOverhead = 80
 // batch is proposed at a time. A big file has a batch of its own. The old name of a file
 // goes in the batch that has the new one.
 func (l *Loop) offerBatches() {
-	small := l.lane == 0 && len(l.links)+l.queue.len()+l.removals.len() > 0
+	small := l.lane == 0 && l.links.len()+l.queue.len()+l.removals.len() > 0
 	if !small && len(l.bigQueue) == 0 || l.awaitsDeletions() {
 		return
 	}
-	o := offering{l: l, oldNames: l.oldNames()}
+	o := offering{l: l, oldNames: l.oldNames(), ledTo: pathSet{}}
 	o.bigFiles()
 	if small {
 		o.smallChanges()
@@ -29,7 +29,7 @@ type offering struct {
 	l        *Loop
 	oldNames map[manifest.Path]manifest.Path // of moved files, by the new name
 	over     []manifest.Path                 // they take the place of directories
-	ledTo    []manifest.Path                 // by links that are to be replaced, and wait
+	ledTo    pathSet                         // by links that are to be replaced, and wait
 }
 
 // oldNames returns the judged deletions that are moves.
@@ -64,9 +64,12 @@ func (o *offering) smallChanges() {
 		o.directories(p, &b)
 		o.take(p, &b)
 	}
-	for _, p := range l.links.sorted() {
+	for p := range l.links.all() {
+		if b.full(l.cfg) {
+			break // and no removal is added that a link could lead to
+		}
 		switch w := l.works.get(p); {
-		case b.full(l.cfg), l.leadsToNewDir(p, w.obs.Entry.Target),
+		case l.leadsToNewDir(p, w.obs.Entry.Target),
 			l.leads(p, w.obs.Entry.Target, func(w *work) bool { return l.unproposed(w, &b) }):
 			o.keepFor(p)
 		default:
@@ -118,7 +121,7 @@ func (o *offering) add(p manifest.Path, b *batch) {
 // keepFor notes what must stay until the link at p is replaced.
 func (o *offering) keepFor(p manifest.Path) {
 	if was := o.l.view.Manifest.Entry(p); was.Kind == manifest.Symlink {
-		o.ledTo = append(o.ledTo, manifest.LeadsTo(p, was.Target))
+		o.ledTo.add(manifest.LeadsTo(p, was.Target))
 	}
 }
 

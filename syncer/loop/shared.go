@@ -275,14 +275,4 @@ func (l *Loop) settle(w *work) time.Duration {
 
 // UnknownHeld reports whether a path is held because the cluster does not know it. The
 // other nodes of a mount do not know it either.
-func (l *Loop) UnknownHeld() bool {
-	if l.state.Joiner {
-		return true
-	}
-	for _, n := range l.notes {
-		if n.Guard == GuardJoiner || n.Guard == GuardRecords || n.Guard.IsUnread() {
-			return true
-		}
-	}
-	return false
-}
+func (l *Loop) UnknownHeld() bool { return l.state.Joiner || l.noted.unknown > 0 }

@@ -24,6 +24,7 @@ type together struct {
 	missing pathSet                     // committed files that are missing and not judged yet
 	held    time.Time                   // since when proposals wait for them
 	dirs    map[manifest.Path]time.Time // new directories, and when each was found
+	swept   time.Time                   // when those were dropped that are not new any more
 
 	coming   map[manifest.Revision]int // small files whose content is fetched, by the commit that has them
 	until    manifest.Revision         // staged steps wait for content up to this revision; 0: none wait
@@ -70,7 +71,8 @@ func (l *Loop) goesWithOthers(p manifest.Path) bool {
 // foundDir notes a new directory, which may be listed only in part yet.
 func (l *Loop) foundDir(p manifest.Path) {
 	dirs := l.together.dirs
-	if len(dirs) > 1000 {
+	if l.now.Sub(l.together.swept) >= l.cfg.Settle {
+		l.together.swept = l.now
 		maps.DeleteFunc(dirs, func(_ manifest.Path, at time.Time) bool { return l.now.Sub(at) >= l.cfg.Settle })
 	}
 	dirs[p] = l.now
