@@ -3,6 +3,7 @@ package raftstore
 import (
 	"errors"
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,9 +94,10 @@ func TestNothingIsKeptForAnEarlierTermOrMember(t *testing.T) {
 func TestWritesGoOnAfterHandingOverToAnAbsentMember(t *testing.T) {
 	c := newTestCluster(t)
 	leader := withAbsentee(c)
+	c.mkdir(leader, "missed")
 	for _, name := range []string{"a", "b"} { // Raft has room for one such wish
-		if leader.transferTo("n-2") == nil {
-			t.Fatal("an absent member leads")
+		if err := leader.transferTo("n-2"); err == nil || !strings.Contains(err.Error(), "timeout") {
+			t.Fatalf("Raft has not waited for the member: %v", err)
 		}
 		c.mkdir(leader, name)
 	}
