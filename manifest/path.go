@@ -128,6 +128,12 @@ func UnderAny[V any](p Path, dirs map[Path]V) bool {
 	return false
 }
 
+// AtOrUnderAny is UnderAny, and also true for the keys themselves.
+func AtOrUnderAny[V any](p Path, dirs map[Path]V) bool {
+	_, at := dirs[p]
+	return at || UnderAny(p, dirs)
+}
+
 // Depth counts the elements; the root has none.
 func (p Path) Depth() int {
 	if p == "" {

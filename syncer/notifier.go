@@ -39,8 +39,7 @@ type notifier struct {
 	base   string    // path of the root
 	gate   *vfs.Gate // nil: the file system does not hang
 	watch  *fsnotify.Watcher
-	count  atomic.Int64 // number of dirs
-	hangs  atomic.Bool  // a call into fsnotify has hung and was abandoned
+	hangs  atomic.Bool // a call into fsnotify has hung and was abandoned
 	ended  atomic.Bool
 	closed chan struct{} // closed by close
 
@@ -48,7 +47,7 @@ type notifier struct {
 	drained  chan struct{} // closed when drainErrors has ended
 
 	order sync.Mutex                   // held during add and drop; the gate bounds their calls
-	dirs  *btree.BTreeG[manifest.Path] // the watched directories, in path order
+	dirs  *btree.BTreeG[manifest.Path] // the watched directories, in path order; it has a lock of its own
 }
 
 func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
@@ -117,7 +116,6 @@ func (n *notifier) add(dir manifest.Path) error {
 		return err
 	}
 	n.dirs.Set(dir)
-	n.count.Store(int64(n.dirs.Len()))
 	return nil
 }
 
@@ -140,7 +138,6 @@ func (n *notifier) drop(dir manifest.Path) bool {
 	for _, p := range gone {
 		n.dirs.Delete(p)
 	}
-	n.count.Store(int64(n.dirs.Len()))
 	_ = n.call("unwatch", func() error {
 		for _, p := range gone {
 			_ = n.watch.Remove(n.abs(p)) // an error means that the watch is gone already
@@ -175,7 +172,7 @@ func (n *notifier) isDir(p manifest.Path) bool {
 	return err == nil && st.IsDir()
 }
 
-func (n *notifier) len() int { return int(n.count.Load()) }
+func (n *notifier) len() int { return n.dirs.Len() }
 
 // errOverflow means that the kernel's queue was full and events were lost.
 var errOverflow = errors.New("inotify queue overflow")

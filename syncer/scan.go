@@ -258,7 +258,7 @@ func (sc *scanner) scan(ctx context.Context, dirs map[manifest.Path]bool) (entri
 	sc.unread = w.unread
 	if len(dirs) > 0 {
 		sc.unread = append(slices.DeleteFunc(slices.Clone(had), func(t loop.Trouble) bool {
-			return dirs[t.Path] || manifest.UnderAny(t.Path, dirs)
+			return manifest.AtOrUnderAny(t.Path, dirs)
 		}), w.unread...)
 		if len(had) > 0 && len(sc.unread) == 0 {
 			sc.request("") // only a complete scan can report that everything was read

@@ -126,16 +126,6 @@ func (x *treeReceive) nextWants() (*pb.PushWants, error) {
 	return m, parse(plain, m)
 }
 
-// skipped reports whether a path must not be changed.
-func (x *treeReceive) skipped(p manifest.Path) bool {
-	for ; p != "" && len(x.skip) > 0; p = p.Dir() {
-		if x.skip[p] {
-			return true
-		}
-	}
-	return false
-}
-
 // checkWant checks one entry from the source.
 func (x *treeReceive) checkWant(m *pb.PushWant) (w want, err error) {
 	if len(x.wants) >= maxEntries {
@@ -183,7 +173,7 @@ func (x *treeReceive) checkRootDigest(m *pb.PushTree) error {
 		want.Set(w.path, manifest.Node{Entry: w.entry})
 	}
 	for p := range x.gone {
-		if x.skipped(p) {
+		if manifest.AtOrUnderAny(p, x.skip) {
 			delete(x.gone, p)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,8 +78,7 @@ type Keeper struct {
 	looked  atomic.Uint64            // … for the content up to this revision
 	nowhere atomic.Pointer[[]string] // the first content that no answering member has; nil if there is none
 
-	mu   sync.Mutex
-	told chan struct{} // closed when whole has grown; nil while no goroutine waits
+	grown wait.Broadcast // sent when whole has changed
 }
 
 func (k *Keeper) Run(ctx context.Context) error {
@@ -321,13 +319,8 @@ func (k *Keeper) reach(ctx context.Context, rev manifest.Revision) bool {
 		_ = wait.For(ctx, keepRetry)
 		return false
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
 	k.whole.Store(uint64(rev))
-	if k.told != nil {
-		close(k.told)
-		k.told = nil
-	}
+	k.grown.Send()
 	return true
 }
 
@@ -343,18 +336,12 @@ func (k *Keeper) CompleteTo() manifest.Revision { return manifest.Revision(k.who
 // WaitFor waits until everything up to rev is.
 func (k *Keeper) WaitFor(ctx context.Context, rev manifest.Revision) error {
 	for {
-		k.mu.Lock()
+		grown := k.grown.Next()
 		if k.CompleteTo() >= rev {
-			k.mu.Unlock()
 			return nil
 		}
-		if k.told == nil {
-			k.told = make(chan struct{})
-		}
-		told := k.told
-		k.mu.Unlock()
 		select {
-		case <-told:
+		case <-grown:
 		case <-ctx.Done():
 			return fmt.Errorf("the content of revision %d is not complete here: %w", rev, ctx.Err())
 		}

@@ -65,13 +65,13 @@ func (l *Loop) dropCover(dir manifest.Path) {
 		return
 	}
 	l.covers.drop(dir)
-	hidden := pathSet{}
+	var hidden []manifest.Path
 	for p, n := range l.notesUnder(dir) {
 		if n.Guard == GuardHidden {
-			hidden.add(p)
+			hidden = append(hidden, p)
 		}
 	}
-	for _, p := range hidden.sorted() {
+	for _, p := range hidden {
 		l.hint(p)
 	}
 }

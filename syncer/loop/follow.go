@@ -117,13 +117,13 @@ func (l *Loop) wakeReplaced(dir manifest.Path) {
 // wakeHeld asks for a look at every held path below dir. They are kept aside, because
 // a file takes the directory's place.
 func (l *Loop) wakeHeld(dir manifest.Path) {
-	held := pathSet{}
+	var held []manifest.Path
 	for p, n := range l.notesUnder(dir) {
 		if (!n.Entry.Absent() || n.Guard == GuardJoiner) && l.works.get(p) == nil {
-			held.add(p)
+			held = append(held, p)
 		}
 	}
-	for _, p := range held.sorted() {
+	for _, p := range held {
 		l.hint(p)
 	}
 }

@@ -54,7 +54,7 @@ func (l *Loop) stageLater() {
 		if w.step.Op == PutSymlink {
 			return l.leads(p, w.step.New.Entry.Target, l.unplaced)
 		}
-		return l.comesAnew(w) || isAtOrUnderAny(p, ledTo)
+		return l.comesAnew(w) || manifest.AtOrUnderAny(p, ledTo)
 	}
 	for _, links := range []bool{true, false} {
 		for _, p := range l.later.sorted() {
@@ -74,7 +74,7 @@ func (l *Loop) stageLater() {
 		return
 	}
 	for p := range l.toApply {
-		if l.works.get(p).step.Op == Remove && isAtOrUnderAny(p, ledTo) {
+		if l.works.get(p).step.Op == Remove && manifest.AtOrUnderAny(p, ledTo) {
 			l.toApply.drop(p)
 			l.later.add(p)
 		}
@@ -101,8 +101,4 @@ func (l *Loop) comesAnew(w *work) bool {
 		}
 	}
 	return false
-}
-
-func isAtOrUnderAny(p manifest.Path, dirs pathSet) bool {
-	return dirs.has(p) || manifest.UnderAny(p, dirs)
 }

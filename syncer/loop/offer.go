@@ -193,7 +193,7 @@ func (o *offering) removals(b *batch) {
 		w := l.works.get(p)
 		was := l.view.Manifest.Entry(p)
 		switch {
-		case b.in.has(p), isAtOrUnderAny(p, o.ledTo), l.awaitsNewName(p):
+		case b.in.has(p), manifest.AtOrUnderAny(p, o.ledTo), l.awaitsNewName(p):
 		case was.IsDir() && !l.emptied(p, b):
 			if l.hasHeldDeletion(p) {
 				l.holdBack(w, GuardMassDelete, "what stood in it is held", manifest.Entry{})
