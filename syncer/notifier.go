@@ -46,8 +46,9 @@ type notifier struct {
 	overflow wait.Signal   // has a token while lost events have not been reported
 	drained  chan struct{} // closed when drainErrors has ended
 
-	order sync.Mutex                   // held during add and drop; the gate bounds their calls
-	dirs  *btree.BTreeG[manifest.Path] // the watched directories, in path order; it has a lock of its own
+	order sync.Mutex                   // guards dirs, and is held during calls into fsnotify, which the gate bounds
+	dirs  *btree.BTreeG[manifest.Path] // the watched directories, in path order
+	count atomic.Int64                 // the length of dirs, for those that must not wait for order
 }
 
 func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
@@ -57,7 +58,10 @@ func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
 	}
 	n := &notifier{
 		base: base, gate: gate, watch: w, closed: make(chan struct{}),
-		dirs:     btree.NewBTreeG(func(a, b manifest.Path) bool { return manifest.Compare(a, b) < 0 }),
+		dirs: btree.NewBTreeGOptions(
+			func(a, b manifest.Path) bool { return manifest.Compare(a, b) < 0 },
+			btree.Options{NoLocks: true},
+		),
 		overflow: wait.NewSignal(), drained: make(chan struct{}),
 	}
 	go n.drainErrors()
@@ -116,6 +120,7 @@ func (n *notifier) add(dir manifest.Path) error {
 		return err
 	}
 	n.dirs.Set(dir)
+	n.count.Add(1)
 	return nil
 }
 
@@ -137,6 +142,7 @@ func (n *notifier) drop(dir manifest.Path) bool {
 	})
 	for _, p := range gone {
 		n.dirs.Delete(p)
+		n.count.Add(-1)
 	}
 	_ = n.call("unwatch", func() error {
 		for _, p := range gone {
@@ -172,7 +178,8 @@ func (n *notifier) isDir(p manifest.Path) bool {
 	return err == nil && st.IsDir()
 }
 
-func (n *notifier) len() int { return n.dirs.Len() }
+// len returns the number of watches. It never waits.
+func (n *notifier) len() int { return int(n.count.Load()) }
 
 // errOverflow means that the kernel's queue was full and events were lost.
 var errOverflow = errors.New("inotify queue overflow")

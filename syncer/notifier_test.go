@@ -83,3 +83,22 @@ func TestADirectoryTakesOnlyItsOwnWatchesWithIt(t *testing.T) {
 	}
 	must(t, n.close())
 }
+
+// `status` counts the watches while others change them, and it must not wait for a mount.
+func TestWatchesAreCountedWhileTheyChange(t *testing.T) {
+	t.Parallel()
+	n, err := newNotifier(t.TempDir(), nil)
+	must(t, err)
+	counted := make(chan int, 1)
+	go func() { counted <- n.len() }()
+	must(t, n.add(""))
+	if got := <-counted; got > 1 {
+		t.Errorf("%d watches of one directory", got)
+	}
+	n.order.Lock() // as during a call that hangs
+	if got := n.len(); got != 1 {
+		t.Errorf("%d watches, want 1", got)
+	}
+	n.order.Unlock()
+	must(t, n.close())
+}
