@@ -1,7 +1,10 @@
 package main
 
 import (
+	"errors"
+	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -90,7 +93,30 @@ func (l *life) take(row, corpus string, count int) error {
 	if err != nil {
 		return err
 	}
+	if err := warm(stage); err != nil {
+		return err
+	}
 	return l.spread(row, changes, count, func() error { return place(stage, l.source) })
+}
+
+// warm reads all files below a directory, so that they are in memory, like files that were just
+// written. Otherwise the first program of a round would read them from the disk for the others.
+func warm(dir string) error {
+	all, err := filesOf(dir)
+	if err != nil {
+		return err
+	}
+	for _, c := range all {
+		f, err := os.Open(filepath.Join(dir, c.path))
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, f)
+		if err := errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // equal returns an error if a copy is not what the source is.
