@@ -18,7 +18,7 @@ import (
 //
 // Safe for concurrent use.
 type announcer struct {
-	send func(raft.ServerID, raft.ServerAddress, *raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error
+	send sendEntries
 
 	running sync.WaitGroup // requests under way, one for each member at most
 
@@ -52,6 +52,19 @@ func (a *announcer) stored(id raft.ServerID, to raft.ServerAddress, r *raft.Appe
 	m.has.Entries, m.has.PrevLogEntry, m.has.PrevLogTerm = nil, last.Index, last.Term
 	m.told = r.LeaderCommitIndex
 	a.announce(id, m)
+}
+
+// having returns the members whose last entry is this one, stored for this node as the leader of a term.
+func (a *announcer) having(index, term uint64) map[raft.ServerID]announced {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	level := map[raft.ServerID]announced{}
+	for id, m := range a.members {
+		if m.has.PrevLogEntry == index && m.has.Term == term {
+			level[id] = *m
+		}
+	}
+	return level
 }
 
 // await waits until a member has stored everything up to an entry, and reports whether it has.

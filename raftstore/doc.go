@@ -21,6 +21,7 @@
 //   - After a restart, the node knows everything that was committed before, also
 //     without a quorum (resume.go).
 //   - A member that is back gets what it has missed at once (absent.go).
+//   - The members store an entry while the leader does (early.go).
 //
 // An observer is no member of Raft. Its Store gets committed entries, or a
 // snapshot, from the log of another node: Feed there, Take and Spool here.

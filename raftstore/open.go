@@ -214,7 +214,7 @@ func (s *Store) start() (err error) {
 	if err := s.whole(kept); err != nil {
 		return err
 	}
-	cache, err := raft.NewLogCache(cachedEntries, &guardedLogs{logs: s.logs, store: s, keep: kept.oldest})
+	cache, err := raft.NewLogCache(cachedEntries, &guardedLogs{logs: earlyLogs{s.logs, s}, store: s, keep: kept.oldest})
 	if err != nil {
 		return err
 	}

@@ -34,8 +34,12 @@ type strict struct {
 	refused atomic.Bool // a refusal was logged once
 
 	announcer announcer
+	early     earlySender
 	absent    absentees
 }
+
+// sendEntries is AppendEntries of a raft.Transport.
+type sendEntries func(raft.ServerID, raft.ServerAddress, *raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error
 
 const (
 	// termsAhead and indexesAhead bound how far ahead another member may be. No
@@ -50,6 +54,7 @@ func newStrict(inner *raft.NetworkTransport, log *slog.Logger, dir string) *stri
 		ready: make(chan struct{}), passed: make(chan raft.RPC), stop: make(chan struct{}),
 	}
 	t.announcer = announcer{send: inner.AppendEntries, members: map[raft.ServerID]*announced{}}
+	t.early = earlySender{send: inner.AppendEntries, sent: map[raft.ServerID]*earlyRequest{}}
 	t.absent = absentees{leads: t.leads, stop: t.stop}
 	t.running.Go(t.pass)
 	return t
@@ -87,11 +92,15 @@ func (t *strict) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 		return send()
 	}
 	args.Entries = fitting(args.Entries)
-	err := t.absent.deliver(id, args.Term, send)
-	if err == nil && resp.Success && len(args.Entries) > 0 {
+	if !t.early.answers(id, args, resp) {
+		if err := t.absent.deliver(id, args.Term, send); err != nil {
+			return err
+		}
+	}
+	if resp.Success && len(args.Entries) > 0 {
 		t.announcer.stored(id, to, args)
 	}
-	return err
+	return nil
 }
 
 // InstallSnapshot implements raft.Transport.
@@ -131,6 +140,7 @@ func (t *strict) Close() error {
 	t.once.Do(func() { close(t.stop) })
 	err := t.NetworkTransport.Close()
 	t.announcer.close()
+	t.early.close()
 	t.running.Wait()
 	return err
 }
