@@ -148,12 +148,16 @@ func (s *Store) check(ctx context.Context, it placed, c *checker) error {
 // checker has the memory in which one goroutine reads blobs, one after the other.
 type checker struct {
 	unpacker
-	buf []byte
+	ahead readAhead // of the pack that was read last
+	buf   []byte
 }
 
 // whole reports whether a record of a pack has the content that its digest says.
 func (c *checker) whole(r io.ReaderAt, rec record) bool {
-	content, ok, _ := c.content(r, rec) // the Reader says why
+	if c.ahead.from != r {
+		c.ahead.from, c.ahead.start, c.ahead.end = r, 0, 0
+	}
+	content, ok, _ := c.content(&c.ahead, rec) // the Reader says why
 	return ok && manifest.DigestOf(content) == rec.digest
 }
 

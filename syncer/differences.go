@@ -186,11 +186,12 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 		return fn(v)
 	}
 	var resting []surveyed // files that must rest where leases do not work
+	seen := make([]surveyed, 0, lookTogether)
 	for some := range slices.Chunk(paths, lookTogether) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		seen := make([]surveyed, 0, len(some))
+		seen = seen[:0]
 		for _, p := range some {
 			if manifest.UnderAny(p, unread) {
 				continue // its state is unknown, and its directory is reported
@@ -244,7 +245,7 @@ func (s *Syncer) listAll(ctx context.Context, root vfs.FS, dir manifest.Path, in
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	names, err := root.ReadDir(dir)
+	names, err := root.ReadKinds(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -2,40 +2,22 @@ package vfs
 
 import (
 	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
 )
 
-// dir is an open directory. Callers get its descriptor only through do. So it is not closed,
-// and its number not reused, while a call uses it. close does not wait for such calls.
-type dir struct {
-	file *os.File
-	raw  syscall.RawConn
-}
+// dir is an open directory.
+type dir struct{ *descriptor }
 
 func openDir(path string) (dir, error) {
 	fd, err := openat(unix.AT_FDCWD, path, unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return dir{}, pathError("open", path, err)
 	}
-	return newDir(fd, path)
-}
-
-// newDir takes over the descriptor of a directory. path is for people.
-func newDir(fd int, path string) (dir, error) {
-	f := os.NewFile(uintptr(fd), path)
-	raw, err := f.SyscallConn()
-	if err != nil {
-		_ = f.Close()
-		return dir{}, pathError("open", path, err)
-	}
-	return dir{f, raw}, nil
+	return dir{&descriptor{fd: fd, name: path}}, nil
 }
 
 // child opens the directory of that name in d, or the one above d for "..". It
@@ -47,7 +29,7 @@ func (d dir) child(name, path string) (c dir, err error) {
 			return ErrNotDir
 		}
 		if err == nil {
-			c, err = newDir(fd, path)
+			c = dir{&descriptor{fd: fd, name: path}}
 		}
 		return err
 	})
@@ -67,17 +49,6 @@ func (d dir) mkdir(name string, mode uint32) (made bool, err error) {
 func (d dir) rmdir(name string) bool {
 	return d.do(func(dirfd int) error { return unix.Unlinkat(dirfd, name, unix.AT_REMOVEDIR) }) == nil
 }
-
-// do calls fn with the descriptor. It returns fs.ErrClosed after close.
-func (d dir) do(fn func(fd int) error) error {
-	var err error
-	if cerr := d.raw.Control(func(fd uintptr) { err = fn(int(fd)) }); cerr != nil {
-		return fs.ErrClosed
-	}
-	return err
-}
-
-func (d dir) close() error { return d.file.Close() }
 
 // openat opens a file relative to dirfd. Child processes do not inherit the descriptor, a
 // terminal does not become the controlling one, and a signal does not interrupt the call.
@@ -256,29 +227,13 @@ func volumeAt(dirfd int, name string, dev uint64) int64 {
 	return max(1, st.Btime.Sec*1e9+int64(st.Btime.Nsec))
 }
 
+// fstat leaves Volume at 0.
 func fstat(fd int) (Stat, error) {
-	st, _, err := statAt(fd, "", unix.AT_EMPTY_PATH)
-	return st, err
-}
-
-// names lists an open directory, sorted.
-func names(fd int) ([]string, error) {
-	var list []string
-	buf := make([]byte, 32<<10)
-	for {
-		n, err := unix.ReadDirent(fd, buf)
-		if errors.Is(err, unix.EINTR) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		if n <= 0 {
-			slices.Sort(list)
-			return list, nil
-		}
-		_, _, list = unix.ParseDirent(buf[:n], -1, list)
+	var st unix.Stat_t
+	if err := again(func() error { return unix.Fstat(fd, &st) }); err != nil {
+		return Stat{}, err
 	}
+	return statOf(&st), nil
 }
 
 func readlinkat(dirfd int, name string) (string, error) {

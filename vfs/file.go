@@ -12,7 +12,7 @@ import (
 
 // file implements File.
 type file struct {
-	*os.File
+	*descriptor
 	root   *Root
 	opened Stat
 
@@ -39,38 +39,63 @@ func (r *Root) openFile(dirfd int, name string) (*file, error) {
 	case err != nil:
 		return nil, err
 	}
-	if st, err = fstat(fd); err == nil && st.Kind != manifest.File {
+	if st, _, err = statAt(fd, "", unix.AT_EMPTY_PATH); err == nil && st.Kind != manifest.File {
 		err = ErrNotRegular
 	}
 	if err != nil {
 		_ = unix.Close(fd)
 		return nil, err
 	}
-	return &file{File: os.NewFile(uintptr(fd), name), root: r, opened: st}, nil
+	return &file{descriptor: &descriptor{fd: fd, name: name}, root: r, opened: st}, nil
 }
 
 // Opened implements File.
 func (f *file) Opened() Stat { return f.opened }
 
 // Stat implements File.
-func (f *file) Stat() (Stat, error) { return statFile(f.File) }
+func (f *file) Stat() (st Stat, err error) {
+	err = f.do(func(fd int) (err error) { st, err = fstat(fd); return err })
+	st.Volume = f.opened.Volume
+	return st, pathError("stat", f.name, err)
+}
+
+// Read implements File.
+func (f *file) Read(b []byte) (int, error) { return f.read(b, unix.Read) }
+
+// ReadAt implements File.
+func (f *file) ReadAt(b []byte, off int64) (n int, err error) {
+	for n < len(b) && err == nil {
+		var more int
+		more, err = f.read(b[n:], func(fd int, b []byte) (int, error) { return unix.Pread(fd, b, off+int64(n)) })
+		n += more
+	}
+	return n, err
+}
+
+// Sync implements File.
+func (f *file) Sync() error { return pathError("sync", f.name, f.do(fsync)) }
+
+// Fd implements File.
+func (f *file) Fd() uintptr { return uintptr(f.fd) }
 
 // CloneTo implements File.
-func (f *file) CloneTo(to *os.File) error { return pathError("clone", f.Name(), clone(to, f.File)) }
+func (f *file) CloneTo(to *os.File) error {
+	return pathError("clone", f.name, f.do(func(from int) error { return clone(to, from) }))
+}
 
 // Lease implements File.
 func (f *file) Lease() (Lease, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.lease != nil && f.root.leases.held(f.lease) {
-		return nil, pathError("lease", f.Name(), ErrLeased)
+		return nil, pathError("lease", f.name, ErrLeased)
 	}
 	if !f.root.caps.Leases { // neither a lease nor a refusal would mean anything, see leasable
-		return nil, pathError("lease", f.Name(), ErrNoLease)
+		return nil, pathError("lease", f.name, ErrNoLease)
 	}
-	l, err := f.root.leases.take(f.File)
+	l, err := f.root.leases.take(f.descriptor)
 	if err != nil {
-		return nil, pathError("lease", f.Name(), err)
+		return nil, pathError("lease", f.name, err)
 	}
 	f.lease = l
 	return l, nil
@@ -83,7 +108,7 @@ func (f *file) Close() error {
 		f.lease.Release()
 	}
 	f.mu.Unlock()
-	return f.File.Close()
+	return f.close()
 }
 
 // wfile implements WFile. It does not embed its file: io.Copy would find other ways of
@@ -92,9 +117,13 @@ type wfile struct {
 	file  *os.File
 	stage dir
 	name  string
+	ino   uint64
 	size  int64 // what was written, holes included
 	back  Writeback
 }
+
+// Ino implements WFile.
+func (w *wfile) Ino() uint64 { return w.ino }
 
 // Write implements WFile. Long runs of zeros become holes.
 func (w *wfile) Write(b []byte) (int, error) {
@@ -108,15 +137,13 @@ func (w *wfile) Write(b []byte) (int, error) {
 
 // Clone implements WFile.
 func (w *wfile) Clone(from *os.File) error {
-	return pathError("clone", w.name, clone(w.file, from))
+	return pathError("clone", w.name, control(from, func(from int) error { return clone(w.file, from) }))
 }
 
 // clone returns errors.ErrUnsupported for all the ways in which file systems say that they
 // cannot, which leave the file empty.
-func clone(to, from *os.File) error {
-	err := control(to, func(to int) error {
-		return control(from, func(from int) error { return unix.IoctlFileClone(to, from) })
-	})
+func clone(to *os.File, from int) error {
+	err := control(to, func(to int) error { return unix.IoctlFileClone(to, from) })
 	errno := unix.Errno(0)
 	if errors.As(err, &errno) && !slices.Contains([]unix.Errno{unix.EIO, unix.ENOSPC, unix.EDQUOT}, errno) {
 		return errors.ErrUnsupported

@@ -40,6 +40,8 @@ type Looker interface {
 	// ReadDir lists a directory in the order of names. "" is the root. The list lacks the
 	// root's MarkerDir and files that are deleted meanwhile. ErrNotDir if p is no directory.
 	ReadDir(p manifest.Path) ([]Entry, error)
+	// ReadKinds is ReadDir for a caller that needs only the Kind of each Stat. That is quicker.
+	ReadKinds(p manifest.Path) ([]Entry, error)
 	// Readlink returns the target of a symlink. ErrNotSymlink if p is no symlink.
 	Readlink(p manifest.Path) (string, error)
 	// Open opens a regular file for reading. ErrNotRegular if p is no regular file,
@@ -193,6 +195,7 @@ type File interface {
 	CloneTo(to *os.File) error
 	// Sync flushes content and metadata. This works although the file is open for reading.
 	Sync() error
+	// Fd returns the descriptor, which is valid until Close.
 	Fd() uintptr
 	Close() error
 }
@@ -207,6 +210,8 @@ type WFile interface {
 	// Chtimes sets the mtime (Unix nanoseconds). Call it after the last Write.
 	Chtimes(mtime int64) error
 	Stat() (Stat, error)
+	// Ino returns the inode. It does not ask the file system.
+	Ino() uint64
 	// Close does not flush.
 	Close() error
 }

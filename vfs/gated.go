@@ -103,6 +103,10 @@ func (f *gated) ReadDir(p manifest.Path) ([]Entry, error) {
 	return askLong(f, "readdir", string(p), func() ([]Entry, error) { return f.FS.ReadDir(p) })
 }
 
+func (f *gated) ReadKinds(p manifest.Path) ([]Entry, error) {
+	return askLong(f, "readdir", string(p), func() ([]Entry, error) { return f.FS.ReadKinds(p) })
+}
+
 func (f *gated) Readlink(p manifest.Path) (string, error) {
 	return ask(f, "readlink", string(p), func() (string, error) { return f.FS.Readlink(p) }, nil)
 }

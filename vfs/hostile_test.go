@@ -261,6 +261,7 @@ func changes(r *Root) map[string]func(p manifest.Path) error {
 	}
 	return map[string]func(p manifest.Path) error{
 		"Lstat":     func(p manifest.Path) error { _, err := r.Lstat(p); return err },
+		"ReadKinds": func(p manifest.Path) error { _, err := r.ReadKinds(p); return err },
 		"ReadDir":   func(p manifest.Path) error { _, err := r.ReadDir(p); return err },
 		"Readlink":  func(p manifest.Path) error { _, err := r.Readlink(p); return err },
 		"Open":      func(p manifest.Path) error { return closed(r.Open(p)) },

@@ -45,6 +45,9 @@ func inherited(name string) bool {
 // Inherit implements Mover.
 func (r *Root) Inherit(name string, p manifest.Path) error {
 	return r.both("inherit", p, name, func(stage, dirfd int, base string) error {
+		if old, err := lstatat(dirfd, base); err == nil && old.Kind == manifest.File && r.lacksNothing(stage, name, old, procPath(dirfd)+"/"+base) {
+			return nil
+		}
 		return r.inheritStaged(stage, name, dirfd, base)
 	})
 }
@@ -65,28 +68,22 @@ func (r *Root) inheritStaged(stage int, name string, dirfd int, base string) err
 	return chmodat(stage, name, mine, mine.Mode) // an access list and a new owner change the mode
 }
 
-// inheritNew is inheritStaged for a name that nothing in dirfd has. Most directories have
-// nothing to give that the staged file lacks. It finds that out with few system calls.
+// inheritNew is inheritStaged for a name that nothing in dirfd has.
 func (r *Root) inheritNew(stage int, name string, dirfd int, base string) error {
-	mine, err := lstatat(stage, name)
-	if err != nil {
-		return err
-	}
-	dir, err := fstat(dirfd)
-	if err != nil {
-		return err
-	}
-	uid, gid := r.owner.of(dir)
-	if mine.UID == uid && mine.GID == gid && (mine.Kind != manifest.File || hasNoAttributes(dirfd)) {
+	if dir, err := fstat(dirfd); err == nil && r.lacksNothing(stage, name, dir, procPath(dirfd)+"/.") {
 		return nil
 	}
 	return r.inheritStaged(stage, name, dirfd, base)
 }
 
-// hasNoAttributes reports whether an open file or directory certainly has no extended
-// attributes.
-func hasNoAttributes(fd int) bool {
-	size, err := unix.Listxattr(procPath(fd), nil)
+// lacksNothing reports whether a staged file certainly has all that it could inherit from the file or
+// directory like, which is at path. That is the usual case, and takes few system calls.
+func (r *Root) lacksNothing(stage int, name string, like Stat, path string) bool {
+	mine, err := lstatat(stage, name)
+	if uid, gid := r.owner.of(like); err != nil || mine.Kind != manifest.File || mine.UID != uid || mine.GID != gid {
+		return false
+	}
+	size, err := unix.Llistxattr(path, nil)
 	return err == nil && size == 0
 }
 

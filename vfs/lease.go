@@ -82,14 +82,14 @@ func (k *leaseKeeper) sweep() int {
 }
 
 // take takes a lease on f, which must be open for reading only.
-func (k *leaseKeeper) take(f *os.File) (*lease, error) {
+func (k *leaseKeeper) take(f *descriptor) (*lease, error) {
 	l := &lease{keeper: k, file: f}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.closed {
 		return nil, os.ErrClosed
 	}
-	err := control(f, func(fd int) error {
+	err := f.do(func(fd int) error {
 		// Without an owner the kernel sends the signal to the current thread, which can
 		// have ended by then.
 		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETOWN, k.pid); err != nil {
@@ -118,7 +118,7 @@ func (k *leaseKeeper) take(f *os.File) (*lease, error) {
 // check asks the kernel about a lease and releases it if a writer waits. k.mu is held.
 func (k *leaseKeeper) check(l *lease) {
 	kind := -1
-	_ = control(l.file, func(fd int) (err error) {
+	_ = l.file.do(func(fd int) (err error) {
 		kind, err = unix.FcntlInt(uintptr(fd), unix.F_GETLEASE, 0)
 		return err
 	})
@@ -131,7 +131,7 @@ func (k *leaseKeeper) check(l *lease) {
 // drop releases a lease. k.mu is held.
 func (k *leaseKeeper) drop(l *lease) {
 	delete(k.leases, l)
-	_ = control(l.file, func(fd int) error {
+	_ = l.file.do(func(fd int) error {
 		_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_UNLCK)
 		return err
 	})
@@ -165,7 +165,7 @@ func (k *leaseKeeper) close() {
 // lease implements Lease. Its file is not closed before it is released.
 type lease struct {
 	keeper *leaseKeeper
-	file   *os.File
+	file   *descriptor
 	intact bool // guarded by keeper.mu
 }
 

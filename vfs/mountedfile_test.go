@@ -33,12 +33,12 @@ func TestVolumeTellsAMountedFile(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			file, err := openat(fd, name, unix.O_RDONLY, 0)
+			file, err := new(Root).openFile(fd, name)
 			if err != nil {
 				return err
 			}
-			defer unix.Close(file)
-			opened, err := fstat(file)
+			defer file.Close()
+			opened, err := file.Stat()
 			if byName.Volume != want || opened != byName || byName.Kind != manifest.File {
 				t.Errorf("%s: by its name %+v, opened %+v, want volume %d", name, byName, opened, want)
 			}

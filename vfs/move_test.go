@@ -145,7 +145,7 @@ func TestMkdirAndModes(t *testing.T) {
 		w, err := r.Create("s", 0o666)
 		ok(t, err)
 		defer w.Close()
-		if st, err := w.Stat(); err != nil || st.Mode != 0o666 {
+		if st, err := w.Stat(); err != nil || st.Mode != 0o666 || st.Ino != w.Ino() {
 			t.Errorf("created: %+v %v", st, err)
 		}
 		ok(t, w.Chmod(0o640))

@@ -1,9 +1,12 @@
 package vfs
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"runtime"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
@@ -19,18 +22,8 @@ const (
 )
 
 // ReadDir implements Looker.
-func (r *Root) ReadDir(p manifest.Path) (list []Entry, err error) {
-	err = r.at("readdir", p, func(fd int) error {
-		all, err := names(fd)
-		if err != nil {
-			return err
-		}
-		list = make([]Entry, 0, len(all))
-		for _, name := range all {
-			if p != "" || name != manifest.MarkerDir {
-				list = append(list, Entry{Name: name})
-			}
-		}
+func (r *Root) ReadDir(p manifest.Path) ([]Entry, error) {
+	return r.list(p, func(fd int, list []Entry) error {
 		if len(list) <= statTogether {
 			return statEach(fd, list)
 		}
@@ -40,6 +33,38 @@ func (r *Root) ReadDir(p manifest.Path) (list []Entry, err error) {
 			parts.Go(func() error { return statEach(fd, part) })
 		}
 		return parts.Wait()
+	})
+}
+
+// ReadKinds implements Looker.
+func (r *Root) ReadKinds(p manifest.Path) ([]Entry, error) {
+	return r.list(p, func(fd int, list []Entry) error {
+		for i, e := range list {
+			// Some file systems do not list kinds. The first look fails if the directory is closed.
+			if e.Stat.Kind == 0 || i == 0 {
+				if err := statEach(fd, list[i:i+1]); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// list lists a directory of the tree. look completes the entries, and empties those that are gone.
+func (r *Root) list(p manifest.Path, look func(fd int, list []Entry) error) (list []Entry, err error) {
+	err = r.at("readdir", p, func(fd int) error {
+		all, err := dirents(fd)
+		if err != nil {
+			return err
+		}
+		list = make([]Entry, 0, len(all))
+		for _, d := range all {
+			if p != "" || d.name != manifest.MarkerDir {
+				list = append(list, Entry{Name: d.name, Stat: Stat{Kind: d.kind}})
+			}
+		}
+		return look(fd, list)
 	})
 	if err != nil {
 		return nil, err
@@ -57,4 +82,47 @@ func statEach(dirfd int, list []Entry) (err error) {
 		}
 	}
 	return nil
+}
+
+// dirent is what a directory itself says about one of its entries.
+type dirent struct {
+	name string
+	kind Kind // 0: unknown
+}
+
+// Where the kernel puts the parts of a dirent, after its inode and position; see getdents64(2).
+const direntLength, direntType, direntName = 16, 18, 19
+
+// dirents lists an open directory in the order of names.
+func dirents(fd int) (list []dirent, err error) {
+	buf := make([]byte, 32<<10)
+	for {
+		var n int
+		if err := again(func() (err error) { n, err = unix.Getdents(fd, buf); return err }); err != nil {
+			return nil, err
+		}
+		if n <= 0 {
+			slices.SortFunc(list, func(a, b dirent) int { return strings.Compare(a.name, b.name) })
+			return list, nil
+		}
+		for rest := buf[:n]; len(rest) > 0; rest = rest[binary.NativeEndian.Uint16(rest[direntLength:]):] {
+			name := rest[direntName:]
+			d := dirent{name: string(name[:bytes.IndexByte(name, 0)])}
+			if t := uint32(rest[direntType]); t != unix.DT_UNKNOWN {
+				d.kind = kindOf(t << 12) // the bits of the kind in a mode
+			}
+			if d.name != "." && d.name != ".." {
+				list = append(list, d)
+			}
+		}
+	}
+}
+
+// names lists the names in an open directory, sorted.
+func names(fd int) (list []string, err error) {
+	all, err := dirents(fd)
+	for _, d := range all {
+		list = append(list, d.name)
+	}
+	return list, err
 }

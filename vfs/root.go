@@ -76,7 +76,7 @@ func OpenRoot(path string, o Options) (*Root, error) {
 	r.leases = newLeaseKeeper()
 	if r.caps, err = r.probe(); err != nil {
 		_ = r.Close()
-		return nil, fmt.Errorf("try out the staging directory %s: %w", r.stage.file.Name(), err)
+		return nil, fmt.Errorf("try out the staging directory %s: %w", r.stage.name, err)
 	}
 	return r, nil
 }
@@ -105,7 +105,7 @@ func (r *Root) probeOpenat2(fd int) error {
 func (r *Root) Path() string { return r.path }
 
 // Staging returns the absolute path of the staging directory, for messages.
-func (r *Root) Staging() string { return r.stage.file.Name() }
+func (r *Root) Staging() string { return r.stage.name }
 
 // Capabilities implements FS.
 func (r *Root) Capabilities() Capabilities { return r.caps }

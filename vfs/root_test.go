@@ -30,22 +30,23 @@ func TestPromise_OwnTree(t *testing.T) {
 		stage(t, r, "s", "staged")
 		through := []manifest.Path{"abs/secret", "rel/secret", "up/outside/secret", "dir/deep/secret", "inner/f", "rel/d", "abs/new"}
 		ops := map[string]func(p manifest.Path) error{
-			"Lstat":    func(p manifest.Path) error { _, err := r.Lstat(p); return err },
-			"ReadDir":  func(p manifest.Path) error { _, err := r.ReadDir(p); return err },
-			"Readlink": func(p manifest.Path) error { _, err := r.Readlink(p); return err },
-			"Open":     func(p manifest.Path) error { _, err := r.Open(p); return err },
-			"Exchange": func(p manifest.Path) error { return r.Exchange("s", p) },
-			"Place":    func(p manifest.Path) error { return r.Place("s", p) },
-			"PlaceNew": func(p manifest.Path) error { _, err := r.PlaceNew("s", p); return err },
-			"Replace":  func(p manifest.Path) error { return r.Replace("s", p) },
-			"TakeOut":  func(p manifest.Path) error { return r.TakeOut(p, "out") },
-			"Rename":   func(p manifest.Path) error { return r.Rename(p, "new") },
-			"LinkOut":  func(p manifest.Path) error { return r.LinkOut(p, "out") },
-			"Mkdir":    func(p manifest.Path) error { return r.Mkdir(p, 0o755) },
-			"Rmdir":    func(p manifest.Path) error { return r.Rmdir(p) },
-			"Chmod":    func(p manifest.Path) error { return r.Chmod(p, Stat{}, 0o777) },
-			"SyncDir":  func(p manifest.Path) error { return r.SyncDir(p) },
-			"SyncFile": func(p manifest.Path) error { return r.SyncFile(p) },
+			"Lstat":     func(p manifest.Path) error { _, err := r.Lstat(p); return err },
+			"ReadKinds": func(p manifest.Path) error { _, err := r.ReadKinds(p); return err },
+			"ReadDir":   func(p manifest.Path) error { _, err := r.ReadDir(p); return err },
+			"Readlink":  func(p manifest.Path) error { _, err := r.Readlink(p); return err },
+			"Open":      func(p manifest.Path) error { _, err := r.Open(p); return err },
+			"Exchange":  func(p manifest.Path) error { return r.Exchange("s", p) },
+			"Place":     func(p manifest.Path) error { return r.Place("s", p) },
+			"PlaceNew":  func(p manifest.Path) error { _, err := r.PlaceNew("s", p); return err },
+			"Replace":   func(p manifest.Path) error { return r.Replace("s", p) },
+			"TakeOut":   func(p manifest.Path) error { return r.TakeOut(p, "out") },
+			"Rename":    func(p manifest.Path) error { return r.Rename(p, "new") },
+			"LinkOut":   func(p manifest.Path) error { return r.LinkOut(p, "out") },
+			"Mkdir":     func(p manifest.Path) error { return r.Mkdir(p, 0o755) },
+			"Rmdir":     func(p manifest.Path) error { return r.Rmdir(p) },
+			"Chmod":     func(p manifest.Path) error { return r.Chmod(p, Stat{}, 0o777) },
+			"SyncDir":   func(p manifest.Path) error { return r.SyncDir(p) },
+			"SyncFile":  func(p manifest.Path) error { return r.SyncFile(p) },
 		}
 		for name, op := range ops {
 			for _, p := range through {
@@ -123,6 +124,15 @@ func TestListingAndStat(t *testing.T) {
 			}
 			if st, err := r.Lstat(manifest.Path("d").Join(e.Name)); err != nil || st != e.Stat {
 				t.Errorf("Lstat of %q: %+v, listed as %+v (%v)", e.Name, st, e.Stat, err)
+			}
+		}
+		for _, dir := range []manifest.Path{"", "d"} {
+			whole, err := r.ReadDir(dir)
+			ok(t, err)
+			brief, err := r.ReadKinds(dir)
+			ok(t, err)
+			if !slices.EqualFunc(brief, whole, func(a, b Entry) bool { return a.Name == b.Name && a.Stat.Kind == b.Stat.Kind }) {
+				t.Errorf("the kinds in %q are %v, want those of %v", dir, brief, whole)
 			}
 		}
 		if got := read(t, r, manifest.Path("d/"+odd)); got != odd {

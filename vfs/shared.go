@@ -23,7 +23,7 @@ func (r *Root) OpenFresh(p manifest.Path) (File, error) {
 		return nil, err
 	}
 	// This is advice. A file system can ignore it.
-	_ = control(f.File, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
+	_ = f.do(func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 	return f, nil
 }
 

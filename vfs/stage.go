@@ -20,16 +20,20 @@ func (r *Root) staged(op, name string, fn func(fd int) error) error {
 func (r *Root) Create(name string, mode uint32) (WFile, error) {
 	var w *wfile
 	err := r.staged("create", name, func(dirfd int) error {
-		fd, err := openat(dirfd, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW, 0o600)
+		fd, err := openat(dirfd, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW, mode&0o777)
 		if err != nil {
 			return err
 		}
-		if err := unix.Fchmod(fd, mode&0o7777); err != nil { // regardless of the umask
+		st, err := fstat(fd)
+		if err == nil && st.Mode != mode&0o7777 { // the umask has taken bits away
+			err = unix.Fchmod(fd, mode&0o7777)
+		}
+		if err != nil {
 			_ = unix.Close(fd)
 			_ = unix.Unlinkat(dirfd, name, 0)
 			return err
 		}
-		w = &wfile{file: os.NewFile(uintptr(fd), name), stage: r.stage, name: name}
+		w = &wfile{file: os.NewFile(uintptr(fd), name), stage: r.stage, name: name, ino: st.Ino}
 		return nil
 	})
 	if err != nil {
@@ -43,6 +47,10 @@ func (r *Root) Adopt(name string, mode uint32, file string) (WFile, error) {
 	f, err := os.OpenFile(file, os.O_RDONLY|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return nil, err
+	}
+	st, err := statFile(f)
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
 	}
 	err = r.staged("link", name, func(dirfd int) error {
 		return control(f, func(fd int) error {
@@ -60,7 +68,7 @@ func (r *Root) Adopt(name string, mode uint32, file string) (WFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &wfile{file: f, stage: r.stage, name: name}, nil
+	return &wfile{file: f, stage: r.stage, name: name, ino: st.Ino}, nil
 }
 
 // StageLink implements Stager.
@@ -122,10 +130,10 @@ func (r *Root) ListStaged() (list []string, err error) {
 		list, err = names(fd)
 		return err
 	})
-	return list, pathError("readdir", r.stage.file.Name(), err)
+	return list, pathError("readdir", r.stage.name, err)
 }
 
 // SyncStaging implements Stager.
 func (r *Root) SyncStaging() error {
-	return pathError("sync", r.stage.file.Name(), r.stage.do(fsync))
+	return pathError("sync", r.stage.name, r.stage.do(fsync))
 }

@@ -31,7 +31,7 @@ func TestOpenStagedWithoutTheRightToRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if os.Geteuid() == 0 { // root can read everything, so this thread acts as another user
-		stage := r.stage.file.Name()
+		stage := r.stage.name
 		for _, p := range []string{stage, filepath.Join(stage, "staged")} {
 			if err := os.Chown(p, 65534, 65534); err != nil {
 				t.Fatal(err)

@@ -2,7 +2,6 @@ package worktree
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 
 	"golang.org/x/sync/errgroup"
@@ -77,11 +76,7 @@ func (a *applier) create(j *stepJob, fill *filling) error {
 		if err != nil {
 			return err
 		}
-		st, err := w.Stat()
-		if err != nil {
-			return errors.Join(err, w.Close())
-		}
-		j.ino = st.Ino
+		j.ino = w.Ino()
 		fill.add(j, w)
 	case loop.PutSymlink:
 		j.name = a.t.stagedName()

@@ -142,6 +142,8 @@ func everything(f vfs.FS) map[string]error {
 	did("SyncFS", f.SyncFS())
 	entries, err := f.ReadDir("d")
 	one("ReadDir", entries, err)
+	entries, err = f.ReadKinds("d")
+	one("ReadKinds", entries, err)
 	if g, err := f.Open("d/f"); err != nil {
 		did("Open", err)
 	} else {
@@ -209,7 +211,7 @@ func operations() (names []string) {
 			names = append(names, prefix+iface.Method(i).Name)
 		}
 	}
-	untouched := []string{"Capabilities", "Path", "Close", "File.Fd", "File.Opened"}
+	untouched := []string{"Capabilities", "Path", "Close", "File.Fd", "File.Opened", "WFile.Ino"}
 	return slices.DeleteFunc(names, func(op string) bool { return slices.Contains(untouched, op) })
 }
 

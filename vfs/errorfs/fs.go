@@ -49,6 +49,16 @@ func (f *FS) ReadDir(p manifest.Path) ([]vfs.Entry, error) {
 	return f.FS.ReadDir(p)
 }
 
+// ReadKinds implements vfs.FS. It also counts as ReadDir.
+func (f *FS) ReadKinds(p manifest.Path) ([]vfs.Entry, error) {
+	for _, op := range []string{"ReadKinds", "ReadDir"} {
+		if err := f.inject.Op(op, string(p)); err != nil {
+			return nil, err
+		}
+	}
+	return f.FS.ReadKinds(p)
+}
+
 // Readlink implements vfs.FS.
 func (f *FS) Readlink(p manifest.Path) (string, error) {
 	if err := f.inject.Op("Readlink", string(p)); err != nil {

@@ -1,0 +1,66 @@
+package vfs
+
+import (
+	"io"
+	"io/fs"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+)
+
+// descriptor is an open file or directory. Callers get its number only through do. So it is not
+// closed, and its number not reused, while a call uses it. close does not wait for such calls.
+//
+// An os.File promises the same. It also tries to poll each file, and has the runtime watch it,
+// which takes about as long as reading a small one.
+type descriptor struct {
+	fd    int
+	name  string       // for people
+	users atomic.Int64 // calls of do, and closedBit
+}
+
+const closedBit = 1 << 32
+
+// do calls fn with the descriptor. It returns fs.ErrClosed after close.
+func (d *descriptor) do(fn func(fd int) error) error {
+	for {
+		users := d.users.Load()
+		if users >= closedBit {
+			return fs.ErrClosed
+		}
+		if d.users.CompareAndSwap(users, users+1) {
+			break
+		}
+	}
+	defer func() {
+		if d.users.Add(-1) == closedBit {
+			_ = unix.Close(d.fd) // the caller of close has not waited
+		}
+	}()
+	return fn(d.fd)
+}
+
+// close closes the descriptor, or leaves that to the last call that uses it.
+func (d *descriptor) close() error {
+	switch users := d.users.Or(closedBit); {
+	case users >= closedBit:
+		return pathError("close", d.name, fs.ErrClosed)
+	case users == 0:
+		return pathError("close", d.name, unix.Close(d.fd))
+	}
+	return nil
+}
+
+// read calls a function that reads into b, and again after a signal. It returns io.EOF at the end.
+func (d *descriptor) read(b []byte, call func(fd int, b []byte) (int, error)) (n int, err error) {
+	err = d.do(func(fd int) error {
+		return again(func() (err error) { n, err = call(fd, b); return err })
+	})
+	switch {
+	case err != nil:
+		return 0, pathError("read", d.name, err)
+	case n == 0 && len(b) > 0:
+		return 0, io.EOF
+	}
+	return n, nil
+}
