@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -35,6 +37,21 @@ type bed struct {
 type daemon struct {
 	cmd    *exec.Cmd
 	exited chan struct{}
+}
+
+// spreadOut asks ext4 to put each directory in dir into another part of the disk. Without a journal,
+// ext4 searches past all inodes that were deleted in the last minute whenever it creates a file. So
+// a program would pay for the files of the one before it.
+func spreadOut(dir string) {
+	const topOfHierarchies = 0x20000 // FS_TOPDIR_FL
+	f, err := os.Open(dir)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	if flags, err := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS); err == nil {
+		_ = unix.IoctlSetPointerInt(int(f.Fd()), unix.FS_IOC_SETFLAGS, int(flags|topOfHierarchies)) // other file systems refuse it
+	}
 }
 
 func newBed(ctx context.Context, under string) (*bed, error) {

@@ -88,6 +88,7 @@ func run(ctx context.Context, o options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	spreadOut(dir)
 	r := results{}
 	if o.add {
 		if r, err = load(o.out); err != nil {

@@ -59,13 +59,13 @@ func singleWrites(l *life) error {
 }
 
 func manyWrites(l *life) error {
-	files := gen.Params{Seed: 6, Configs: 500, MinConfig: 6000, MaxConfig: 6000}
+	files := slices.Collect(gen.Tree(gen.Params{Seed: 6, Configs: 500, MinConfig: 6000, MaxConfig: 6000}))
 	var changes []change
-	for f := range gen.Tree(files) {
+	for _, f := range files {
 		changes = append(changes, change{f.Path, int64(len(f.Data))})
 	}
 	err := l.spread("500 files at once on two copies", changes, len(l.roots), func() error {
-		_, _, err := gen.WriteTo(l.source, gen.Tree(files))
+		_, _, err := gen.WriteTo(l.source, slices.Values(files))
 		return err
 	})
 	if err != nil {
