@@ -2,10 +2,12 @@ package target
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,6 +63,7 @@ type link struct {
 	conn  io.ReadWriteCloser
 	inbox *inbox
 	r     *bufio.Reader // of inbox
+	frame []byte        // the last one that was read
 
 	mu   sync.Mutex // guards w
 	w    *bufio.Writer
@@ -178,7 +181,7 @@ func (l *link) flush() error {
 	return nil
 }
 
-// next reads a frame. The payload belongs to the caller.
+// next reads a frame. The payload is valid until the next call.
 func (l *link) next() (kind byte, payload []byte, err error) {
 	for {
 		var head [5]byte
@@ -189,14 +192,15 @@ func (l *link) next() (kind byte, payload []byte, err error) {
 		if head[0] >= frameLast || n > maxFrame {
 			return 0, nil, fmt.Errorf("%w: a frame of kind %d with %d bytes", ErrProtocol, head[0], n)
 		}
-		payload = make([]byte, n)
+		l.frame = slices.Grow(l.frame[:0], int(n))
+		payload = l.frame[:n]
 		if _, err := io.ReadFull(l.r, payload); err != nil {
 			return 0, nil, l.explain(err)
 		}
 		if head[0] != frameHeartbeat {
 			return head[0], payload, nil
 		}
-		if note := payload; n > 0 {
+		if note := bytes.Clone(payload); n > 0 {
 			l.note.Store(&note)
 		}
 	}
