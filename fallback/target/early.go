@@ -13,10 +13,15 @@ type earlyReader interface {
 	beginEarly(ctx context.Context)
 	// endEarly waits for the end of what beginEarly has begun. The context can end it.
 	endEarly() *earlyRead
+	// changedEarly waits only for the first look, and reports whether that has found a change.
+	changedEarly() bool
 }
 
 // earlyRead is what a folder contained when the push began.
 type earlyRead struct {
+	looked  chan struct{} // closed when changed is set
+	changed bool
+
 	done  chan struct{}
 	ended time.Time
 
@@ -31,15 +36,27 @@ const earlyFor = 5 * time.Second
 
 // beginEarly implements earlyReader.
 func (f *Folder) beginEarly(ctx context.Context) {
-	e := &earlyRead{done: make(chan struct{})}
+	e := &earlyRead{looked: make(chan struct{}), done: make(chan struct{})}
 	f.early = e
 	go func() { // ends with endEarly
 		defer close(e.done)
 		defer func() { e.ended = time.Now() }()
-		if _, same := f.lookUnchanged(ctx); !same {
+		_, same := f.lookUnchanged(ctx)
+		e.changed = !same
+		close(e.looked)
+		if e.changed {
 			e.tree, e.lines, e.err = f.read(ctx)
 		}
 	}()
+}
+
+// changedEarly implements earlyReader.
+func (f *Folder) changedEarly() bool {
+	if f.early == nil {
+		return false
+	}
+	<-f.early.looked
+	return f.early.changed
 }
 
 // endEarly implements earlyReader. It returns nil if nothing was begun, or if that is too old.

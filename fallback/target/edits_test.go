@@ -124,13 +124,14 @@ func (o *older) Write(b []byte) (int, error) {
 
 func (o *older) Read(b []byte) (int, error) {
 	n, err := o.ReadWriteCloser.Read(b)
-	if !o.greeted && bytes.HasSuffix(b[:n], []byte("\x28\x01")) { // PushWelcome.compact
-		b[n-1], o.greeted = 0, true
+	if !o.greeted && bytes.HasSuffix(b[:n], []byte("\x28\x01\x30\x01")) { // PushWelcome.compact and hears_changed
+		b[n-3], b[n-1], o.greeted = 0, 0, true
 	}
 	return n, err
 }
 
-// An older target gets plain names and a delta for each file, and an older pusher long sums.
+// An older target gets plain names, a delta for each file, and no word of a change before the root
+// digest. An older pusher gets long sums.
 func TestPushOfManyEditsWithOlderVersions(t *testing.T) {
 	const files, zstdFrame = 100, "\x28\xb5\x2f\xfd"
 	b := keepingBed(t)
@@ -143,5 +144,8 @@ func TestPushOfManyEditsWithOlderVersions(t *testing.T) {
 	names, frames := strings.Count(sent.String(), "api/file"), strings.Count(sent.String(), zstdFrame)
 	if names != files || frames != files || s.Received <= files*50 {
 		t.Errorf("%d names and %d frames were sent, and %d bytes received", names, frames, s.Received)
+	}
+	if strings.Contains(sent.String(), changedNotice) {
+		t.Error("an older target was told of the change")
 	}
 }

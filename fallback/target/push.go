@@ -189,10 +189,8 @@ type treePush struct {
 func (x *treePush) run() (Summary, error) {
 	x.sum.Tree = printable(x.to.GetName())
 	x.progress(Progress{Phase: "look"})
-	if x.welcome.GetLooksEarly() {
-		if err := x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName()}); err != nil {
-			return x.sum, err
-		}
+	if err := x.announce(); err != nil {
+		return x.sum, err
 	}
 	if err := x.findRoot(); err != nil {
 		return x.sum, err
@@ -207,6 +205,21 @@ func (x *treePush) run() (Summary, error) {
 	x.sum.Lines = append(x.sum.Lines, x.skipped...)
 	slices.SortStableFunc(x.sum.Lines, func(a, b Line) int { return manifest.Compare(a.Path, b.Path) })
 	return x.sum, err
+}
+
+// announce lets the target look at its tree while the source is read. If the source has changed, the
+// target reads its records meanwhile, too.
+func (x *treePush) announce() error {
+	if !x.welcome.GetLooksEarly() {
+		return nil
+	}
+	if err := x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName()}); err != nil {
+		return err
+	}
+	if src, ok := x.src.(earlyReader); ok && x.welcome.GetHearsChanged() && src.changedEarly() {
+		return x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName(), Changed: true})
+	}
+	return nil
 }
 
 // exchange compares the tree with that of the target, and sends what differs.

@@ -63,6 +63,16 @@ func (x *treeReceive) sendList(ctx context.Context, m *pb.PushTree) error {
 
 // awaitRoot waits for the root digest of a source that was still reading.
 func (x *treeReceive) awaitRoot(m *pb.PushTree) error {
+	err := x.hearSource(m)
+	if err == nil && m.GetChanged() {
+		err = x.hearSource(m)
+	}
+	return err
+}
+
+// hearSource waits for the next word of a source that was still reading: its root digest, or that it
+// has changed.
+func (x *treeReceive) hearSource(m *pb.PushTree) error {
 	if len(m.GetRootDigest()) > 0 {
 		return nil
 	}

@@ -46,7 +46,7 @@ func (x *treeReceive) unchanged(ctx context.Context, m *pb.PushTree) (same bool,
 	if ctx.Err() != nil || x.noteIdentity(&foot) != nil || foot != known.Footprint {
 		return false, listed, nil
 	}
-	if err := x.awaitRoot(m); err != nil {
+	if err := x.hearSource(m); err != nil {
 		_ = root.Close()
 		return false, nil, err
 	}

@@ -2,12 +2,15 @@ package target_test
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/testkit/poll"
 )
 
 // keepingBed is a bed whose pushes remember the folder.
@@ -47,6 +50,50 @@ func TestPushOfNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// changedNotice is the message in which a source says that it has changed: the tree, and PushTree.changed.
+const changedNotice = "server\x38\x01"
+
+// pausing is a stream that calls then after it has carried the notice of a change.
+type pausing struct {
+	io.ReadWriteCloser
+	then func()
+}
+
+func (p pausing) Write(b []byte) (int, error) {
+	n, err := p.ReadWriteCloser.Write(b)
+	if strings.HasSuffix(string(b), changedNotice) {
+		p.then()
+	}
+	return n, err
+}
+
+func TestATargetOpensItsRecordsWhileAChangedSourceIsRead(t *testing.T) {
+	b := keepingBed(t)
+	write(t, b.src, someFiles(20))
+	then := time.Now().Add(-time.Hour) // so the target can trust what stat shows, and waits for the source
+	for p := range someFiles(20) {
+		if err := os.Chtimes(filepath.Join(b.src, p), then, then); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.must()
+	write(t, b.src, map[string]string{"new": "1"})
+	records, opened := filepath.Join(b.data, "trees", "server", "records"), false
+	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser {
+		return pausing{c, func() {
+			poll.Until(t, "the records are mapped", func() bool {
+				maps, _ := os.ReadFile("/proc/self/maps")
+				opened = strings.Contains(string(maps), records)
+				return opened
+			})
+		}}
+	}
+	if s := b.must(); !opened || s.Added != 1 {
+		t.Errorf("opened early: %v; %+v", opened, s)
+	}
+	b.same()
 }
 
 // Every change is found, at both ends, also if a program sets the old times again.

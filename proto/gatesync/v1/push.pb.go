@@ -192,8 +192,9 @@ type PushWelcome struct {
 	Protocol      uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	Trees         []*PushTarget          `protobuf:"bytes,3,rep,name=trees,proto3" json:"trees,omitempty"`
-	LooksEarly    bool                   `protobuf:"varint,4,opt,name=looks_early,json=looksEarly,proto3" json:"looks_early,omitempty"` // the target reads a tree while the pusher reads the source
-	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                         // the target understands packed wants and groups of deltas
+	LooksEarly    bool                   `protobuf:"varint,4,opt,name=looks_early,json=looksEarly,proto3" json:"looks_early,omitempty"`       // the target reads a tree while the pusher reads the source
+	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                               // the target understands packed wants and groups of deltas
+	HearsChanged  bool                   `protobuf:"varint,6,opt,name=hears_changed,json=hearsChanged,proto3" json:"hears_changed,omitempty"` // the target understands PushTree.changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -259,6 +260,13 @@ func (x *PushWelcome) GetLooksEarly() bool {
 func (x *PushWelcome) GetCompact() bool {
 	if x != nil {
 		return x.Compact
+	}
+	return false
+}
+
+func (x *PushWelcome) GetHearsChanged() bool {
+	if x != nil {
+		return x.HearsChanged
 	}
 	return false
 }
@@ -386,13 +394,16 @@ func (x *PushRefused) GetMessage() string {
 
 // PushTree begins one tree. A target that looks early is sent the name alone first.
 type PushTree struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	RootDigest    []byte                 `protobuf:"bytes,2,opt,name=root_digest,json=rootDigest,proto3" json:"root_digest,omitempty"`
-	Nonce         []byte                 `protobuf:"bytes,3,opt,name=nonce,proto3" json:"nonce,omitempty"` // for the sums in PushHave
-	Entries       uint64                 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
-	Bytes         uint64                 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Known         [][]byte               `protobuf:"bytes,6,rep,name=known,proto3" json:"known,omitempty"` // root digests of earlier trees whose sums the pusher has kept
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	RootDigest []byte                 `protobuf:"bytes,2,opt,name=root_digest,json=rootDigest,proto3" json:"root_digest,omitempty"`
+	Nonce      []byte                 `protobuf:"bytes,3,opt,name=nonce,proto3" json:"nonce,omitempty"` // for the sums in PushHave
+	Entries    uint64                 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
+	Bytes      uint64                 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Known      [][]byte               `protobuf:"bytes,6,rep,name=known,proto3" json:"known,omitempty"` // root digests of earlier trees whose sums the pusher has kept
+	// The source has changed, and is still being read. This message has only the name beside it,
+	// and comes between the first one and the one with the root digest.
+	Changed       bool `protobuf:"varint,7,opt,name=changed,proto3" json:"changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -467,6 +478,13 @@ func (x *PushTree) GetKnown() [][]byte {
 		return x.Known
 	}
 	return nil
+}
+
+func (x *PushTree) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
 }
 
 // PushHave says which entries the target has, with a sum of 8 bytes for each, in path order.
@@ -1163,14 +1181,15 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\x06target\x18\r \x01(\tR\x06target\x12\x18\n" +
 	"\atargets\x18\x0e \x03(\tR\atargets\x12\x1a\n" +
 	"\barchives\x18\x0f \x01(\bR\barchives\x12\x14\n" +
-	"\x05brief\x18\x10 \x01(\bR\x05brief\"\xad\x01\n" +
+	"\x05brief\x18\x10 \x01(\bR\x05brief\"\xd2\x01\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
 	"\x05trees\x18\x03 \x03(\v2\x17.gatesync.v1.PushTargetR\x05trees\x12\x1f\n" +
 	"\vlooks_early\x18\x04 \x01(\bR\n" +
 	"looksEarly\x12\x18\n" +
-	"\acompact\x18\x05 \x01(\bR\acompact\"m\n" +
+	"\acompact\x18\x05 \x01(\bR\acompact\x12#\n" +
+	"\rhears_changed\x18\x06 \x01(\bR\fhearsChanged\"m\n" +
 	"\n" +
 	"PushTarget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1179,7 +1198,7 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\tmode_mask\x18\x04 \x01(\rR\bmodeMask\";\n" +
 	"\vPushRefused\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"\x9b\x01\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\"\xb5\x01\n" +
 	"\bPushTree\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\vroot_digest\x18\x02 \x01(\fR\n" +
@@ -1187,7 +1206,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\x05nonce\x18\x03 \x01(\fR\x05nonce\x12\x18\n" +
 	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x14\n" +
-	"\x05known\x18\x06 \x03(\fR\x05known\"Z\n" +
+	"\x05known\x18\x06 \x03(\fR\x05known\x12\x18\n" +
+	"\achanged\x18\a \x01(\bR\achanged\"Z\n" +
 	"\bPushHave\x12\x12\n" +
 	"\x04sums\x18\x01 \x01(\fR\x04sums\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x12\x12\n" +
