@@ -23,22 +23,36 @@ func (e *FormatError) Error() string {
 	return fmt.Sprintf("%s has format %s, this gatesync knows %s: a newer version ran here; install it again; nothing was changed", e.Dir, e.Format, compressedFormat)
 }
 
+// CheckFormat returns a *FormatError if a newer version has made the store in dir. It changes nothing.
+func CheckFormat(dir string) error {
+	_, err := readFormat(dir)
+	return err
+}
+
+// readFormat returns "" if the store names no format yet.
+func readFormat(dir string) (string, error) {
+	b, err := os.ReadFile(filepath.Join(dir, "format"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	format := strings.TrimSpace(string(b))
+	if err == nil && len(b) > 0 && format != storeFormat && format != compressedFormat {
+		err = &FormatError{Dir: dir, Format: format}
+	}
+	return format, err
+}
+
 // checkFormat has to run before anything in the store is changed.
 func (s *Store) checkFormat() error {
-	path := filepath.Join(s.dir, "format")
-	b, err := os.ReadFile(path)
-	if err == nil && len(b) > 0 {
-		f := strings.TrimSpace(string(b))
-		if f != storeFormat && f != compressedFormat {
-			return &FormatError{Dir: s.dir, Format: f}
-		}
-		s.compress.Store(f == compressedFormat)
-		return nil
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	format, err := readFormat(s.dir)
+	if err != nil {
 		return err
 	}
-	return s.writeFormat(storeFormat)
+	if format == "" {
+		return s.writeFormat(storeFormat)
+	}
+	s.compress.Store(format == compressedFormat)
+	return nil
 }
 
 // writeFormat replaces the file "format" and flushes it.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
+	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback"
@@ -161,9 +164,6 @@ func (n *Node) open() (err error) {
 	if err := n.loadIdentity(); err != nil {
 		return err
 	}
-	if n.blobs, err = content.Open(n.dir, n.cfg, n.slog); err != nil {
-		return err
-	}
 	n.book = peers.OpenBook(n.dir.PeersPath(), n.slog)
 	n.members = members.New(n.file.Node, n.book)
 	n.life = halt.NewLife(n.file, n.began, n.members, n.book)
@@ -172,7 +172,7 @@ func (n *Node) open() (err error) {
 	if err := n.listen(instance); err != nil {
 		return err
 	}
-	if err := n.openLog(); err != nil {
+	if err := n.openStores(); err != nil {
 		return err
 	}
 	n.ownRole.Open(n.file, n.log, func(observer bool, at uint64) error { return n.record.SaveRole(observer, at) })
@@ -254,6 +254,20 @@ func (n *Node) listen(instance transport.Instance) (err error) {
 	}
 	n.life.NoteIn(n.server.Refusals())
 	return nil
+}
+
+// openStores opens the blob store and the log at the same time, because both read much.
+func (n *Node) openStores() error {
+	if err := blob.CheckFormat(n.dir.Blobs()); err != nil { // before the log can change
+		return fmt.Errorf("open the blob store: %w", err)
+	}
+	var blobs errgroup.Group
+	blobs.Go(func() (err error) {
+		n.blobs, err = content.Open(n.dir, n.cfg, n.slog)
+		return err
+	})
+	err := n.openLog()
+	return cmp.Or(blobs.Wait(), err)
 }
 
 func (n *Node) openLog() (err error) {

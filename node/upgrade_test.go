@@ -2,10 +2,14 @@ package node
 
 import (
 	"errors"
+	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -47,5 +51,25 @@ func TestPromise_OwnTree_DowngradeIsRefusedAtTheStart(t *testing.T) {
 	}
 	for path := range after {
 		t.Errorf("%s was made", path)
+	}
+}
+
+// The log and the blob store are opened at the same time, but not if the store is a newer version's.
+func TestANewerBlobStoreIsRefusedBeforeTheLogIsOpened(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, "gw1")
+	if _, err := offline.Init(t.Context(), g.cfg); err != nil {
+		t.Fatal(err)
+	}
+	dir := datadir.Dir(g.cfg.DataDir)
+	if err := os.WriteFile(filepath.Join(dir.Blobs(), "format"), []byte("99\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	before := contents(t, dir.Raft())
+	if _, err := Open(g.cfg, Options{}); !errors.As(err, new(*blob.FormatError)) {
+		t.Fatalf("opened: %v", err)
+	}
+	if !maps.Equal(contents(t, dir.Raft()), before) {
+		t.Error("the log was changed")
 	}
 }
