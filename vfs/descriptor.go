@@ -11,8 +11,8 @@ import (
 // descriptor is an open file or directory. Callers get its number only through do. So it is not
 // closed, and its number not reused, while a call uses it. close does not wait for such calls.
 //
-// An os.File promises the same. It also tries to poll each file, and has the runtime watch it,
-// which takes about as long as reading a small one.
+// An os.File promises the same. It also tries to poll each file, and has the runtime watch it, which
+// adds up in a large tree. Nothing closes a descriptor that is forgotten.
 type descriptor struct {
 	fd    int
 	name  string       // for people
