@@ -117,7 +117,7 @@ soak-procs: ## real processes with random kills, partitions and disk failures; t
 
 # The results are in bin/bench.md, the samples in bin/bench.json. GATESYNC_BENCH_BASE=file also measures
 # an older program. BENCHFLAGS='-scenarios "^(S|L)$$" -rounds 1 -add' measures a part, `-help` lists all.
-bench: build ## gatesync beside rsync, unison, Syncthing, lsyncd and etcd; over an hour, 10 GB of disk
+bench: build ## gatesync beside rsync, unison, Syncthing, lsyncd and etcd; an hour and a half, 10 GB of disk
 	go run ./integration/bench $(BENCHFLAGS)
 
 bench-smoke: build ## the same with small trees in two minutes, compared with the ratios that were last recorded
