@@ -2,14 +2,14 @@ package raftstore
 
 import (
 	"errors"
-	"sync/atomic"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/testkit/poll"
 )
 
@@ -63,66 +63,61 @@ func TestAnEarlyAnswerCountsOnlyForItsOwnEntries(t *testing.T) {
 	}
 }
 
-// heldLogs is a disk whose next write waits for its result, if one is planned.
-type heldLogs struct {
-	logs
-	next atomic.Pointer[chan error]
-}
-
-func (h *heldLogs) StoreLogs(l []*raft.Log) error {
-	if result := h.next.Swap(nil); result != nil {
-		if err := <-*result; err != nil {
-			return err
-		}
-	}
-	return h.logs.StoreLogs(l)
-}
-
 func TestMembersStoreAnEntryWhileTheLeaderDoes(t *testing.T) {
 	t.Parallel()
 	for name, written := range map[string]error{"its write succeeds": nil, "its write fails": errors.New("the disk fails")} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newTestCluster(t)
-			c.tune.Heartbeat, c.tune.Election, c.tune.Lease = 2*time.Second, 2*time.Second, 2*time.Second // the leader stays
-			disks := map[cluster.NodeID]*heldLogs{}
-			c.wrap = func(id cluster.NodeID) func(logs) logs {
-				return func(l logs) logs {
-					disks[id] = &heldLogs{logs: l}
-					return disks[id]
-				}
-			}
+			c.tune.Heartbeat, c.tune.Election, c.tune.Lease, c.tune.Stall = time.Second, time.Second, time.Second, time.Hour
+			disks := c.disksThatHang()
 			stores := c.found(3)
-			c.agree(stores...)
-			leader, others := c.leader(stores)
-			last, revision := leader.raft.LastIndex(), leader.Revision()
-			result := make(chan error)
-			disks[leader.cfg.ID].next.Store(&result)
-			defer close(result)
-
-			proposed := make(chan manifest.Result, 1)
-			go func() {
-				res, _ := leader.Propose(c.ctx(), makeDir("d")) // without a revision if it fails
-				proposed <- res
-			}()
-			for _, s := range others {
-				poll.Until(t, "the entry is stored elsewhere", func() bool { return s.raft.LastIndex() == last+1 })
-			}
-			for _, s := range stores {
-				if s.raft.CommitIndex() > last {
-					t.Errorf("%s counts the entry as committed before the leader has it", s.cfg.ID)
-				}
-			}
-			result <- written
-			if res := <-proposed; res.Revision != revision+1 {
-				t.Fatalf("the proposal got revision %d, want %d", res.Revision, revision+1)
-			}
+			before, dirs := stores[0].Revision(), 0
+			poll.Until(t, "a proposal during which the leader stays", func() bool {
+				dirs++
+				return c.proposeWhileTheLeaderWrites(stores, disks, fmt.Sprint("d", dirs), written)
+			})
 			c.agree(stores...)
 			for _, s := range stores {
-				if !has(s, "d") || s.Revision() != revision+1 {
-					t.Errorf("%s is at revision %d, want the directory once, as %d", s.cfg.ID, s.Revision(), revision+1)
+				if !has(s, fmt.Sprint("d", dirs)) || int(s.Revision()-before) != dirs {
+					t.Errorf("%s has gone from revision %d to %d for %d directories", s.cfg.ID, before, s.Revision(), dirs)
 				}
 			}
 		})
 	}
+}
+
+// proposeWhileTheLeaderWrites commits a directory. The leader's write of it ends, with the given
+// result, only when the others have stored it. On a busy machine the leadership may move before.
+// Then nothing is shown, and it returns false.
+func (c *testCluster) proposeWhileTheLeaderWrites(stores []*Store, disks map[cluster.NodeID]*hangingLogs, dir string, written error) bool {
+	leader, others := c.leader(stores)
+	term := leader.raft.CurrentTerm()
+	moved := func() bool {
+		return leader.raft.State() != raft.Leader || slices.ContainsFunc(stores, func(s *Store) bool { return s.raft.CurrentTerm() != term })
+	}
+	var last uint64
+	poll.Until(c.t, "the leader knows that the others have all entries", func() bool { // only these get the next one early
+		last = leader.raft.LastIndex()
+		return len(leader.transport.announcer.having(last, term)) == len(others) || moved()
+	})
+	open := disks[leader.cfg.ID].shut()
+	defer open(nil)
+	proposed := make(chan error, 1)
+	go func() {
+		_, err := leader.Propose(c.ctx(), makeDir(dir))
+		proposed <- err
+	}()
+	for _, s := range others {
+		poll.Until(c.t, "the entry is stored elsewhere", func() bool { return s.raft.LastIndex() > last || moved() })
+	}
+	committed := slices.ContainsFunc(stores, func(s *Store) bool { return s.raft.CommitIndex() > last })
+	stayed := !moved()
+	if committed && stayed {
+		c.t.Error("the entry counts as committed before the leader has it")
+	}
+	poll.Until(c.t, "the leader writes", func() bool { return disks[leader.cfg.ID].hangs() || moved() })
+	open(written)
+	c.must(<-proposed)
+	return stayed
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"testing"
 	"time"
-
-	"github.com/gatesync/gatesync/cluster"
 )
 
 // A member whose disk takes nothing gets no vote, because nothing could be committed
@@ -13,13 +11,7 @@ import (
 func TestPromise_Available_AMemberThatStoresNothingGetsNoVote(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
-	disks := map[cluster.NodeID]*hangingLogs{}
-	c.wrap = func(id cluster.NodeID) func(logs) logs {
-		return func(l logs) logs {
-			disks[id] = &hangingLogs{logs: l}
-			return disks[id]
-		}
-	}
+	disks := c.disksThatHang()
 	first := c.found(1)[0]
 	second := c.open("n-2")
 	c.do(first, putMember("n-2", 0))
@@ -27,7 +19,7 @@ func TestPromise_Available_AMemberThatStoresNothingGetsNoVote(t *testing.T) {
 	c.await(second, "caught up", second.CaughtUp)
 
 	open := disks["n-2"].shut()
-	t.Cleanup(open) // before the stores close
+	t.Cleanup(func() { open(nil) }) // before the stores close
 	c.mkdir(first, "before")
 	ctx, cancel := context.WithTimeout(c.ctx(), 300*time.Millisecond)
 	defer cancel()
@@ -36,7 +28,7 @@ func TestPromise_Available_AMemberThatStoresNothingGetsNoVote(t *testing.T) {
 	}
 	c.mkdir(first, "after")
 
-	open()
+	open(nil)
 	ctx = c.ctx()
 	for first.Promote(ctx, "n-2") != nil { // Raft sends it the log again after a pause
 		if ctx.Err() != nil {

@@ -15,58 +15,22 @@ import (
 	"github.com/gatesync/gatesync/sealed"
 )
 
-// hangingLogs is a disk whose writes hang while the gate is shut.
-type hangingLogs struct {
-	logs
-	mu   sync.Mutex
-	gate chan struct{} // nil: open
-}
-
-func (h *hangingLogs) shut() (open func()) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	gate := make(chan struct{})
-	h.gate = gate
-	return sync.OnceFunc(func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.gate = nil
-		close(gate)
-	})
-}
-
-func (h *hangingLogs) StoreLogs(l []*raft.Log) error {
-	h.mu.Lock()
-	gate := h.gate
-	h.mu.Unlock()
-	if gate != nil {
-		<-gate
-	}
-	return h.logs.StoreLogs(l)
-}
-
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
 	c.tune.Stall = 400 * time.Millisecond
-	disks := map[cluster.NodeID]*hangingLogs{}
-	c.wrap = func(id cluster.NodeID) func(logs) logs {
-		return func(l logs) logs {
-			disks[id] = &hangingLogs{logs: l}
-			return disks[id]
-		}
-	}
+	disks := c.disksThatHang()
 	stores := c.found(3)
 	old, others := c.leader(stores)
 	open := disks[old.cfg.ID].shut()
-	t.Cleanup(open) // before the stores close
+	t.Cleanup(func() { open(nil) }) // before the stores close
 	c.mkdir(others[0], "d")
 	if id, _ := others[0].Leader(); id == old.cfg.ID {
 		t.Fatal("the leader whose disk hangs still leads")
 	}
 	// The node may lose the leadership just before its disk hangs. Then it notices that later.
 	c.await(old, "no quorum, for it cannot write", func() bool { return !old.Quorum() })
-	open()
+	open(nil)
 	c.await(old, "the others again", old.CaughtUp)
 	c.agree(stores...)
 }
@@ -75,16 +39,10 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 func TestCloseDoesNotHangWithTheDisk(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
-	var disk *hangingLogs
-	c.wrap = func(cluster.NodeID) func(logs) logs {
-		return func(l logs) logs {
-			disk = &hangingLogs{logs: l}
-			return disk
-		}
-	}
+	disks := c.disksThatHang()
 	s := c.found(1)[0]
 	c.await(s, "caught up", s.CaughtUp)
-	open := disk.shut()
+	open := disks[s.cfg.ID].shut()
 	failed := make(chan error, 1)
 	go func() {
 		_, err := s.Propose(c.ctx(), makeDir("d"))
@@ -92,7 +50,7 @@ func TestCloseDoesNotHangWithTheDisk(t *testing.T) {
 	}()
 	c.await(s, "a write that hangs", func() bool { return s.logs.stalled(0) })
 	err := s.Close()
-	open() // the rest may end now
+	open(nil) // the rest may end now
 	if !errors.Is(err, ErrNotStopped) {
 		t.Fatalf("close: %v", err)
 	}
