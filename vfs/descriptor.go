@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"sync/atomic"
@@ -51,16 +52,11 @@ func (d *descriptor) close() error {
 	return nil
 }
 
-// read calls a function that reads into b, and again after a signal. It returns io.EOF at the end.
-func (d *descriptor) read(b []byte, call func(fd int, b []byte) (int, error)) (n int, err error) {
-	err = d.do(func(fd int) error {
-		return again(func() (err error) { n, err = call(fd, b); return err })
-	})
-	switch {
-	case err != nil:
-		return 0, pathError("read", d.name, err)
-	case n == 0 && len(b) > 0:
-		return 0, io.EOF
+// read lets a function read from the descriptor.
+func (d *descriptor) read(call func(FD) (int, error)) (n int, err error) {
+	err = d.do(func(fd int) (err error) { n, err = call(FD(fd)); return err })
+	if errors.Is(err, io.EOF) {
+		return n, io.EOF
 	}
-	return n, nil
+	return n, pathError("read", d.name, err)
 }

@@ -22,11 +22,11 @@ func TestADescriptorStaysOpenForACallThatUsesIt(t *testing.T) {
 		return err
 	}))
 	is(t, "a second close", writer.close(), fs.ErrClosed)
-	b := make([]byte, 2)
-	if n, err := reader.read(b, unix.Read); n != 1 || err != nil {
+	two := func(fd FD) (int, error) { return fd.Read(make([]byte, 2)) }
+	if n, err := reader.read(two); n != 1 || err != nil {
 		t.Fatalf("read %d bytes, %v", n, err)
 	}
-	_, err := reader.read(b, unix.Read)
+	_, err := reader.read(two)
 	is(t, "the other end after the call", err, io.EOF)
 }
 

@@ -60,16 +60,13 @@ func (f *file) Stat() (st Stat, err error) {
 }
 
 // Read implements File.
-func (f *file) Read(b []byte) (int, error) { return f.read(b, unix.Read) }
+func (f *file) Read(b []byte) (int, error) {
+	return f.read(func(fd FD) (int, error) { return fd.Read(b) })
+}
 
 // ReadAt implements File.
-func (f *file) ReadAt(b []byte, off int64) (n int, err error) {
-	for n < len(b) && err == nil {
-		var more int
-		more, err = f.read(b[n:], func(fd int, b []byte) (int, error) { return unix.Pread(fd, b, off+int64(n)) })
-		n += more
-	}
-	return n, err
+func (f *file) ReadAt(b []byte, off int64) (int, error) {
+	return f.read(func(fd FD) (int, error) { return fd.ReadAt(b, off) })
 }
 
 // Sync implements File.

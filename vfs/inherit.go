@@ -76,12 +76,15 @@ func (r *Root) inheritNew(stage int, name string, dirfd int, base string) error 
 	return r.inheritStaged(stage, name, dirfd, base)
 }
 
-// lacksNothing reports whether a staged file certainly has all that it could inherit from the file or
+// lacksNothing reports whether what is staged certainly has all that it could inherit from the file or
 // directory like, which is at path. That is the usual case, and takes few system calls.
 func (r *Root) lacksNothing(stage int, name string, like Stat, path string) bool {
 	mine, err := lstatat(stage, name)
-	if uid, gid := r.owner.of(like); err != nil || mine.Kind != manifest.File || mine.UID != uid || mine.GID != gid {
+	if uid, gid := r.owner.of(like); err != nil || mine.UID != uid || mine.GID != gid {
 		return false
+	}
+	if mine.Kind != manifest.File {
+		return like.Kind == manifest.Dir // it only gets an owner, and never that of a file
 	}
 	size, err := unix.Llistxattr(path, nil)
 	return err == nil && size == 0

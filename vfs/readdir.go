@@ -37,18 +37,19 @@ func (r *Root) ReadDir(p manifest.Path) ([]Entry, error) {
 }
 
 // ReadKinds implements Looker.
-func (r *Root) ReadKinds(p manifest.Path) ([]Entry, error) {
-	return r.list(p, func(fd int, list []Entry) error {
-		for i, e := range list {
-			// Some file systems do not list kinds. The first look fails if the directory is closed.
-			if e.Stat.Kind == 0 || i == 0 {
-				if err := statEach(fd, list[i:i+1]); err != nil {
-					return err
-				}
+func (r *Root) ReadKinds(p manifest.Path) ([]Entry, error) { return r.list(p, statUnknown) }
+
+// statUnknown is statEach for the entries without a kind, which some file systems do not list. It
+// also looks at the first entry, so that it fails if the directory is closed.
+func statUnknown(dirfd int, list []Entry) error {
+	for i, e := range list {
+		if e.Stat.Kind == 0 || i == 0 {
+			if err := statEach(dirfd, list[i:i+1]); err != nil {
+				return err
 			}
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // list lists a directory of the tree. look completes the entries, and empties those that are gone.

@@ -2,8 +2,12 @@ package vfs
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 func TestEachEntryOfALargeDirectoryHasItsOwnAttributes(t *testing.T) {
@@ -31,5 +35,19 @@ func TestEntryThatVanishesDuringAListingIsNoError(t *testing.T) {
 	ok(t, r.at("readdir", "", func(fd int) error { return statEach(fd, list) }))
 	if list[0] != (Entry{}) || list[1].Stat.Size != 3 || list[2] != (Entry{}) {
 		t.Errorf("listed %+v", list)
+	}
+}
+
+func TestKindsThatADirectoryDoesNotListAreLookedUp(t *testing.T) {
+	r := open(t)
+	write(t, r, "file", "x")
+	ok(t, r.Mkdir("dir", 0o755))
+	ok(t, os.Symlink("dir", filepath.Join(r.path, "link")))
+	list := []Entry{{Name: "file"}, {Name: "gone"}, {Name: "dir"}, {Name: "link"}}
+	ok(t, r.at("readdir", "", func(fd int) error { return statUnknown(fd, list) }))
+	for i, want := range []Kind{manifest.File, 0, manifest.Dir, manifest.Symlink} {
+		if list[i].Stat.Kind != want || (list[i].Name == "") != (want == 0) {
+			t.Errorf("entry %d is %q of kind %v, want kind %v", i, list[i].Name, list[i].Stat.Kind, want)
+		}
 	}
 }

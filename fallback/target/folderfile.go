@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
-// folderFile is a regular file of a folder, open for reading. It uses its descriptor
-// itself, because an os.File costs several more system calls for each file.
+// folderFile is a regular file of a folder, open for reading.
 type folderFile struct {
-	fd  int
+	vfs.FD
 	was stamp // when it was digested, or when it was opened
 }
 
@@ -27,7 +27,7 @@ func openIn(dir *os.File, name string) (*folderFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &folderFile{fd: fd}
+	f := &folderFile{FD: vfs.FD(fd)}
 	var st unix.Stat_t
 	if err = unix.Fstat(fd, &st); err == nil && st.Mode&unix.S_IFMT != unix.S_IFREG {
 		err = errors.New("is no longer a regular file")
@@ -43,10 +43,10 @@ func openIn(dir *os.File, name string) (*folderFile, error) {
 // writer returns an error while a program has the file open for writing. Where leases do
 // not work, and for files of other users, this is not known.
 func (f *folderFile) writer() error {
-	_, err := unix.FcntlInt(uintptr(f.fd), unix.F_SETLEASE, unix.F_RDLCK)
+	_, err := unix.FcntlInt(uintptr(f.FD), unix.F_SETLEASE, unix.F_RDLCK)
 	if err == nil {
-		_, _ = unix.FcntlInt(uintptr(f.fd), unix.F_SETLEASE, unix.F_UNLCK)
-	} else if errors.Is(err, unix.EAGAIN) && !isRemote(f.fd) {
+		_, _ = unix.FcntlInt(uintptr(f.FD), unix.F_SETLEASE, unix.F_UNLCK)
+	} else if errors.Is(err, unix.EAGAIN) && !isRemote(int(f.FD)) {
 		return errors.New("a program is writing it; push again when that is done")
 	}
 	return nil
@@ -58,33 +58,6 @@ func isRemote(fd int) bool {
 	var st unix.Statfs_t
 	return unix.Fstatfs(fd, &st) == nil &&
 		slices.Contains([]int64{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC}, int64(st.Type))
-}
-
-// Read implements io.Reader.
-func (f *folderFile) Read(b []byte) (int, error) {
-	n, err := uninterrupted(func() (int, error) { return unix.Read(f.fd, b) })
-	switch {
-	case err != nil:
-		return 0, err
-	case n == 0 && len(b) > 0:
-		return 0, io.EOF
-	}
-	return n, nil
-}
-
-// ReadAt implements io.ReaderAt.
-func (f *folderFile) ReadAt(b []byte, off int64) (n int, err error) {
-	for n < len(b) {
-		m, err := uninterrupted(func() (int, error) { return unix.Pread(f.fd, b[n:], off+int64(n)) })
-		switch {
-		case err != nil:
-			return n, err
-		case m == 0:
-			return n, io.EOF
-		}
-		n += m
-	}
-	return n, nil
 }
 
 // digest digests the content, which has the size that the file had when it was opened.
@@ -110,11 +83,11 @@ func shorter(err error) error {
 }
 
 // Close implements io.Closer.
-func (f *folderFile) Close() error { return unix.Close(f.fd) }
+func (f *folderFile) Close() error { return unix.Close(int(f.FD)) }
 
 func (f *folderFile) stamp() (stamp, error) {
 	var st unix.Stat_t
-	err := unix.Fstat(f.fd, &st)
+	err := unix.Fstat(int(f.FD), &st)
 	return stampFrom(&st), err
 }
 

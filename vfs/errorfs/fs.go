@@ -17,6 +17,16 @@ var _ vfs.FS = (*FS)(nil)
 // Wrap puts an Injector in front of an FS.
 func Wrap(below vfs.FS, i Injector) *FS { return &FS{below, i} }
 
+// countsAs asks the Injector about a call that does the work of several operations.
+func (f *FS) countsAs(p manifest.Path, ops ...string) error {
+	for _, op := range ops {
+		if err := f.inject.Op(op, string(p)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Check implements vfs.FS.
 func (f *FS) Check() error {
 	if err := f.inject.Op("Check", ""); err != nil {
@@ -51,10 +61,8 @@ func (f *FS) ReadDir(p manifest.Path) ([]vfs.Entry, error) {
 
 // ReadKinds implements vfs.FS. It also counts as ReadDir.
 func (f *FS) ReadKinds(p manifest.Path) ([]vfs.Entry, error) {
-	for _, op := range []string{"ReadKinds", "ReadDir"} {
-		if err := f.inject.Op(op, string(p)); err != nil {
-			return nil, err
-		}
+	if err := f.countsAs(p, "ReadKinds", "ReadDir"); err != nil {
+		return nil, err
 	}
 	return f.FS.ReadKinds(p)
 }
@@ -133,10 +141,8 @@ func (f *FS) Place(name string, p manifest.Path) error {
 
 // PlaceNew implements vfs.FS. It also counts as the two operations that it joins.
 func (f *FS) PlaceNew(name string, p manifest.Path) (vfs.Stat, error) {
-	for _, op := range []string{"PlaceNew", "Inherit", "Place"} {
-		if err := f.inject.Op(op, string(p)); err != nil {
-			return vfs.Stat{}, err
-		}
+	if err := f.countsAs(p, "PlaceNew", "Inherit", "Place"); err != nil {
+		return vfs.Stat{}, err
 	}
 	return f.FS.PlaceNew(name, p)
 }
