@@ -2,6 +2,7 @@ package loop
 
 import (
 	"fmt"
+	"path"
 	"runtime"
 	"slices"
 	"syscall"
@@ -17,15 +18,16 @@ type bulk struct {
 	loop *Loop
 	now  time.Time
 	view manifest.View
-	most int    // the largest number of paths in one Look
-	peak func() // called when all files wait to be proposed
+	most int             // the largest number of paths in one Look
+	sent func(Propose)   // called before each proposal is committed
+	gone []manifest.Path // at and below these, looks find nothing
 	todo []Event
 
 	applied []manifest.Path // in the order of the steps
 }
 
 func newBulk(st State) *bulk {
-	b := &bulk{now: time.Unix(1_700_000_000, 0), peak: func() {}}
+	b := &bulk{now: time.Unix(1_700_000_000, 0), sent: func(Propose) {}}
 	b.view = manifest.View{Tree: "server", Revision: 1, Manifest: manifest.New()}
 	b.loop = New(DefaultConfig("me", "server"), st)
 	return b
@@ -48,10 +50,7 @@ func (b *bulk) answer(e Effect) {
 		b.most = max(b.most, len(e.Paths))
 		ev := Looked{}
 		for _, at := range e.Paths {
-			text := []byte(at.Path)
-			ev.Observations = append(ev.Observations, Observation{Path: at.Path, Result: Seen, Entry: manifest.Entry{
-				Kind: manifest.File, Mode: 0o644, Size: int64(len(text)), Digest: manifest.DigestOf(text),
-			}})
+			ev.Observations = append(ev.Observations, b.look(at.Path))
 		}
 		b.todo = append(b.todo, ev)
 	case Fetch:
@@ -68,19 +67,48 @@ func (b *bulk) answer(e Effect) {
 		}
 		b.todo = append(b.todo, ev)
 	case Propose:
-		b.peak()
-		b.peak = func() {}
+		b.sent(e)
 		next := b.view.Manifest.Clone()
 		b.view.Revision++
-		c := manifest.Commit{Revision: b.view.Revision, ID: manifest.ChangesetID{Node: "me", Seq: uint64(b.view.Revision)}, Tree: "server"}
+		c := manifest.Commit{Revision: b.view.Revision, ID: manifest.ChangesetID{Node: "me", Seq: uint64(b.view.Revision)}, Tree: "server", Origin: e.Origin}
 		for _, ch := range e.Changes {
-			next.Set(ch.Path, manifest.Node{Entry: ch.New, Revision: b.view.Revision, Author: "me"})
-			c.Changes = append(c.Changes, manifest.Committed{Path: ch.Path, New: ch.New})
+			old, _ := next.Get(ch.Path)
+			if ch.New.Absent() {
+				next.Delete(ch.Path)
+			} else {
+				next.Set(ch.Path, manifest.Node{Entry: ch.New, Revision: b.view.Revision, Author: "me"})
+			}
+			c.Changes = append(c.Changes, manifest.Committed{Path: ch.Path, Old: old, New: ch.New})
 		}
 		b.view.Manifest = next
 		b.todo = append(b.todo, Proposed{Batch: e.Batch, Result: manifest.Result{Revision: b.view.Revision}},
 			Committed{View: b.view, Commits: []manifest.Commit{c}})
 	}
+}
+
+// look finds a directory at a path without an extension, and otherwise a file that has its name
+// as its content.
+func (b *bulk) look(p manifest.Path) Observation {
+	switch {
+	case slices.ContainsFunc(b.gone, func(dir manifest.Path) bool { return p == dir || p.Under(dir) }):
+		return Observation{Path: p, Result: Gone}
+	case path.Ext(string(p)) == "":
+		return Observation{Path: p, Result: Seen, Entry: manifest.Entry{Kind: manifest.Dir, Mode: 0o755}}
+	}
+	text := []byte(p.Base())
+	return Observation{Path: p, Result: Seen, Entry: manifest.Entry{
+		Kind: manifest.File, Mode: 0o644, Size: int64(len(text)), Digest: manifest.DigestOf(text),
+	}}
+}
+
+// pass lets time go by, with a Tick at each timer.
+func (b *bulk) pass(d time.Duration) {
+	end := b.now.Add(d)
+	for at, ok := b.loop.timers.next(); ok && !at.After(end); at, ok = b.loop.timers.next() {
+		b.now = at
+		b.run(Tick{})
+	}
+	b.now = end
 }
 
 func manyPaths(n int) []manifest.Path {
@@ -164,7 +192,11 @@ func BenchmarkImport(b *testing.B) {
 				paths := manyPaths(n)
 				before := heapInUse()
 				x := newBulk(State{SameBoot: true})
-				x.peak = func() { b.ReportMetric(float64(heapInUse()-before)/float64(n), "waiting-B/file") }
+				x.sent = func(e Propose) {
+					if e.Batch == 1 { // all files wait to be proposed
+						b.ReportMetric(float64(heapInUse()-before)/float64(n), "waiting-B/file")
+					}
+				}
 				x.run(Committed{View: x.view, Jump: true}, Hinted{Paths: paths}, Scanned{})
 				if got := x.view.Manifest.Len(); got != n {
 					b.Fatalf("%d of %d files were committed", got, n)
@@ -183,7 +215,7 @@ func TestArrivalsAreForgottenAtRest(t *testing.T) {
 	b := newBulk(State{SameBoot: true})
 	var files Hinted
 	for i := range 2 * manyArrivals {
-		files.Paths = append(files.Paths, manifest.Path(fmt.Sprint("file", i)))
+		files.Paths = append(files.Paths, manifest.Path(fmt.Sprint(i, ".xml")))
 	}
 	b.run(Committed{View: b.view}, Scanned{}, files)
 	if n := len(b.loop.deletions.arrivals); n != len(files.Paths) {

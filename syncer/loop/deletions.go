@@ -2,6 +2,7 @@ package loop
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -26,12 +27,13 @@ type deletionGuard struct {
 	last       time.Time // last one
 	recent     []contentMoved
 	arrivals   map[manifest.Path]contentMoved // where content has appeared within the window
-	moves      map[manifest.Path]place        // deletions in hand that have a successor
-	uncounted  []manifest.Commit              // commits that wait until the nodes with this disk are known
-	swept      time.Time                      // when old arrivals were last dropped
-	sweepAt    time.Time                      // for which a timer is set to do that again
-	came       bool                           // there was an arrival since held deletions were last compared
-	above      pathSet                        // directories above the candidates that were looked at for this series
+	moves      moves
+	uncounted  []manifest.Commit // commits that wait until the nodes with this disk are known
+	swept      time.Time         // when old arrivals were last dropped
+	sweepAt    time.Time         // for which a timer is set to do that again
+	came       bool              // there was an arrival since held deletions were last compared
+	flowing    bool              // the last batch was full, and nothing has happened since but its commit
+	above      pathSet           // directories above the candidates that were looked at for this series
 }
 
 // contentMoved is a file or link that appeared or went.
@@ -51,7 +53,7 @@ func whatOf(e manifest.Entry) content { return content{e.Kind, e.Digest} }
 
 func newDeletionGuard() deletionGuard {
 	return deletionGuard{
-		candidates: pathSet{}, above: pathSet{}, arrivals: map[manifest.Path]contentMoved{}, moves: map[manifest.Path]place{},
+		candidates: pathSet{}, above: pathSet{}, arrivals: map[manifest.Path]contentMoved{}, moves: newMoves(),
 	}
 }
 
@@ -67,7 +69,7 @@ func (b *deletionGuard) saw(now time.Time, quiet time.Duration) {
 // void.
 func (b *deletionGuard) add(p manifest.Path, now time.Time) {
 	b.candidates.add(p)
-	delete(b.moves, p)
+	b.moves.drop(p)
 	if b.first.IsZero() {
 		b.saw(now, 0)
 	}
@@ -132,8 +134,12 @@ func (l *Loop) countCommit(c manifest.Commit) {
 	}
 	b := &l.deletions
 	var went []manifest.Committed
+	var came []manifest.Path
 	for _, ch := range c.Changes {
 		was, is := ch.Old.Entry.IsLeaf(), ch.New.IsLeaf()
+		if is {
+			came = append(came, ch.Path)
+		}
 		switch {
 		case is && !was:
 			if s := b.arrivals[ch.Path]; s.what != whatOf(ch.New) {
@@ -144,9 +150,10 @@ func (l *Loop) countCommit(c manifest.Commit) {
 			delete(b.arrivals, ch.Path)
 		}
 	}
+	before := len(b.recent)
 	for _, ch := range went {
-		to, moved := b.moves[ch.Path]
-		delete(b.moves, ch.Path)
+		to, moved := b.moves.to[ch.Path]
+		b.moves.drop(ch.Path)
 		switch {
 		case moved:
 			b.use(to.path)
@@ -155,16 +162,25 @@ func (l *Loop) countCommit(c manifest.Commit) {
 			b.recent = append(b.recent, contentMoved{at: l.now, what: whatOf(ch.Old.Entry)})
 		}
 	}
-	if len(b.recent) == 0 {
+	if len(b.recent) > before {
+		l.findLateMoves(maps.Keys(b.arrivals))
+	} else { // earlier arrivals have been compared with these deletions
+		l.findLateMoves(slices.Values(came))
+	}
+}
+
+// findLateMoves takes back recent deletions whose content is committed at one of these paths. They
+// were moves: by another node, or with a new path that was committed later.
+func (l *Loop) findLateMoves(among iter.Seq[manifest.Path]) {
+	b := &l.deletions
+	if len(b.recent) == 0 || len(b.arrivals) == 0 {
 		return
 	}
-	// It may still be a move: by another node, or with a new path that was committed
-	// later.
 	missed := map[content]bool{}
 	for _, s := range b.recent {
 		missed[s.what] = true
 	}
-	free := byContent(b.free(func(p manifest.Path, what content) bool {
+	free := byContent(b.freeAmong(among, func(p manifest.Path, what content) bool {
 		return missed[what] && whatOf(l.view.Manifest.Entry(p)) == what
 	}))
 	b.recent = slices.DeleteFunc(b.recent, func(s contentMoved) bool {
@@ -205,13 +221,15 @@ func (l *Loop) judgeDeletes() {
 		replaced := l.replaced()
 		count.Pending -= len(replaced)
 		if mass = manifest.MassDeletion(limit, count); !mass {
-			maps.Copy(b.moves, replaced)
+			for p, to := range replaced {
+				b.moves.add(p, to)
+			}
 		}
 		count.Pending += len(replaced)
 	}
 	why := describe(count.Pending+count.Recent, count.Present+count.Recent)
 	for _, p := range b.candidates.sorted() {
-		if _, moved := b.moves[p]; mass && !moved {
+		if mass && !b.moves.has(p) {
 			l.holdBack(l.works.get(p), GuardMassDelete, why, manifest.Entry{})
 			continue
 		}
@@ -251,54 +269,20 @@ func (l *Loop) judgeAt() time.Time {
 	return l.now
 }
 
-// judgeAgain takes back judged deletions that were not proposed yet. Without a quorum
-// they would pass in small numbers and add up.
-func (l *Loop) judgeAgain() {
-	for p := range l.removals.all() {
-		l.takeBack(p)
-	}
-}
-
-// takeBack makes a judged deletion a candidate again.
-func (l *Loop) takeBack(p manifest.Path) {
-	if l.rulings[p] != Approve {
-		l.removals.drop(p)
-		l.deletions.candidates.add(p)
-		delete(l.deletions.moves, p)
-	}
-}
-
-// judgeUnsentAgain judges deletions again that were not proposed yet, except for moves
-// whose new path still has the content. Meanwhile a directory may have been moved and
-// deleted, or a file may have become a directory. Only directories wait here for long,
-// and they do not count.
-func (l *Loop) judgeUnsentAgain() {
-	if l.lane != 0 {
-		return
-	}
-	for p := range l.removals.all() {
-		was := l.view.Manifest.Entry(p)
-		to, moved := l.deletions.moves[p]
-		if was.IsLeaf() && (!moved || !l.stood(to.path, to.what)) {
-			l.takeBack(p)
-		}
-	}
-}
-
 // countDeletes returns the numbers that the guard judges by, and marks the candidates
 // that are moves.
 func (l *Loop) countDeletes() manifest.Deletions {
 	inHand := l.inHand()
-	for p := range l.deletions.moves {
+	for p := range l.deletions.moves.to {
 		if inHand[p] != underWay {
-			delete(l.deletions.moves, p) // the deletion was cancelled
+			l.deletions.moves.drop(p) // the deletion was cancelled
 		}
 	}
 	fresh := l.findMoves(inHand)
 	leaving, counted, candidates := 0, 0, 0
 	for p, how := range inHand {
 		leaving++
-		if _, moved := l.deletions.moves[p]; moved || l.rulings[p] == Approve {
+		if l.deletions.moves.has(p) || l.rulings[p] == Approve {
 			continue
 		}
 		counted++

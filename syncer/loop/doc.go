@@ -51,9 +51,9 @@
 // chooses. offer.go has the way up to the log, and follow.go and apply.go the way down
 // to the disk. order.go, together.go and links.go see to it that a gateway meets what belongs
 // together in the right order and at once. guard.go holds edits, deletions.go holds mass
-// deletions, moves.go tells these from moves, and cover.go holds files that are out of
-// sight. refusal.go keeps what a gateway does to artifacts that it
-// refuses. rule.go carries out what operators decide.
+// deletions, moves.go tells these from moves, and unsent.go judges again what has had to
+// wait. cover.go holds files that are out of sight. refusal.go keeps what a gateway does
+// to artifacts that it refuses. rule.go carries out what operators decide.
 // root.go is about a lost root, unread.go about directories that cannot be read,
 // edits.go about trees that take no edits, check.go about edits that the check of the
 // settings refuses, and shared.go about a directory that several nodes have in common.

@@ -215,6 +215,7 @@ func (l *Loop) Handle(now time.Time, ev Event) []Effect {
 
 // take records what an event says.
 func (l *Loop) take(ev Event) {
+	l.deletions.flowing = l.deletions.flowing && l.isProgress(ev)
 	switch ev := ev.(type) {
 	case Hinted:
 		l.hinted(ev)

@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"iter"
+	"maps"
 	"path"
 	"slices"
 
@@ -21,15 +23,38 @@ type place struct {
 	what content
 }
 
+// moves has the deletions in hand that have a successor. A new file succeeds one at most.
+type moves struct {
+	to   map[manifest.Path]place         // by the old name
+	from map[manifest.Path]manifest.Path // the old name by the new one
+}
+
+func newMoves() moves {
+	return moves{map[manifest.Path]place{}, map[manifest.Path]manifest.Path{}}
+}
+
+func (m moves) add(from manifest.Path, to place) { m.to[from], m.from[to.path] = to, from }
+
+func (m moves) has(from manifest.Path) bool { _, moved := m.to[from]; return moved }
+
+func (m moves) drop(from manifest.Path) {
+	if to, moved := m.to[from]; moved {
+		delete(m.to, from)
+		delete(m.from, to.path)
+	}
+}
+
 // free returns the arrivals that can still succeed a file, in path order.
 func (b *deletionGuard) free(stands func(manifest.Path, content) bool) []place {
-	meant := pathSet{}
-	for _, to := range b.moves {
-		meant.add(to.path)
-	}
+	return b.freeAmong(maps.Keys(b.arrivals), stands)
+}
+
+// freeAmong is free for some paths.
+func (b *deletionGuard) freeAmong(paths iter.Seq[manifest.Path], stands func(manifest.Path, content) bool) []place {
 	var free []place
-	for p, s := range b.arrivals {
-		if !s.used && !meant.has(p) && stands(p, s.what) {
+	for p := range paths {
+		s, arrived := b.arrivals[p]
+		if _, meant := b.moves.from[p]; arrived && !s.used && !meant && stands(p, s.what) {
 			free = append(free, place{p, s.what})
 		}
 	}
@@ -79,7 +104,7 @@ func (l *Loop) findMoves(inHand map[manifest.Path]hand) pathSet {
 	var from []manifest.Path
 	for p, how := range inHand {
 		w := l.works.get(p)
-		if _, known := l.deletions.moves[p]; !known && how != heldBack && (how == candidate || w.obs.Entry.IsDir()) {
+		if !l.deletions.moves.has(p) && how != heldBack && (how == candidate || w.obs.Entry.IsDir()) {
 			from = append(from, p)
 		}
 	}
@@ -87,7 +112,7 @@ func (l *Loop) findMoves(inHand map[manifest.Path]hand) pathSet {
 	fresh, free := pathSet{}, byContent(l.deletions.free(l.stands))
 	for _, p := range from {
 		if to, moved := free.take(whatOf(l.view.Manifest.Entry(p)), func(to manifest.Path) bool { return l.stoodSince(to, p) }); moved {
-			l.deletions.moves[p] = to
+			l.deletions.moves.add(p, to)
 			fresh.add(to.path)
 		}
 	}
@@ -102,8 +127,7 @@ func (l *Loop) replaced() map[manifest.Path]place {
 	out := map[manifest.Path]place{}
 	find := func(s successors[string], key func(manifest.Path) string) {
 		for _, p := range l.deletions.candidates.sorted() {
-			_, moved := l.deletions.moves[p]
-			if _, known := out[p]; known || moved {
+			if _, known := out[p]; known || l.deletions.moves.has(p) {
 				continue
 			}
 			if to, ok := s.take(key(p), func(to manifest.Path) bool { return l.stoodSince(to, p) }); ok {

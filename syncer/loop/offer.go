@@ -17,7 +17,7 @@ func (l *Loop) offerBatches() {
 	if !small && len(l.bigQueue) == 0 || l.awaitsDeletions() {
 		return
 	}
-	o := offering{l: l, oldNames: l.oldNames(), ledTo: pathSet{}}
+	o := offering{l: l, ledTo: pathSet{}}
 	o.bigFiles()
 	if small {
 		o.smallChanges()
@@ -26,21 +26,9 @@ func (l *Loop) offerBatches() {
 
 // offering is what offerBatches does in one call.
 type offering struct {
-	l        *Loop
-	oldNames map[manifest.Path]manifest.Path // of moved files, by the new name
-	over     []manifest.Path                 // they take the place of directories
-	ledTo    pathSet                         // by links that are to be replaced, and wait
-}
-
-// oldNames returns the judged deletions that are moves.
-func (l *Loop) oldNames() map[manifest.Path]manifest.Path {
-	old := map[manifest.Path]manifest.Path{}
-	for from, to := range l.deletions.moves {
-		if l.removals.has(from) {
-			old[to.path] = from
-		}
-	}
-	return old
+	l     *Loop
+	over  []manifest.Path // they take the place of directories
+	ledTo pathSet         // by links that are to be replaced, and wait
 }
 
 func (o *offering) bigFiles() {
@@ -85,6 +73,7 @@ func (o *offering) smallChanges() {
 	if len(b.changes) > 0 {
 		l.lane = l.send(b)
 	}
+	l.offered(b.full(l.cfg))
 }
 
 // directories adds the queued directories above p. By the order of the preset they may
@@ -113,7 +102,7 @@ func (o *offering) take(p manifest.Path, b *batch) {
 // add adds a path to b, and the old name of a moved file with it.
 func (o *offering) add(p manifest.Path, b *batch) {
 	b.add(o.l.change(o.l.works.get(p)))
-	if old, moved := o.oldNames[p]; moved {
+	if old, moved := o.l.deletions.moves.from[p]; moved && o.l.removals.has(old) {
 		b.add(o.l.change(o.l.works.get(old)))
 	}
 }
@@ -212,7 +201,7 @@ func (o *offering) removals(b *batch) {
 // awaitsNewName reports whether the file at p was moved, and its new name is still on its
 // way to the log.
 func (l *Loop) awaitsNewName(p manifest.Path) bool {
-	to, moved := l.deletions.moves[p]
+	to, moved := l.deletions.moves.to[p]
 	return moved && whatOf(l.view.Manifest.Entry(to.path)) != to.what
 }
 
