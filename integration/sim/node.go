@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -135,6 +136,7 @@ func (n *node) start() {
 	n.reader = reader{at: st.Followed, floor: st.Floor(), began: st}
 	n.reader.began.Ancestors = st.Ancestors.Clone()
 	cfg := loop.DefaultConfig(n.id, treeName)
+	cfg.BatchChanges = cmp.Or(w.opt.Batch, cfg.BatchChanges)
 	n.edits = n.settings()
 	cfg.MaxDelete, cfg.Adopt, cfg.Edits = w.opt.Limit, n.adopt, n.edits
 	n.saved.closed = n.saved.closed || n.edits != manifest.EditsOffered

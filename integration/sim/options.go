@@ -37,6 +37,7 @@ type Options struct {
 	Mishaps   float64              // probability of a crash between two steps of a task
 	Leaseless float64              // share of nodes whose file system has no leases
 	Limit     manifest.DeleteLimit // limit of the mass-deletion guard
+	Batch     int                  // changes in a batch at most; 0: as in production
 
 	Trace func(string) // receives one line for each event, unless nil
 }
@@ -74,6 +75,9 @@ func DefaultOptions(seed uint64) Options {
 	}
 	if rng.IntN(4) == 0 {
 		o.Refusals = 0.1
+	}
+	if rng.IntN(5) == 0 { // series of changes take several batches
+		o.Batch = 2
 	}
 	return o
 }

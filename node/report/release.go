@@ -1,9 +1,6 @@
 package report
 
 import (
-	"slices"
-
-	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
@@ -21,26 +18,15 @@ func (r *Report) releaseStatus(ts *status.TreeStatus, t *trees.Tree, is loop.Sta
 			ts.Notices = append(ts.Notices, "all nodes have the same directory, and so each change at the same time: its rollout can only take a change back, not try it on one gateway first")
 		}
 	}
-	for _, p := range pathsHeldBy(loop.GuardCheck, is) {
+	for _, p := range is.Noted[loop.GuardCheck] {
 		ts.CheckRefuses = append(ts.CheckRefuses, status.TroubleStatus{Path: string(p), Why: is.Notes[p].Why})
 	}
-}
-
-// pathsHeldBy lists what one guard holds back, in path order.
-func pathsHeldBy(guard loop.Guard, is loop.Status) (paths []manifest.Path) {
-	for p, n := range is.Notes {
-		if n.Guard == guard {
-			paths = append(paths, p)
-		}
-	}
-	slices.SortFunc(paths, manifest.Compare)
-	return paths
 }
 
 // releaseFigures returns the same for the metrics.
 func releaseFigures(t *trees.Tree, is loop.Status) (refused int, failed map[string]bool) {
 	s := t.Release.Status()
-	refused, failed = len(pathsHeldBy(loop.GuardCheck, is)), map[string]bool{}
+	refused, failed = len(is.Noted[loop.GuardCheck]), map[string]bool{}
 	if s.Refused != nil {
 		refused++
 	}

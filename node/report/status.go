@@ -202,7 +202,7 @@ func (r *Report) treeStatus(ctx context.Context, a treeAnswer) status.TreeStatus
 	for _, e := range st.Loop.Edited[:min(len(st.Loop.Edited), troublesShown)] {
 		ts.EditedPaths = append(ts.EditedPaths, status.TroubleStatus{Path: string(e.Path), Why: e.Why})
 	}
-	unfit := pathsHeldBy(loop.GuardUnfit, st.Loop)
+	unfit := st.Loop.Noted[loop.GuardUnfit]
 	ts.Unfit = len(unfit)
 	for _, p := range unfit[:min(len(unfit), troublesShown)] {
 		ts.UnfitPaths = append(ts.UnfitPaths, status.TroubleStatus{Path: string(p), Why: st.Loop.Notes[p].Why})

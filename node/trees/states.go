@@ -138,39 +138,33 @@ func Waiting(st loop.Status) (paths int, what string) {
 	if st.RootLost != "" {
 		return 1, "the whole tree (" + st.RootLost + ")"
 	}
-	type group struct {
-		guard loop.Guard
-		paths []manifest.Path
-	}
-	by := map[loop.Guard]*group{}
-	for p, n := range st.Notes {
-		if p == "" || n.Guard == loop.GuardLeft || n.Guard == loop.GuardWrite {
-			continue
+	var guards []loop.Guard
+	for g, noted := range st.Noted {
+		if g != loop.GuardLeft && g != loop.GuardWrite && len(belowRoot(noted)) > 0 {
+			guards = append(guards, g)
 		}
-		paths++
-		if n.Guard == loop.GuardUnfit {
-			continue
-		}
-		if by[n.Guard] == nil {
-			by[n.Guard] = &group{guard: n.Guard}
-		}
-		by[n.Guard].paths = append(by[n.Guard].paths, p)
 	}
-	var groups []*group
-	for _, g := range by {
-		groups = append(groups, g)
-	}
-	slices.SortFunc(groups, func(a, b *group) int {
-		return cmp.Or(cmp.Compare(len(b.paths), len(a.paths)), cmp.Compare(a.guard, b.guard))
+	slices.SortFunc(guards, func(a, b loop.Guard) int {
+		return cmp.Or(cmp.Compare(len(st.Noted[b]), len(st.Noted[a])), cmp.Compare(a, b))
 	})
 	var texts []string
-	for _, g := range groups {
-		first := slices.MinFunc(g.paths, manifest.Compare)
-		if len(g.paths) == 1 {
-			texts = append(texts, fmt.Sprintf("%q (%s)", first, g.guard))
-			continue
+	for _, g := range guards {
+		noted := belowRoot(st.Noted[g])
+		switch paths += len(noted); {
+		case g == loop.GuardUnfit:
+		case len(noted) == 1:
+			texts = append(texts, fmt.Sprintf("%q (%s)", noted[0], g))
+		default:
+			texts = append(texts, fmt.Sprintf("%d paths (%s), the first is %q", len(noted), g, noted[0]))
 		}
-		texts = append(texts, fmt.Sprintf("%d paths (%s), the first is %q", len(g.paths), g.guard, first))
 	}
 	return paths, strings.Join(texts, "; ")
+}
+
+// belowRoot returns sorted paths without the root.
+func belowRoot(paths []manifest.Path) []manifest.Path {
+	if len(paths) > 0 && paths[0] == "" {
+		return paths[1:]
+	}
+	return paths
 }

@@ -15,9 +15,9 @@ func TestWhatWaitsForAnOperator(t *testing.T) {
 	}{
 		{loop.Status{}, 0, ""},
 		{loop.Status{RootLost: "no marker"}, 1, "the whole tree (no marker)"},
-		{loop.Status{Notes: map[manifest.Path]loop.Note{
-			"d/b": {Guard: loop.GuardMassDelete}, "d/a": {Guard: loop.GuardMassDelete}, "pipe": {Guard: loop.GuardUnfit},
-			"left": {Guard: loop.GuardLeft}, "own": {Guard: loop.GuardJoiner}, "edit": {Guard: loop.GuardWrite},
+		{loop.Status{Noted: map[loop.Guard][]manifest.Path{
+			loop.GuardMassDelete: {"d/a", "d/b"}, loop.GuardUnfit: {"pipe"}, loop.GuardUnread: {""},
+			loop.GuardLeft: {"left"}, loop.GuardJoiner: {"own"}, loop.GuardWrite: {"edit"},
 		}}, 4, `2 paths (mass-delete), the first is "d/a"; "own" (joiner)`},
 	} {
 		if paths, what := Waiting(c.status); paths != c.paths || what != c.what {

@@ -72,14 +72,7 @@ func (d *digests) dir(dir manifest.Path, anc *loop.AncestorMap) manifest.Digest 
 }
 
 // RejectedCount counts the artifacts that the gateway beside this node has refused.
-func RejectedCount(st loop.Status) (n int) {
-	for _, note := range st.Notes {
-		if note.Guard == loop.GuardRejected {
-			n++
-		}
-	}
-	return n
-}
+func RejectedCount(st loop.Status) int { return len(st.Noted[loop.GuardRejected]) }
 
 // HeldCount counts what status calls held: noted paths but the rejected ones, or the whole tree.
 func HeldCount(st loop.Status) int {

@@ -166,6 +166,7 @@ func (l *Loop) agree(w *work, a Ancestor, flush bool) {
 // setAncestor changes the ancestor in memory and drops the revisions that it has
 // caught up with.
 func (l *Loop) setAncestor(w *work, a *Ancestor) {
+	l.touchNoted(w.path)
 	was, _ := l.anc.Get(w.path)
 	l.changedDirs.entry(w.path, was.Entry.IsDir() || a != nil && a.Entry.IsDir())
 	var rev manifest.Revision

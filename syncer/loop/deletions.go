@@ -32,8 +32,9 @@ type deletionGuard struct {
 	swept      time.Time         // when old arrivals were last dropped
 	sweepAt    time.Time         // for which a timer is set to do that again
 	came       bool              // there was an arrival since held deletions were last compared
-	flowing    bool              // the last batch was full, and nothing has happened since but its commit
-	above      pathSet           // directories above the candidates that were looked at for this series
+	released   time.Time         // when that was
+	unsent     unsent
+	above      pathSet // directories above the candidates that were looked at for this series
 }
 
 // contentMoved is a file or link that appeared or went.
@@ -180,9 +181,8 @@ func (l *Loop) findLateMoves(among iter.Seq[manifest.Path]) {
 	for _, s := range b.recent {
 		missed[s.what] = true
 	}
-	free := byContent(b.freeAmong(among, func(p manifest.Path, what content) bool {
-		return missed[what] && whatOf(l.view.Manifest.Entry(p)) == what
-	}))
+	unused := b.unused(among, func(what content) bool { return missed[what] })
+	free := byContent(slices.DeleteFunc(unused, func(to place) bool { return whatOf(l.view.Manifest.Entry(to.path)) != to.what }))
 	b.recent = slices.DeleteFunc(b.recent, func(s contentMoved) bool {
 		to, moved := free.take(s.what, anywhere)
 		if moved {
@@ -228,10 +228,14 @@ func (l *Loop) judgeDeletes() {
 		count.Pending += len(replaced)
 	}
 	why := describe(count.Pending+count.Recent, count.Present+count.Recent)
+	b.unsent.counted, b.unsent.sure = pathSet{}, true
 	for _, p := range b.candidates.sorted() {
 		if mass && !b.moves.has(p) {
 			l.holdBack(l.works.get(p), GuardMassDelete, why, manifest.Entry{})
 			continue
+		}
+		if !b.moves.has(p) && l.view.Manifest.Entry(p).IsLeaf() {
+			b.unsent.counted.add(p)
 		}
 		l.removals.add(p)
 		l.together.missing.drop(p)

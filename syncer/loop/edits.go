@@ -152,15 +152,3 @@ func (l *Loop) endClosed() {
 	l.state.Closed = false
 	l.emit(Opened{})
 }
-
-// edited lists the first held edits and counts all of them.
-func (l *Loop) edited() (first []Trouble, all int) {
-	for p, n := range l.notes {
-		if n.Guard.IsEdit() {
-			all++
-			first = append(first, Trouble{p, n.Why})
-		}
-	}
-	slices.SortFunc(first, func(a, b Trouble) int { return manifest.Compare(a.Path, b.Path) })
-	return first[:min(len(first), troublesMost)], all
-}

@@ -215,7 +215,7 @@ func (l *Loop) Handle(now time.Time, ev Event) []Effect {
 
 // take records what an event says.
 func (l *Loop) take(ev Event) {
-	l.deletions.flowing = l.deletions.flowing && l.isProgress(ev)
+	l.noteEvent(ev)
 	switch ev := ev.(type) {
 	case Hinted:
 		l.hinted(ev)
@@ -325,6 +325,9 @@ func (l *Loop) committed(ev Committed) {
 		manifest.Diff(was.Manifest, l.view.Manifest, func(p manifest.Path, _, is manifest.Node) { changed(p, is) })
 	}
 	live := !ev.Jump && !first
+	if !live {
+		l.noted.sum = nil
+	}
 	others := ev.Jump // another node has deleted something, or may have
 	if first {
 		l.countCommits(ev.Lately)
@@ -335,6 +338,7 @@ func (l *Loop) committed(ev Committed) {
 		own := l.ours(c)
 		mount := own && c.Origin.Kind == manifest.FromMount && l.shared()
 		for _, ch := range c.Changes {
+			l.touchNoted(ch.Path)
 			others = others || live && ch.Old.Entry.IsLeaf() && !ch.New.IsLeaf() && !(own && c.ID.Node == l.cfg.Self)
 			if a, ok := l.anc.Get(ch.Path); ok && c.Revision <= a.Revision {
 				continue // the disk is past it, which was recorded after the last Follow

@@ -45,16 +45,17 @@ func (m moves) drop(from manifest.Path) {
 }
 
 // free returns the arrivals that can still succeed a file, in path order.
-func (b *deletionGuard) free(stands func(manifest.Path, content) bool) []place {
-	return b.freeAmong(maps.Keys(b.arrivals), stands)
+func (l *Loop) free() []place {
+	free := l.deletions.unused(maps.Keys(l.deletions.arrivals), func(content) bool { return true })
+	return slices.DeleteFunc(free, func(to place) bool { return !l.stands(to.path, to.what) })
 }
 
-// freeAmong is free for some paths.
-func (b *deletionGuard) freeAmong(paths iter.Seq[manifest.Path], stands func(manifest.Path, content) bool) []place {
+// unused returns the arrivals at some paths that have succeeded no file and are wanted, in path order.
+func (b *deletionGuard) unused(paths iter.Seq[manifest.Path], wanted func(content) bool) []place {
 	var free []place
 	for p := range paths {
 		s, arrived := b.arrivals[p]
-		if _, meant := b.moves.from[p]; arrived && !s.used && !meant && stands(p, s.what) {
+		if _, meant := b.moves.from[p]; arrived && !s.used && !meant && wanted(s.what) {
 			free = append(free, place{p, s.what})
 		}
 	}
@@ -109,7 +110,7 @@ func (l *Loop) findMoves(inHand map[manifest.Path]hand) pathSet {
 		}
 	}
 	slices.SortFunc(from, manifest.Compare)
-	fresh, free := pathSet{}, byContent(l.deletions.free(l.stands))
+	fresh, free := pathSet{}, byContent(l.free())
 	for _, p := range from {
 		if to, moved := free.take(whatOf(l.view.Manifest.Entry(p)), func(to manifest.Path) bool { return l.stoodSince(to, p) }); moved {
 			l.deletions.moves.add(p, to)
@@ -121,7 +122,7 @@ func (l *Loop) findMoves(inHand map[manifest.Path]hand) pathSet {
 
 // replaced returns the candidates that have a successor under another name, and it.
 func (l *Loop) replaced() map[manifest.Path]place {
-	free := l.deletions.free(l.stands)
+	free := l.free()
 	sameName := newSuccessors(free, func(to place) string { return to.path.Base() }, pathSet{})
 	beside := newSuccessors(free, func(to place) string { return besides(to.path) }, sameName.taken)
 	out := map[manifest.Path]place{}
@@ -191,12 +192,14 @@ func (l *Loop) stood(p manifest.Path, what content) bool {
 }
 
 // releaseMoves judges held deletions again whose content was found at another path
-// since. They are moves whose new files took long to be read.
+// since. They are moves whose new files took long to be read. While further files are read,
+// it does so once in Config.Burst, because it compares all of them each time.
 func (l *Loop) releaseMoves() {
-	if !l.deletions.came {
+	b := &l.deletions
+	if !b.came || l.now.Sub(b.released) < l.cfg.Burst && l.stillLooking() {
 		return
 	}
-	l.deletions.came = false
+	b.came, b.released = false, l.now
 	var held []manifest.Path
 	for p, n := range l.notes {
 		if n.Guard == GuardMassDelete && n.Entry.Absent() && l.rulings[p] == 0 {
@@ -206,7 +209,7 @@ func (l *Loop) releaseMoves() {
 	if len(held) == 0 {
 		return
 	}
-	free := byContent(l.deletions.free(l.stands))
+	free := byContent(l.free())
 	slices.SortFunc(held, manifest.Compare)
 	for _, p := range held {
 		if _, moved := free.take(whatOf(l.view.Manifest.Entry(p)), anywhere); moved {

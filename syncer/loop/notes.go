@@ -10,18 +10,21 @@ import (
 // each file has one.
 type noteIndex struct {
 	paths   pathQueue
-	unknown int // notes about what the cluster has never seen
+	unknown int      // notes about what the cluster has never seen
+	sum     *noteSum // nil: it may have changed
 }
 
 func newNoteIndex() noteIndex { return noteIndex{paths: newPathQueue(manifest.Order{})} }
 
 func (x *noteIndex) add(p manifest.Path, n Note) {
+	x.sum = nil
 	if x.paths.add(p); n.Guard.holdsUnknown() {
 		x.unknown++
 	}
 }
 
 func (x *noteIndex) drop(p manifest.Path, n Note) {
+	x.sum = nil
 	if x.paths.drop(p); n.Guard.holdsUnknown() {
 		x.unknown--
 	}

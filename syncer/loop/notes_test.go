@@ -2,7 +2,9 @@ package loop
 
 import (
 	"maps"
+	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -29,7 +31,31 @@ func TestIndexSaysWhatAllNotesSay(t *testing.T) {
 				if got := maps.Collect(l.notesUnder(dir)); !maps.Equal(got, under) || l.UnknownHeld() != unknown {
 					t.Fatalf("of %v: %v under %q, unknown ones: %v", l.notes, got, dir, l.UnknownHeld())
 				}
+				by := map[Guard][]manifest.Path{}
+				for _, p := range slices.SortedFunc(maps.Keys(l.notes), manifest.Compare) {
+					by[l.notes[p].Guard] = append(by[l.notes[p].Guard], p)
+				}
+				if st := l.Status(); !maps.Equal(st.Notes, l.notes) || !maps.EqualFunc(st.Noted, by, slices.Equal) {
+					t.Fatalf("of %v the status has %v and %v", l.notes, st.Notes, st.Noted)
+				}
 			},
 		})
 	})
+}
+
+func TestHeldDeletionsAreNotReadAgainForEachStatus(t *testing.T) {
+	const n = 200
+	b := withFolder(n)
+	b.gone = []manifest.Path{"old"}
+	b.run(Hinted{Paths: b.gone})
+	b.pass(time.Minute)
+	first := b.loop.Status()
+	b.run(Hinted{Paths: []manifest.Path{"other.xml"}})
+	next := b.loop.Status()
+	if next.Revision == first.Revision || next.Missing != n+1 {
+		t.Fatalf("revision %d after %d, and %d entries are missing", next.Revision, first.Revision, next.Missing)
+	}
+	if &first.Noted[GuardMassDelete][0] != &next.Noted[GuardMassDelete][0] {
+		t.Error("a change of another path has made it list them again")
+	}
 }

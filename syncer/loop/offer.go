@@ -73,7 +73,7 @@ func (o *offering) smallChanges() {
 	if len(b.changes) > 0 {
 		l.lane = l.send(b)
 	}
-	l.offered(b.full(l.cfg))
+	l.deletions.unsent.full = b.full(l.cfg)
 }
 
 // directories adds the queued directories above p. By the order of the preset they may
@@ -102,7 +102,7 @@ func (o *offering) take(p manifest.Path, b *batch) {
 // add adds a path to b, and the old name of a moved file with it.
 func (o *offering) add(p manifest.Path, b *batch) {
 	b.add(o.l.change(o.l.works.get(p)))
-	if old, moved := o.l.deletions.moves.from[p]; moved && o.l.removals.has(old) {
+	if old, moved := o.l.deletions.moves.from[p]; moved && o.l.removals.has(old) && o.l.stillPasses(old) {
 		b.add(o.l.change(o.l.works.get(old)))
 	}
 }
@@ -182,7 +182,7 @@ func (o *offering) removals(b *batch) {
 		w := l.works.get(p)
 		was := l.view.Manifest.Entry(p)
 		switch {
-		case b.in.has(p), manifest.AtOrUnderAny(p, o.ledTo), l.awaitsNewName(p):
+		case b.in.has(p), !l.stillPasses(p), manifest.AtOrUnderAny(p, o.ledTo), l.awaitsNewName(p):
 		case was.IsDir() && !l.emptied(p, b):
 			if l.hasHeldDeletion(p) {
 				l.holdBack(w, GuardMassDelete, "what stood in it is held", manifest.Entry{})

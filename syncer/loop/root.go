@@ -58,7 +58,7 @@ func (l *Loop) dropAncestors() {
 	if len(updates) > 0 {
 		l.emit(Record{Updates: updates})
 	}
-	l.anc = NewAncestorMap()
+	l.anc, l.noted.sum = NewAncestorMap(), nil
 	l.changedDirs.all()
 	clear(l.volumes)
 	l.floor, l.told, l.state.Followed, l.state.Reached = 0, 0, 0, 0
@@ -79,6 +79,7 @@ func (l *Loop) dropAncestors() {
 func (l *Loop) takeOver() {
 	var updates []Update
 	l.changedDirs.all()
+	l.noted.sum = nil
 	l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
 		a := Ancestor{Entry: n.Entry, Revision: n.Revision, Author: n.Author, Stamp: Stamp{Racy: true}}
 		l.anc.set(p, a, l.view.Manifest.Node(p))

@@ -2,13 +2,13 @@ package loop
 
 import (
 	"fmt"
-	"maps"
 	"math"
 
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// Status is what a Loop reports about itself.
+// Status is what a Loop reports about itself. Its readers share its maps and lists, and must not
+// change them.
 type Status struct {
 	Revision  manifest.Revision // committed, as seen by this loop
 	Applied   manifest.Revision // the disk has followed everything up to here, except for held and busy paths
@@ -26,12 +26,13 @@ type Status struct {
 	Busy      []Trouble
 	Failing   []Trouble // committed changes that cannot be written to the disk and are retried
 	Notes     map[manifest.Path]Note
-	Missing   int            // committed entries that do not exist here because their deletion is held
-	Edits     manifest.Edits // what happens to edits
-	Opening   bool           // edits from the time when the tree took none are still being looked for
-	Edited    []Trouble      // the first edits that are held because the tree takes none
-	EditedAll int            // the number of all of them
-	Repaired  uint64         // edits that were undone in this run
+	Noted     map[Guard][]manifest.Path // the paths of Notes, in order
+	Missing   int                       // committed entries that do not exist here because their deletion is held
+	Edits     manifest.Edits            // what happens to edits
+	Opening   bool                      // edits from the time when the tree took none are still being looked for
+	Edited    []Trouble                 // the first edits that are held because the tree takes none
+	EditedAll int                       // the number of all of them
+	Repaired  uint64                    // edits that were undone in this run
 }
 
 // Expected is what the loop expects on the disk. A scan reports differences from it.
@@ -61,16 +62,15 @@ const troublesMost = 100
 
 // Status returns the loop's state.
 func (l *Loop) Status() Status {
-	t := l.works.counted()
+	t, sum := l.works.counted(), l.noteSum()
 	s := Status{
 		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.rootLost, Scanned: l.scanned, Unread: l.unread, Joiner: l.state.Joiner, Aside: l.state.Joiner && l.state.Aside,
 		Looking: t.phases[inspects], Offering: t.phases[offers], Following: t.phases[follows], Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32),
 		Busy:    l.troubles(t.busy, func(w *work) string { return w.trouble.why }),
 		Failing: l.troubles(t.failing, func(w *work) string { return w.trouble.failing }),
-		Notes:   maps.Clone(l.notes), Missing: l.missing(),
+		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.state.Closed && l.cfg.Edits == manifest.EditsOffered
-	s.Edited, s.EditedAll = l.edited()
 	for p := range t.unsent.backwards() {
 		s.UnsentWhy = l.works.get(p).trouble.why
 		break

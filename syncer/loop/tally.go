@@ -3,6 +3,7 @@ package loop
 import (
 	"fmt"
 	"maps"
+	"reflect"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -143,7 +144,7 @@ func (m *workMap) counted() *tally {
 	return &m.tally
 }
 
-// Miscounted says which work is not in the tally as it is, for the tests; "": none.
+// Miscounted says which work or note is not counted as it is, for the tests; "": none.
 func (l *Loop) Miscounted() (wrong string) {
 	l.works.counted()
 	sum := newTally()
@@ -156,6 +157,9 @@ func (l *Loop) Miscounted() (wrong string) {
 	})
 	if t := l.works.tally; wrong == "" && (t.phases != sum.phases || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck || !maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
 		wrong = fmt.Sprintf("the tally is %+v and should be %+v", t, sum)
+	}
+	if kept, is := l.noteSum(), l.sumNotes(); !reflect.DeepEqual(kept, is) {
+		wrong = fmt.Sprintf("the sum of the notes is %+v and should be %+v", kept, is)
 	}
 	return wrong
 }

@@ -8,24 +8,41 @@ import (
 
 // This file is about deletions that the guard has let pass, and that wait for a batch.
 
-// judgeUnsentAgain judges deletions again that were not proposed yet, except for moves
-// whose new path still has the content. Meanwhile a directory may have been moved and
-// deleted, or a file may have become a directory. Only directories wait here for long,
-// and they do not count.
-//
-// Between the batches of a long series there is no reason for that, unless something else has
-// happened. Its time would grow with the square of their number.
+// unsent is what the guard knows about them. A large folder takes hundreds of batches, so the
+// work before a batch must not grow with the number of those that wait.
+type unsent struct {
+	counted pathSet // files that have passed as deletions, and not as moves
+	sure    bool    // nothing has happened since but commits of full batches
+	full    bool    // the last batch was
+}
+
+// judgeUnsentAgain judges the deletions that count again, before they are proposed. Meanwhile a
+// directory may have been moved and deleted, or a file may have become a directory.
 func (l *Loop) judgeUnsentAgain() {
-	if l.lane != 0 || l.deletions.flowing {
+	u := &l.deletions.unsent
+	if l.lane != 0 || u.sure || len(u.counted) == 0 || l.awaitsDeletions() {
 		return
 	}
-	for p := range l.removals.all() {
-		was := l.view.Manifest.Entry(p)
-		to, moved := l.deletions.moves.to[p]
-		if was.IsLeaf() && (!moved || !l.stood(to.path, to.what)) {
+	for p := range u.counted {
+		if l.removals.has(p) {
 			l.takeBack(p)
 		}
 	}
+	u.counted = pathSet{}
+}
+
+// stillPasses reports whether a judged deletion may be proposed. If it was a move whose new path
+// has lost the content, it is judged again at once. Directories do not count.
+func (l *Loop) stillPasses(p manifest.Path) bool {
+	to, moved := l.deletions.moves.to[p]
+	switch {
+	case moved && l.stood(to.path, to.what), l.deletions.unsent.counted.has(p),
+		l.rulings[p] == Approve, !l.view.Manifest.Entry(p).IsLeaf():
+		return true
+	}
+	l.takeBack(p)
+	l.timers.add(l.now, "")
+	return false
 }
 
 // judgeAgain takes back judged deletions that were not proposed yet. Without a quorum
@@ -45,13 +62,10 @@ func (l *Loop) takeBack(p manifest.Path) {
 	}
 }
 
-// offered notes whether the last batch of small changes was full. What is left at the end of a
-// series is judged again, also if no further event comes.
-func (l *Loop) offered(full bool) {
-	if l.deletions.flowing && l.lane == 0 {
-		l.timers.add(l.now, "")
-	}
-	l.deletions.flowing = full
+// noteEvent ends the guard's certainty, unless a series of full batches just goes on.
+func (l *Loop) noteEvent(ev Event) {
+	u := &l.deletions.unsent
+	u.sure = u.sure && u.full && l.isProgress(ev)
 }
 
 // isProgress reports whether an event says no more than that this node's proposals succeed.

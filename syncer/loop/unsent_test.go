@@ -38,6 +38,7 @@ func (b *bulk) renameFolder(n int) {
 func TestTheWorkOfARenameGrowsInProportion(t *testing.T) {
 	perFile := func(n int) uint64 {
 		b := withFolder(n)
+		b.sent = func(Propose) { b.todo = append(b.todo, PeerBack{}) } // other events come in between
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		b.renameFolder(n)
@@ -94,5 +95,20 @@ func TestADeletionIsTakenBackWhenItsContentIsCommittedElsewhere(t *testing.T) {
 	b.run(Hinted{Paths: []manifest.Path{file}})
 	if len(b.loop.deletions.recent) != 0 {
 		t.Error("the deletion still counts")
+	}
+}
+
+func TestManyDeletionsThatMayPassAreJudgedOnce(t *testing.T) {
+	const n = 200
+	b := withFolder(n)
+	b.run(Hinted{Paths: []manifest.Path{"stays.xml"}})
+	b.loop.cfg.MaxDelete = manifest.DeleteLimit{Count: 2 * n, Percent: 100}
+	var counted []int
+	b.sent = func(Propose) { counted = append(counted, len(b.loop.deletions.unsent.counted)) }
+	b.gone = []manifest.Path{"old"}
+	b.run(Hinted{Paths: b.gone})
+	b.pass(time.Minute)
+	if b.view.Manifest.Len() != 1 || len(counted) < 20 || slices.Min(counted[:20]) != n {
+		t.Errorf("%d entries are left; the last judgement before each batch was about %v files", b.view.Manifest.Len(), counted)
 	}
 }

@@ -1,0 +1,77 @@
+package loop
+
+import (
+	"maps"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// noteSum is what Status says about the notes. It is kept until a path with a note changes,
+// because a mass deletion may wait for an operator all night. Nobody may change it.
+type noteSum struct {
+	notes   map[manifest.Path]Note
+	byGuard map[Guard][]manifest.Path // in path order
+
+	edited    []Trouble // the first edits that are held because the tree takes none
+	editedAll int
+
+	// These count the committed entries that do not exist on the disk.
+	deleted int // a guard holds their deletion
+	removed int // in a tree that takes no edits
+}
+
+// touchNoted drops the sum if p has a note. Its ancestor or its committed entry changes.
+func (l *Loop) touchNoted(p manifest.Path) {
+	if _, noted := l.notes[p]; noted {
+		l.noted.sum = nil
+	}
+}
+
+// noteSum returns the sum of the notes as they are now.
+func (l *Loop) noteSum() *noteSum {
+	if l.noted.sum == nil {
+		l.noted.sum = l.sumNotes()
+	}
+	return l.noted.sum
+}
+
+func (l *Loop) sumNotes() *noteSum {
+	s := &noteSum{notes: maps.Clone(l.notes), byGuard: map[Guard][]manifest.Path{}}
+	for p := range l.noted.paths.all() {
+		n := l.notes[p]
+		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)
+		if n.Guard.IsEdit() {
+			if s.editedAll++; s.editedAll <= troublesMost {
+				s.edited = append(s.edited, Trouble{p, n.Why})
+			}
+		}
+		switch {
+		case p == "" || !n.Entry.Absent() || l.view.Manifest.Entry(p).Absent():
+		case n.Guard.IsEdit():
+			s.removed++
+		case n.Guard == GuardMassDelete, n.Guard == GuardHidden && l.underVolume(p):
+			s.deleted++
+		}
+	}
+	return s
+}
+
+// missing returns Status.Missing. Entries behind a link count as present, because the gateway follows
+// the link. Deletions in a tree that takes no edits count only if nothing is left: the
+// settings say that such edits may stay.
+func (s *noteSum) missing(committed int) int {
+	if s.removed == committed {
+		return s.deleted + s.removed
+	}
+	return s.deleted
+}
+
+// underVolume reports whether a path is hidden because another file system is mounted
+// above it than before, or none.
+func (l *Loop) underVolume(p manifest.Path) bool {
+	if a, _ := l.anc.Get(p); a.Stamp.Volume != 0 {
+		return true // the mounted file itself is missing
+	}
+	cover, _ := l.coverAbove(p)
+	return l.notes[cover].Guard == GuardVolume
+}
