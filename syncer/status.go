@@ -3,6 +3,8 @@ package syncer
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -10,6 +12,9 @@ import (
 
 // unreadMost is how many unreadable directories are listed one by one.
 const unreadMost = 5
+
+// lastStatusFor is how long the last answer stands in for a loop that is busy.
+const lastStatusFor = 30 * time.Second
 
 // Status describes the state of a Syncer.
 type Status struct {
@@ -56,5 +61,27 @@ func (s *Syncer) Status(ctx context.Context) (Status, error) {
 		}
 		st.Warnings = append(st.Warnings, fmt.Sprintf("directory %q cannot be read, so changes in it are not replicated: %s", t.Path, t.Why))
 	}
+	if err == nil {
+		s.lastStatus.Store(&pastStatus{st, time.Now()})
+	}
 	return st, err
+}
+
+// pastStatus is an earlier answer of Status.
+type pastStatus struct {
+	Status
+	at time.Time
+}
+
+// StatusOrLast is Status, or its last answer if ctx ends first. A decision about hundreds of
+// thousands of paths takes the loop seconds, and the gateway has its files meanwhile.
+func (s *Syncer) StatusOrLast(ctx context.Context) (Status, error) {
+	st, err := s.Status(ctx)
+	last := s.lastStatus.Load()
+	if lost, _ := s.tree.Root().State(); err == nil || lost != "" || last == nil || time.Since(last.at) > lastStatusFor {
+		return st, err
+	}
+	st = last.Status
+	st.Warnings = append(slices.Clip(st.Warnings), fmt.Sprintf("it is busy, so its figures are %s old", time.Since(last.at).Round(time.Second)))
+	return st, nil
 }

@@ -48,7 +48,8 @@ type Syncer struct {
 
 	newMarkerAllowed atomic.Bool // the next look for the root may make a new marker
 	running          atomic.Bool
-	firstRoot        *worktree.Found // the root that Open found; nil: none
+	lastStatus       atomic.Pointer[pastStatus] // nil: nobody has asked
+	firstRoot        *worktree.Found            // the root that Open found; nil: none
 
 	background    sync.WaitGroup    // goroutines that effects have started
 	rounds        wait.Broadcast    // sent after each round of the loop

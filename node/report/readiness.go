@@ -78,7 +78,7 @@ type treeAnswer struct {
 
 func (r *Report) askTrees(ctx context.Context) (answers []treeAnswer) {
 	for _, t := range r.Trees.All() {
-		st, err := t.Syncer.Status(ctx)
+		st, err := t.Syncer.StatusOrLast(ctx)
 		answers = append(answers, treeAnswer{tree: t, status: st, err: err})
 	}
 	return answers

@@ -155,7 +155,10 @@ func besides(p manifest.Path) string {
 // disk that other machines write to, nothing reports what happened after the look, so the
 // arrival counts only for files that were missing before it.
 func (l *Loop) stoodSince(to, p manifest.Path) bool {
-	if _, agreed := l.anc.Get(to); !l.shared() || agreed {
+	if !l.shared() {
+		return true
+	}
+	if _, agreed := l.anc.Get(to); agreed {
 		return true
 	}
 	w := l.works.get(p)

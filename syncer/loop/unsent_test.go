@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"fmt"
 	"runtime"
 	"slices"
 	"testing"
@@ -110,5 +111,21 @@ func TestManyDeletionsThatMayPassAreJudgedOnce(t *testing.T) {
 	b.pass(time.Minute)
 	if b.view.Manifest.Len() != 1 || len(counted) < 20 || slices.Min(counted[:20]) != n {
 		t.Errorf("%d entries are left; the last judgement before each batch was about %v files", b.view.Manifest.Len(), counted)
+	}
+}
+
+func BenchmarkRename(b *testing.B) {
+	for _, n := range []int{10_000, 100_000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			var spent time.Duration
+			for b.Loop() {
+				x := withFolder(n)
+				x.loop.cfg.BatchChanges = DefaultConfig("", "").BatchChanges
+				start := processorTime()
+				x.renameFolder(n)
+				spent += processorTime() - start
+			}
+			b.ReportMetric(float64(spent.Microseconds())/float64(b.N*n), "cpu-µs/file")
+		})
 	}
 }
