@@ -102,6 +102,9 @@ func (b *Bucket) ForEach(fn func(key, value []byte) error) error {
 	})
 }
 
+// Len returns how many values the bucket had when the transaction began. It reads none of them.
+func (b *Bucket) Len() int { return b.bolt.Stats().KeyN }
+
 // First returns the smallest key, or nil if the bucket is empty.
 func (b *Bucket) First() []byte {
 	k, _ := b.bolt.Cursor().First()

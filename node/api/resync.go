@@ -164,13 +164,13 @@ func (r Resync) summary(ctx context.Context) (*pb.Summary, error) {
 		if err != nil {
 			return nil, err
 		}
-		conflicts, err := t.Syncer.Worktree().Conflicts()
+		conflicts, err := t.Syncer.Worktree().CountConflicts()
 		if err != nil {
 			return nil, err
 		}
 		applied = min(applied, st.Loop.Applied)
 		sum.Held += uint64(trees.HeldCount(st.Loop))
-		sum.Conflicts += uint64(len(conflicts))
+		sum.Conflicts += uint64(conflicts)
 	}
 	sum.Applied = uint64(applied)
 	return sum, nil

@@ -211,8 +211,8 @@ func (r *Report) treeStatus(ctx context.Context, a treeAnswer) status.TreeStatus
 	if st.Loop.Aside {
 		ts.Notices = append(ts.Notices, "this node has come back into the recovered cluster and compares its tree with it: until that is done whatever the cluster does not hold goes aside, fresh edits too")
 	}
-	if conflicts, err := t.Syncer.Worktree().Conflicts(); err == nil {
-		ts.Conflicts = len(conflicts)
+	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
+		ts.Conflicts = conflicts
 	}
 	if sum, err := t.Summarize(ctx); err == nil {
 		ts.RootDigest, ts.Entries, ts.Files, ts.Bytes = sum.Digest.String(), sum.Entries, sum.Files, sum.Bytes

@@ -66,8 +66,8 @@ func (r *Report) webTree(ctx context.Context, a treeAnswer) web.Tree {
 	if anc, err := t.Syncer.Ancestor(ctx); err == nil {
 		wt.Entries = anc.Len()
 	}
-	if conflicts, err := t.Syncer.Worktree().Conflicts(); err == nil {
-		wt.Conflicts = len(conflicts)
+	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
+		wt.Conflicts = conflicts
 	}
 	return wt
 }

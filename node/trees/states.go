@@ -108,8 +108,8 @@ func (s *Set) Refresh(ctx context.Context) {
 		}
 		held, what := Waiting(st.Loop)
 		state := &pb.TreeState{Name: t.Config.Name, Applied: uint64(st.Loop.Applied), Held: uint64(held), HeldWhat: what}
-		if conflicts, err := t.Syncer.Worktree().Conflicts(); err == nil {
-			state.Conflicts = uint64(len(conflicts))
+		if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
+			state.Conflicts = uint64(conflicts)
 		}
 		s.told.put(state, failing(state.GetName(), st.Loop.Failing))
 		t.catchUp(s.Work, st.Loop.Unsettled)

@@ -57,6 +57,15 @@ func (t *Tree) Conflicts() ([]Conflict, error) {
 	return out, err
 }
 
+// CountConflicts returns how many there are, without reading them. A node asks every second.
+func (t *Tree) CountConflicts() (n int, err error) {
+	err = t.records.db.View(func(tx *sealed.Tx) error {
+		n = tx.Bucket(bucketConflicts).Len()
+		return nil
+	})
+	return n, err
+}
+
 // Conflict returns one conflict, or ErrNoConflict.
 func (t *Tree) Conflict(id string) (c Conflict, err error) {
 	err = t.records.db.View(func(tx *sealed.Tx) error {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strconv"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -216,5 +217,29 @@ func TestRecordsRememberBootAndReach(t *testing.T) {
 	persist(Job{Followed: 4, Looked: true})
 	if st := load("two"); !st.SameBoot || st.Followed != 4 {
 		t.Errorf("all was looked at: %+v", st)
+	}
+}
+
+func TestConflictsAreCounted(t *testing.T) {
+	r, err := openRecords(filepath.Join(t.TempDir(), "records"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.close()
+	tree, kept := &Tree{records: r}, 0
+	for _, want := range []int{0, 1, 5000, 2} { // bbolt keeps few values in another way
+		var job Job
+		for ; kept < want; kept++ {
+			job.conflicts = append(job.conflicts, Conflict{ID: strconv.Itoa(kept), Path: "f"})
+		}
+		for ; kept > want; kept-- {
+			job.droppedConflicts = append(job.droppedConflicts, strconv.Itoa(kept-1))
+		}
+		if err := r.db.Update(job.write); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := tree.CountConflicts(); n != want || err != nil {
+			t.Errorf("%d conflicts, want %d: %v", n, want, err)
+		}
 	}
 }
