@@ -18,8 +18,8 @@
 // # The files
 //
 // syncer.go has the goroutine that owns the loop, and inbox.go its queue of events.
-// watch.go (with notifier.go) and scan.go find paths that may differ. lookers.go,
-// propose.go, fetch.go and lanes.go carry out the loop's effects. guardroot.go
+// watch.go (with notifier.go and echoes.go) and scan.go find paths that may differ.
+// lookers.go, propose.go, fetch.go and lanes.go carry out the loop's effects. guardroot.go
 // looks for a lost root. commits.go reads the log, less often in a flood (flood.go).
 //
 // mountdetector.go finds out whether other nodes have the same directory, by the

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/fsnotify/fsnotify"
 	"github.com/tidwall/btree"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -172,10 +174,16 @@ func (n *notifier) call(op string, fn func() error) error {
 	return err
 }
 
-// isDir reports whether p is a directory now.
-func (n *notifier) isDir(p manifest.Path) bool {
-	st, err := vfs.Pass(n.gate, "lstat", func() (os.FileInfo, error) { return os.Lstat(n.abs(p)) }, nil)
-	return err == nil && st.IsDir()
+// lstat reports whether p is a directory now, and which file it is. Both are zero if it is gone.
+func (n *notifier) lstat(p manifest.Path) (isDir bool, file worktree.Staged) {
+	info, err := vfs.Pass(n.gate, "lstat", func() (os.FileInfo, error) { return os.Lstat(n.abs(p)) }, nil)
+	if err != nil {
+		return false, file
+	}
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		file = worktree.Staged{Ino: st.Ino, Size: info.Size(), MTime: info.ModTime().UnixNano()}
+	}
+	return info.IsDir(), file
 }
 
 // len returns the number of watches. It never waits.

@@ -35,6 +35,7 @@ type Syncer struct {
 	lookers      *lookers
 	scanner      *scanner
 	watcher      *watcher
+	echoes       echoes
 	lanes        lanes
 	closes       *closeWatch
 	mounts       *mountDetector
@@ -73,7 +74,7 @@ func Open(cfg Config) (*Syncer, error) {
 	}
 	s.mounts = newMountDetector(s)
 	tree, opened, err := worktree.Open(cfg.Config, worktree.Hooks{
-		Shared: s.onMount, MayWrite: s.mayWrite,
+		Shared: s.onMount, MayWrite: s.mayWrite, Placing: s.echoes.expect,
 		Unseen:   func(p manifest.Path) { s.inbox.hint(p) },
 		RootLost: func(why string) { s.inbox.post(loop.RootLost{Why: why}) },
 	})

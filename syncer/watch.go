@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -191,12 +192,16 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 			continue
 		}
 		isDir := false
+		own, expected := w.s.echoes.take(ev.path)
 		switch {
 		case ev.op.Has(fsnotify.Remove) || ev.op.Has(fsnotify.Rename):
 			isDir = n.drop(ev.path)
 		case ev.op.Has(fsnotify.Create):
-			if isDir = n.isDir(ev.path); isDir {
+			var file worktree.Staged
+			if isDir, file = n.lstat(ev.path); isDir {
 				n.drop(ev.path) // the watch may belong to an earlier directory of this name
+			} else if expected && file == own && !w.s.onMount() {
+				continue
 			}
 		}
 		if w.s.cfg.Ignore.Match(ev.path, isDir) {

@@ -15,6 +15,9 @@ import (
 // put moves the staged file or symlink into place.
 func (a *applier) put(j *stepJob) error {
 	p, expect := j.step.Path, j.step.Expect
+	if j.step.Op == loop.PutFile && !near(a.t.cfg.Now(), j.mtime, grainOf(j.mtime)) {
+		a.t.hooks.Placing(p, Staged{j.ino, j.step.New.Entry.Size, j.mtime})
+	}
 	if expect.Entry.Absent() { // mostly nothing exists there, which needs no look
 		if err := a.placeNew(j); !errors.Is(err, fs.ErrExist) {
 			return err

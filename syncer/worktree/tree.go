@@ -97,8 +97,17 @@ type Hooks struct {
 	MayWrite func() error
 	// Unseen reports a path that a step has found and no look has seen.
 	Unseen func(manifest.Path)
+	// Placing reports a file before a step moves it into the tree, if every later write is sure
+	// to change its mtime.
+	Placing func(manifest.Path, Staged)
 	// RootLost reports why the root cannot be used any more.
 	RootLost func(why string)
+}
+
+// Staged tells a staged file from all others, also after its move into the tree.
+type Staged struct {
+	Ino         uint64
+	Size, MTime int64
 }
 
 // NoHooks returns the hooks for a directory that only this machine uses.
@@ -107,6 +116,7 @@ func NoHooks() Hooks {
 		Shared:   func() bool { return false },
 		MayWrite: func() error { return nil },
 		Unseen:   func(manifest.Path) {},
+		Placing:  func(manifest.Path, Staged) {},
 		RootLost: func(string) {},
 	}
 }
