@@ -2,10 +2,10 @@ package blob
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"os"
 	"testing"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -32,7 +32,7 @@ func TestPassLeavesTheMemory(t *testing.T) {
 	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, content) {
 		t.Errorf("%d bytes of other content: %v", len(got), err)
 	}
-	if cached := inMemory(t, r.File()); cached > passStep {
+	if cached := inMemory(t, r.File(), len(content)); cached > passStep {
 		t.Errorf("%d of %d bytes are still in memory", cached, len(content))
 	}
 	small, err := s.Put(bytes.NewReader(content[:9]))
@@ -51,8 +51,8 @@ func TestPassLeavesTheMemory(t *testing.T) {
 }
 
 // inMemory returns how much of a file the kernel keeps in memory. It returns 0 for a file system
-// that has no other place, or cannot tell.
-func inMemory(t *testing.T, f *os.File) (cached int) {
+// that has no other place. It reads nothing, because the kernel would then read ahead.
+func inMemory(t *testing.T, f *os.File, size int) (cached int) {
 	t.Helper()
 	var fs unix.Statfs_t
 	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil {
@@ -61,17 +61,17 @@ func inMemory(t *testing.T, f *os.File) (cached int) {
 	if fs.Type == unix.TMPFS_MAGIC {
 		return 0
 	}
-	const step = 64 << 10
-	page := make([]byte, 1)
-	for off := int64(0); ; off += step {
-		n, err := unix.Preadv2(int(f.Fd()), [][]byte{page}, off, unix.RWF_NOWAIT)
-		switch {
-		case n == 1:
-			cached += step
-		case err == nil, errors.Is(err, unix.EOPNOTSUPP):
-			return cached
-		case !errors.Is(err, unix.EAGAIN):
-			t.Fatal(err)
-		}
+	mapped, err := unix.Mmap(int(f.Fd()), 0, size, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer unix.Munmap(mapped)
+	pages := make([]byte, (size+os.Getpagesize()-1)/os.Getpagesize())
+	if _, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(size), uintptr(unsafe.Pointer(&pages[0]))); errno != 0 {
+		t.Fatal(errno)
+	}
+	for _, state := range pages {
+		cached += int(state&1) * os.Getpagesize()
+	}
+	return cached
 }
