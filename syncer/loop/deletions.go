@@ -32,7 +32,7 @@ type deletionGuard struct {
 	swept      time.Time         // when old arrivals were last dropped
 	sweepAt    time.Time         // for which a timer is set to do that again
 	came       bool              // there was an arrival since held deletions were last compared
-	released   time.Time         // when that was
+	released   time.Time         // when they were compared
 	unsent     unsent
 	above      pathSet // directories above the candidates that were looked at for this series
 }

@@ -13,14 +13,14 @@ import (
 type unsent struct {
 	counted pathSet // files that have passed as deletions, and not as moves
 	sure    bool    // nothing has happened since but commits of full batches
-	full    bool    // the last batch was
+	full    bool    // the last batch was full
 }
 
 // judgeUnsentAgain judges the deletions that count again, before they are proposed. Meanwhile a
 // directory may have been moved and deleted, or a file may have become a directory.
 func (l *Loop) judgeUnsentAgain() {
 	u := &l.deletions.unsent
-	if l.lane != 0 || u.sure || len(u.counted) == 0 || l.awaitsDeletions() {
+	if l.lane != 0 || u.sure || len(u.counted) == 0 || l.removals.len() > 0 && l.awaitsDeletions() {
 		return
 	}
 	for p := range u.counted {
