@@ -81,6 +81,14 @@ func (d *disk) chmod(i *inode, mode uint32, wall int64) {
 // flush makes the changes of all directories and modes durable, as a journal does.
 func (d *disk) flush() { d.undo = nil }
 
+// flushAll makes the directories and the content of all files durable.
+func (d *disk) flushAll() {
+	d.flush()
+	for _, i := range d.at {
+		i.sync()
+	}
+}
+
 // sync makes the content of a file durable. It skips files that are being written, because
 // half a write must not survive a power cut.
 func (i *inode) sync() {

@@ -47,6 +47,9 @@ func (n *node) drain() {
 	jobs := n.jobs
 	n.jobs = nil
 	for _, j := range jobs {
+		if (j.joined || j.opened) && n.rooted() {
+			n.disk.flushAll()
+		}
 		for _, u := range j.updates {
 			if u.Flush && !n.rooted() {
 				continue

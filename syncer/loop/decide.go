@@ -89,11 +89,16 @@ func (l *Loop) decide(w *work) {
 	switch verdict {
 	case manifest.Nothing:
 		w.news.pending = 0
-		if w.seen() && stamp != a.Stamp && !d.Absent() {
+		_, noted := l.notes[w.path]
+		switch {
+		case !w.seen():
+		case !d.Absent() && stamp != a.Stamp:
 			// It was written again, perhaps with the same content, which may not be
 			// flushed.
 			a.Stamp = stamp
 			l.agree(w, a, true)
+		case d.Absent() && noted:
+			l.agree(w, a, true) // or a power cut brings back what was held, without its note
 		}
 		l.forgetUnless(w.path, d)
 		l.finish(w)

@@ -93,6 +93,7 @@ func (p *persister) round(ctx context.Context) {
 	if len(jobs) == 0 {
 		return
 	}
+	p.flushTree(jobs)
 	p.flush(ctx, jobs)
 	p.holdFollowed(jobs)
 	err := p.commit(ctx, jobs)
@@ -158,6 +159,22 @@ func (p *persister) commit(ctx context.Context, jobs []Job) error {
 	}
 }
 
+// flushTree flushes the whole tree before the time ends in which unknown files and edits are
+// held. Otherwise a power cut could bring back one that was removed, and it would be proposed.
+func (p *persister) flushTree(jobs []Job) {
+	if !slices.ContainsFunc(jobs, func(j Job) bool { return j.Joined || j.Opened }) {
+		return
+	}
+	g, done, err := p.root.Borrow()
+	if err == nil {
+		defer done()
+		err = g.FS.SyncFS()
+	}
+	if err != nil {
+		p.logger.Warn("cannot flush the tree, so a power cut may bring back files that were removed from it", "err", err)
+	}
+}
+
 // flush makes durable what the jobs' updates describe. It drops an update whose
 // flush fails. The next start finds its path again.
 func (p *persister) flush(ctx context.Context, jobs []Job) {
@@ -200,7 +217,7 @@ func (p *persister) flush(ctx context.Context, jobs []Job) {
 }
 
 // syncPaths flushes few files and directories one by one, and many with one
-// syncfs. Those that do not exist any more need no flush.
+// syncfs. Files that do not exist any more need no flush.
 func syncPaths(root vfs.Flusher, files, dirs map[manifest.Path]error) error {
 	if len(files)+len(dirs) > fewSyncs && vfs.SyncFSReportsErrors() {
 		return root.SyncFS()
@@ -215,11 +232,19 @@ func syncPaths(root vfs.Flusher, files, dirs map[manifest.Path]error) error {
 		}
 	}
 	for d := range dirs {
-		if err := root.SyncDir(d); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, vfs.ErrNotDir) {
-			dirs[d] = err
-		}
+		dirs[d] = syncNearest(root, d)
 	}
 	return nil
+}
+
+// syncNearest flushes a directory. If it is gone, that is recorded in the nearest one above it.
+func syncNearest(root vfs.Flusher, dir manifest.Path) error {
+	for ; ; dir = dir.Dir() {
+		err := root.SyncDir(dir)
+		if dir == "" || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, vfs.ErrNotDir) {
+			return err
+		}
+	}
 }
 
 // flushLate flushes a large file beside the queue.
