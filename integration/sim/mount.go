@@ -89,6 +89,7 @@ func (n *node) hearPlace() {
 		return
 	}
 	p := loop.LocationChanged{Mount: n.on.id, Epoch: n.on.epoch, Acting: n.on.steward == n, Known: true}
+	n.w.trace("node %d hears of the steward of epoch %d", n.index, p.Epoch)
 	n.acting = p.Acting
 	n.post(p)
 }

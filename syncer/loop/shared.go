@@ -170,8 +170,8 @@ func (l *Loop) believe(w *work, v manifest.Verdict, a Ancestor, d manifest.Entry
 
 // believeEdit decides about an entry that the disk has and the log has not. The node
 // that saw the write proposes it. If there is none, the steward does, or a node that
-// missed the event while its root was lost. Earlier content of the path may be late
-// work of an earlier steward.
+// missed the event while its root was lost. Earlier content of the path may come
+// from a cache, or be late work of an earlier steward.
 func (l *Loop) believeEdit(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
 	_, noted := l.notes[w.path]
 	switch {
@@ -180,20 +180,27 @@ func (l *Loop) believeEdit(w *work, a Ancestor, d manifest.Entry, c manifest.Nod
 	case !l.steward() && !w.witness.missed:
 		l.leave(w, c)
 		return true
-	case l.location.Epoch <= 1 || d.SameContent(c.Entry) || !l.former(w, d):
+	case d.SameContent(c.Entry) || !l.former(w, d):
 		return false
+	case l.location.Epoch <= 1:
+		return l.doubt(w, l.cfg.Settle)
 	case !l.steward():
 		l.leave(w, c)
-		return true
+	case !l.doubt(w, repairAfter):
+		l.follow(w, a, d, c, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
 	}
+	return true
+}
+
+// doubt looks again for the committed entry, and reports false once it has done so for a span.
+func (l *Loop) doubt(w *work, span time.Duration) bool {
 	if w.onMount().doubtAt.IsZero() {
-		w.onMount().doubtAt = l.now
+		w.shared.doubtAt = l.now
 	}
-	if l.now.Sub(w.onMount().doubtAt) < repairAfter {
-		l.lookForCommitted(w)
-		return true
+	if l.now.Sub(w.shared.doubtAt) >= span {
+		return false
 	}
-	l.follow(w, a, d, c, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
+	l.lookForCommitted(w)
 	return true
 }
 
