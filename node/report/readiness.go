@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -76,11 +77,18 @@ type treeAnswer struct {
 	err    error
 }
 
-func (r *Report) askTrees(ctx context.Context) (answers []treeAnswer) {
-	for _, t := range r.Trees.All() {
-		st, err := t.Syncer.StatusOrLast(ctx)
-		answers = append(answers, treeAnswer{tree: t, status: st, err: err})
+// askTrees asks all trees at once, so that a busy one leaves the others their time.
+func (r *Report) askTrees(ctx context.Context) []treeAnswer {
+	all := r.Trees.All()
+	answers := make([]treeAnswer, len(all))
+	var asking sync.WaitGroup
+	for i, t := range all {
+		asking.Go(func() {
+			st, err := t.Syncer.StatusOrLast(ctx)
+			answers[i] = treeAnswer{tree: t, status: st, err: err}
+		})
 	}
+	asking.Wait()
 	return answers
 }
 

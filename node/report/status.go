@@ -214,7 +214,7 @@ func (r *Report) treeStatus(ctx context.Context, a treeAnswer) status.TreeStatus
 	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
 		ts.Conflicts = conflicts
 	}
-	if sum, err := t.Summarize(ctx); err == nil {
+	if sum, ok := t.Summary(ctx); ok {
 		ts.RootDigest, ts.Entries, ts.Files, ts.Bytes = sum.Digest.String(), sum.Entries, sum.Files, sum.Bytes
 	}
 	if st.Free >= 0 {

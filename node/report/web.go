@@ -36,7 +36,7 @@ func (r *Report) State() web.State {
 		}
 	}
 	for _, a := range answers {
-		s.Trees = append(s.Trees, r.webTree(ctx, a))
+		s.Trees = append(s.Trees, r.webTree(a))
 	}
 	for _, t := range r.Targets() {
 		s.Targets = append(s.Targets, web.Target{
@@ -46,7 +46,7 @@ func (r *Report) State() web.State {
 	return s
 }
 
-func (r *Report) webTree(ctx context.Context, a treeAnswer) web.Tree {
+func (r *Report) webTree(a treeAnswer) web.Tree {
 	t, st := a.tree, a.status
 	wt := web.Tree{Name: t.Config.Name}
 	if a.err != nil {
@@ -54,7 +54,7 @@ func (r *Report) webTree(ctx context.Context, a treeAnswer) web.Tree {
 		return wt
 	}
 	wt.Applied, wt.Lost = uint64(st.Loop.Applied), st.Loop.RootLost
-	wt.Failing = len(st.Loop.Failing)
+	wt.Entries, wt.Failing = st.Loop.Entries, len(st.Loop.Failing)
 	wt.Edited, wt.Repaired = st.Loop.EditedAll, st.Loop.Repaired
 	wt.Held, wt.Rejected, wt.Busy = trees.HeldCount(st.Loop), trees.RejectedCount(st.Loop), len(st.Loop.Busy)
 	wt.Unsent, wt.Watched, wt.Overflows = st.Loop.Unsent, st.Watched, st.Overflows
@@ -63,9 +63,6 @@ func (r *Report) webTree(ctx context.Context, a treeAnswer) web.Tree {
 		wt.Rollout = v.Rollout.State.String()
 	}
 	wt.Lag = r.Trees.Lag(st.Loop.Applied)
-	if anc, err := t.Syncer.Ancestor(ctx); err == nil {
-		wt.Entries = anc.Len()
-	}
 	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
 		wt.Conflicts = conflicts
 	}

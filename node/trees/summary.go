@@ -22,22 +22,29 @@ type digests struct {
 	mu sync.Mutex
 	at uint64 // see loop.Agreed
 	of map[manifest.Path]manifest.Digest
+
+	last *summary // nil: there was none yet
 }
 
-// Summarize sums up a tree's ancestor, without looking at the disk. It reads only the
-// directories that have changed since the last call.
-func (t *Tree) Summarize(ctx context.Context) (summary, error) {
-	d := &t.digests
+// Summary sums up a tree's ancestor, without looking at the disk. It reads only the
+// directories that have changed since the last call. If the tree does not answer in time, it
+// returns the last summary, and false if there was none.
+func (t *Tree) Summary(ctx context.Context) (summary, bool) {
+	return t.digests.sum(func(since uint64) (loop.Agreed, error) { return t.Syncer.Agreed(ctx, since) })
+}
+
+func (d *digests) sum(ask func(since uint64) (loop.Agreed, error)) (summary, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	agreed, err := t.Syncer.Agreed(ctx, d.at)
-	if err != nil {
-		return summary{}, err
+	if agreed, err := ask(d.at); err == nil {
+		d.take(agreed)
+		d.last = &summary{Entries: agreed.Ancestors.Len(), Digest: d.dir("", agreed.Ancestors)}
+		d.last.Files, d.last.Bytes = agreed.Ancestors.Files()
 	}
-	d.take(agreed)
-	s := summary{Entries: agreed.Ancestors.Len(), Digest: d.dir("", agreed.Ancestors)}
-	s.Files, s.Bytes = agreed.Ancestors.Files()
-	return s, nil
+	if d.last == nil {
+		return summary{}, false
+	}
+	return *d.last, true
 }
 
 // take forgets the digests that have changed.
@@ -92,7 +99,7 @@ func (s *Set) KeepSummaries(ctx context.Context) error {
 		begun := time.Now()
 		for _, t := range s.All() {
 			try, cancel := context.WithTimeout(ctx, statesEvery) // whoever asks waits behind this
-			_, _ = t.Summarize(try)                              // and gets the error again
+			t.Summary(try)
 			cancel()
 		}
 		if wait.For(ctx, max(statesEvery, summaryShare*time.Since(begun))) != nil {

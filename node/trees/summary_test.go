@@ -1,6 +1,7 @@
 package trees
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -58,5 +59,20 @@ func TestSummaryReadsOnlyWhatChanged(t *testing.T) {
 		if got, want := d.dir("", anc), all.RootDigest(); got != want {
 			t.Fatalf("the digest is %v, and %v of the whole tree", got, want)
 		}
+	}
+}
+
+func TestTheLastSummaryStandsInForABusyTree(t *testing.T) {
+	anc := loop.NewAncestorMap()
+	anc.Set("f", loop.Ancestor{Entry: manifest.Entry{Kind: manifest.File, Mode: 0o644, Size: 7}})
+	answers := func(uint64) (loop.Agreed, error) { return loop.Agreed{Ancestors: anc, All: true}, nil }
+	busy := func(uint64) (loop.Agreed, error) { return loop.Agreed{}, context.DeadlineExceeded }
+	var d digests
+	if s, ok := d.sum(busy); ok {
+		t.Errorf("a tree that has never answered has %+v", s)
+	}
+	want, _ := d.sum(answers)
+	if got, ok := d.sum(busy); !ok || got != want || got.Files != 1 || got.Bytes != 7 {
+		t.Errorf("got %+v, %v; want %+v", got, ok, want)
 	}
 }

@@ -15,6 +15,7 @@ type Status struct {
 	RootLost  string            // why nothing is done; empty if the root is there
 	Scanned   bool              // the first scan is complete
 	Unread    []Trouble         // directories that the last complete scan could not list
+	Entries   int               // on which disk and log agree
 	Joiner    bool
 	Aside     bool // as a joiner: files that the log does not have are kept aside
 	Looking   int  // paths that are due for a look or looked at
@@ -64,7 +65,7 @@ const troublesMost = 100
 func (l *Loop) Status() Status {
 	t, sum := l.works.counted(), l.noteSum()
 	s := Status{
-		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.rootLost, Scanned: l.scanned, Unread: l.unread, Joiner: l.state.Joiner, Aside: l.state.Joiner && l.state.Aside,
+		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.rootLost, Scanned: l.scanned, Unread: l.unread, Entries: l.anc.Len(), Joiner: l.state.Joiner, Aside: l.state.Joiner && l.state.Aside,
 		Looking: t.phases[inspects], Offering: t.phases[offers], Following: t.phases[follows], Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32),
 		Busy:    l.troubles(t.busy, func(w *work) string { return w.trouble.why }),
 		Failing: l.troubles(t.failing, func(w *work) string { return w.trouble.failing }),
