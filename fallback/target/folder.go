@@ -17,6 +17,7 @@ import (
 
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // Folder is a directory as a source. It is only read.
@@ -277,7 +278,7 @@ func (f *Folder) list(dir manifest.Path) ([]listed, error) {
 	fd := int(d.Fd())
 	var st unix.Stat_t
 	for i, base := range names {
-		_, err := uninterrupted(func() (int, error) { return 0, unix.Fstatat(fd, base, &st, unix.AT_SYMLINK_NOFOLLOW) })
+		err := vfs.Again(func() error { return unix.Fstatat(fd, base, &st, unix.AT_SYMLINK_NOFOLLOW) })
 		out[i] = listed{base, st.Mode, stampFrom(&st), err}
 	}
 	return out, err

@@ -23,7 +23,8 @@ var errWritten = errors.New("was written while it was read; push again")
 // openIn opens a regular file in an open directory.
 func openIn(dir *os.File, name string) (*folderFile, error) {
 	const flags = unix.O_RDONLY | unix.O_CLOEXEC | unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY
-	fd, err := uninterrupted(func() (int, error) { return unix.Openat(int(dir.Fd()), name, flags, 0) })
+	var fd int
+	err := vfs.Again(func() (err error) { fd, err = unix.Openat(int(dir.Fd()), name, flags, 0); return err })
 	if err != nil {
 		return nil, err
 	}
@@ -98,13 +99,4 @@ type largeFile struct{ *folderFile }
 func (f largeFile) Unchanged() bool {
 	st, err := f.stamp()
 	return err == nil && st == f.was
-}
-
-// uninterrupted repeats a system call that a signal has interrupted.
-func uninterrupted(call func() (int, error)) (n int, err error) {
-	for {
-		if n, err = call(); !errors.Is(err, unix.EINTR) {
-			return n, err
-		}
-	}
 }

@@ -138,7 +138,7 @@ func (l *Loop) countCommit(c manifest.Commit) {
 	var came []manifest.Path
 	for _, ch := range c.Changes {
 		was, is := ch.Old.Entry.IsLeaf(), ch.New.IsLeaf()
-		if is {
+		if is && len(b.recent) > 0 {
 			came = append(came, ch.Path)
 		}
 		switch {
