@@ -36,10 +36,11 @@ func (l *ledger) excuse(i *inode, why string) {
 	}
 }
 
-// hold removes the excuse for the content of i, which still exists.
-func (l *ledger) hold(i *inode) {
+// hold removes the excuse for the content of i, which n still has. Another node may have written
+// the same content later, and removed it.
+func (l *ledger) hold(n *node, i *inode) {
 	if f := l.fates[i.text]; f != nil && i.kind == manifest.File {
-		f.excuse = ""
+		f.node, f.excuse = n, ""
 	}
 }
 

@@ -33,7 +33,7 @@ func (n *node) powerCut() {
 	n.rules.adrift(d)
 	for _, p := range d.below("") {
 		if i := d.at[p]; i.text == i.flushed {
-			n.w.ledger.hold(i)
+			n.w.ledger.hold(n, i)
 		}
 	}
 }
