@@ -113,8 +113,8 @@ type Loop struct {
 	batches   map[uint64][]manifest.Path // proposed and not answered
 	answered  pathSet                    // proposed and answered; the view does not show it yet
 	lastBatch uint64
-	lane      uint64 // the batch of small changes that is proposed, 0: none
-	applying  int    // steps of the Apply of small changes
+	lane      lane
+	applying  int // steps of the Apply of small changes
 
 	deletions deletionGuard
 	rulings   map[manifest.Path]Verb

@@ -9,11 +9,23 @@ import (
 // changeOverhead is the size of a change in the log without its path and target.
 const changeOverhead = 80
 
+// lane is the way of small changes to the log. It takes one batch at a time.
+type lane struct {
+	batch  uint64            // that is proposed, 0: none
+	full   bool              // the last batch was full
+	awaits manifest.Revision // the answer to a full batch
+}
+
+// laneFree reports whether the next batch may go. The rest of a series waits until the view has
+// the part before. Otherwise files would not find their new directories, and removals would
+// overtake them.
+func (l *Loop) laneFree() bool { return l.lane.batch == 0 && l.view.Revision >= l.lane.awaits }
+
 // offerBatches proposes what is queued. Small changes share a batch, and only one such
 // batch is proposed at a time. A big file has a batch of its own. The old name of a file
 // goes in the batch that has the new one.
 func (l *Loop) offerBatches() {
-	small := l.lane == 0 && l.links.len()+l.queue.len()+l.removals.len() > 0
+	small := l.laneFree() && l.links.len()+l.queue.len()+l.removals.len() > 0
 	if !small && len(l.bigQueue) == 0 || l.awaitsDeletions() {
 		return
 	}
@@ -71,9 +83,9 @@ func (o *offering) smallChanges() {
 		}
 	}
 	if len(b.changes) > 0 {
-		l.lane = l.send(b)
+		l.lane.batch = l.send(b)
 	}
-	l.deletions.unsent.full = b.full(l.cfg)
+	l.lane.full = b.full(l.cfg)
 }
 
 // directories adds the queued directories above p. By the order of the preset they may
@@ -260,8 +272,10 @@ func (l *Loop) proposed(ev Proposed) {
 		return
 	}
 	delete(l.batches, ev.Batch)
-	if l.lane == ev.Batch {
-		l.lane = 0
+	if l.lane.batch == ev.Batch {
+		if l.lane.batch = 0; l.lane.full {
+			l.lane.awaits = max(ev.Result.Revision, ev.Result.AsOf)
+		}
 	}
 	refused := map[manifest.Path]manifest.Refusal{}
 	for _, r := range ev.Result.Refused {

@@ -213,6 +213,9 @@ func (p *player) event(f []string) []Effect {
 			return q == path && d.SameContent(e) || before != nil && before(q, d)
 		}
 		return nil
+	case "batch": // CHANGES: that a batch has at most
+		p.cfg.BatchChanges = int(p.number(f[1]))
+		return nil
 	case "big-file": // SIZE: from which a file is big
 		p.cfg.BigFile = int64(p.number(f[1]))
 		return nil

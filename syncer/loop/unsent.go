@@ -13,14 +13,13 @@ import (
 type unsent struct {
 	counted pathSet // files that have passed as deletions, and not as moves
 	sure    bool    // nothing has happened since but commits of full batches
-	full    bool    // the last batch was full
 }
 
 // judgeUnsentAgain judges the deletions that count again, before they are proposed. Meanwhile a
 // directory may have been moved and deleted, or a file may have become a directory.
 func (l *Loop) judgeUnsentAgain() {
 	u := &l.deletions.unsent
-	if l.lane != 0 || u.sure || len(u.counted) == 0 || l.removals.len() > 0 && l.awaitsDeletions() {
+	if !l.laneFree() || u.sure || len(u.counted) == 0 || l.removals.len() > 0 && l.awaitsDeletions() {
 		return
 	}
 	for p := range u.counted {
@@ -65,7 +64,7 @@ func (l *Loop) takeBack(p manifest.Path) {
 // noteEvent ends the guard's certainty, unless a series of full batches just goes on.
 func (l *Loop) noteEvent(ev Event) {
 	u := &l.deletions.unsent
-	u.sure = u.sure && u.full && l.isProgress(ev)
+	u.sure = u.sure && l.lane.full && l.isProgress(ev)
 }
 
 // isProgress reports whether an event says no more than that this node's proposals succeed.
