@@ -89,9 +89,9 @@ func (o *offering) smallChanges() {
 }
 
 // directories adds the queued directories above p. By the order of the preset they may
-// come later.
+// come later. A file that has taken the place of one has its own turn.
 func (o *offering) directories(p manifest.Path, b *batch) {
-	if dir := p.Dir(); dir != "" && o.l.queue.has(dir) && !b.in.has(dir) {
+	if dir := p.Dir(); dir != "" && o.l.queue.has(dir) && !b.in.has(dir) && !o.l.replacesDir(o.l.works.get(dir)) {
 		o.directories(dir, b)
 		o.take(dir, b)
 	}
