@@ -30,8 +30,9 @@ func (n *node) link(p manifest.Path) {
 }
 
 func (n *node) makeDir(p manifest.Path) {
-	n.disk.mkdir(p, n.wall())
-	n.did(p)
+	if n.disk.mkdir(p, n.wall()) {
+		n.did(p)
+	}
 }
 
 // take removes p with everything below it.
