@@ -42,11 +42,21 @@ func simulate(t *testing.T, name string, options func(seed uint64) Options) {
 	}
 	failed := 0
 	for seed := *fromFlag; seed < *fromFlag+*seedsFlag && failed < *mostFlag; seed++ {
-		if err := Run(options(seed)); err != nil {
+		if err := runGuarded(options(seed)); err != nil {
 			failed++
 			t.Errorf("seed %d: %v\nreplay it with: %s", seed, err, replay(name, seed))
 		}
 	}
+}
+
+// runGuarded makes an error of a panic, so that its seed is named and the other seeds still run.
+func runGuarded(opt Options) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("panic: %v", r)
+		}
+	}()
+	return Run(opt)
 }
 
 func replay(name string, seed uint64) string {
