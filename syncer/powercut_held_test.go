@@ -11,7 +11,7 @@ import (
 
 // A file that must not spread is removed, and nobody flushes that. The records lie on another
 // disk, so that saving them does not flush the tree.
-func TestPromise_NoLoss_APowerCutBringsBackNothingThatWasHeld(t *testing.T) {
+func TestPromise_NoLoss_PowerCutBringsBackNothingThatWasHeld(t *testing.T) {
 	t.Parallel()
 	powercut.Need(t)
 	const stray = "d/e/stray"
