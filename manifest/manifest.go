@@ -1,10 +1,6 @@
 package manifest
 
-import (
-	"encoding/binary"
-
-	"github.com/tidwall/btree"
-)
+import "github.com/tidwall/btree"
 
 // Manifest maps the paths of a tree to their nodes. Use New to make one. While a goroutine
 // changes a Manifest, no other one may use it. To share it, pass on a Clone, which is O(1).
@@ -147,51 +143,6 @@ func Diff(a, b *Manifest, fn func(p Path, was, is Node)) {
 			ha, hb = ia.Next(), ib.Next()
 		}
 	}
-}
-
-// RootDigest is the Merkle digest of the whole tree: each directory's digest
-// covers its children's names, kinds, modes and digests, in path order. Two
-// manifests have the same root digest exactly if all their entries are the Same. O(n).
-func (m *Manifest) RootDigest() Digest {
-	type open struct {
-		path Path
-		hash Hasher
-		mode uint32
-	}
-	stack := []open{{hash: NewHasher()}}
-	closeTop := func() {
-		top := stack[len(stack)-1]
-		stack = stack[:len(stack)-1]
-		stack[len(stack)-1].hash.AddChild(top.path.Base(), Entry{Kind: Dir, Mode: top.mode, Digest: top.hash.Digest()})
-	}
-	m.All(func(p Path, n Node) bool {
-		for len(stack) > 1 && !p.Under(stack[len(stack)-1].path) {
-			closeTop()
-		}
-		if n.Entry.IsDir() {
-			stack = append(stack, open{p, NewHasher(), n.Entry.Mode})
-			return true
-		}
-		stack[len(stack)-1].hash.AddChild(p.Base(), n.Entry)
-		return true
-	})
-	for len(stack) > 1 {
-		closeTop()
-	}
-	return stack[0].hash.Digest()
-}
-
-// AddChild adds an entry to the digest of its directory, in path order. The entry of a
-// directory has the digest of its own children. No other child results in the same bytes.
-func (h Hasher) AddChild(name string, e Entry) {
-	b := make([]byte, 0, 64+len(name))
-	b = binary.AppendUvarint(b, uint64(len(name)))
-	b = append(b, name...)
-	b = append(b, byte(e.Kind))
-	b = binary.AppendUvarint(b, uint64(e.Mode))
-	b = binary.AppendUvarint(b, uint64(e.Size))
-	b = append(b, e.Digest[:]...)
-	_, _ = h.Write(b) // a Hasher's Write never fails
 }
 
 // Authors lets the many nodes that one member has written share its id.

@@ -20,7 +20,8 @@ import (
 func (x *treeReceive) sendList(ctx context.Context, m *pb.PushTree) error {
 	seen, last := uint64(0), time.Now()
 	x.disk = make([]worktree.Surveyed, 0, x.t.Known()+x.t.Known()/8)
-	x.listed = make([]manifest.Path, 0, cap(x.disk))
+	x.listed = make([]int, 0, cap(x.disk))
+	root := manifest.NewRootHasher()
 	err := x.t.Survey(ctx, func(v worktree.Surveyed) error {
 		if seen++; time.Since(last) > time.Second {
 			last = time.Now()
@@ -28,17 +29,17 @@ func (x *treeReceive) sendList(ctx context.Context, m *pb.PushTree) error {
 				return err
 			}
 		}
-		x.disk = append(x.disk, v)
 		if v.Result == loop.Seen {
-			x.model.Set(v.Path, manifest.Node{Entry: v.Entry})
-			x.listed = append(x.listed, v.Path)
+			root.Add(v.Path, v.Entry)
+			x.listed = append(x.listed, len(x.disk))
 		}
+		x.disk = append(x.disk, v)
 		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("look at %s: %w", x.tree.Path, err)
 	}
-	x.root = x.model.RootDigest()
+	x.root = root.Digest()
 	if err := x.awaitRoot(m); err != nil {
 		return err
 	}
@@ -49,8 +50,8 @@ func (x *treeReceive) sendList(ctx context.Context, m *pb.PushTree) error {
 		return x.l.send(frameHave, &pb.PushHave{Known: x.root[:], End: true})
 	}
 	var sums []byte
-	for i, p := range x.listed {
-		sums = binary.BigEndian.AppendUint64(sums, sumOf(m.GetNonce(), p, x.model.Entry(p)))
+	for i, at := range x.listed {
+		sums = binary.BigEndian.AppendUint64(sums, sumOf(m.GetNonce(), x.disk[at].Path, x.disk[at].Entry))
 		if len(sums) >= pieceSize && i+1 < len(x.listed) {
 			if err := x.l.writeMsg(frameHave, &pb.PushHave{Sums: sums}); err != nil {
 				return err
@@ -101,7 +102,7 @@ func (x *treeReceive) readWants() error {
 			if place += int(g); place < 0 || place >= len(x.listed) {
 				return fmt.Errorf("%w: an entry that was not listed", ErrProtocol)
 			}
-			x.gone[x.listed[place]] = true
+			x.gone[x.disk[x.listed[place]].Path] = true
 		}
 		for _, pw := range m.GetWants() {
 			w, err := x.checkWant(pw)
@@ -171,28 +172,42 @@ func (x *treeReceive) checkWant(m *pb.PushWant) (w want, err error) {
 // checkRootDigest makes sure that both ends mean the same tree. Two entries may have
 // had the same short sum by chance.
 func (x *treeReceive) checkRootDigest(m *pb.PushTree) error {
-	x.report.Unchanged = uint64(x.model.Len())
+	x.report.Unchanged = uint64(len(x.listed))
 	if len(x.gone)+len(x.wants) == 0 && string(x.root[:]) == string(m.GetRootDigest()) {
 		return nil
 	}
-	want := x.model.Clone()
-	for p := range x.gone {
-		want.Delete(p)
-	}
-	for _, w := range x.wants {
-		want.Set(w.path, manifest.Node{Entry: w.entry})
+	if root := x.wantedRoot(); string(root[:]) != string(m.GetRootDigest()) {
+		return fmt.Errorf("%w: the trees still differ after the comparison; push again", ErrProtocol)
 	}
 	for p := range x.gone {
 		if manifest.AtOrUnderAny(p, x.skip) {
 			delete(x.gone, p)
 		}
 	}
-	if root := want.RootDigest(); string(root[:]) != string(m.GetRootDigest()) {
-		return fmt.Errorf("%w: the trees still differ after the comparison; push again", ErrProtocol)
-	}
-	x.report.Unchanged = uint64(x.model.Len() - len(x.gone))
+	x.report.Unchanged = uint64(len(x.listed) - len(x.gone))
 	for _, w := range x.wants {
 		delete(x.gone, w.path) // it is not deleted but changed
 	}
 	return nil
+}
+
+// wantedRoot returns the root digest of the tree without the entries that are gone, and with the
+// wanted ones.
+func (x *treeReceive) wantedRoot() manifest.Digest {
+	root, wants := manifest.NewRootHasher(), x.wants
+	for _, at := range x.listed {
+		v := &x.disk[at]
+		stays := !x.gone[v.Path]
+		for ; len(wants) > 0 && manifest.Compare(wants[0].path, v.Path) <= 0; wants = wants[1:] {
+			root.Add(wants[0].path, wants[0].entry)
+			stays = stays && wants[0].path != v.Path
+		}
+		if stays {
+			root.Add(v.Path, v.Entry)
+		}
+	}
+	for _, w := range wants {
+		root.Add(w.path, w.entry)
+	}
+	return root.Digest()
 }

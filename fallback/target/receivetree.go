@@ -38,9 +38,8 @@ type treeReceive struct {
 	state treeState
 
 	disk     []worktree.Surveyed
-	model    *manifest.Manifest // the current tree
-	root     manifest.Digest    // of model
-	listed   []manifest.Path    // in the order in which the source was told
+	listed   []int           // the entries that exist, by their index in disk; the source knows them in this order
+	root     manifest.Digest // of these
 	wants    []want
 	gone     map[manifest.Path]bool
 	skip     map[manifest.Path]bool           // not to be changed, nor anything below
@@ -90,7 +89,7 @@ func (r *Receiver) receiveTree(ctx context.Context, l *link, hello *pb.PushHello
 	}
 	defer release()
 	x := &treeReceive{
-		r: r, l: l, hello: hello, tree: tree, model: manifest.New(), arrived: worktree.Arrived{},
+		r: r, l: l, hello: hello, tree: tree, arrived: worktree.Arrived{},
 		gone: map[manifest.Path]bool{}, skip: map[manifest.Path]bool{}, keptDirs: map[manifest.Path]bool{}, placed: map[manifest.Path]*loop.Ancestor{},
 	}
 	stateFile := filepath.Join(r.treeDir(tree.Name), "pushed.json")

@@ -106,6 +106,21 @@ func (m *AncestorMap) All(fn func(manifest.Path, Ancestor) bool) {
 	m.tree.Scan(func(it ancestorItem) bool { return fn(it.path, it.anc.ancestor()) })
 }
 
+// Pull returns a function that returns one path after the other, in order, with its ancestor. The
+// path is "" at the end. The map must not change meanwhile.
+func (m *AncestorMap) Pull() func() (manifest.Path, Ancestor) {
+	at := m.tree.Iter() // without locks there is nothing to release
+	more := at.First()
+	return func() (manifest.Path, Ancestor) {
+		if !more {
+			return "", Ancestor{}
+		}
+		it := at.Item()
+		more = at.Next()
+		return it.path, it.anc.ancestor()
+	}
+}
+
 // Under calls fn for each path strictly below dir, in order, until it returns false.
 func (m *AncestorMap) Under(dir manifest.Path, fn func(manifest.Path, Ancestor) bool) {
 	if dir == "" {

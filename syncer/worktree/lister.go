@@ -10,74 +10,93 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// lister lists everything in a tree, for a survey. It is for one goroutine.
+// lister goes through a tree and its ancestors side by side, for a survey. It is for one goroutine.
 type lister struct {
 	ctx    context.Context
 	root   vfs.FS
 	ignore *manifest.Ignore
+	// visit gets each path that is found or has an ancestor, in path order. The other one is then zero.
+	visit func(manifest.Path, vfs.Stat, loop.Ancestor) error
 
-	found  []foundPath             // in path order
-	closed map[manifest.Path]error // directories that cannot be listed
+	pull   func() (manifest.Path, loop.Ancestor)
+	next   manifest.Path           // of the first ancestor that was not visited, "": none is left
+	was    loop.Ancestor           // at next
+	closed map[manifest.Path]error // directories that cannot be listed; each is noted before its visit
 }
 
-type foundPath struct {
-	path manifest.Path
-	stat vfs.Stat
+// run visits all paths.
+func (l *lister) run(ancestors *loop.AncestorMap) error {
+	l.pull, l.closed = ancestors.Pull(), map[manifest.Path]error{}
+	l.next, l.was = l.pull()
+	entries, err := l.list("")
+	if err == nil {
+		err = l.walk("", entries)
+	}
+	for err == nil && l.next != "" {
+		err = l.visitNext(vfs.Stat{})
+	}
+	return err
 }
 
-// list adds all paths below dir.
-func (l *lister) list(dir manifest.Path) error {
+// list returns the entries of a directory, and none if it is gone or closed.
+func (l *lister) list(dir manifest.Path) ([]vfs.Entry, error) {
 	if err := l.ctx.Err(); err != nil {
-		return err
+		return nil, err
 	}
-	names, err := l.root.ReadDir(dir)
+	entries, err := l.root.ReadDir(dir)
 	switch {
+	case err == nil:
+		return entries, nil
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, vfs.ErrNotDir):
-		return nil
-	case err != nil && dir == "":
-		return err
-	case err != nil:
+	case dir == "":
+		return nil, err
+	default:
 		l.closed[dir] = err
-		return nil
 	}
+	return nil, nil
+}
+
+// walk visits the entries of a directory and everything below them.
+func (l *lister) walk(dir manifest.Path, entries []vfs.Entry) error {
 	ignored := l.ignore.In(dir)
-	for _, e := range names {
+	for _, e := range entries {
 		p, err := manifest.ParsePath(string(dir.Join(e.Name)))
 		if err != nil || ignored(p, e.Stat.Kind == manifest.Dir) {
 			continue
 		}
-		l.found = append(l.found, foundPath{p, e.Stat})
+		var below []vfs.Entry
 		if e.Stat.Kind == manifest.Dir {
-			if err := l.list(p); err != nil {
-				return err
-			}
+			below, err = l.list(p)
+		}
+		if err == nil {
+			err = l.found(p, e.Stat)
+		}
+		if err == nil && len(below) > 0 {
+			err = l.walk(p, below)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// merge calls fn for each path that was found or has an ancestor, in path order. The other
-// one is then zero.
-func (l *lister) merge(ancestors *loop.AncestorMap, fn func(manifest.Path, vfs.Stat, loop.Ancestor) error) (err error) {
-	rest := l.found
-	ancestors.All(func(p manifest.Path, was loop.Ancestor) bool {
-		for len(rest) > 0 && err == nil && manifest.Compare(rest[0].path, p) < 0 {
-			err = fn(rest[0].path, rest[0].stat, loop.Ancestor{})
-			rest = rest[1:]
+// found visits a path of the tree, after the ancestors that come before it.
+func (l *lister) found(p manifest.Path, st vfs.Stat) error {
+	for l.next != p && l.next != "" && manifest.Compare(l.next, p) < 0 {
+		if err := l.visitNext(vfs.Stat{}); err != nil {
+			return err
 		}
-		var st vfs.Stat
-		if len(rest) > 0 && rest[0].path == p {
-			st, rest = rest[0].stat, rest[1:]
-		}
-		if err == nil {
-			err = fn(p, st, was)
-		}
-		return err == nil
-	})
-	for len(rest) > 0 && err == nil {
-		err = fn(rest[0].path, rest[0].stat, loop.Ancestor{})
-		rest = rest[1:]
 	}
+	if l.next == p {
+		return l.visitNext(st)
+	}
+	return l.visit(p, st, loop.Ancestor{})
+}
+
+func (l *lister) visitNext(st vfs.Stat) error {
+	err := l.visit(l.next, st, l.was)
+	l.next, l.was = l.pull()
 	return err
 }
 

@@ -92,13 +92,9 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 	if err := t.tree.root.Verify(g); err != nil {
 		return err
 	}
-	l := lister{ctx: ctx, root: g.FS, ignore: t.tree.cfg.Ignore, closed: map[manifest.Path]error{}}
-	l.found = make([]foundPath, 0, t.Known()+t.Known()/8)
-	if err := l.list(""); err != nil {
-		return err
-	}
+	l := lister{ctx: ctx, root: g.FS, ignore: t.tree.cfg.Ignore}
 	deadline := time.Now().Add(busyPatience)
-	err = l.merge(t.ancestors, func(p manifest.Path, st vfs.Stat, was loop.Ancestor) (err error) {
+	l.visit = func(p manifest.Path, st vfs.Stat, was loop.Ancestor) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -107,6 +103,7 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 			v.Observation = unreadable(v.Observation, err)
 		} else if st.Kind == manifest.File && t.tree.Unchanged(st, v.Was) {
 			v.Result, v.Entry, v.Stamp = loop.Seen, v.Was.Entry, stampOf(st)
+			return fn(v) // the lister has asked whether such a file is ignored
 		} else if v.Observation, err = t.restedLook(ctx, g.FS, p, v.Was, deadline); err != nil {
 			return err
 		}
@@ -117,8 +114,8 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 			v.Why = err.Error()
 		}
 		return fn(v)
-	})
-	if err != nil {
+	}
+	if err := l.run(t.ancestors); err != nil {
 		return err
 	}
 	return t.tree.root.Verify(g)
@@ -157,7 +154,7 @@ func (t *Target) Keep(ctx context.Context, p manifest.Path) (loop.Observation, e
 }
 
 // Open opens the file at a path as the old version for a delta. The reader
-// compares the digest of the result.
+// compares the digest of the result. Several goroutines may open files at the same time.
 func (t *Target) Open(p manifest.Path) (OldVersion, error) {
 	g, done, err := t.tree.root.Borrow()
 	if err != nil {
