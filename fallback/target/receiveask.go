@@ -5,31 +5,76 @@ import (
 	"context"
 	"io"
 	"os"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
+)
+
+const (
+	// askTogether is how many requests are sent at once.
+	askTogether = 64
+	// signers is how many small old versions are read at the same time. After an outage few of them
+	// are in memory, so each read waits for the disk or the file server.
+	signers = 8
 )
 
 // askAll requests content, and says what the target has of it. It is for one goroutine.
 func (f *contentReceive) askAll(ctx context.Context, ask []int) error {
-	for n, i := range ask {
-		if err := f.askFor(ctx, i); err != nil {
-			return err
-		}
-		if n%64 == 63 {
-			if err := f.x.l.flush(); err != nil {
+	for group := range slices.Chunk(ask, askTogether) {
+		for n, old := range f.signSmall(group) {
+			if old.base == nil {
+				old.base, old.sig = f.sign(group[n])
+			}
+			if err := f.askFor(ctx, group[n], old.base, old.sig); err != nil {
 				return err
 			}
 		}
+		if err := f.x.l.flush(); err != nil {
+			return err
+		}
 	}
-	return f.x.l.flush()
+	return nil
 }
 
-func (f *contentReceive) askFor(ctx context.Context, i int) error {
+// signed is what sign returns.
+type signed struct {
+	base *base
+	sig  delta.Signature
+}
+
+// signSmall signs the old versions of those wants that keep no file open, and leaves the others zero.
+func (f *contentReceive) signSmall(wants []int) []signed {
+	out := make([]signed, len(wants))
+	var all errgroup.Group
+	all.SetLimit(signers)
+	for n, i := range wants {
+		w := f.x.wants[i]
+		if v := f.oldFile(w); v != nil && v.Entry.Size <= maxBaseInMemory && w.entry.Size <= delta.SmallLimit {
+			all.Go(func() error { out[n].base, out[n].sig = f.sign(i); return nil })
+		}
+	}
+	_ = all.Wait() // they return no errors
+	return out
+}
+
+// oldFile returns the file in the tree against which a want is worth a delta, or nil.
+func (f *contentReceive) oldFile(w want) *worktree.Surveyed {
+	v := surveyedAt(f.x.disk, w.path)
+	if v == nil || v.Result != loop.Seen || v.Entry.Kind != manifest.File || v.Entry.Size < 8 || w.entry.Size < minDeltaContent {
+		return nil
+	}
+	return v
+}
+
+// askFor requests one want, against an old version unless that is nil.
+func (f *contentReceive) askFor(ctx context.Context, i int, b *base, sig delta.Signature) error {
 	m := &pb.PushNeed{Want: uint64(i)}
-	b, sig := f.sign(i)
 	if b == nil {
 		return f.x.l.writeMsg(frameNeed, m)
 	}
@@ -86,8 +131,7 @@ func (f *contentReceive) sign(i int) (*base, delta.Signature) {
 	var from io.ReaderAt
 	var size int64
 	var open closers
-	v := surveyedAt(f.x.disk, w.path)
-	if v != nil && v.Result == loop.Seen && v.Entry.Kind == manifest.File && v.Entry.Size >= 8 && w.entry.Size >= minDeltaContent {
+	if v := f.oldFile(w); v != nil {
 		if file, err := f.x.t.Open(w.path); err == nil {
 			open = append(open, file)
 			from, size, b.digest = file, v.Entry.Size, v.Entry.Digest
