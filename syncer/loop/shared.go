@@ -157,15 +157,13 @@ func (l *Loop) believe(w *work, v manifest.Verdict, a Ancestor, d manifest.Entry
 	if w.witness.here && v == manifest.Collide {
 		l.keep(w, d, c.Revision, l.beatenBy(a))
 	}
-	mine := w.ownOnMount(c)
-	if mine && w.onMount().doubtAt.IsZero() {
-		w.onMount().doubtAt = l.now
+	if w.ownOnMount(c) && l.doubt(w, repairAfter) {
+		return true
 	}
-	if l.steward() && (!mine || l.now.Sub(w.onMount().doubtAt) >= repairAfter) {
-		return false
+	if !l.steward() {
+		l.lookForCommitted(w)
 	}
-	l.lookForCommitted(w)
-	return true
+	return !l.steward()
 }
 
 // believeEdit decides about an entry that the disk has and the log has not. The node
