@@ -67,6 +67,9 @@ func TestPromise_NoLoss_ManagerAndWorkers(t *testing.T) {
 		}
 		return nil
 	})
+	if n, err := manager.metric(`gatesync_tree_entries{tree="server"}`); err != nil || n != 2 {
+		t.Errorf("the manager has %v entries, want its 2 (%v)", n, err)
+	}
 	eventually(t, 30*time.Second, "the log names them", func() error {
 		if n := strings.Count(repairs.logTail(10_000), "a local edit is not proposed"); n < 3 {
 			return fmt.Errorf("%d of them", n)

@@ -31,6 +31,9 @@ func TestTheLastStatusStandsInForABusyLoop(t *testing.T) {
 	if err != nil || st.Loop.Revision != before.Loop.Revision || !told {
 		t.Errorf("revision %d with the warnings %q, %v", st.Loop.Revision, st.Warnings, err)
 	}
+	if st.Loop.Entries != 1 {
+		t.Errorf("%d entries, want 1", st.Loop.Entries)
+	}
 	b.s.lastStatus.Store(&pastStatus{before, time.Now().Add(-2 * lastStatusFor)})
 	if _, err := b.s.StatusOrLast(over); !errors.Is(err, context.Canceled) {
 		t.Errorf("a loop that has not answered for long: %v", err)
