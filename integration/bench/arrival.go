@@ -52,6 +52,9 @@ func expect(changes []change, roots []string) *arrival {
 	return a
 }
 
+// arriveWithin is when a row counts as failed. Syncthing needs about ten minutes for L.
+const arriveWithin = 20 * time.Minute
+
 // wait returns when all copies have all changes.
 func (a *arrival) wait(ctx context.Context) error {
 	begun := time.Now()
@@ -59,7 +62,7 @@ func (a *arrival) wait(ctx context.Context) error {
 		c, root := a.changes[i%len(a.changes)], a.roots[i/len(a.changes)]
 		for !c.arrived(root, old) {
 			waited := time.Since(begun)
-			if ctx.Err() != nil || waited > 10*time.Minute {
+			if ctx.Err() != nil || waited > arriveWithin {
 				return errors.Join(fmt.Errorf("after %v %s is not in %s", waited, c.path, root), ctx.Err())
 			}
 			pause := syscall.NsecToTimespec(int64(min(max(waited/100, 200*time.Microsecond), 5*time.Millisecond)))
