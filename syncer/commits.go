@@ -15,6 +15,7 @@ func (s *Syncer) watchLog(ctx context.Context) {
 	defer stop()
 	for {
 		pulse.Works(ctx, pulse.Short)
+		s.hasCaughtUp()
 		n := s.readLog()
 		pulse.Rests(ctx)
 		s.flood.gather(ctx, n, s.readUpTo)
@@ -28,6 +29,14 @@ func (s *Syncer) watchLog(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// hasCaughtUp notes and reports whether the log has everything that was committed before this run.
+func (s *Syncer) hasCaughtUp() bool {
+	if !s.caughtUp.Load() && s.cfg.Log.CaughtUp() {
+		s.caughtUp.Store(true)
+	}
+	return s.caughtUp.Load()
 }
 
 // readLog posts what was committed since the last call, and returns the number of commits.

@@ -74,6 +74,15 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 		}
 		set.Receipts = receipts
 	}
+	if e.Creates() {
+		if !s.hasCaughtUp() {
+			return manifest.Result{}, loop.ErrBacklog
+		}
+		later, _ := s.cfg.Log.Since(s.cfg.Tree, e.AsOf)
+		if answer, outdated := e.Outdated(s.cfg.Self, later); outdated {
+			return answer, nil
+		}
+	}
 	// The root may have been emptied since the look. Then nothing that was seen
 	// in it may be proposed.
 	g, done, err := s.tree.Root().Borrow()

@@ -49,6 +49,7 @@ type Syncer struct {
 
 	newMarkerAllowed atomic.Bool // the next look for the root may make a new marker
 	running          atomic.Bool
+	caughtUp         atomic.Bool                // the log has been, in this run
 	lastStatus       atomic.Pointer[pastStatus] // nil: nobody has asked
 	firstRoot        *worktree.Found            // the root that Open found; nil: none
 

@@ -6,9 +6,10 @@ import "github.com/gatesync/gatesync/manifest"
 // lost. There are three excuses: its own gateway has replaced or removed it, a power cut came
 // before it was captured, or its node was removed.
 type ledger struct {
-	texts []string // in the order in which they were first written
-	fates map[string]*fate
-	torn  map[manifest.Digest]bool // content of unfinished writes
+	texts  []string // in the order in which they were first written
+	fates  map[string]*fate
+	torn   map[manifest.Digest]bool // content of unfinished writes
+	untold map[manifest.Path]bool   // emptied files that may be taken for new ones
 }
 
 type fate struct {
@@ -17,7 +18,9 @@ type fate struct {
 	excuse string
 }
 
-func newLedger() ledger { return ledger{fates: map[string]*fate{}, torn: map[manifest.Digest]bool{}} }
+func newLedger() ledger {
+	return ledger{fates: map[string]*fate{}, torn: map[manifest.Digest]bool{}, untold: map[manifest.Path]bool{}}
+}
 
 func (l *ledger) wrote(n *node, i *inode) {
 	if l.fates[i.text] == nil {

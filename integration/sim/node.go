@@ -47,6 +47,7 @@ type node struct {
 	loop    *loop.Loop
 	machine *machine.Machine
 	applied int // how many records of the log the machine has applied
+	backlog int // how many the log had at the start
 	reader  reader
 	wake    time.Time
 	jobs    []job // to be persisted, in order
@@ -119,7 +120,7 @@ func (n *node) start() {
 	n.life++
 	n.seq = (n.seq/raftRange + 1) * raftRange
 
-	n.machine, n.applied = machine.NewMachine(), 0
+	n.machine, n.applied, n.backlog = machine.NewMachine(), 0, len(w.log)
 	if n.snap != nil {
 		n.restore(n.snap)
 	}
@@ -240,6 +241,9 @@ func (n *node) readLog() {
 	}
 	commits, whole := n.machine.Since(treeName, r.at)
 	ev := loop.Committed{View: view, Jump: !whole}
+	if !whole {
+		n.forgetsTorn()
+	}
 	if !r.read {
 		ev.Lately = n.lately()
 	}

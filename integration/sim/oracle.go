@@ -106,7 +106,7 @@ func (o *oracle) commit(w *world, c manifest.Commit) {
 			continue
 		}
 		o.seen[ch.New.Digest] = c.Revision
-		if ch.New.Size == 0 || w.ledger.torn[ch.New.Digest] && c.TakesBack == 0 {
+		if ch.New.Size == 0 && !w.ledger.untold[ch.Path] || w.ledger.torn[ch.New.Digest] && c.TakesBack == 0 {
 			w.fail("NoTornFile: revision %d has half a file in %q", c.Revision, ch.Path)
 		}
 		if have := w.holders(ch.New.Digest, w.voters); have <= len(w.voters)/2 {

@@ -38,6 +38,16 @@ func (n *node) powerCut() {
 	}
 }
 
+// forgetsTorn is called when the history does not reach back to what the disk has followed. Nothing
+// then tells a damaged file that was never recorded from a new one (docs/guarantees.md, NoLoss).
+func (n *node) forgetsTorn() {
+	for p, i := range n.disk.at {
+		if _, recorded := n.saved.ancestors[p]; i.torn && i.text == "" && !recorded {
+			n.w.ledger.untold[p] = true
+		}
+	}
+}
+
 // tear reverts a file to its flushed content. If the log or the ancestor already has its
 // content, the file becomes empty instead, because that is the damage that the loop must not
 // take for an edit. Other files are as they were before the last write.

@@ -20,7 +20,7 @@ type memberInfo = cluster.Member
 type offer struct {
 	n        *node
 	life     int // the run of the daemon that waits for the answer
-	batch    uint64
+	batch    loop.Propose
 	cs       manifest.Changeset
 	cmd      *pb.Command
 	content  []manifest.Digest
@@ -34,7 +34,7 @@ type offer struct {
 // offer begins to propose a batch of changes.
 func (n *node) offer(e loop.Propose) {
 	n.rules.offer(n, e)
-	o := &offer{n: n, life: n.life, batch: e.Batch, voters: map[string]string{}}
+	o := &offer{n: n, life: n.life, batch: e, voters: map[string]string{}}
 	o.cs = manifest.Changeset{
 		Tree: treeName, Origin: e.Origin, Time: n.wall(), Changes: e.Changes,
 	}
@@ -123,6 +123,15 @@ func (o *offer) submit() {
 	if o.over {
 		return
 	}
+	if o.batch.Creates() && n.applied < n.backlog {
+		o.end(manifest.Result{}, loop.ErrBacklog)
+		return
+	}
+	later, _ := n.machine.Since(treeName, o.batch.AsOf)
+	if answer, outdated := o.batch.Outdated(n.id, later); outdated {
+		o.end(answer, nil)
+		return
+	}
 	if !n.rooted() {
 		o.end(manifest.Result{}, errors.New("the root is lost"))
 		return
@@ -195,5 +204,5 @@ func (o *offer) end(res manifest.Result, err error) {
 	if err != nil {
 		err = fmt.Errorf("propose: %w", err)
 	}
-	o.n.post(loop.Proposed{Batch: o.batch, Result: res, Err: err})
+	o.n.post(loop.Proposed{Batch: o.batch.Batch, Result: res, Err: err})
 }

@@ -231,6 +231,7 @@ type Propose struct {
 	Origin  manifest.Origin
 	// Begun, of a joiner, is saved before anything is proposed (State.Begun).
 	Begun *manifest.Revision
+	AsOf  manifest.Revision // of the view with which the changes were compared
 }
 
 // Fetch asks for blobs that the local store lacks. Answered by Fetched, exactly once

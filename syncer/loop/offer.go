@@ -260,7 +260,7 @@ func (l *Loop) send(b batch) uint64 {
 		w.again, w.proposal.entry, w.proposal.answered, w.witness.offered = false, &c.New, false, true
 		l.batches[id] = append(l.batches[id], c.Path)
 	}
-	l.emit(Propose{Batch: id, Changes: b.changes, Origin: l.origin(), Begun: l.begun})
+	l.emit(Propose{Batch: id, Changes: b.changes, Origin: l.origin(), Begun: l.begun, AsOf: l.view.Revision})
 	return id
 }
 

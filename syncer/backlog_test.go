@@ -1,0 +1,37 @@
+package syncer
+
+import (
+	"os"
+	"testing"
+)
+
+// The node has died before it recorded the commit of its new file, and the file was deleted
+// elsewhere. It starts with a log that has neither revision yet.
+func TestPromise_Converge_NewFilesWaitForTheBacklog(t *testing.T) {
+	t.Parallel()
+	for name, left := range map[string]string{"whole": "new", "emptied by a power cut": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h, b := committedFile(t, nil, "f", "old")
+			b.halt()
+			h.replayed(h.wrote())
+			h.put(t, "deleted", "new")
+			h.drop(t, "deleted")
+			must(t, os.WriteFile(b.path("deleted"), []byte(left), 0o644))
+			must(t, os.WriteFile(b.path("added"), []byte("added"), 0o644))
+			commits := h.wrote()
+			b.node.late.Store(true)
+			b.start()
+			b.until("the files were offered", func() bool {
+				st, err := b.s.Status(ctxOf(t))
+				must(t, err)
+				return st.Loop.Unsent > 0 || h.wrote() > commits
+			})
+			b.node.late.Store(false)
+			h.replayed(0)
+			h.committed(t, "added", "added")
+			b.settle()
+			b.gone("deleted")
+		})
+	}
+}

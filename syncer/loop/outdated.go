@@ -1,0 +1,43 @@
+package loop
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// A file that this node has committed and not recorded looks new as long as the view is older than
+// that commit. If it has been deleted elsewhere since, the log cannot refuse it, because its path
+// is as free as the proposal expects. So the executor asks the log on this node first.
+
+// ErrBacklog is the answer to a batch that Creates, until the log has caught up once after the start.
+var ErrBacklog = errors.New("new files wait until this node has found a leader and has read what was committed before its start")
+
+// Creates reports whether a change expects that its path is free.
+func (p Propose) Creates() bool {
+	return slices.ContainsFunc(p.Changes, func(c manifest.Change) bool { return c.Expect == 0 })
+}
+
+// Outdated returns the answer to a batch that must not be proposed, because the node self has
+// committed one of its new paths already. later are the commits after AsOf. With this answer such a
+// path waits until the view has its commit, and the others are proposed again.
+func (p Propose) Outdated(self string, later []manifest.Commit) (answer manifest.Result, outdated bool) {
+	own := map[manifest.Path]manifest.Revision{}
+	for _, c := range later {
+		if c.ID.Node != self {
+			continue
+		}
+		for _, ch := range c.Changes {
+			own[ch.Path] = c.Revision
+		}
+	}
+	if !slices.ContainsFunc(p.Changes, func(c manifest.Change) bool { return c.Expect == 0 && own[c.Path] != 0 }) {
+		return answer, false
+	}
+	answer.AsOf = p.AsOf
+	for _, c := range p.Changes {
+		answer.Refused = append(answer.Refused, manifest.Refusal{Path: c.Path, Reason: manifest.Aborted, Current: own[c.Path]})
+	}
+	return answer, true
+}
