@@ -31,7 +31,7 @@ func (n *node) rule(verb loop.Verb, paths ...manifest.Path) {
 	n.rules.ruled(n, verb, paths)
 	n.post(loop.Ruling{Verb: verb, Paths: paths})
 	if len(paths) == 0 && verb != loop.Retry && n.root.bare {
-		n.root.remake = true
+		n.root.remake, n.root.approved = true, verb == loop.Approve
 	}
 }
 

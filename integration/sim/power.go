@@ -38,8 +38,8 @@ func (n *node) powerCut() {
 	}
 }
 
-// forgetsTorn is called when the history does not reach back to what the disk has followed. Nothing
-// then tells a damaged file that was never recorded from a new one (docs/guarantees.md, NoLoss).
+// forgetsTorn is called when nothing tells a damaged file that was never recorded from a new one any
+// more: the history does not reach back to what the disk has followed, or its root is approved.
 func (n *node) forgetsTorn() {
 	for p, i := range n.disk.at {
 		if _, recorded := n.saved.ancestors[p]; i.torn && i.text == "" && !recorded {

@@ -9,10 +9,11 @@ import (
 
 // root is the state of the root directory, and what the daemon knows about it.
 type root struct {
-	away   bool // it is not mounted
-	bare   bool // it is empty and has no marker
-	remake bool // an operator wants a new marker
-	lost   bool // the daemon has noticed that it is lost
+	away     bool // it is not mounted
+	bare     bool // it is empty and has no marker
+	remake   bool // an operator wants a new marker
+	approved bool // … and takes the side of the files there
+	lost     bool // the daemon has noticed that it is lost
 }
 
 // rooted reports whether the root is there. The executor checks its marker before and after
@@ -51,6 +52,9 @@ func (n *node) findRoot() {
 		if fresh { // the saved state belongs to the old root
 			n.saved.ancestors, n.saved.joined, n.saved.begun = map[manifest.Path]loop.Ancestor{}, false, false
 			n.saved.followed, n.saved.reached = 0, 0
+			if r.approved {
+				n.forgetsTorn()
+			}
 			if !n.reader.read {
 				n.reader = reader{began: loop.State{Joiner: true}}
 			}
