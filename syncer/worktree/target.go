@@ -93,7 +93,7 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 		return err
 	}
 	l := lister{ctx: ctx, root: g.FS, ignore: t.tree.cfg.Ignore}
-	deadline := time.Now().Add(busyPatience)
+	deadline := sync.OnceValue(func() time.Time { return time.Now().Add(busyPatience) }) // from the first busy file on
 	l.visit = func(p manifest.Path, st vfs.Stat, was loop.Ancestor) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -123,10 +123,10 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 
 // restedLook looks at a path until no program writes there, or until the
 // deadline.
-func (t *Target) restedLook(ctx context.Context, root vfs.FS, p manifest.Path, was loop.Ancestor, deadline time.Time) (loop.Observation, error) {
+func (t *Target) restedLook(ctx context.Context, root vfs.FS, p manifest.Path, was loop.Ancestor, deadline func() time.Time) (loop.Observation, error) {
 	for {
 		obs, _ := t.tree.Look(ctx, root, loop.LookAt{Path: p, Was: was}, true, Digester{})
-		if obs.Result != loop.Busy || time.Now().After(deadline) {
+		if obs.Result != loop.Busy || time.Now().After(deadline()) {
 			return obs, nil
 		}
 		select {
