@@ -50,7 +50,7 @@ func (p *mountDetector) removed() (ids []string, g *worktree.OpenedRoot) {
 		all, err := g.FS.Stagers()
 		ids = append(ids, all...)
 		p.mu.Lock()
-		if err == nil && p.root == g && p.logRead && !p.anyRemoved(all) {
+		if err == nil && p.root == g && p.s.hasCaughtUp() && !p.anyRemoved(all) {
 			p.stagersRoot = g
 		}
 		p.mu.Unlock()

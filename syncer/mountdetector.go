@@ -83,7 +83,6 @@ type mountDetector struct {
 	reportTrouble string // why the last report to the log failed
 	misses        map[cluster.NodeID]miss
 	holdsUnknown  bool
-	logRead       bool                 // the log was read up to its end at some time
 	stagersRoot   *worktree.OpenedRoot // the opened root whose staging directories of removed nodes were listed
 }
 
@@ -273,8 +272,7 @@ func (p *mountDetector) update() verdict {
 	defer p.mu.Unlock()
 	p.view.shares = p.s.cfg.Mounts.Shares()
 	p.view.joiner = p.holdsUnknown
-	p.logRead = p.logRead || p.s.cfg.Log.CaughtUp()
-	p.view.logUnread = !p.logRead
+	p.view.logUnread = !p.s.hasCaughtUp()
 	n := p.view.decide()
 	was := p.refuses
 	p.refuses = false
