@@ -72,7 +72,7 @@ func poll(ctx context.Context, limit time.Duration, ask func() error) error {
 			return nil
 		}
 		if err2 := sleep(ctx, pause); err2 != nil {
-			return fmt.Errorf("%w (%w)", err, err2) // the summary of a run shows only first lines
+			return fmt.Errorf("%w (%w)", err, err2)
 		}
 		pause = min(2*pause, 250*time.Millisecond)
 	}

@@ -31,6 +31,14 @@ func TestSummary(t *testing.T) {
 {"Action":"fail","Package":"p","Test":"TestA"}
 {"Action":"fail","Package":"p","Elapsed":2}`,
 			counts{failed: 1}, "FAILED p TestA\n    a_test.go:7: got 1\n0 passed, 1 failed"},
+		{"at the end, the last lines of a message",
+			`{"Action":"output","Package":"p","Test":"TestA","Output":"    a_test.go:7: exit status 1\n"}
+` + strings.Repeat(`{"Action":"output","Package":"p","Test":"TestA","Output":"        working\n"}
+`, 20) + `{"Action":"output","Package":"p","Test":"TestA","Output":"        no such file\n"}
+{"Action":"output","Package":"p","Test":"TestA","Output":"--- FAIL: TestA (0.00s)\n"}
+{"Action":"fail","Package":"p","Test":"TestA"}`,
+			counts{failed: 1}, "FAILED p TestA\n    a_test.go:7: exit status 1\n        …\n" +
+				strings.Repeat("        working\n", 7) + "        no such file\n0 passed, 1 failed"},
 		{"what a package says besides",
 			`{"Action":"pass","Package":"p","Test":"TestA"}
 {"Action":"output","Package":"p","Output":"PASS\n"}

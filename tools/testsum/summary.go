@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -149,14 +150,24 @@ func (s *summary) print(w io.Writer) counts {
 	return n
 }
 
-// messages returns the first line of each message of a test. Dumps, whose first
-// line begins with ----, are left out, because the whole output is printed above.
+// lastLines is how much of the end of a long message is repeated. A program that a test
+// has run mostly names the cause there.
+const lastLines = 8
+
+// messages returns the first line and the last lines of each message of a test. Dumps, whose
+// first line begins with ----, are left out, because the whole output is printed above.
 func messages(printed string) string {
 	var b strings.Builder
-	for line := range strings.Lines(printed) {
-		if m := message.FindStringSubmatch(line); m != nil && !strings.HasPrefix(m[1], "----") {
-			b.WriteString(line)
+	for _, m := range wholeMessage.FindAllStringSubmatch(printed, -1) {
+		first, rest := m[1], slices.Collect(strings.Lines(m[2]))
+		if strings.HasPrefix(firstMessage(first), "----") {
+			continue
 		}
+		b.WriteString(first)
+		if len(rest) > lastLines {
+			rest = append([]string{"        …\n"}, rest[len(rest)-lastLines:]...)
+		}
+		b.WriteString(strings.Join(rest, ""))
 	}
 	return b.String()
 }
@@ -169,4 +180,8 @@ func firstMessage(said string) string {
 	return "no reason given"
 }
 
-var message = regexp.MustCompile(`^ +\S+\.go:\d+: (.*)`)
+// Package testing indents the first line of a message by four spaces, and the others by eight.
+var (
+	message      = regexp.MustCompile(`^ +\S+\.go:\d+: (.*)`)
+	wholeMessage = regexp.MustCompile(`(?m)^( +\S+\.go:\d+: .*\n)((?: {8}.*\n)*)`)
+)
