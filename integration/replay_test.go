@@ -69,17 +69,30 @@ func TestPromise_Order_ReplayOfRealChanges_Large(t *testing.T) {
 	}
 }
 
-// replay applies the steps of a stream. If it does not begin with the first step, one node gets the
-// tree from before it, and the others receive that as usual.
-func (s stream) replay(t *testing.T) {
-	c := newCluster(t, 3)
-	if s.from > 1 {
-		out, err := exec.Command("python3", script, s.name, "--tree", fmt.Sprint(s.from-1), c.nodes[0].tree).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		c.waitEqual(time.Minute)
+// cluster returns three nodes with the tree from before the first step. One node gets it, and the
+// others receive it as usual.
+//
+// The script then writes that tree again on each node, through the same temporary names and without
+// waiting in between. These are ignored. Otherwise one node could delete the name that the script
+// uses on the next.
+func (s stream) cluster(t *testing.T) *cluster {
+	if s.from == 1 {
+		return newCluster(t, 3)
 	}
+	c := emptyCluster(t)
+	c.rules = ",ignore=.replay.*.tmp"
+	c.boot(3)
+	out, err := exec.Command("python3", script, s.name, "--tree", fmt.Sprint(s.from-1), c.nodes[0].tree).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	c.waitEqual(time.Minute)
+	return c
+}
+
+// replay applies the steps of a stream.
+func (s stream) replay(t *testing.T) {
+	c := s.cluster(t)
 	sock := filepath.Join(c.dir, "confirm.sock")
 	l, err := net.Listen("unix", sock)
 	if err != nil {
