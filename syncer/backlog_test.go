@@ -35,3 +35,24 @@ func TestPromise_Converge_NewFilesWaitForTheBacklog(t *testing.T) {
 		})
 	}
 }
+
+// The same with a log that has caught up, and a view that stays behind it, as during a rollout.
+func TestPromise_Converge_NewFilesWaitForAHeldView(t *testing.T) {
+	t.Parallel()
+	h, b := committedFile(t, nil, "f", "old")
+	h.replayed(h.wrote())
+	h.mu.Lock()
+	h.mute = true
+	h.mu.Unlock()
+	must(t, os.WriteFile(b.path("deleted"), []byte("new"), 0o644))
+	h.committed(t, "deleted", "new")
+	b.halt()
+	h.mute = false // no node runs
+	h.drop(t, "deleted")
+	must(t, os.WriteFile(b.path("other"), []byte("other"), 0o644))
+	b.start()
+	h.committed(t, "other", "other")
+	h.replayed(0)
+	b.settle()
+	b.gone("deleted")
+}
