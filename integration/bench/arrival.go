@@ -25,9 +25,11 @@ const gone = -1
 // arrival waits for changes in copies. It looks at one change until it has arrived and then at
 // the next one, so waiting for many files costs little more than waiting for one.
 type arrival struct {
-	changes []change
-	roots   []string
-	before  []version // of each change, root by root; zero if there was none
+	changes  []change
+	roots    []string
+	before   []version // of each change, root by root; zero if there was none
+	patience time.Duration
+	there    int // changes that had arrived when they were last counted
 }
 
 // version tells files at one path apart. One that is replaced twice can have its first inode again.
@@ -41,7 +43,7 @@ func versionOf(st *syscall.Stat_t) version { return version{st.Ino, st.Size, st.
 
 // expect must be called before the changes are made.
 func expect(changes []change, roots []string) *arrival {
-	a := &arrival{changes: changes, roots: roots}
+	a := &arrival{changes: changes, roots: roots, patience: 10 * time.Minute}
 	for _, root := range roots {
 		for _, c := range changes {
 			var st syscall.Stat_t
@@ -52,17 +54,19 @@ func expect(changes []change, roots []string) *arrival {
 	return a
 }
 
-// arriveWithin is when a row counts as failed. Syncthing needs about ten minutes for L.
-const arriveWithin = 20 * time.Minute
-
-// wait returns when all copies have all changes.
+// wait returns when all copies have all changes. A program may take any time for that, as long as
+// some change arrives in each span of a.patience.
 func (a *arrival) wait(ctx context.Context) error {
 	begun := time.Now()
+	counted := begun
 	for i, old := range a.before {
-		c, root := a.changes[i%len(a.changes)], a.roots[i/len(a.changes)]
+		c, root := a.change(i)
 		for !c.arrived(root, old) {
-			waited := time.Since(begun)
-			if ctx.Err() != nil || waited > arriveWithin {
+			waited, stuck := time.Since(begun), false
+			if time.Since(counted) > a.patience {
+				counted, stuck = time.Now(), !a.advanced()
+			}
+			if ctx.Err() != nil || stuck {
 				return errors.Join(fmt.Errorf("after %v %s is not in %s", waited, c.path, root), ctx.Err())
 			}
 			pause := syscall.NsecToTimespec(int64(min(max(waited/100, 200*time.Microsecond), 5*time.Millisecond)))
@@ -70,6 +74,23 @@ func (a *arrival) wait(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// advanced reports whether changes have arrived since its last call.
+func (a *arrival) advanced() bool {
+	earlier := a.there
+	a.there = 0
+	for i, old := range a.before {
+		if c, root := a.change(i); c.arrived(root, old) {
+			a.there++
+		}
+	}
+	return a.there > earlier
+}
+
+// change returns the change and the root of a.before[i].
+func (a *arrival) change(i int) (c change, root string) {
+	return a.changes[i%len(a.changes)], a.roots[i/len(a.changes)]
 }
 
 func (c change) arrived(root string, old version) bool {

@@ -81,6 +81,24 @@ func TestArrivalNeedsANewFileOfTheRightSize(t *testing.T) {
 	}
 }
 
+// A slow program is waited for, in whatever order it works. One that stands still is not.
+func TestArrivalEndsOnlyWithoutProgress(t *testing.T) {
+	root := t.TempDir()
+	a := expect([]change{{"a", 0}, {"b", 0}, {"c", 0}}, []string{root})
+	for _, name := range []string{"c", "b"} {
+		if err := os.WriteFile(filepath.Join(root, name), nil, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if first, again := a.advanced(), a.advanced(); !first || again {
+			t.Errorf("%s is progress: %v, and once more: %v", name, first, again)
+		}
+	}
+	a.patience = 0
+	if err := a.wait(t.Context()); err == nil || !strings.Contains(err.Error(), "a is not in") {
+		t.Errorf("waiting for what does not come: %v", err)
+	}
+}
+
 func TestSameFindsOneOtherByte(t *testing.T) {
 	a, b := t.TempDir(), t.TempDir()
 	for dir, text := range map[string]string{a: "one", b: "one"} {
