@@ -35,6 +35,12 @@ func TestTableHasMediansAndRatios(t *testing.T) {
 	}
 }
 
+func TestLargeFiguresHaveNoExponent(t *testing.T) {
+	if got := seconds(1154.8) + ", " + seconds(0.0123) + ", " + size(999_900); got != "1155 s, 12.3 ms, 999.9 KB" {
+		t.Error(got)
+	}
+}
+
 func TestSlowerRatiosAreReported(t *testing.T) {
 	r := measured()
 	last := r.ratios()

@@ -69,25 +69,29 @@ func ratio(v, of float64) string {
 	if v == 0 || of == 0 {
 		return ""
 	}
-	digits := max(2, len(fmt.Sprintf("%.0f", v/of))) // 120, not 1.2e+02
-	return fmt.Sprintf("%.*g×", digits, v/of)
+	return rounded(v/of, 2) + "×"
+}
+
+// rounded writes v with that many digits, or with all that it has before the point: 120, not 1.2e+02.
+func rounded(v float64, digits int) string {
+	return fmt.Sprintf("%.*g", max(digits, len(fmt.Sprintf("%.0f", v))), v)
 }
 
 func seconds(v float64) string {
 	if v < 1 {
-		return fmt.Sprintf("%.3g ms", 1000*v)
+		return rounded(1000*v, 3) + " ms"
 	}
-	return fmt.Sprintf("%.3g s", v)
+	return rounded(v, 3) + " s"
 }
 
 func size(v float64) string {
 	switch {
 	case v < 1e6:
-		return fmt.Sprintf("%.3g KB", v/1e3)
+		return rounded(v/1e3, 3) + " KB"
 	case v < 1e9:
-		return fmt.Sprintf("%.3g MB", v/1e6)
+		return rounded(v/1e6, 3) + " MB"
 	}
-	return fmt.Sprintf("%.3g GB", v/1e9)
+	return rounded(v/1e9, 3) + " GB"
 }
 
 // columns writes lines as a table in Markdown, without the columns that are empty.
