@@ -21,8 +21,7 @@ type cluster struct {
 	nodes  []*node
 	reader *reader
 	extra  []string    // flags of init and join
-	rules  string      // what follows the path in their --tree, such as ",preset=wso2"
-	place  func(*node) // chooses the host of a new node; nil means this host
+	place  func(*node) // prepares a new node, as by choosing its host; may be nil
 	undo   []func()    // called in reverse order when no daemon runs any more
 	keep   bool        // keep the directories if the test fails
 }
@@ -140,7 +139,7 @@ func (c *cluster) joinFlags(n *node) []string {
 	if n.tree == "" {
 		return append(flags, "--witness")
 	}
-	return append(append(flags, "--tree", "server="+n.tree+c.rules), c.extra...)
+	return append(append(flags, "--tree", "server="+n.tree+n.opts), c.extra...)
 }
 
 // join adds a node, lets it join through the first running node, and starts it.

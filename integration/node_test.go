@@ -23,6 +23,7 @@ type node struct {
 	name string
 	data string // data directory
 	tree string // root of the tree `server`; "" for a witness
+	opts string // what follows that in --tree, such as ",preset=wso2"
 	addr string // address for other nodes
 	http string
 	bin  string   // another version of the program, or "" for the one under test

@@ -66,7 +66,8 @@ func TestPromise_Gateway_RefusedArtifacts(t *testing.T) {
 	t.Parallel()
 	c := emptyCluster(t)
 	first := c.add()
-	first.must("init", append(c.joinFlags(first)[:4], "--tree", "server="+first.tree+",preset=wso2")...)
+	first.opts = ",preset=wso2"
+	first.must("init", c.joinFlags(first)...)
 	first.start()
 	for range 2 {
 		c.join()

@@ -80,7 +80,7 @@ func (s stream) cluster(t *testing.T) *cluster {
 		return newCluster(t, 3)
 	}
 	c := emptyCluster(t)
-	c.rules = ",ignore=.replay.*.tmp"
+	c.place = func(n *node) { n.opts = ",ignore=.replay.*.tmp" }
 	c.boot(3)
 	out, err := exec.Command("python3", script, s.name, "--tree", fmt.Sprint(s.from-1), c.nodes[0].tree).CombinedOutput()
 	if err != nil {

@@ -253,8 +253,8 @@ func TestRolloutToAllKindsOfNodes(t *testing.T) {
 	left, right := c.add(), c.add()
 	right.tree = left.tree
 	for _, n := range []*node{left, right} {
-		n.must("join", first.addr, "--token", first.token(), "--name", n.name, "--listen", n.addr, "--tree", "server="+n.tree+",storage=direct")
-		n.start()
+		n.opts = ",storage=direct"
+		c.admit(n)
 	}
 	observer := c.join("--follower")
 	write(t, first.tree, "routes.xml", "good")

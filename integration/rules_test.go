@@ -48,7 +48,8 @@ func TestPromise_Truth_RulesOfATree(t *testing.T) {
 	t.Parallel()
 	c := emptyCluster(t)
 	first := c.add()
-	first.must("init", append(c.joinFlags(first)[:4], "--tree", "server="+first.tree+",preset=wso2,ignore=*.tmp")...)
+	first.opts = ",preset=wso2,ignore=*.tmp"
+	first.must("init", c.joinFlags(first)...)
 	first.start()
 	second := c.join()
 	second.waits() // an edit before its first scan would be held
@@ -66,8 +67,8 @@ func TestPromise_Truth_RulesOfATree(t *testing.T) {
 	}
 
 	third := c.add()
-	third.must("join", append([]string{first.addr, "--token", first.token(), "--tree", "server=" + third.tree + ",ignore=*.log"}, c.joinFlags(third)[:4]...)...)
-	third.start()
+	third.opts = ",ignore=*.log"
+	c.admit(third)
 	for _, n := range c.nodes {
 		n.waitDiffer("gw3: also ignore *.log")
 	}
