@@ -51,7 +51,7 @@ node, and content that conflicts have kept aside there.`,
 		case check:
 			sum, err = checkBackup(file)
 		case file == "-":
-			return a.writeBackup(ctx, a.Stdout)
+			return a.writeBackup(ctx, unescaped(a.Stdout))
 		default:
 			sum, err = a.backupTo(ctx, file, force)
 		}

@@ -31,7 +31,7 @@ is committed. Nothing changes.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, path := history.SplitPath(args[0], time.Now())
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return past{c}.cat(cmd.Context(), tree, at, path, a.Stdout)
+			return past{c}.cat(cmd.Context(), tree, at, path, unescaped(a.Stdout))
 		})
 	}
 	return cmd

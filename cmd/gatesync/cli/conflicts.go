@@ -41,12 +41,12 @@ that is in the tree instead.`,
 		Example: "  gatesync conflicts show ID | diff - /opt/gateway/conf/api.xml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if target.IsTarget(a.dataDir) {
-				return target.KeptContent(a.dataDir, args[0], a.Stdout)
+				return target.KeptContent(a.dataDir, args[0], unescaped(a.Stdout))
 			}
 			return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 				stream, err := c.Content(cmd.Context(), &pb.ContentRequest{Conflict: args[0]})
 				return each(stream, err, func(m *pb.ContentChunk) error {
-					_, err := a.Stdout.Write(m.GetData())
+					_, err := unescaped(a.Stdout).Write(m.GetData())
 					return err
 				})
 			})

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode"
 
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/manifest"
@@ -23,7 +22,7 @@ func (a *app) differences() differences {
 	for _, kv := range a.Environ {
 		plain = plain || kv == "TERM=dumb" || strings.HasPrefix(kv, "NO_COLOR=") && kv != "NO_COLOR="
 	}
-	return differences{w: a.Stdout, terminal: terminal, colours: terminal && !plain}
+	return differences{w: unescaped(a.Stdout), terminal: terminal, colours: terminal && !plain}
 }
 
 func (o differences) show(d difference) {
@@ -77,12 +76,7 @@ func lineColour(line string) string {
 // line prints one line. A file's content must not be able to control the terminal.
 func (o differences) line(s, colour string) {
 	if o.terminal {
-		s = strings.Map(func(r rune) rune {
-			if unicode.IsControl(r) && r != '\t' {
-				return '␦'
-			}
-			return r
-		}, strings.TrimSuffix(s, "\r"))
+		s = escapeControls(strings.TrimSuffix(s, "\r"))
 	}
 	if o.colours && colour != "" {
 		s = colour + s + "\x1b[0m"

@@ -36,6 +36,7 @@ func (p Program) Run(ctx context.Context, args []string) int {
 	if p.Version == "" {
 		p.Version = buildVersion()
 	}
+	p.Stdout, p.Stderr = escapingWriter{p.Stdout}, escapingWriter{p.Stderr}
 	a := &app{Program: p, dataDir: defaultDataDir}
 	if dir := a.env("DATA_DIR", ""); dir != "" {
 		var err error

@@ -69,7 +69,7 @@ func (a *app) newProgress(what string) *progress { return newProgress(a.Stderr, 
 func newProgress(w io.Writer, what string, asJSON bool) *progress {
 	p := &progress{w: w, what: what, json: asJSON, trees: map[string]*treeProgress{}, now: time.Now}
 	if isTerminal(w) && !asJSON {
-		p.pool = mpb.New(mpb.WithOutput(w), mpb.WithWidth(40))
+		p.pool = mpb.New(mpb.WithOutput(unescaped(w)), mpb.WithWidth(40))
 	}
 	return p
 }
@@ -103,7 +103,7 @@ func (p *progress) set(what, tree string, done, total work.Amount, wire int64) {
 	if begins {
 		t.end()
 		t.bar = p.pool.AddBar(0, // a bar that starts with a total keeps it, and end would wait for that
-			mpb.PrependDecorators(decor.Name(overview.Task(work.Status{What: what, Tree: tree})+" ", decor.WCSyncSpaceR)),
+			mpb.PrependDecorators(decor.Name(escapeControls(overview.Task(work.Status{What: what, Tree: tree}))+" ", decor.WCSyncSpaceR)),
 			mpb.AppendDecorators(decor.Any(func(decor.Statistics) string {
 				s := t.status(time.Now())
 				return overview.Progress(s.Status) + s.sent()

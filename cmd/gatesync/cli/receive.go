@@ -124,13 +124,13 @@ func (a *app) stdioDataDir(trees []config.Tree) string {
 func (a *app) receiveStdio(ctx context.Context, cfg target.ReceiverConfig) error {
 	defer collectLess()()
 	cfg.Log, cfg.Late = slog.New(slog.DiscardHandler), true
-	conn := stdio{a.Stdin, a.Stdout}
+	conn := stdio{a.Stdin, unescaped(a.Stdout)}
 	// Use polled descriptors. Otherwise Close could not interrupt a Read, which would
 	// wait until the other end sends something.
 	if in, ok := a.Stdin.(*os.File); ok {
 		conn.Reader = polled(in)
 	}
-	if out, ok := a.Stdout.(*os.File); ok {
+	if out, ok := conn.Writer.(*os.File); ok {
 		conn.Writer = polled(out)
 	}
 	r, err := target.OpenReceiver(cfg)

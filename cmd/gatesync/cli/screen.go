@@ -33,7 +33,7 @@ const (
 
 // openScreen takes over a terminal. The key q calls quit.
 func openScreen(in io.Reader, out io.Writer, quit func()) (*screen, error) {
-	file, ok := out.(*os.File)
+	file, ok := unescaped(out).(*os.File)
 	if !ok {
 		return nil, fmt.Errorf("the output is no terminal")
 	}

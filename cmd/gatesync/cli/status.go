@@ -86,7 +86,7 @@ func (a *app) watchStatus(ctx context.Context) error {
 			if a.json {
 				return a.printLine(s)
 			}
-			fmt.Fprint(a.Stdout, clear)
+			fmt.Fprint(unescaped(a.Stdout), clear)
 			return a.showStatus(s)
 		})
 		var off *local.NotRunningError
@@ -94,7 +94,8 @@ func (a *app) watchStatus(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil // interrupted, which is the way to end it
 		case errors.As(err, &off):
-			fmt.Fprintf(a.Stdout, "%s%s\n", clear, off)
+			fmt.Fprint(unescaped(a.Stdout), clear)
+			fmt.Fprintln(a.Stdout, off)
 		case err != nil:
 			return err
 		}

@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
+)
+
+// escapingWriter replaces control characters with visible escapes. Program.Run puts one in front
+// of standard output and standard error, so that no file name, message or hook output can control
+// a terminal. It also escapes what goes to a pipe, because logs are read on terminals later.
+//
+// Each Write must hold whole characters. It keeps no state, so it is as safe for concurrent use as
+// the writer below it.
+type escapingWriter struct{ w io.Writer }
+
+// Write implements io.Writer.
+func (e escapingWriter) Write(b []byte) (int, error) {
+	if _, err := io.WriteString(e.w, escapeControls(string(b))); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// unescaped returns the stream below an escapingWriter. It is for file content, patches and
+// protocols, and for the escape sequences that gatesync itself draws with.
+func unescaped(w io.Writer) io.Writer {
+	if e, ok := w.(escapingWriter); ok {
+		return e.w
+	}
+	return w
+}
+
+// escapeControls escapes invalid UTF-8 and all control characters but newline and tab. JSON keeps
+// its value: encoders leave only DEL and the C1 characters as they are, and those get JSON's escape.
+func escapeControls(s string) string {
+	needsEscape := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
+	if utf8.ValidString(s) && !strings.ContainsFunc(s, needsEscape) {
+		return s
+	}
+	var b strings.Builder
+	for len(s) > 0 {
+		r, n := utf8.DecodeRuneInString(s)
+		switch {
+		case strings.HasPrefix(s, "\r\n"): // an ordinary end of a line
+		case r == utf8.RuneError && n == 1, needsEscape(r) && r < ' ':
+			fmt.Fprintf(&b, `\x%02x`, s[0])
+		case needsEscape(r):
+			fmt.Fprintf(&b, `\u%04x`, r)
+		default:
+			b.WriteString(s[:n])
+		}
+		s = s[n:]
+	}
+	return b.String()
+}
+
+// isTerminal reports whether w writes to a terminal.
+func isTerminal(w io.Writer) bool {
+	f, ok := unescaped(w).(*os.File)
+	if !ok {
+		return false
+	}
+	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
+	return err == nil
+}
