@@ -79,7 +79,7 @@ func (x FollowRedirect_Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowRedirect_Why.Descriptor instead.
 func (FollowRedirect_Why) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34, 0}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35, 0}
 }
 
 type HelloRequest struct {
@@ -240,6 +240,7 @@ type NodeState struct {
 	Stuck         []string               `protobuf:"bytes,91,rep,name=stuck,proto3" json:"stuck,omitempty"`                              // loops of the daemon that stand still, for people
 	Upstream      string                 `protobuf:"bytes,100,opt,name=upstream,proto3" json:"upstream,omitempty"`                       // the parent of an observer
 	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                               // for people
+	Check         *StateCheck            `protobuf:"bytes,140,opt,name=check,proto3" json:"check,omitempty"`                             // missing from older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -470,6 +471,90 @@ func (x *NodeState) GetWork() []*LongWork {
 	return nil
 }
 
+func (x *NodeState) GetCheck() *StateCheck {
+	if x != nil {
+		return x.Check
+	}
+	return nil
+}
+
+// StateCheck lets members compare their replicated state.
+type StateCheck struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`           // the last entry of the log that the node has applied
+	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`          // of its state at that entry; empty while it has none to compare
+	Disputes      bool                   `protobuf:"varint,3,opt,name=disputes,proto3" json:"disputes,omitempty"`     // it differs from the leader, and has evidence that the leader is wrong
+	Diverged      string                 `protobuf:"bytes,4,opt,name=diverged,proto3" json:"diverged,omitempty"`      // why its state is not the cluster's, for people; empty if it is
+	Rebuilding    bool                   `protobuf:"varint,5,opt,name=rebuilding,proto3" json:"rebuilding,omitempty"` // with diverged: it has given up that state and fetches the cluster's
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StateCheck) Reset() {
+	*x = StateCheck{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StateCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StateCheck) ProtoMessage() {}
+
+func (x *StateCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StateCheck.ProtoReflect.Descriptor instead.
+func (*StateCheck) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *StateCheck) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *StateCheck) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+func (x *StateCheck) GetDisputes() bool {
+	if x != nil {
+		return x.Disputes
+	}
+	return false
+}
+
+func (x *StateCheck) GetDiverged() string {
+	if x != nil {
+		return x.Diverged
+	}
+	return ""
+}
+
+func (x *StateCheck) GetRebuilding() bool {
+	if x != nil {
+		return x.Rebuilding
+	}
+	return false
+}
+
 // LongWork says how far long work on a node is. A 0 means that the figure is not known.
 type LongWork struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -489,7 +574,7 @@ type LongWork struct {
 
 func (x *LongWork) Reset() {
 	*x = LongWork{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -501,7 +586,7 @@ func (x *LongWork) String() string {
 func (*LongWork) ProtoMessage() {}
 
 func (x *LongWork) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -514,7 +599,7 @@ func (x *LongWork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LongWork.ProtoReflect.Descriptor instead.
 func (*LongWork) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LongWork) GetWhat() string {
@@ -607,7 +692,7 @@ type TreeState struct {
 
 func (x *TreeState) Reset() {
 	*x = TreeState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -619,7 +704,7 @@ func (x *TreeState) String() string {
 func (*TreeState) ProtoMessage() {}
 
 func (x *TreeState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -632,7 +717,7 @@ func (x *TreeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeState.ProtoReflect.Descriptor instead.
 func (*TreeState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *TreeState) GetName() string {
@@ -734,7 +819,7 @@ type HookRun struct {
 
 func (x *HookRun) Reset() {
 	*x = HookRun{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -746,7 +831,7 @@ func (x *HookRun) String() string {
 func (*HookRun) ProtoMessage() {}
 
 func (x *HookRun) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -759,7 +844,7 @@ func (x *HookRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookRun.ProtoReflect.Descriptor instead.
 func (*HookRun) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *HookRun) GetHook() string {
@@ -817,7 +902,7 @@ type TreeHealth struct {
 
 func (x *TreeHealth) Reset() {
 	*x = TreeHealth{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -829,7 +914,7 @@ func (x *TreeHealth) String() string {
 func (*TreeHealth) ProtoMessage() {}
 
 func (x *TreeHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -842,7 +927,7 @@ func (x *TreeHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeHealth.ProtoReflect.Descriptor instead.
 func (*TreeHealth) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TreeHealth) GetBusy() bool {
@@ -885,7 +970,7 @@ type TreeRules struct {
 
 func (x *TreeRules) Reset() {
 	*x = TreeRules{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +982,7 @@ func (x *TreeRules) String() string {
 func (*TreeRules) ProtoMessage() {}
 
 func (x *TreeRules) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +995,7 @@ func (x *TreeRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRules.ProtoReflect.Descriptor instead.
 func (*TreeRules) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TreeRules) GetTree() string {
@@ -951,7 +1036,7 @@ type TargetState struct {
 
 func (x *TargetState) Reset() {
 	*x = TargetState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -963,7 +1048,7 @@ func (x *TargetState) String() string {
 func (*TargetState) ProtoMessage() {}
 
 func (x *TargetState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -976,7 +1061,7 @@ func (x *TargetState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetState.ProtoReflect.Descriptor instead.
 func (*TargetState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TargetState) GetName() string {
@@ -1047,7 +1132,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1059,7 +1144,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1072,7 +1157,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ProposeRequest) GetCommand() *Command {
@@ -1099,7 +1184,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1196,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1209,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ProposeResponse) GetOutcome() *Outcome {
@@ -1150,7 +1235,7 @@ type AppliedRequest struct {
 
 func (x *AppliedRequest) Reset() {
 	*x = AppliedRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1247,7 @@ func (x *AppliedRequest) String() string {
 func (*AppliedRequest) ProtoMessage() {}
 
 func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1260,7 @@ func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedRequest.ProtoReflect.Descriptor instead.
 func (*AppliedRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AppliedRequest) GetRevision() uint64 {
@@ -1194,7 +1279,7 @@ type AppliedResponse struct {
 
 func (x *AppliedResponse) Reset() {
 	*x = AppliedResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1206,7 +1291,7 @@ func (x *AppliedResponse) String() string {
 func (*AppliedResponse) ProtoMessage() {}
 
 func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1219,7 +1304,7 @@ func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedResponse.ProtoReflect.Descriptor instead.
 func (*AppliedResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AppliedResponse) GetApplied() uint64 {
@@ -1238,7 +1323,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1250,7 +1335,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1263,7 +1348,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RenewRequest) GetCsrDer() []byte {
@@ -1283,7 +1368,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1380,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1393,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RenewResponse) GetCertPem() []byte {
@@ -1335,7 +1420,7 @@ type ManifestRequest struct {
 
 func (x *ManifestRequest) Reset() {
 	*x = ManifestRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1432,7 @@ func (x *ManifestRequest) String() string {
 func (*ManifestRequest) ProtoMessage() {}
 
 func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1445,7 @@ func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestRequest.ProtoReflect.Descriptor instead.
 func (*ManifestRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ManifestRequest) GetTree() string {
@@ -1388,7 +1473,7 @@ type ManifestResponse struct {
 
 func (x *ManifestResponse) Reset() {
 	*x = ManifestResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1400,7 +1485,7 @@ func (x *ManifestResponse) String() string {
 func (*ManifestResponse) ProtoMessage() {}
 
 func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1413,7 +1498,7 @@ func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestResponse.ProtoReflect.Descriptor instead.
 func (*ManifestResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ManifestResponse) GetRevision() uint64 {
@@ -1447,7 +1532,7 @@ type ManifestNode struct {
 
 func (x *ManifestNode) Reset() {
 	*x = ManifestNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1544,7 @@ func (x *ManifestNode) String() string {
 func (*ManifestNode) ProtoMessage() {}
 
 func (x *ManifestNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1557,7 @@ func (x *ManifestNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestNode.ProtoReflect.Descriptor instead.
 func (*ManifestNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ManifestNode) GetPath() []byte {
@@ -1499,7 +1584,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1596,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1609,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RemoveMemberRequest) GetId() string {
@@ -1549,7 +1634,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1561,7 +1646,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1574,7 +1659,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 type JoinRequest struct {
@@ -1598,7 +1683,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1695,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +1708,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JoinRequest) GetTokenId() string {
@@ -1734,7 +1819,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +1831,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +1844,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -1836,7 +1921,7 @@ type ChangeRoleRequest struct {
 
 func (x *ChangeRoleRequest) Reset() {
 	*x = ChangeRoleRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1848,7 +1933,7 @@ func (x *ChangeRoleRequest) String() string {
 func (*ChangeRoleRequest) ProtoMessage() {}
 
 func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1861,7 +1946,7 @@ func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ChangeRoleRequest) GetId() string {
@@ -1893,7 +1978,7 @@ type ChangeRoleResponse struct {
 
 func (x *ChangeRoleResponse) Reset() {
 	*x = ChangeRoleResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +1990,7 @@ func (x *ChangeRoleResponse) String() string {
 func (*ChangeRoleResponse) ProtoMessage() {}
 
 func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2003,7 @@ func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleResponse.ProtoReflect.Descriptor instead.
 func (*ChangeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 type TransferRequest struct {
@@ -1930,7 +2015,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1942,7 +2027,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1955,7 +2040,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -1973,7 +2058,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1985,7 +2070,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1998,7 +2083,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 type SeesRequest struct {
@@ -2011,7 +2096,7 @@ type SeesRequest struct {
 
 func (x *SeesRequest) Reset() {
 	*x = SeesRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2023,7 +2108,7 @@ func (x *SeesRequest) String() string {
 func (*SeesRequest) ProtoMessage() {}
 
 func (x *SeesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2036,7 +2121,7 @@ func (x *SeesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesRequest.ProtoReflect.Descriptor instead.
 func (*SeesRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SeesRequest) GetTree() string {
@@ -2064,7 +2149,7 @@ type SeesResponse struct {
 
 func (x *SeesResponse) Reset() {
 	*x = SeesResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +2161,7 @@ func (x *SeesResponse) String() string {
 func (*SeesResponse) ProtoMessage() {}
 
 func (x *SeesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +2174,7 @@ func (x *SeesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesResponse.ProtoReflect.Descriptor instead.
 func (*SeesResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SeesResponse) GetHas() bool {
@@ -2124,7 +2209,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2221,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2234,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WhyRequest) GetTree() string {
@@ -2176,7 +2261,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2188,7 +2273,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2201,7 +2286,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WhyResponse) GetJson() []byte {
@@ -2221,7 +2306,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2233,7 +2318,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2246,7 +2331,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FollowRequest) GetPlace() *FollowPlace {
@@ -2277,7 +2362,7 @@ type FollowPlace struct {
 
 func (x *FollowPlace) Reset() {
 	*x = FollowPlace{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2374,7 @@ func (x *FollowPlace) String() string {
 func (*FollowPlace) ProtoMessage() {}
 
 func (x *FollowPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2387,7 @@ func (x *FollowPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPlace.ProtoReflect.Descriptor instead.
 func (*FollowPlace) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FollowPlace) GetApplied() uint64 {
@@ -2356,7 +2441,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2453,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2466,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FollowResponse) GetPulse() *FollowPulse {
@@ -2454,7 +2539,7 @@ type FollowPulse struct {
 
 func (x *FollowPulse) Reset() {
 	*x = FollowPulse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2551,7 @@ func (x *FollowPulse) String() string {
 func (*FollowPulse) ProtoMessage() {}
 
 func (x *FollowPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2564,7 @@ func (x *FollowPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPulse.ProtoReflect.Descriptor instead.
 func (*FollowPulse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FollowPulse) GetLeader() string {
@@ -2528,7 +2613,7 @@ type FollowRedirect struct {
 
 func (x *FollowRedirect) Reset() {
 	*x = FollowRedirect{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2540,7 +2625,7 @@ func (x *FollowRedirect) String() string {
 func (*FollowRedirect) ProtoMessage() {}
 
 func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2553,7 +2638,7 @@ func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRedirect.ProtoReflect.Descriptor instead.
 func (*FollowRedirect) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FollowRedirect) GetWhy() FollowRedirect_Why {
@@ -2585,7 +2670,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2597,7 +2682,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2610,7 +2695,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -2670,7 +2755,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2682,7 +2767,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2695,7 +2780,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -2753,7 +2838,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\x92\x06\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xc2\x06\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -2786,7 +2871,17 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\tno_quorum\x18Z \x01(\bR\bnoQuorum\x12\x14\n" +
 	"\x05stuck\x18[ \x03(\tR\x05stuck\x12\x1a\n" +
 	"\bupstream\x18d \x01(\tR\bupstream\x12)\n" +
-	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\"\xc4\x02\n" +
+	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12.\n" +
+	"\x05check\x18\x8c\x01 \x01(\v2\x17.gatesync.v1.StateCheckR\x05check\"\x92\x01\n" +
+	"\n" +
+	"StateCheck\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\x12\x1a\n" +
+	"\bdisputes\x18\x03 \x01(\bR\bdisputes\x12\x1a\n" +
+	"\bdiverged\x18\x04 \x01(\tR\bdiverged\x12\x1e\n" +
+	"\n" +
+	"rebuilding\x18\x05 \x01(\bR\n" +
+	"rebuilding\"\xc4\x02\n" +
 	"\bLongWork\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x19\n" +
@@ -3003,109 +3098,111 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),      // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),         // 1: gatesync.v1.HelloRequest
 	(*HelloResponse)(nil),        // 2: gatesync.v1.HelloResponse
 	(*NodeState)(nil),            // 3: gatesync.v1.NodeState
-	(*LongWork)(nil),             // 4: gatesync.v1.LongWork
-	(*TreeState)(nil),            // 5: gatesync.v1.TreeState
-	(*HookRun)(nil),              // 6: gatesync.v1.HookRun
-	(*TreeHealth)(nil),           // 7: gatesync.v1.TreeHealth
-	(*TreeRules)(nil),            // 8: gatesync.v1.TreeRules
-	(*TargetState)(nil),          // 9: gatesync.v1.TargetState
-	(*ProposeRequest)(nil),       // 10: gatesync.v1.ProposeRequest
-	(*ProposeResponse)(nil),      // 11: gatesync.v1.ProposeResponse
-	(*AppliedRequest)(nil),       // 12: gatesync.v1.AppliedRequest
-	(*AppliedResponse)(nil),      // 13: gatesync.v1.AppliedResponse
-	(*RenewRequest)(nil),         // 14: gatesync.v1.RenewRequest
-	(*RenewResponse)(nil),        // 15: gatesync.v1.RenewResponse
-	(*ManifestRequest)(nil),      // 16: gatesync.v1.ManifestRequest
-	(*ManifestResponse)(nil),     // 17: gatesync.v1.ManifestResponse
-	(*ManifestNode)(nil),         // 18: gatesync.v1.ManifestNode
-	(*RemoveMemberRequest)(nil),  // 19: gatesync.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil), // 20: gatesync.v1.RemoveMemberResponse
-	(*JoinRequest)(nil),          // 21: gatesync.v1.JoinRequest
-	(*JoinResponse)(nil),         // 22: gatesync.v1.JoinResponse
-	(*ChangeRoleRequest)(nil),    // 23: gatesync.v1.ChangeRoleRequest
-	(*ChangeRoleResponse)(nil),   // 24: gatesync.v1.ChangeRoleResponse
-	(*TransferRequest)(nil),      // 25: gatesync.v1.TransferRequest
-	(*TransferResponse)(nil),     // 26: gatesync.v1.TransferResponse
-	(*SeesRequest)(nil),          // 27: gatesync.v1.SeesRequest
-	(*SeesResponse)(nil),         // 28: gatesync.v1.SeesResponse
-	(*WhyRequest)(nil),           // 29: gatesync.v1.WhyRequest
-	(*WhyResponse)(nil),          // 30: gatesync.v1.WhyResponse
-	(*FollowRequest)(nil),        // 31: gatesync.v1.FollowRequest
-	(*FollowPlace)(nil),          // 32: gatesync.v1.FollowPlace
-	(*FollowResponse)(nil),       // 33: gatesync.v1.FollowResponse
-	(*FollowPulse)(nil),          // 34: gatesync.v1.FollowPulse
-	(*FollowRedirect)(nil),       // 35: gatesync.v1.FollowRedirect
-	(*LogEntry)(nil),             // 36: gatesync.v1.LogEntry
-	(*FollowSnapshot)(nil),       // 37: gatesync.v1.FollowSnapshot
-	(*Member)(nil),               // 38: gatesync.v1.Member
-	(*Command)(nil),              // 39: gatesync.v1.Command
-	(*Outcome)(nil),              // 40: gatesync.v1.Outcome
-	(*PutTree)(nil),              // 41: gatesync.v1.PutTree
-	(*Node)(nil),                 // 42: gatesync.v1.Node
+	(*StateCheck)(nil),           // 4: gatesync.v1.StateCheck
+	(*LongWork)(nil),             // 5: gatesync.v1.LongWork
+	(*TreeState)(nil),            // 6: gatesync.v1.TreeState
+	(*HookRun)(nil),              // 7: gatesync.v1.HookRun
+	(*TreeHealth)(nil),           // 8: gatesync.v1.TreeHealth
+	(*TreeRules)(nil),            // 9: gatesync.v1.TreeRules
+	(*TargetState)(nil),          // 10: gatesync.v1.TargetState
+	(*ProposeRequest)(nil),       // 11: gatesync.v1.ProposeRequest
+	(*ProposeResponse)(nil),      // 12: gatesync.v1.ProposeResponse
+	(*AppliedRequest)(nil),       // 13: gatesync.v1.AppliedRequest
+	(*AppliedResponse)(nil),      // 14: gatesync.v1.AppliedResponse
+	(*RenewRequest)(nil),         // 15: gatesync.v1.RenewRequest
+	(*RenewResponse)(nil),        // 16: gatesync.v1.RenewResponse
+	(*ManifestRequest)(nil),      // 17: gatesync.v1.ManifestRequest
+	(*ManifestResponse)(nil),     // 18: gatesync.v1.ManifestResponse
+	(*ManifestNode)(nil),         // 19: gatesync.v1.ManifestNode
+	(*RemoveMemberRequest)(nil),  // 20: gatesync.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil), // 21: gatesync.v1.RemoveMemberResponse
+	(*JoinRequest)(nil),          // 22: gatesync.v1.JoinRequest
+	(*JoinResponse)(nil),         // 23: gatesync.v1.JoinResponse
+	(*ChangeRoleRequest)(nil),    // 24: gatesync.v1.ChangeRoleRequest
+	(*ChangeRoleResponse)(nil),   // 25: gatesync.v1.ChangeRoleResponse
+	(*TransferRequest)(nil),      // 26: gatesync.v1.TransferRequest
+	(*TransferResponse)(nil),     // 27: gatesync.v1.TransferResponse
+	(*SeesRequest)(nil),          // 28: gatesync.v1.SeesRequest
+	(*SeesResponse)(nil),         // 29: gatesync.v1.SeesResponse
+	(*WhyRequest)(nil),           // 30: gatesync.v1.WhyRequest
+	(*WhyResponse)(nil),          // 31: gatesync.v1.WhyResponse
+	(*FollowRequest)(nil),        // 32: gatesync.v1.FollowRequest
+	(*FollowPlace)(nil),          // 33: gatesync.v1.FollowPlace
+	(*FollowResponse)(nil),       // 34: gatesync.v1.FollowResponse
+	(*FollowPulse)(nil),          // 35: gatesync.v1.FollowPulse
+	(*FollowRedirect)(nil),       // 36: gatesync.v1.FollowRedirect
+	(*LogEntry)(nil),             // 37: gatesync.v1.LogEntry
+	(*FollowSnapshot)(nil),       // 38: gatesync.v1.FollowSnapshot
+	(*Member)(nil),               // 39: gatesync.v1.Member
+	(*Command)(nil),              // 40: gatesync.v1.Command
+	(*Outcome)(nil),              // 41: gatesync.v1.Outcome
+	(*PutTree)(nil),              // 42: gatesync.v1.PutTree
+	(*Node)(nil),                 // 43: gatesync.v1.Node
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	38, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	39, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	38, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	39, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
-	5,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
-	9,  // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
-	4,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
-	8,  // 9: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
-	6,  // 10: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
-	7,  // 11: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
-	39, // 12: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	40, // 13: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
-	18, // 14: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	41, // 15: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	42, // 16: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	38, // 17: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	41, // 18: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	8,  // 19: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	32, // 20: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	34, // 21: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	36, // 22: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	37, // 23: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	35, // 24: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 25: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	38, // 26: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 27: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	10, // 28: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	12, // 29: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	14, // 30: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	16, // 31: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	19, // 32: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	23, // 33: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	25, // 34: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	27, // 35: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	29, // 36: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	21, // 37: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	31, // 38: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 39: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	11, // 40: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	13, // 41: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	15, // 42: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	17, // 43: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	20, // 44: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	24, // 45: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	26, // 46: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	28, // 47: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	30, // 48: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	22, // 49: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	33, // 50: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	39, // [39:51] is the sub-list for method output_type
-	27, // [27:39] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	6,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
+	10, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
+	5,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
+	4,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
+	9,  // 10: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
+	7,  // 11: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
+	8,  // 12: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
+	40, // 13: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	41, // 14: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	19, // 15: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	42, // 16: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	43, // 17: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	39, // 18: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	42, // 19: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	9,  // 20: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	33, // 21: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	35, // 22: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	37, // 23: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	38, // 24: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	36, // 25: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 26: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	39, // 27: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 28: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	11, // 29: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	13, // 30: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	15, // 31: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	17, // 32: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	20, // 33: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	24, // 34: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	26, // 35: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	28, // 36: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	30, // 37: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	22, // 38: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	32, // 39: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 40: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	12, // 41: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	14, // 42: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	16, // 43: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	18, // 44: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	21, // 45: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	25, // 46: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	27, // 47: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	29, // 48: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	31, // 49: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	23, // 50: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	34, // 51: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	40, // [40:52] is the sub-list for method output_type
+	28, // [28:40] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -3121,7 +3218,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
