@@ -10,6 +10,8 @@ export CGO_ENABLED := 0
 GOBUILD     := go build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 PROGRAM     ?= bin/gatesync
 TOOLS       := $(CURDIR)/.tools
+# The commit of the last release. integration/release_test.go lists all releases.
+RELEASE     := 67e5da0caaa46e1c39a00c064fe0d926fa20147d
 # The race detector needs a C compiler. Without one, the same tests run without it.
 RACETEST    := $(if $(shell command -v gcc cc),CGO_ENABLED=1 go test -race,go test) -json -vet=off
 # How many packages, or tests with real processes, run at once. They mostly wait, so this number keeps two cores busy.
@@ -35,7 +37,7 @@ IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integrat
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL))$$')
 
-.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways fuzz soak soak-steps soak-sim soak-fuzz soak-procs bench-nfs check tidy fmt vet staticcheck lint proto-check vuln reproducible proto bench bench-smoke tools clean
+.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways fuzz soak soak-steps soak-sim soak-fuzz soak-procs bench-nfs check tidy fmt vet staticcheck lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -127,7 +129,7 @@ bench-smoke: build ## the same with small trees in two minutes, compared with th
 bench-nfs: ## the figures of a shared mount, in a guest kernel; GATESYNC_LONG=1 for 20,000 files
 	GATESYNC_NFS_MUST=1 go test -v -count=1 -timeout 30m -run '^$$' -bench . $(TESTFLAGS) ./integration/nfs
 
-check: tidy fmt vet staticcheck lint proto-check reproducible vuln ## all checks of the source
+check: tidy fmt vet staticcheck lint apidiff proto-check reproducible vuln ## all checks of the source
 
 tidy:
 	go mod tidy -diff
@@ -146,6 +148,9 @@ staticcheck: tools
 
 lint: ## the house rules: layers, doc.go, length of files
 	go -C tools run ./lint $(CURDIR)
+
+apidiff: tools ## the exported Go API of the last release still works
+	@tools/apicheck $(TOOLS) $(RELEASE)
 
 proto: tools ## generate the protobuf code anew
 	PATH=$(TOOLS):$$PATH protoc -I proto --go_out=. --go_opt=module=github.com/gatesync/gatesync \
