@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -22,8 +23,9 @@ type Gateways struct {
 	Now     func() time.Time
 }
 
-// Of returns the members whose tree takes changes, for a rollout. A member counts as silent from
-// since on at the earliest.
+// Of returns the members that take part in a rollout. A member that may have a part of the change
+// stays among them when it is held, stops or no longer reports the tree, so that no other member
+// takes its place. A member counts as silent from since on at the earliest.
 func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Gateway) {
 	for _, m := range g.Members() {
 		of := Gateway{ID: string(m.ID), Name: m.Name, Alive: true, Said: g.Now()}
@@ -33,28 +35,39 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 		} else {
 			h, alive := g.Peers.Last(m.ID)
 			states, of.Alive, of.Said = h.State.GetTrees(), alive && !h.State.GetVisit(), h.At
-			of.Lost = !alive && g.Now().Sub(silentSince(h.At, since)) > max(lostAfter, r.Rules.HealthFor)
-			if h.State == nil && !m.Witness && r.Reached(of.ID) {
-				all = append(all, of) // it has not answered this node yet
-				continue
-			}
+			of.Lost = !alive && g.Now().Sub(silentSince(h.At, since)) > lostTimeout(r)
 		}
-		for _, t := range states {
-			if t.GetName() == tree && !t.GetHealth().GetHeld() && !(t.GetUnfit() && t.GetHeld() > 0) {
-				of.judge(t, uint64(r.Newest))
-				all = append(all, of)
-			}
+		i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == tree })
+		switch {
+		case i >= 0 && of.judge(states[i], r):
+			all = append(all, of)
+		case i < 0 && !m.Witness && r.UpTo(of.ID) > r.Base:
+			of.Alive = false
+			all = append(all, of)
 		}
 	}
 	return all
 }
 
-// judge notes whether a tree has a revision, and its gateway is healthy with it.
-func (g *Gateway) judge(t *pb.TreeState, rev uint64) {
+// lostTimeout returns how long a member that has a change may be silent before the rollout fails.
+func lostTimeout(r manifest.Rollout) time.Duration { return max(lostAfter, r.Rules.HealthFor) }
+
+// judge notes how a gateway is with the newest revision that it may take, and reports whether it
+// takes part in the rollout. A held gateway does not if it has nothing of the change, or if it is
+// healthy with an earlier part of it.
+func (g *Gateway) judge(t *pb.TreeState, r manifest.Rollout) (takesPart bool) {
 	h := t.GetHealth()
-	ended := t.GetApplied() >= rev && !h.GetBusy()
-	if ended || h.GetRefused() >= rev {
+	g.placed, g.healthy = manifest.Revision(t.GetApplied()), manifest.Revision(t.GetApplied())
+	g.Held = h.GetHeld() || t.GetUnfit() && t.GetHeld() > 0
+	rev := r.UpTo(g.ID)
+	if g.Held {
+		rev = min(rev, g.placed)
+	}
+	ended := g.placed >= rev && !h.GetBusy()
+	failed := slices.ContainsFunc(t.GetHooks(), func(run *pb.HookRun) bool { return !run.GetOk() && run.GetRevision() >= uint64(rev) })
+	if ended || failed || h.GetRefused() >= uint64(rev) {
 		g.Failed = h.GetFailed()
 	}
 	g.Healthy = ended && g.Failed == ""
+	return !g.Held || rev > r.Base && (rev >= r.Newest || !g.Healthy)
 }

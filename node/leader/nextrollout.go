@@ -13,14 +13,19 @@ import (
 // Gateway is what the leader knows about a tree of a member, for a rollout.
 type Gateway struct {
 	ID, Name string
-	// Alive: the member has answered a moment ago. Lost: it has not answered for long.
+	// Alive: the member has reported the tree a moment ago. Lost: it has not done so for long.
 	Alive, Lost bool
-	// Healthy: it has the newest revision, and its hooks have ended well. Failed says why they
-	// have not.
+	// Healthy: it has the newest revision that it may take, and its hooks have succeeded. Failed
+	// says why they have failed.
 	Healthy bool
 	Failed  string
 	// Said is when it last said so. News of an observer takes some seconds.
 	Said time.Time
+	// Held: the tree takes no newer revisions, because of a hold or a lost root.
+	Held bool
+
+	placed  manifest.Revision // the revision of its files; 0 if it is not known
+	healthy manifest.Revision // the last revision with which it was healthy; placed if it is not known
 }
 
 // RolloutStep is a decision about a rollout. Action is 0 if there is nothing to do.
@@ -31,54 +36,60 @@ type RolloutStep struct {
 	Proven bool // the gateways were healthy with the newest revision for long enough
 }
 
-// NextRollout returns the next step of a rollout. gateways are the members whose tree takes
-// changes, and well is for how long those that have the newest revision have been healthy.
+// NextRollout returns the next step of a rollout. gateways are the members that take part in it,
+// and well is for how long those that have the newest revision have been healthy.
 //
 // The change goes first to the canaries, and then to the others step by step. Each step waits
-// until all that have it have been healthy for long enough. Members that are away are left out,
-// and take everything when they return after the end.
+// until all that have it have been healthy for long enough. Members that are away and have no part
+// of the change are left out. They take everything when they return after the end.
 func NextRollout(r manifest.Rollout, gateways []Gateway, well time.Duration) RolloutStep {
 	if r.State != manifest.RolloutRunning {
 		return RolloutStep{}
 	}
-	var next []Gateway
+	var waiting []Gateway
 	have := 0
 	for _, g := range gateways {
+		reached, tried := r.Reached(g.ID), r.UpTo(g.ID) > r.Base
 		switch {
-		case !r.Reached(g.ID):
-			if g.Alive {
-				next = append(next, g)
-			}
-			continue
-		case g.Failed != "":
+		case g.Failed != "" && (reached || tried && g.Held): // on other nodes the newest revision may be the repair
 			return failure(r, g.Name+": "+g.Failed)
-		case g.Lost:
+		case g.Lost && tried:
 			return failure(r, g.Name+" got the change and does not answer any more")
+		case reached:
+			have++
+		case tried || g.Alive:
+			waiting = append(waiting, g)
 		}
-		have++
 	}
-	// Those that have a part of the changes already come first, then by name.
-	slices.SortFunc(next, func(a, b Gateway) int {
-		return cmp.Or(cmp.Compare(r.UpTo(b.ID), r.UpTo(a.ID)), cmp.Compare(a.Name, b.Name))
-	})
-	release := func(count int) RolloutStep {
-		step := RolloutStep{Action: machine.RolloutRelease}
-		for _, g := range next[:min(count, len(next))] {
-			step.Nodes = append(step.Nodes, g.ID)
-		}
-		return step
-	}
+	next := nextInLine(r, waiting)
 	switch missing := r.Rules.Canary - have; {
 	case missing > 0 && len(next) > 0:
-		return release(missing)
+		return RolloutStep{Action: machine.RolloutRelease, Nodes: next[:min(missing, len(next))]}
 	case have == 0 || !allWell(r, gateways) || well < r.Rules.HealthFor:
 		return RolloutStep{}
-	case len(next) == 0:
+	case len(waiting) == 0:
 		return RolloutStep{Action: machine.RolloutFinish}
+	case len(next) == 0:
+		return RolloutStep{}
 	}
-	step := release(r.Rules.Step(have + len(next)))
-	step.Proven = true
-	return step
+	return RolloutStep{Action: machine.RolloutRelease, Nodes: next[:min(r.Rules.Step(have+len(waiting)), len(next))], Proven: true}
+}
+
+// nextInLine returns the ids of the waiting gateways that can get the newest revision now, sorted by
+// name. Only those with the largest part of the change qualify, because that part must not reach a
+// further gateway before they were healthy with it.
+func nextInLine(r manifest.Rollout, waiting []Gateway) (ids []string) {
+	largest := r.Base
+	for _, g := range waiting {
+		largest = max(largest, r.UpTo(g.ID))
+	}
+	slices.SortFunc(waiting, func(a, b Gateway) int { return cmp.Compare(a.Name, b.Name) })
+	for _, g := range waiting {
+		if r.UpTo(g.ID) == largest && g.Alive && !g.Held {
+			ids = append(ids, g.ID)
+		}
+	}
+	return ids
 }
 
 // allWell reports whether all gateways that have the newest revision are healthy.

@@ -18,8 +18,8 @@ import (
 const secureWithin = 30 * time.Second
 
 // RolloutControl releases changes step by step, and takes them back when a gateway fails. What
-// it has decided is in the log. A change of leaders only loses for how long the gateways have
-// been healthy.
+// it has decided is in the log. It runs on every node, so that a new leader knows how the
+// gateways were. A new leader only counts the time of health from the beginning.
 type RolloutControl struct {
 	Self     cluster.NodeID
 	Log      rolloutLog
@@ -31,13 +31,7 @@ type RolloutControl struct {
 	Logger *slog.Logger
 	Now    func() time.Time
 
-	well map[string]wellSince // by tree
-}
-
-// wellSince says since when all gateways that have a change have been healthy.
-type wellSince struct {
-	epoch uint64 // of the rollout
-	at    time.Time
+	trials map[string]*trial // by tree
 }
 
 // rolloutLog is what RolloutControl needs of the log.
@@ -52,69 +46,108 @@ type rolloutLog interface {
 
 // Run works until ctx ends.
 func (c *RolloutControl) Run(ctx context.Context) error {
-	return eachTerm(ctx, c.Self, c.Log, c.Now, c.step)
+	return eachTerm(ctx, c.Self, c.Log, c.Now, c.Step)
 }
 
-// step takes the next step of each rollout.
-func (c *RolloutControl) step(ctx context.Context, since time.Time) {
-	if since.IsZero() {
-		c.well = nil
-		return
-	}
-	well := map[string]wellSince{}
-	for _, t := range c.Log.Trees() {
-		v, _ := c.Log.View(t.Name)
+// Step looks at each rollout, and takes its next step if this node leads. since is when this node
+// began to lead, or zero. Step must not run at the same time as Run or another Step.
+func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
+	trials := map[string]*trial{}
+	for _, tree := range c.Log.Trees() {
+		v, _ := c.Log.View(tree.Name)
 		if v.Rollout == nil {
 			continue
 		}
-		r := *v.Rollout
-		gateways := c.Gateways.Of(t.Name, r, since)
-		w := c.well[t.Name]
-		if w.epoch != r.Epoch || !allWell(r, gateways) {
-			w = wellSince{r.Epoch, c.Now()}
+		r, t := *v.Rollout, c.trials[tree.Name]
+		if t == nil || t.base != r.Base {
+			t = newTrial(tree.Name, r.Base)
 		}
-		well[t.Name] = w
-		next := NextRollout(r, gateways, wellFor(r, gateways, w.at, c.Now()))
-		if next.Action == machine.RolloutReturn {
-			was, err := c.before(v)
-			if err != nil {
-				c.Logger.Warn("the files from before a rollout are not known", "tree", t.Name, "err", err)
-				continue
-			}
-			next = next.Spare(v, was)
-		}
-		cmd := &pb.SteerRollout{Tree: t.Name, Epoch: r.Epoch, Action: uint32(next.Action), Nodes: next.Nodes, Why: next.Why, Node: string(c.Self), Proven: next.Proven}
-		var err error
+		trials[tree.Name] = t
+		commits, _ := c.Log.Since(tree.Name, t.read) // the history is not trimmed behind a rollout
+		t.note(commits, r.Newest)
+		gateways := t.observe(r, c.Log.Members(), c.Gateways.Of(tree.Name, r, since), since, c.Now())
 		switch {
+		case since.IsZero():
 		case r.State == manifest.RolloutReturning:
-			cmd.Action, cmd.Why = uint32(machine.RolloutRevert), r.Why
-			cmd.Receipts, err = c.secure(ctx, v)
-		case next.Action == 0:
-			continue
+			c.tell(v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why}, c.takeBack(ctx, v))
+		default:
+			c.advance(ctx, v, t.next(r, gateways, c.Now()))
 		}
-		if err == nil {
-			err = commit(ctx, c.Log, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: cmd}})
-		}
-		c.tell(t.Name, r, machine.RolloutAction(cmd.GetAction()), cmd, err)
 	}
-	c.well = well
+	c.trials = trials
+}
+
+// advance commits a step, if there is one.
+func (c *RolloutControl) advance(ctx context.Context, v manifest.View, step RolloutStep) {
+	if step.Action == machine.RolloutReturn {
+		was, err := c.before(v)
+		if err != nil {
+			c.Logger.Warn("the files from before a rollout are not known", "tree", v.Tree, "err", err)
+			return
+		}
+		step = step.Spare(v, was)
+	}
+	if step.Action != 0 {
+		c.tell(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
+	}
+}
+
+// takeBack reverts the revisions that have failed. If the rollout goes on with earlier ones, it
+// marks the result as proven at once, because the state machine forgets that they were.
+func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View) error {
+	r := v.Rollout
+	was, err := c.before(v)
+	if err != nil {
+		return err
+	}
+	changes := v.WayBack(was, 0)
+	receipts, err := c.secure(ctx, v, changes)
+	if err != nil {
+		return err
+	}
+	step, goesOn := RolloutStep{Action: machine.RolloutRevert, Why: r.Why}, r.BackTo() > r.Base
+	if goesOn && len(changes) == 0 { // a revert would forget the proven revision and leave no commit that shows it
+		step = RolloutStep{Action: machine.RolloutResume}
+	}
+	if err := c.steer(ctx, v.Tree, r.Epoch, step, receipts); err != nil || !goesOn {
+		return err
+	}
+	mark := RolloutStep{Action: machine.RolloutRelease, Proven: true}
+	for _, n := range r.Nodes {
+		if n.UpTo >= r.BackTo() {
+			mark.Nodes = append(mark.Nodes, n.Node)
+		}
+	}
+	if err := c.steer(ctx, v.Tree, r.Epoch+1, mark, nil); err != nil { // the next Step tries again
+		c.Logger.Debug("the files that remain of a rollout are not marked as proven yet", "tree", v.Tree, "err", err)
+	}
+	return nil
+}
+
+// steer commits a decision about an epoch of a rollout.
+func (c *RolloutControl) steer(ctx context.Context, tree string, epoch uint64, step RolloutStep, receipts []*pb.Receipt) error {
+	return commit(ctx, c.Log, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
+		Tree: tree, Epoch: epoch, Node: string(c.Self), Receipts: receipts,
+		Action: uint32(step.Action), Nodes: step.Nodes, Why: step.Why, Proven: step.Proven,
+	}}})
 }
 
 // tell logs a step.
-func (c *RolloutControl) tell(tree string, r manifest.Rollout, did machine.RolloutAction, cmd *pb.SteerRollout, err error) {
-	switch {
+func (c *RolloutControl) tell(v manifest.View, step RolloutStep, err error) {
+	logger := c.Logger.With("tree", v.Tree, "what", v.Rollout.Doubted())
+	switch did := step.Action; {
 	case err != nil && did == machine.RolloutRevert:
-		c.Logger.Warn("a change cannot be taken back yet", "tree", tree, "what", r.Doubted(), "err", err)
+		logger.Warn("a change cannot be taken back yet", "err", err)
 	case err != nil:
-		c.Logger.Debug("a rollout cannot go on now", "tree", tree, "err", err)
+		logger.Debug("a rollout cannot go on now", "err", err)
 	case did == machine.RolloutRelease:
-		c.Logger.Info("a rollout goes on", "tree", tree, "what", r.Doubted(), "to", cmd.GetNodes())
+		logger.Info("a rollout goes on", "to", step.Nodes)
 	case did == machine.RolloutFinish:
-		c.Logger.Info("a rollout has reached all nodes", "tree", tree, "what", r.Doubted())
+		logger.Info("a rollout has reached all nodes")
 	case did == machine.RolloutRevert:
-		c.Logger.Warn("a change was taken back on all nodes", "tree", tree, "what", r.Doubted(), "why", cmd.GetWhy())
+		logger.Warn("a change was taken back on all nodes", "why", step.Why)
 	default:
-		c.Logger.Warn("a rollout has failed", "tree", tree, "what", r.Doubted(), "why", cmd.GetWhy())
+		logger.Warn("a rollout has failed", "why", step.Why)
 	}
 }
 
@@ -128,16 +161,11 @@ func (c *RolloutControl) before(v manifest.View) (*manifest.Manifest, error) {
 	return v.Before(to, commits).Manifest, nil
 }
 
-// secure makes sure that a majority has the content from before a rollout, and returns the
-// receipts for it.
-func (c *RolloutControl) secure(ctx context.Context, v manifest.View) ([]*pb.Receipt, error) {
+// secure makes sure that a majority has the content of the changes that take a rollout back, and
+// returns the receipts for it.
+func (c *RolloutControl) secure(ctx context.Context, v manifest.View, changes []manifest.Change) ([]*pb.Receipt, error) {
 	ctx, cancel := context.WithTimeout(ctx, secureWithin)
 	defer cancel()
-	was, err := c.before(v)
-	if err != nil {
-		return nil, err
-	}
-	changes := v.WayBack(was, 0)
 	var all, missing []manifest.BlobRef
 	for _, ch := range changes {
 		if !ch.New.HasContent() {

@@ -27,10 +27,12 @@ type rolloutBed struct {
 	seq   uint64
 	sick  map[string]string // why the gateways of these members fail
 	away  map[string]bool
+	says  map[string][]*pb.TreeState // what these members report instead of the usual
 }
 
 func newRolloutBed(t *testing.T) *rolloutBed {
 	b := &rolloutBed{t: t, at: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine()}, sick: map[string]string{}, away: map[string]bool{}}
+	b.says = map[string][]*pb.TreeState{}
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{
@@ -60,6 +62,9 @@ func (b *rolloutBed) lead(id cluster.NodeID) {
 }
 
 func (b *rolloutBed) state(id string) []*pb.TreeState {
+	if states, ok := b.says[id]; ok {
+		return states
+	}
 	v, _ := b.log.View("site")
 	s := &pb.TreeState{Name: "site", Applied: uint64(v.ReleasedTo(id)), Health: &pb.TreeHealth{}}
 	if v.Rollout.Reached(id) && v.Rollout != nil {
@@ -93,7 +98,7 @@ func (b *rolloutBed) run(seconds int) string {
 				}
 			}
 		}
-		b.step(context.Background(), b.since)
+		b.Step(context.Background(), b.since)
 	}
 	v, _ := b.log.View("site")
 	var have []string

@@ -1,0 +1,161 @@
+package leader
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// trial is what a node knows about one rollout in addition to the state in the log: a summary of
+// its commits, and how its gateways were. It reads no clock, disk or network.
+type trial struct {
+	tree string
+	base manifest.Revision
+
+	read     manifest.Revision            // the commits are summarized up to here
+	reverts  []revert                     // oldest first
+	authored map[string]manifest.Revision // the newest revision that each node has made
+
+	seen    map[string]sighting // the members that may have a part of the change, by id
+	removed map[string]sighting // former members that were not known to be healthy with it, by id
+
+	epoch     uint64    // of the rollout, at the last look as the leader
+	wellSince time.Time // since when all gateways with the newest revision are healthy
+}
+
+// revert is a revision that gave the tree the files of a proven one again.
+type revert struct{ revision, backTo manifest.Revision }
+
+// sighting is how a gateway was when it was last looked at.
+type sighting struct {
+	name  string
+	upTo  manifest.Revision // the newest revision that it could take
+	well  bool
+	alive time.Time // when it last reported the tree
+}
+
+func newTrial(tree string, base manifest.Revision) *trial {
+	return &trial{tree: tree, base: base, read: base, authored: map[string]manifest.Revision{}, removed: map[string]sighting{}}
+}
+
+// note adds the commits up to newest to the summary.
+func (t *trial) note(commits []manifest.Commit, newest manifest.Revision) {
+	for _, c := range commits {
+		switch {
+		case c.Revision > newest:
+			return
+		case c.TakesBack != 0:
+			t.reverts = append(t.reverts, revert{revision: c.Revision, backTo: c.TakesBack - 1})
+		default:
+			t.authored[c.ID.Node] = c.Revision
+		}
+		t.read = c.Revision
+	}
+}
+
+// revertOf returns the revert that took a revision back, and reports whether there is one.
+func (t *trial) revertOf(rev manifest.Revision) (revert, bool) {
+	for _, r := range t.reverts {
+		if r.backTo < rev && rev < r.revision {
+			return r, true
+		}
+	}
+	return revert{}, false
+}
+
+// proven returns the newest revision whose files have passed a step, or the base.
+func (t *trial) proven(r manifest.Rollout) manifest.Revision {
+	rev := max(r.Base, r.Proven)
+	if len(t.reverts) > 0 {
+		rev = max(rev, t.reverts[len(t.reverts)-1].revision)
+	}
+	return rev
+}
+
+// observe notes how the gateways are, and returns those that decide about the rollout. since is
+// when this node began to lead, or zero.
+func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways []Gateway, since, now time.Time) []Gateway {
+	gateways = slices.DeleteFunc(gateways, t.stranded)
+	seen := map[string]sighting{}
+	for i, g := range gateways {
+		if r.UpTo(g.ID) <= r.Base {
+			continue
+		}
+		s := sighting{name: g.Name, upTo: r.UpTo(g.ID), well: g.Alive && g.Healthy, alive: now}
+		if last, ok := t.seen[g.ID]; ok && !g.Alive {
+			s.alive = last.alive
+		}
+		seen[g.ID] = s
+		gateways[i].Lost = g.Lost || now.Sub(silentSince(s.alive, since)) > lostTimeout(r)
+	}
+	t.noteRemovals(r, members)
+	t.seen = seen
+	if since.IsZero() || t.epoch != r.Epoch || t.wellSince.Before(since) || !allWell(r, gateways) {
+		t.epoch, t.wellSince = r.Epoch, now
+	}
+	return gateways
+}
+
+// stranded reports whether a gateway is held or silent with a revision that was taken back, and was
+// healthy with the files before it. Its state says nothing about what remains of the rollout.
+func (t *trial) stranded(g Gateway) bool {
+	if g.Alive && !g.Held {
+		return false
+	}
+	r, ok := t.revertOf(max(g.placed, t.authored[g.ID]))
+	return ok && (g.placed == 0 || g.healthy >= r.backTo)
+}
+
+// noteRemovals remembers the gateways that left the cluster without a known good health, because
+// the state machine forgets them.
+func (t *trial) noteRemovals(r manifest.Rollout, members []cluster.Member) {
+	isMember := func(id string) bool {
+		return slices.ContainsFunc(members, func(m cluster.Member) bool { return string(m.ID) == id })
+	}
+	if r.State == manifest.RolloutPaused { // a person decides
+		clear(t.removed)
+		return
+	}
+	for id, s := range t.seen {
+		if !s.well && !isMember(id) {
+			t.removed[id] = s
+		}
+	}
+	// The log alone shows it for an author whose revision no other member has got.
+	for id, rev := range t.authored {
+		_, known := t.removed[id]
+		spread := slices.ContainsFunc(r.Nodes, func(n manifest.ReleasedNode) bool { return n.UpTo >= rev })
+		if !known && !spread && rev > t.proven(r) && !isMember(id) {
+			t.removed[id] = sighting{name: "node " + id, upTo: rev}
+		}
+	}
+	maps.DeleteFunc(t.removed, func(_ string, s sighting) bool {
+		_, takenBack := t.revertOf(s.upTo)
+		return takenBack
+	})
+}
+
+// next returns the next step of a rollout that is not being taken back.
+func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) RolloutStep {
+	proven := t.proven(r)
+	if proven == r.Newest && r.Proven != proven {
+		return RolloutStep{Action: machine.RolloutRelease, Proven: true, Why: r.Why}
+	}
+	step := NextRollout(r, gateways, wellFor(r, gateways, t.wellSince, now))
+	if len(t.removed) > 0 && r.State == manifest.RolloutRunning {
+		first := slices.Min(slices.Collect(maps.Keys(t.removed)))
+		step = failure(r, t.removed[first].name+" got the change and was removed before it had proved healthy")
+	}
+	if step.Action == machine.RolloutReturn && proven < r.Newest && r.BackTo() < proven {
+		// An edit came between a revert and its mark. The state machine would go back to the base.
+		step.Action = machine.RolloutPause
+		step.Why += fmt.Sprintf("; taking it back would also undo changes that have passed: to keep them, run "+
+			"`gatesync rollback --tree %s %d` and then `gatesync rollout resume`", t.tree, proven)
+	}
+	return step
+}
