@@ -240,6 +240,7 @@ func clean(s *pb.NodeState) {
 		cleanRules(t.GetRules())
 		cleanHooks(t)
 	}
+	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
 	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
 	cleanTargets(s)
 }

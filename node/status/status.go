@@ -52,6 +52,9 @@ type Status struct {
 	Targets []TargetStatus `json:"targets"`
 	// Rollouts are changes that not all nodes have yet.
 	Rollouts []RolloutStatus `json:"rollouts,omitempty"`
+	// Findings is what needs attention, the most urgent first. The program that prints the
+	// status fills it in.
+	Findings []Finding `json:"findings"`
 	// LastHour is only there where it was asked for.
 	LastHour *LastHour `json:"last_hour,omitempty"`
 }
@@ -119,6 +122,10 @@ type MemberStatus struct {
 	Trees  []string `json:"trees,omitempty"`
 	Stuck  []string `json:"stuck,omitempty"`  // what keeps it from going on, such as loops that stand still
 	Leader string   `json:"leader,omitempty"` // id of the leader that it follows, as it last reported
+	// Unready is the first reason why its /readyz answers 503. Older versions do not report it.
+	Unready string `json:"unready,omitempty"`
+	// AnsweredBy is the id of another node that answers at the address of this silent member.
+	AnsweredBy string `json:"answered_by,omitempty"`
 	// OneWay says why this node has not reached the member lately, although the member reaches
 	// this node.
 	OneWay string `json:"one_way,omitempty"`
@@ -189,6 +196,8 @@ type TreeStatus struct {
 	Overflows  uint64  `json:"overflows"`
 	LagSeconds float64 `json:"lag_seconds"`
 	Root       string  `json:"root,omitempty"` // why the root cannot be used
+	// RootReadOnly is set if the root cannot be used because it is read-only for the daemon.
+	RootReadOnly bool `json:"root_read_only,omitempty"`
 	// Free is the free space on the disk of the tree, once it is known.
 	Free *int64 `json:"free_bytes,omitempty"`
 	// Release has how the programs of the settings ended (hooks), and what keeps the tree

@@ -1,61 +1,18 @@
 package overview
 
 import (
-	"fmt"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
-	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 )
-
-// nameShown is how many characters of a name are shown.
-const nameShown = 120
 
 // Name returns a name as it can be shown anywhere. Characters that are invisible, or that
 // change the order of others, are escaped. A long name loses its middle.
-func Name(s string) string {
-	if !printable(s) {
-		s = strings.Trim(strconv.Quote(s), `"`)
-	}
-	if r := []rune(s); len(r) > nameShown {
-		s = string(r[:nameShown/2]) + "…" + string(r[len(r)-nameShown/2:])
-	}
-	return s
-}
-
-func printable(s string) bool {
-	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
-}
-
-// plainWord is what a shell takes as it is.
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9_/.][-A-Za-z0-9_./:@%+=,]*$`)
+func Name(s string) string { return text.Name(s) }
 
 // Quote returns a word as it is typed into a shell.
-func Quote(s string) string {
-	switch {
-	case plainWord.MatchString(s):
-		return s
-	case printable(s):
-		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-	}
-	var b strings.Builder
-	b.WriteString("$'")
-	for i := 0; i < len(s); i++ {
-		switch c := s[i]; {
-		case c == '\'' || c == '\\':
-			b.WriteString(`\` + string(rune(c)))
-		case c < ' ' || c > '~':
-			fmt.Fprintf(&b, `\x%02x`, c)
-		default:
-			b.WriteByte(c)
-		}
-	}
-	return b.String() + "'"
-}
+func Quote(s string) string { return text.Quote(s) }
 
 // pathWord returns a path of a tree as an argument of a command.
 func pathWord(p string) string {
@@ -66,37 +23,16 @@ func pathWord(p string) string {
 }
 
 // Count formats a number: 12,345.
-func Count[N ~int | ~int64 | ~uint64](n N) string {
-	s := strconv.FormatInt(int64(n), 10)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func Count[N ~int | ~int64 | ~uint64](n N) string { return text.Count(n) }
 
 // Plural returns a number with its noun: "1 file", "2 files".
-func Plural[N ~int | ~int64 | ~uint64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return Count(n) + " " + noun + "s"
-}
+func Plural[N ~int | ~int64 | ~uint64](n N, noun string) string { return text.Plural(n, noun) }
 
 // Size formats a number of bytes.
-func Size[N ~int | ~int64 | ~uint64](n N) string { return config.Size(n).Rounded() }
+func Size[N ~int | ~int64 | ~uint64](n N) string { return text.Size(n) }
 
 // Span formats a duration in one unit, so that it rarely changes.
-func Span(d time.Duration) string {
-	switch {
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", int(max(0, d).Seconds()))
-	case d < time.Hour:
-		return fmt.Sprintf("%d min", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h", int(d.Hours()))
-	}
-	return fmt.Sprintf("%d days", int(d.Hours()/24))
-}
+func Span(d time.Duration) string { return text.Span(d) }
 
 // Piece is a part of a text: words, or a command.
 type Piece struct {

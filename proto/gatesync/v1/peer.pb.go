@@ -240,6 +240,7 @@ type NodeState struct {
 	Stuck         []string               `protobuf:"bytes,91,rep,name=stuck,proto3" json:"stuck,omitempty"`                              // loops of the daemon that stand still, for people
 	Upstream      string                 `protobuf:"bytes,100,opt,name=upstream,proto3" json:"upstream,omitempty"`                       // the parent of an observer
 	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                               // for people
+	Unready       string                 `protobuf:"bytes,150,opt,name=unready,proto3" json:"unready,omitempty"`                         // the first reason why its /readyz answers 503, for people; empty if it is ready
 	Check         *StateCheck            `protobuf:"bytes,140,opt,name=check,proto3" json:"check,omitempty"`                             // missing from older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -469,6 +470,13 @@ func (x *NodeState) GetWork() []*LongWork {
 		return x.Work
 	}
 	return nil
+}
+
+func (x *NodeState) GetUnready() string {
+	if x != nil {
+		return x.Unready
+	}
+	return ""
 }
 
 func (x *NodeState) GetCheck() *StateCheck {
@@ -2838,7 +2846,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xc2\x06\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xdd\x06\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -2871,7 +2879,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\tno_quorum\x18Z \x01(\bR\bnoQuorum\x12\x14\n" +
 	"\x05stuck\x18[ \x03(\tR\x05stuck\x12\x1a\n" +
 	"\bupstream\x18d \x01(\tR\bupstream\x12)\n" +
-	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12.\n" +
+	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12\x19\n" +
+	"\aunready\x18\x96\x01 \x01(\tR\aunready\x12.\n" +
 	"\x05check\x18\x8c\x01 \x01(\v2\x17.gatesync.v1.StateCheckR\x05check\"\x92\x01\n" +
 	"\n" +
 	"StateCheck\x12\x14\n" +

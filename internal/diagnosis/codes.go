@@ -1,0 +1,96 @@
+package diagnosis
+
+// Codes of findings about this node.
+const (
+	Removed         Code = "removed"
+	RecoveryClaimed Code = "recovery-claimed"
+	DataDisk        Code = "data-disk"
+	Stuck           Code = "stuck"
+	LowMemory       Code = "low-memory"
+	ReadingLog      Code = "reading-log"
+	NotReady        Code = "not-ready"
+	ContentLost     Code = "content-lost"
+	ContentDamaged  Code = "content-damaged"
+	HistoryDropped  Code = "history-dropped"
+	ShareUnusable   Code = "share-unusable"
+)
+
+// Codes of findings about the cluster.
+const (
+	NoQuorum          Code = "no-quorum"
+	NoLeader          Code = "no-leader"
+	LeaderUnreachable Code = "leader-unreachable"
+	VotersUnreachable Code = "voters-unreachable"
+	NoSpareVoter      Code = "no-spare-voter"
+	SingleNode        Code = "single-node"
+	TwoVoters         Code = "two-voters"
+	EvenVoters        Code = "even-voters"
+	OldFormat         Code = "old-format"
+	TargetFailed      Code = "target-failed"
+)
+
+// Codes of findings about another member.
+const (
+	MemberDown         Code = "member-down"
+	MemberReplaced     Code = "member-replaced"
+	MemberOneWay       Code = "member-one-way"
+	MemberNoLeader     Code = "member-no-leader"
+	MemberNotReady     Code = "member-not-ready"
+	MemberStuck        Code = "member-stuck"
+	MemberTree         Code = "member-tree"
+	MemberHeld         Code = "member-held"
+	MemberConflicts    Code = "member-conflicts"
+	MemberShare        Code = "member-share"
+	ContentUnavailable Code = "content-unavailable"
+	ContentFetching    Code = "content-fetching"
+	ClockSkew          Code = "clock-skew"
+)
+
+// Codes of findings about a tree of this node.
+const (
+	TreeUnusable      Code = "tree-unusable"
+	TreeDiskFull      Code = "tree-disk-full"
+	TreeBehind        Code = "tree-behind"
+	TreeOnHold        Code = "tree-on-hold"
+	TreeNotice        Code = "tree-notice"
+	PathsHeld         Code = "paths-held"
+	PathsFailing      Code = "paths-failing"
+	PathsBusy         Code = "paths-busy"
+	PathsUnsupported  Code = "paths-unsupported"
+	PathsRejected     Code = "paths-rejected"
+	Conflicts         Code = "conflicts"
+	EditsUncommitted  Code = "edits-uncommitted"
+	EditsReadOnly     Code = "edits-read-only"
+	EditsRefused      Code = "edits-refused"
+	RevisionRefused   Code = "revision-refused"
+	ApplyFailed       Code = "apply-failed"
+	HealthFailed      Code = "health-failed"
+	IgnoreRulesDiffer Code = "ignore-rules-differ"
+	RolloutRunning    Code = "rollout-running"
+	RolloutPaused     Code = "rollout-paused"
+	RolloutReverting  Code = "rollout-reverting"
+	RolloutDisabled   Code = "rollout-disabled"
+)
+
+// Codes of findings about certificates.
+const (
+	CertificateNotYetValid Code = "certificate-not-yet-valid"
+	CertificateExpired     Code = "certificate-expired"
+	CertificateExpiring    Code = "certificate-expiring"
+	CAExpiring             Code = "ca-expiring"
+	CARotationWaits        Code = "ca-rotation-waits"
+)
+
+// SameTopic reports whether two codes answer the same question. Two looks at a node, a moment
+// apart, can answer it differently, and only one answer should be printed.
+func SameTopic(a, b Code) bool { return topic(a) == topic(b) }
+
+func topic(c Code) Code {
+	switch c {
+	case NoLeader, LeaderUnreachable, VotersUnreachable:
+		return NoQuorum
+	case MemberReplaced, MemberOneWay:
+		return MemberDown
+	}
+	return c
+}

@@ -1,0 +1,55 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// hooks judges the results of check, apply and health, and a hold.
+func hooks(t status.TreeStatus) (out []Finding) {
+	if n := len(t.CheckRefuses); n > 0 {
+		out = append(out, Finding{
+			Code: EditsRefused, Severity: Problem,
+			Title:   fmt.Sprintf("the check refuses %s, which %s on this node", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay")),
+			Detail:  lines(listPaths(t.CheckRefuses, n, false), indented(t.CheckRefuses[0].Why)),
+			Command: runRetry, Advice: "That runs the check again. Correct the files, or put the cluster's files back with `gatesync restore`.",
+		})
+	}
+	r := t.Release
+	if r == nil {
+		return out
+	}
+	if r.Hold != nil {
+		out = append(out, Finding{
+			Code: TreeOnHold, Severity: Warning, Title: fmt.Sprintf("it is held at revision %d", r.Hold.Revision),
+			Detail:  "An operator put it on hold on " + timestamp(r.Hold.Since) + ". Its own edits wait, too.",
+			Command: showLog, Advice: "That lists the newer revisions. `gatesync hold --end` lets the tree take them.",
+		})
+	}
+	if r.Refused != nil {
+		out = append(out, Finding{
+			Code: RevisionRefused, Severity: Problem,
+			Title:   fmt.Sprintf("the check refuses revision %d, so this gateway keeps its own files", r.Refused.Revision),
+			Detail:  lines("It has refused them since "+timestamp(r.Refused.Since)+":", indented(r.Refused.Why)),
+			Command: fmt.Sprintf("gatesync show %d", r.Refused.Revision),
+			Advice:  "Correct the files on the node that changed them. `gatesync retry` runs the check here again.",
+		})
+	}
+	if r.Apply != nil && !r.Apply.OK {
+		out = append(out, failedHook(ApplyFailed, "apply", r.Apply))
+	}
+	if r.Health != nil && !r.Health.OK {
+		out = append(out, failedHook(HealthFailed, "health", r.Health))
+	}
+	return out
+}
+
+func failedHook(code Code, name string, o *release.Outcome) Finding {
+	return Finding{
+		Code: code, Severity: Problem, Title: fmt.Sprintf("%s has failed after revision %d", name, o.Revision),
+		Detail: indented(o.Why + "\n" + o.Output), Command: runRetry, Advice: "That runs the hook again.",
+	}
+}

@@ -1,0 +1,172 @@
+package diagnosis
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// Voters is what one node knows about the voters of its cluster.
+type Voters struct {
+	Total int
+	// Down names the voters that do not answer. Stopped is set if this node votes and its
+	// daemon does not run. Then it counts as down, too.
+	Down    []string
+	Stopped bool
+	// Blocked is set if all voters in Down reach this node, so only the way to them is blocked.
+	Blocked bool
+	// Isolated is set if no other member answers.
+	Isolated bool
+	// Leader names the leader that other members follow while this node hears none.
+	Leader  string
+	Address string // of this node
+}
+
+// VotersOf reads the voters from a status.
+func VotersOf(s status.Status) Voters {
+	v := Voters{Address: s.Node.Address, Isolated: len(s.Members) > 1}
+	for _, m := range s.Members {
+		if m.Votes {
+			v.Total++
+		}
+		if m.Votes && !m.Alive {
+			v.Down = append(v.Down, m.Name)
+		}
+		if !m.Alive || m.ID == s.Node.ID {
+			continue
+		}
+		v.Isolated = false
+		// For a moment, members still name a leader that has died. That is an election.
+		leads := func(l status.MemberStatus) bool { return l.ID == m.Leader && l.ID != s.Node.ID && l.Alive }
+		if i := slices.IndexFunc(s.Members, leads); i >= 0 && m.Leader != "" && !s.Quorum {
+			v.Leader = s.Members[i].Name
+		}
+	}
+	return v
+}
+
+func (v Voters) alive() int {
+	if v.Stopped {
+		return v.Total - len(v.Down) - 1
+	}
+	return v.Total - len(v.Down)
+}
+
+func (v Voters) needed() int { return v.Total/2 + 1 }
+
+// Majority reports whether enough voters answer to elect a leader.
+func (v Voters) Majority() bool { return v.alive() >= v.needed() }
+
+func (v Voters) count() string { return fmt.Sprintf("%d of %d voters answer", v.alive(), v.Total) }
+
+const stillServing = "Gateways keep serving their files, and local edits wait."
+
+// WithoutLeader says why a running node has no leader. The quorum is lost only if too few
+// voters answer.
+func (v Voters) WithoutLeader() Finding {
+	switch {
+	case v.Leader != "":
+		return Finding{
+			Code: LeaderUnreachable, Severity: Problem, Title: "this node hears nothing from the leader " + v.Leader,
+			Detail: "The cluster works, but connections to this machine (" + v.Address + ") are probably blocked. " +
+				"The gateway here keeps serving its files, and local edits wait.",
+			Command: runDoctor, On: v.Leader, Advice: "Open port " + port(v.Address) + " of this machine for the other members.",
+		}
+	case v.Majority():
+		return Finding{
+			Code: NoLeader, Severity: Problem, Title: "no leader: nothing can be committed until one is elected",
+			Detail: v.count() + ", which is enough for an election. " + stillServing, Command: showStatus,
+			Advice: "An election takes a few seconds. If it lasts longer, a firewall may block one direction. " +
+				"`gatesync doctor` on each member finds it.",
+		}
+	case v.Blocked && len(v.Down) > 0:
+		return v.unreachable()
+	}
+	return v.noQuorum()
+}
+
+func (v Voters) noQuorum() Finding {
+	f := Finding{
+		Code: NoQuorum, Severity: Problem, Title: "no quorum: nothing can be committed",
+		Detail: fmt.Sprintf("%s, and %d are needed. %s", v.count(), v.needed(), stillServing), Command: runDoctor,
+	}
+	if len(v.Down) > 0 {
+		f.Command, f.On, f.Advice = startDaemon, v.Down[0], "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+"."
+	}
+	if v.Stopped {
+		f.Command, f.On = startDaemon, ""
+	}
+	if v.Isolated {
+		f.Advice = lines(f.Advice, newAddresses)
+	}
+	f.Advice = lines(f.Advice, "Only if a majority is gone for good, read `gatesync recover -h`.")
+	return f
+}
+
+const newAddresses = "If the machines have new addresses, run `gatesync config set seeds ADDRESS` on each node " +
+	"with the address of another one, and restart the daemons."
+
+func (v Voters) unreachable() Finding {
+	return Finding{
+		Code: VotersUnreachable, Severity: Problem,
+		Title:  fmt.Sprintf("this node reaches %d of %d voters, so edits here cannot be committed", v.alive(), v.Total),
+		Detail: "The other voters are running.", Advice: v.unblock(),
+	}
+}
+
+func (v Voters) unblock() string {
+	return "Allow connections from this machine to " + strings.Join(v.Down, ", ") + "."
+}
+
+// Redundancy says how well the cluster tolerates failures, for a node that has a leader or
+// does not run. It reports false if a voter may fail.
+func (v Voters) Redundancy() (Finding, bool) {
+	switch {
+	case v.Total == 2:
+		return twoVoters(), true
+	case !v.Majority() && v.Blocked && len(v.Down) > 0:
+		return v.unreachable(), true
+	case !v.Majority():
+		return v.noQuorum(), true
+	case v.Total%2 == 0:
+		return Finding{
+			Code: EvenVoters, Severity: Warning, Title: fmt.Sprintf("%d voters tolerate no more failures than %d", v.Total, v.Total-1),
+			Command: showStatus, Advice: "Add a member, or take the vote from one with `gatesync demote`.",
+		}, true
+	case v.alive() > v.needed() || len(v.Down) == 0:
+		return Finding{}, false
+	}
+	f := Finding{Code: NoSpareVoter, Severity: Problem, Title: "no further voter may fail: " + v.count(), Advice: v.unblock()}
+	if !v.Blocked {
+		f.Command, f.On, f.Advice = startDaemon, v.Down[0], "Or let another member vote instead, with `gatesync promote`."
+	}
+	return f, true
+}
+
+// Alone describes a cluster of one node.
+func Alone() Finding {
+	return Finding{
+		Code: SingleNode, Severity: Warning, Title: "this is the only member, so all files are on one disk",
+		Command: "gatesync token", Advice: "It prints the `gatesync join` command for the next machine.",
+	}
+}
+
+func twoVoters() Finding {
+	return Finding{
+		Code: TwoVoters, Severity: Warning, Title: "two nodes tolerate no failure",
+		Detail:  "A cluster needs three voters to keep committing when one fails.",
+		Command: "gatesync token", Advice: "Add a third gateway, or a witness with `gatesync join … --witness`.",
+	}
+}
+
+// port returns the port of an address.
+func port(address string) string {
+	_, p, err := net.SplitHostPort(address)
+	if err != nil {
+		return "7946"
+	}
+	return p
+}

@@ -1,0 +1,114 @@
+// Package text formats names, numbers and durations for people. All functions are pure.
+package text
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+// maxName is how many characters of a name are shown.
+const maxName = 120
+
+// Name returns a name as it can be shown anywhere. Characters that are invisible, or that
+// change the order of others, are escaped. A long name loses its middle.
+func Name(s string) string {
+	if !printable(s) {
+		s = strings.Trim(strconv.Quote(s), `"`)
+	}
+	if r := []rune(s); len(r) > maxName {
+		s = string(r[:maxName/2]) + "…" + string(r[len(r)-maxName/2:])
+	}
+	return s
+}
+
+func printable(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+// plainWord is what a shell takes as it is.
+var plainWord = regexp.MustCompile(`^[A-Za-z0-9_/.][-A-Za-z0-9_./:@%+=,]*$`)
+
+// Quote returns a word as it is typed into a shell.
+func Quote(s string) string {
+	switch {
+	case plainWord.MatchString(s):
+		return s
+	case printable(s):
+		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	}
+	var b strings.Builder
+	b.WriteString("$'")
+	for i := 0; i < len(s); i++ {
+		switch c := s[i]; {
+		case c == '\'' || c == '\\':
+			b.WriteString(`\` + string(rune(c)))
+		case c < ' ' || c > '~':
+			fmt.Fprintf(&b, `\x%02x`, c)
+		default:
+			b.WriteByte(c)
+		}
+	}
+	return b.String() + "'"
+}
+
+// Count formats a number: 12,345.
+func Count[N ~int | ~int64 | ~uint64](n N) string {
+	s := strconv.FormatInt(int64(n), 10)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// Plural returns a number with its noun: "1 file", "2 files".
+func Plural[N ~int | ~int64 | ~uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return Count(n) + " " + noun + "s"
+}
+
+// Size formats a number of bytes.
+func Size[N ~int | ~int64 | ~uint64](n N) string { return config.Size(n).Rounded() }
+
+// Span formats a duration in one unit, so that it rarely changes.
+func Span(d time.Duration) string {
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", int(max(0, d).Seconds()))
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h", int(d.Hours()))
+	}
+	return fmt.Sprintf("%d days", int(d.Hours()/24))
+}
+
+// Lines replaces each character that could command a terminal. It keeps line breaks, and
+// turns tabs into blanks.
+func Lines(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == '\t':
+			return ' '
+		case r == '\n' || unicode.IsPrint(r):
+			return r
+		}
+		return unicode.ReplacementChar
+	}, s)
+}
+
+// Verb returns the form of a verb that goes with a number.
+func Verb(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
