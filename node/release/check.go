@@ -169,8 +169,8 @@ func (g *Gate) Permit(ctx context.Context, changes []manifest.Change) error {
 	return nil
 }
 
-// changed returns a tree with some changes. nil is an empty tree. Changes below a directory that is missing are
-// left out.
+// changed returns a tree with some changes. nil is an empty tree. Like the log, it leaves out changes below
+// a directory that is missing, and changes that remove a directory without its content.
 func changed(m *manifest.Manifest, changes []manifest.Change) *manifest.Manifest {
 	with := manifest.New()
 	if m != nil {
@@ -184,7 +184,8 @@ func changed(m *manifest.Manifest, changes []manifest.Change) *manifest.Manifest
 		}
 	}
 	for _, c := range sorted {
-		if dir := c.Path.Dir(); !c.New.Absent() && (dir == "" || with.Entry(dir).IsDir()) {
+		dir := c.Path.Dir()
+		if !c.New.Absent() && (dir == "" || with.Entry(dir).IsDir()) && (c.New.IsDir() || !with.HasChildren(c.Path)) {
 			with.Set(c.Path, manifest.Node{Entry: c.New})
 		}
 	}

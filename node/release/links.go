@@ -42,9 +42,12 @@ const fresh = 2 * time.Second
 func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, error) {
 	links, dirs := map[manifest.Path]string{}, make(map[manifest.Path]localNames, len(l.dirs))
 	add := func(dir manifest.Path) error {
+		if _, parentRead := dirs[dir.Dir()]; dir != "" && !parentRead {
+			return nil
+		}
 		is, err := l.read(dir)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // it is new
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, fs.ErrPermission) {
+			return nil // it is new, it replaces a file or a link, or the check could not read it either
 		}
 		for _, name := range is.names {
 			if p := dir.Join(name); m.Entry(p).Absent() { // else it is copied
@@ -65,10 +68,19 @@ func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, erro
 	return links, err
 }
 
+// read lists the names in a directory that are not replicated. It follows no link below the root.
 func (l *localFiles) read(dir manifest.Path) (localNames, error) {
 	at := filepath.Join(l.path, string(dir))
 	var st unix.Stat_t
-	if err := unix.Stat(at, &st); err != nil {
+	stat := unix.Lstat
+	if dir == "" {
+		stat = unix.Stat
+	}
+	err := stat(at, &st)
+	if err == nil && st.Mode&unix.S_IFMT != unix.S_IFDIR {
+		err = unix.ENOTDIR
+	}
+	if err != nil {
 		return localNames{}, &fs.PathError{Op: "stat", Path: at, Err: err}
 	}
 	now := dirStamp{uint64(st.Dev), st.Ino, st.Mtim, st.Ctim}
