@@ -2,6 +2,7 @@ package syncer
 
 import (
 	"context"
+	"strings"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -40,6 +41,13 @@ func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
 	}
 	e.Changes = pass
 	return true
+}
+
+// ignoredChanged tells the loop of a tree with a check that an ignored file has changed.
+func (s *Syncer) ignoredChanged(p manifest.Path) {
+	if s.cfg.Check != nil && !strings.HasPrefix(string(p), manifest.MarkerDir) {
+		s.inbox.post(loop.IgnoredChanged{})
+	}
 }
 
 // Floor returns the newest revision that this disk may have had when the Syncer was opened.

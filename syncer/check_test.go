@@ -74,3 +74,32 @@ func pathsOf(changes []manifest.Change) string {
 	slices.Sort(paths)
 	return strings.Join(paths, " ")
 }
+
+// A refused edit spreads after a start if the check passes it then.
+func TestRefusedEditIsCheckedAgainAfterAStart(t *testing.T) {
+	t.Parallel()
+	b := newBox(t, newHub(), "a")
+	why := "the key is missing"
+	b.change = func(c *Config) {
+		why := why
+		c.Check = func(_ context.Context, changes, refused []manifest.Change) ([]manifest.Change, string, error) {
+			return slices.Concat(refused, changes), why, nil
+		}
+	}
+	committed := func() int {
+		b.settle()
+		v, _ := b.node.View("t")
+		return v.Manifest.Len()
+	}
+	b.start()
+	b.write("site/a", "needs the key")
+	if n := committed(); n != 0 {
+		t.Fatalf("%d refused entries are committed", n)
+	}
+	b.halt()
+	why = ""
+	b.start()
+	if n := committed(); n != 2 {
+		t.Errorf("%d entries are committed, want 2", n)
+	}
+}

@@ -205,6 +205,7 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 			}
 		}
 		if w.s.cfg.Ignore.Match(ev.path, isDir) {
+			w.s.ignoredChanged(ev.path)
 			continue
 		}
 		if isDir { // all entries that exist below it now or in the ancestor

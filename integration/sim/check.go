@@ -26,6 +26,7 @@ func (w *world) checkSettled() {
 			continue
 		}
 		w.checkTree(n, st)
+		w.checkRefusals(n, st)
 	}
 }
 
@@ -62,6 +63,28 @@ func (w *world) checkTree(n *node, st loop.Status) {
 		}
 		return true
 	})
+}
+
+// checkRefusals checks that no edit stays refused on a node whose tree passes the check. If another
+// guard holds a file, the check sees other files than the disk has, and nothing is promised.
+func (w *world) checkRefusals(n *node, st loop.Status) {
+	refused := st.Noted[loop.GuardCheck]
+	if len(refused) == 0 {
+		return
+	}
+	for p, note := range st.Notes {
+		withContent := note.Guard == loop.GuardLeft || note.Guard == loop.GuardMassDelete && n.committed(p).IsDir()
+		if note.Guard != loop.GuardCheck && !withContent {
+			return
+		}
+	}
+	tree := checkedTree{}
+	for _, p := range n.disk.below("") {
+		tree[p] = n.disk.at[p].entry()
+	}
+	if w.passes(tree) {
+		w.fail("Unattended: the tree of node %d passes the check, and %q stay refused", n.index, refused)
+	}
 }
 
 // noted reports whether status names p as held. On a mount, the status of any of its nodes counts.

@@ -29,7 +29,7 @@ func (n *node) do(e loop.Effect) {
 			n.later(5*time.Millisecond, func() { n.look(at) })
 		}
 	case loop.Propose:
-		n.offer(e)
+		n.check(e)
 	case loop.Fetch:
 		for _, ref := range e.Blobs {
 			n.later(30*time.Millisecond, func() { n.fetch(ref.Digest) })
@@ -108,6 +108,7 @@ func (n *node) scan() {
 		}
 		return true
 	})
+	hints = append(hints, n.loop.Status().Noted[loop.GuardCheck]...)
 	n.later(30*time.Millisecond, func() {
 		if !n.rooted() {
 			return

@@ -31,6 +31,7 @@ type Options struct {
 	ReadOnly float64 // share of nodes whose trees accept no edits, at least for some time
 
 	Rollouts bool // all changes are released step by step
+	Checks   bool // each node has a check, which refuses some trees
 
 	Mounted int // how many of the first nodes share a mount
 

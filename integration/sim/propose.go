@@ -33,10 +33,12 @@ type offer struct {
 
 // offer begins to propose a batch of changes.
 func (n *node) offer(e loop.Propose) {
-	n.rules.offer(n, e)
 	o := &offer{n: n, life: n.life, batch: e, voters: map[string]string{}}
 	o.cs = manifest.Changeset{
 		Tree: treeName, Origin: e.Origin, Time: n.wall(), Changes: e.Changes,
+	}
+	if n.w.opt.Checks {
+		o.cs.Mode = manifest.Atomic
 	}
 	for _, c := range e.Changes {
 		if c.New.HasContent() {

@@ -22,10 +22,12 @@ func Run(opt Options) error {
 	w.disturb()
 	w.runFor(opt.Chaos)
 	w.pacify()
+	w.correctSome()
 	w.settle(toSettle)
 	if w.fault == nil {
 		w.checkSettled()
 	}
+	w.lenient = true
 	for range lastWords {
 		if w.fault == nil && w.speak() {
 			w.settle(toObey)

@@ -25,6 +25,12 @@ func TestPromise_Gateway_SimulatedRollouts(t *testing.T) {
 	simulate(t, "SimulatedRollouts", RolloutOptions)
 }
 
+// TestPromise_Unattended_SimulatedChecks simulates clusters whose nodes have a check. No edit stays
+// refused on a node whose tree passes it.
+func TestPromise_Unattended_SimulatedChecks(t *testing.T) {
+	simulate(t, "SimulatedChecks", CheckOptions)
+}
+
 // TestPromise_Converge_Simulated simulates many clusters on virtual time. It also checks the
 // promises Order, NoLoss, NoTornFile, NoSurpriseDelete and NoEcho.
 func TestPromise_Converge_Simulated(t *testing.T) { simulate(t, "Simulated$", DefaultOptions) }

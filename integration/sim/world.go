@@ -36,6 +36,8 @@ type world struct {
 	texts int  // number of contents so far, which makes each new one unique
 	peace bool // all faults have ended
 	fault error
+
+	lenient bool // the checks pass every tree from now on
 }
 
 func newWorld(opt Options) *world {

@@ -1,15 +1,78 @@
 package loop
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // This file is about edits that the check of the settings refuses (hooks.check). Such an
-// edit is not proposed. It stays on this disk with a note, until it changes, an operator
-// retries it, or a later edit passes the check together with it.
+// edit is not proposed. It stays on this disk with a note.
+//
+// A refusal is about a whole tree: the committed files with all refused edits. So the refused
+// edits are checked again, as one batch, whenever that tree has changed. The check also reads
+// what the loop cannot see, such as ignored files. So they are also checked again after each
+// complete scan, which includes the first one of a run, and after growing pauses.
+
+const (
+	minRecheckInterval     = 2 * time.Second
+	maxRecheckInterval     = 5 * time.Minute
+	ignoredRecheckInterval = 5 * time.Second
+)
+
+// refusals are the edits that the check has refused, and the state of their next check.
+type refusals struct {
+	// seen has each path with a note of GuardCheck. The value is its last look, or nil.
+	seen    map[manifest.Path]*Observation
+	due     bool      // what the check would see may have changed since it ran
+	looking bool      // the paths are looked at, so that no outdated edit is checked
+	awaited bool      // a scan has made the check due, and `wait` begins with a scan
+	batch   uint64    // of the newest check
+	at      time.Time // when the next check is due without a change; zero: not planned
+	pauses  int       // how often that time has come since the last change
+}
+
+// noted keeps the list of paths in step with the notes. The zero Note means that p has none.
+func (r *refusals) noted(p manifest.Path, n Note) {
+	_, was := r.seen[p]
+	switch {
+	case n.Guard == GuardCheck && !was:
+		r.seen[p] = nil
+	case n.Guard != GuardCheck && was:
+		delete(r.seen, p)
+		r.changed()
+	}
+}
+
+// looked keeps the look at a refused path, so that an unchanged file is not read again.
+func (r *refusals) looked(obs *Observation) {
+	if _, refused := r.seen[obs.Path]; refused {
+		r.seen[obs.Path] = obs
+	}
+}
+
+// changed records that the check would see another tree than at its last run.
+func (r *refusals) changed() { r.due, r.pauses, r.at = true, 0, time.Time{} }
+
+// ignoredChanged brings the next check forward. It does not begin at once, because a log file in
+// the tree changes all the time.
+func (l *Loop) ignoredChanged() {
+	if r := &l.refusals; r.at.After(l.now.Add(ignoredRecheckInterval)) {
+		r.at = l.now.Add(ignoredRecheckInterval)
+		l.timers.add(r.at, "")
+	}
+}
 
 // refusedByCheck holds a path whose proposal the check has refused.
 func (l *Loop) refusedByCheck(w *work, why string) {
 	c, _ := l.view.Manifest.Get(w.path)
 	l.note(w.path, Note{Guard: GuardCheck, Why: why, Entry: *w.proposal.entry, Base: c.Revision})
+	l.refusals.looked(w.obs)
+	if l.rulings[w.path] == Approve {
+		delete(l.rulings, w.path) // an approval does not overrule the check
+	}
 	w.trouble.tries, w.trouble.why, w.proposal.failed, w.dirToPropose = 0, "", false, false
 	l.wakeBelow(w) // they may be what the directory lacked
 	if w.again || w.otherRoot {
@@ -21,19 +84,181 @@ func (l *Loop) refusedByCheck(w *work, why string) {
 	l.ready.add(w.path)
 }
 
-// Unchecked lists the edits that the check has refused, as changes for the log. They are
-// part of the next check, because a later edit may be what they lacked.
-func (l *Loop) Unchecked() []manifest.Change {
-	held := pathSet{}
-	for p, n := range l.notes {
-		if c, _ := l.view.Manifest.Get(p); n.Guard == GuardCheck && n.Base == c.Revision {
-			held.add(p)
+// checkAnswered takes the answer to a batch, before its paths do.
+func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
+	r := &l.refusals
+	switch {
+	case ev.Batch != r.batch:
+		// Two batches that were checked at the same time may pass together.
+		r.due = r.due || ev.Unchecked != "" && len(l.batches) > 0
+	case ev.Unchecked == "":
+		// The refusal has ended. If the batch was not committed, its paths go on like other edits.
+		for _, p := range paths {
+			if _, refused := r.seen[p]; refused {
+				l.forget(p)
+			}
 		}
 	}
-	var out []manifest.Change
-	for _, p := range held.sorted() {
-		n := l.notes[p]
-		out = append(out, manifest.Change{Path: p, Expect: n.Base, New: n.Entry})
+}
+
+// recheck takes the next step towards checking the refused edits again. New edits go first,
+// because the executor checks them together with the refused ones.
+func (l *Loop) recheck() {
+	r := &l.refusals
+	if len(r.seen) == 0 {
+		if len(l.batches) == 0 {
+			*r = refusals{seen: r.seen}
+		}
+		return
 	}
-	return out
+	if l.closed() || l.state.Joiner {
+		return
+	}
+	if !r.at.IsZero() && !l.now.Before(r.at) {
+		r.due, r.at = true, time.Time{}
+		r.pauses++
+	}
+	if r.at.IsZero() {
+		r.at = l.now.Add(Backoff(minRecheckInterval, maxRecheckInterval, r.pauses))
+		l.timers.add(r.at, "")
+	}
+	switch {
+	case !r.due:
+	case len(l.batches) > 0 || !l.laneFree():
+		r.looking = false
+	case !r.looking:
+		r.looking = true
+		for p := range r.seen {
+			if l.works.get(p) == nil {
+				l.lookNow(l.recheckWork(p))
+			}
+		}
+	case l.refusalsRest():
+		l.sendRefused()
+		r.due, r.looking, r.awaited = false, false, false
+	}
+}
+
+// recheckWork begins the work on a refused path. After a scan, each running `wait` includes it.
+func (l *Loop) recheckWork(p manifest.Path) *work {
+	w := l.works.ensure(p)
+	if l.refusals.awaited {
+		w.unsettledSince = 0
+	}
+	return w
+}
+
+// refusalsRest reports whether each refused path has been looked at and decided, or is stuck.
+func (l *Loop) refusalsRest() bool {
+	for p := range l.refusals.seen {
+		if w := l.works.get(p); w != nil && !w.stuck() {
+			return false
+		}
+	}
+	return true
+}
+
+// sendRefused proposes the refused edits as one batch, whatever its size, because a part of them
+// may not pass. Their notes stay until the check has passed.
+func (l *Loop) sendRefused() {
+	var b batch
+	fitting := l.Unchecked()
+	idle := slices.DeleteFunc(slices.Clone(fitting), func(c manifest.Change) bool {
+		obs := l.refusals.seen[c.Path]
+		return l.works.get(c.Path) != nil || obs == nil || !obs.Entry.Same(c.New)
+	})
+	for _, c := range l.wellFormed(idle) {
+		l.recheckWork(c.Path).obs = l.refusals.seen[c.Path]
+		b.add(c)
+	}
+	l.releaseMisfits(fitting)
+	if len(b.changes) > 0 {
+		l.refusals.batch = l.send(b)
+		l.lane.batch, l.lane.full = l.refusals.batch, true
+	}
+}
+
+// releaseMisfits makes ordinary edits of the refused ones that do not fit the log any more, for
+// example because another node has deleted their directory.
+func (l *Loop) releaseMisfits(fitting []manifest.Change) {
+	misfits := pathSet{}
+	for p := range l.refusals.seen {
+		misfits.add(p)
+	}
+	for _, c := range fitting {
+		misfits.drop(c.Path)
+	}
+	for _, p := range misfits.sorted() {
+		if l.works.get(p) == nil {
+			l.forget(p)
+			l.lookNow(l.recheckWork(p))
+		}
+	}
+}
+
+// Unchecked lists the edits that the check has refused, as changes that the log would take. They
+// are part of the next check, because a later edit may be what they lacked.
+func (l *Loop) Unchecked() []manifest.Change {
+	var out []manifest.Change
+	for _, p := range slices.SortedFunc(maps.Keys(l.refusals.seen), manifest.Compare) {
+		if c, _ := l.view.Manifest.Get(p); l.notes[p].Base == c.Revision {
+			out = append(out, manifest.Change{Path: p, Expect: c.Revision, New: l.notes[p].Entry})
+		}
+	}
+	return l.wellFormed(out)
+}
+
+// wellFormed leaves out the changes that lack their directory, and those that remove a directory
+// without its content. The changes are in path order.
+func (l *Loop) wellFormed(changes []manifest.Change) []manifest.Change {
+	kept := make(map[manifest.Path]manifest.Entry, len(changes))
+	after := func(p manifest.Path) manifest.Entry {
+		if e, changed := kept[p]; changed {
+			return e
+		}
+		return l.view.Manifest.Entry(p)
+	}
+	for _, c := range changes {
+		if dir := c.Path.Dir(); c.New.Absent() || dir == "" || after(dir).IsDir() {
+			kept[c.Path] = c.New
+		}
+	}
+	return slices.DeleteFunc(changes, func(c manifest.Change) bool {
+		_, fits := kept[c.Path]
+		if fits && !c.New.IsDir() {
+			l.view.Manifest.Under(c.Path, func(p manifest.Path, _ manifest.Node) bool {
+				fits = after(p).Absent()
+				return fits
+			})
+		}
+		return !fits
+	})
+}
+
+// holdWithContent holds the removal or replacement of the committed directory at w, if deletions
+// in it are held. It reports whether it did. If the check alone keeps the directory from being
+// empty after b, the edit joins the refused ones, because they may pass only together.
+func (l *Loop) holdWithContent(w *work, d manifest.Entry, why string, b *batch) bool {
+	held, refused, pending := false, "", false
+	l.view.Manifest.Under(w.path, func(p manifest.Path, _ manifest.Node) bool {
+		switch n := l.notes[p]; {
+		case n.Guard == GuardCheck && n.Entry.Absent():
+			refused = n.Why
+		case n.Guard.mayHoldDeletion() && n.Guard != GuardCheck:
+			held = true
+		case !b.in.has(p):
+			pending = true
+		}
+		return !held
+	})
+	switch {
+	case held:
+		l.holdBack(w, GuardMassDelete, why, d)
+	case refused != "" && !pending:
+		l.holdBack(w, GuardCheck, refused, d)
+		l.refusals.changed()
+	default:
+		return false
+	}
+	return true
 }

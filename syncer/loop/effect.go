@@ -164,6 +164,9 @@ type LocationChanged struct {
 // known about files below the Unread directories.
 type Scanned struct{ Unread []Trouble }
 
+// IgnoredChanged reports a change of an ignored file, which the tree's check may read.
+type IgnoredChanged struct{}
+
 // Tick: time has passed.
 type Tick struct{}
 
@@ -198,6 +201,7 @@ func (Applied) event()         {}
 func (RootLost) event()        {}
 func (RootBack) event()        {}
 func (Scanned) event()         {}
+func (IgnoredChanged) event()  {}
 func (LocationChanged) event() {}
 func (Tick) event()            {}
 func (Ruling) event()          {}

@@ -99,6 +99,7 @@ func (l *Loop) note(p manifest.Path, n Note) {
 	}
 	l.notes[p] = n
 	l.noted.add(p, n)
+	l.refusals.noted(p, n)
 	if l.careful.drop(p); n.Guard.IsUnread() {
 		l.careful.add(p)
 	}
@@ -117,6 +118,7 @@ func (l *Loop) forget(p manifest.Path) {
 	}
 	delete(l.notes, p)
 	l.noted.drop(p, n)
+	l.refusals.noted(p, Note{})
 	l.emit(Remember{Path: p})
 	l.dropCover(p)
 	for dir := p.Dir(); dir != ""; dir = dir.Dir() {

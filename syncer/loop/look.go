@@ -191,6 +191,8 @@ func (l *Loop) look(paths []manifest.Path) {
 		}
 		if w.proposal.failed && w.obs.Result == Seen {
 			at.Read = w.obs
+		} else if obs := l.refusals.seen[p]; obs != nil && obs.Result == Seen {
+			at.Read = obs
 		}
 		look.Paths = append(look.Paths, at)
 	}
@@ -256,6 +258,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	unchanged := w.doubtful() && w.obs.Result == obs.Result && w.obs.Entry.Same(obs.Entry)
 	l.enter(w, known)
 	w.obs = &obs
+	l.refusals.looked(w.obs)
 	if w.witness.offered && !obs.Entry.Same(*w.proposal.entry) {
 		w.witness.here = false // another program has written this, not the one whose edit was proposed
 	}

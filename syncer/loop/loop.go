@@ -117,6 +117,7 @@ type Loop struct {
 	applying  int // steps of the Apply of small changes
 
 	deletions deletionGuard
+	refusals  refusals
 	rulings   map[manifest.Path]Verb
 	repairs   repairs
 	shut      shut
@@ -142,7 +143,7 @@ func New(cfg Config, st State) *Loop {
 		bigQueue: pathSet{}, bigToApply: pathSet{}, bigComing: pathSet{}, together: newTogether(),
 		batches: map[uint64][]manifest.Path{}, rulings: map[manifest.Path]Verb{},
 		wants: map[manifest.Digest][]manifest.Path{}, deletions: newDeletionGuard(), careful: pathSet{}, covers: pathSet{}, volumes: pathSet{},
-		lacks: map[manifest.Digest]lack{}, repairs: newRepairs(),
+		lacks: map[manifest.Digest]lack{}, repairs: newRepairs(), refusals: refusals{seen: map[manifest.Path]*Observation{}},
 	}
 	l.state.Ancestors = nil // the first view replaces them by ones that share its memory
 	if l.anc == nil {
@@ -156,6 +157,7 @@ func New(cfg Config, st State) *Loop {
 	}
 	for p, n := range l.notes {
 		l.noted.add(p, n)
+		l.refusals.noted(p, n)
 		if n.Guard.IsUnread() {
 			l.careful.add(p)
 		}
@@ -243,6 +245,8 @@ func (l *Loop) take(ev Event) {
 		l.locationChanged(ev)
 	case Ruling:
 		l.rule(ev)
+	case IgnoredChanged:
+		l.ignoredChanged()
 	case Tick:
 	}
 }
@@ -308,6 +312,9 @@ func (l *Loop) committed(ev Committed) {
 	}
 	was := l.view
 	l.view = ev.View
+	if ev.Jump || len(ev.Commits) > 0 {
+		l.refusals.changed()
+	}
 	if first && l.takeover && l.rootLost == "" {
 		l.takeOver()
 	}
@@ -419,6 +426,7 @@ func (l *Loop) readyAll() {
 
 func (l *Loop) scanEnded(unread []Trouble) {
 	l.scanned, l.rooted, l.unread = true, true, unread
+	l.refusals.due, l.refusals.awaited = true, true
 	l.markClosed()
 	l.readyAll()
 }

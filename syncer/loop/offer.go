@@ -171,16 +171,22 @@ func (l *Loop) cleared(p manifest.Path, b *batch) bool {
 	if l.emptied(p, b) {
 		return true
 	}
-	if l.hasHeldDeletion(p) {
-		w := l.works.get(p)
-		l.holdBack(w, GuardMassDelete, "what stood in the directory before is held", w.obs.Entry)
-	} else if w := l.works.get(p); !l.steward() && l.doubtsBelow(p) {
-		c, _ := l.view.Manifest.Get(p)
-		l.leave(w, c)
-	} else {
-		l.lookAgain(l.works.get(p))
-	}
+	w := l.works.get(p)
+	l.notEmptied(w, w.obs.Entry, "what stood in the directory before is held", b)
 	return false
+}
+
+// notEmptied holds or postpones an edit that removes a committed directory, because b leaves
+// something in it.
+func (l *Loop) notEmptied(w *work, d manifest.Entry, whyHeld string, b *batch) {
+	switch {
+	case l.holdWithContent(w, d, whyHeld, b):
+	case !l.steward() && l.doubtsBelow(w.path):
+		c, _ := l.view.Manifest.Get(w.path)
+		l.leave(w, c) // the steward holds or restores its content
+	default:
+		l.lookAgain(w)
+	}
 }
 
 // removals adds deletions, deepest first. A directory comes with or after everything that
@@ -196,14 +202,7 @@ func (o *offering) removals(b *batch) {
 		switch {
 		case b.in.has(p), !l.stillPasses(p), manifest.AtOrUnderAny(p, o.ledTo), l.awaitsNewName(p):
 		case was.IsDir() && !l.emptied(p, b):
-			if l.hasHeldDeletion(p) {
-				l.holdBack(w, GuardMassDelete, "what stood in it is held", manifest.Entry{})
-			} else if !l.steward() && l.doubtsBelow(p) {
-				c, _ := l.view.Manifest.Get(p)
-				l.leave(w, c) // the steward holds or restores its content
-			} else {
-				l.lookAgain(w)
-			}
+			l.notEmptied(w, manifest.Entry{}, "what stood in it is held", b)
 		default:
 			b.add(l.change(w))
 		}
@@ -272,6 +271,7 @@ func (l *Loop) proposed(ev Proposed) {
 		return
 	}
 	delete(l.batches, ev.Batch)
+	l.checkAnswered(ev, paths)
 	if l.lane.batch == ev.Batch {
 		if l.lane.batch = 0; l.lane.full {
 			l.lane.awaits = max(ev.Result.Revision, ev.Result.AsOf)

@@ -245,6 +245,8 @@ func (p *player) parse(f []string) Event {
 	switch f[0] {
 	case "start":
 		return Tick{}
+	case "ignored":
+		return IgnoredChanged{}
 	case "scanned":
 		ev := Scanned{}
 		for _, dir := range paths {
