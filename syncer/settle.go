@@ -31,6 +31,7 @@ func (s *Syncer) Settle(ctx context.Context) error {
 	if err := s.until(ctx, func(l *loop.Loop) bool { return l.Revision() >= newest.Revision }); err != nil {
 		return err
 	}
+	s.inbox.post(loop.Recheck{})
 	// The loop now has work for each path that the scan has found. Settle does
 	// not wait for files that are written from now on.
 	mark, err := ask(ctx, s, (*loop.Loop).Mark)
@@ -49,6 +50,25 @@ func (s *Syncer) Applied(ctx context.Context) (manifest.Revision, error) {
 // WaitApplied waits until the disk follows the log up to a revision.
 func (s *Syncer) WaitApplied(ctx context.Context, rev manifest.Revision) error {
 	return s.until(ctx, func(l *loop.Loop) bool { return l.Applied() >= rev })
+}
+
+// Placement returns which files the disk has now.
+func (s *Syncer) Placement(ctx context.Context) (loop.Placement, error) {
+	return ask(ctx, s, (*loop.Loop).Placement)
+}
+
+// Placed returns the revision up to which the disk has all changes, except for held paths.
+func (s *Syncer) Placed(ctx context.Context) (manifest.Revision, error) {
+	return ask(ctx, s, (*loop.Loop).Placed)
+}
+
+// NextRound returns a channel that is closed when the loop has handled its next events.
+func (s *Syncer) NextRound() <-chan struct{} { return s.rounds.Next() }
+
+// WaitPlaced waits until the disk has all changes up to a revision, except for held paths.
+// Unlike WaitApplied, it also waits for files that a program keeps open.
+func (s *Syncer) WaitPlaced(ctx context.Context, rev manifest.Revision) error {
+	return s.until(ctx, func(l *loop.Loop) bool { return l.Placed() >= rev })
 }
 
 // until waits until ok returns true. ok runs on the loop's goroutine.

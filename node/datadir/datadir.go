@@ -27,7 +27,11 @@ func (d Dir) Blobs() string                { return d.Path("blobs") }
 func (d Dir) Records(tree string) string   { return d.Path("trees", tree+".db") }
 func (d Dir) HoldPath(tree string) string  { return d.Path("trees", tree+".hold.json") }
 func (d Dir) CheckCopy(tree string) string { return d.Path("check", tree) }
-func (d Dir) TLS() transport.Files         { return transport.FilesIn(d.Path("tls")) }
+
+// GatewayPath is the file with the record of what the gateway of a tree has loaded.
+func (d Dir) GatewayPath(tree string) string { return d.Path("trees", tree+".gateway.json") }
+
+func (d Dir) TLS() transport.Files { return transport.FilesIn(d.Path("tls")) }
 
 // IdentityFiles returns the paths of the certificates: those of the cluster's CA, or those
 // of the operator's own PKI.

@@ -129,7 +129,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 			Ignore: o.Ignores[t.Name], ModeMask: mask, Reserve: int64(o.Config.FreeReserve),
 			Earlier: earlier, BootID: o.BootID, Logger: o.Logger,
 		},
-		Self: self, Carrier: o.Carrier, Log: released, Check: checkOf(released), Placed: released.Placed,
+		Self: self, Carrier: o.Carrier, Log: released, Check: checkOf(released),
 		MakeRoot: func() error { return makeRoot(t.Path) },
 		Loop: loop.Config{
 			Adopt:     o.File.Adopt,

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/release"
@@ -35,12 +36,26 @@ func (o *Opener) release(t config.Tree) (*release.Gate, error) {
 	if err != nil {
 		return nil, err
 	}
+	recordFile := datadir.Dir(o.Config.DataDir).GatewayPath(t.Name)
 	return release.New(release.Config{
+		Record: o.readRecord(recordFile), SaveRecord: func(r gateway.Record) error { return datadir.WriteJSON(recordFile, r) },
 		Hold: hold, SaveHold: func(h *release.Hold) error { return saveHold(file, h) },
 		Self: string(o.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
 		Log: o.Counted, Has: o.Blobs.Has, Fetch: o.Carrier.Fetch, Ignore: o.Ignores[t.Name], Logger: o.Logger,
 		Content: func(d manifest.Digest) (io.ReadCloser, error) { return o.Blobs.Open(d) },
 	}), nil
+}
+
+// readRecord returns what a gateway has loaded. Without a record the hooks run once, so a damaged
+// file is no error.
+func (o *Opener) readRecord(file string) (r gateway.Record) {
+	if err := datadir.ReadJSON(file, &r); err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			o.Logger.Warn("cannot read what the gateway has loaded, so its hooks run again", "err", err)
+		}
+		return gateway.Record{}
+	}
+	return r
 }
 
 func saveHold(file string, h *release.Hold) error {

@@ -10,11 +10,13 @@
 //   - A tree without a check gets each view at once.
 //   - A tree that an operator holds gets none after that revision, also after a restart.
 //   - A tree takes no change that a rollout has not released to this node.
+//   - apply runs until the gateway has loaded the files on the disk, also after a restart.
 //   - A program that hangs delays only its tree, and is ended after its time.
 //
 // gate.go has the view that was released, hold.go keeps a tree at one, and rollout.go
-// waits for rollouts. check.go asks the check, after.go runs what follows a change, and
-// program.go runs one program.
+// waits for rollouts. check.go asks the check, hookrunner.go runs apply and health as package
+// internal/gateway decides, record.go answers questions about their results, and program.go
+// runs one program.
 //
 // Package opener makes one Gate for each tree. Any number of goroutines may use it.
 package release

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -39,6 +40,10 @@ type Config struct {
 	// Hold is the one that was saved last, or nil.
 	Hold     *Hold
 	SaveHold func(*Hold) error
+	// Record is what the gateway had when it was saved last; the zero value if that is unknown.
+	// SaveRecord may be nil.
+	Record     gateway.Record
+	SaveRecord func(gateway.Record) error
 	// Rollout has the rules for changes that are made here; nil: all nodes take them at once.
 	Rollout *manifest.RolloutRules
 	Logger  *slog.Logger
@@ -55,8 +60,8 @@ type Syncer interface {
 type Gate struct {
 	Log
 	cfg    Config
-	judge  *judge // nil: the settings have no check
-	after  *after // nil: nothing follows a change
+	judge  *judge      // nil: the settings have no check
+	hooks  *hookRunner // nil: the settings have neither apply nor health
 	again  wait.Signal
 	opened wait.Broadcast // sent when a newer view was released
 
@@ -87,7 +92,7 @@ func New(cfg Config) *Gate {
 		g.judge = newJudge(cfg)
 	}
 	if cfg.Hooks.Apply != "" || cfg.Hooks.Health != "" {
-		g.after = newAfter(cfg)
+		g.hooks = newHookRunner(cfg)
 	}
 	return g
 }
@@ -135,12 +140,12 @@ func (g *Gate) Watch() (<-chan struct{}, func()) {
 	}
 }
 
-// Run releases views and runs what follows a change, until ctx ends.
+// Run releases views and runs the hooks that follow a change, until ctx ends.
 func (g *Gate) Run(ctx context.Context, s Syncer) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if g.after != nil {
-		wg.Go(func() { g.after.run(ctx, g, s) })
+	if g.hooks != nil {
+		wg.Go(func() { g.hooks.run(ctx, g, g.placerOf(s)) })
 	}
 	if g.judge == nil {
 		return
@@ -311,21 +316,6 @@ func same(a, b *manifest.Manifest) bool {
 	return equal
 }
 
-// Retry checks refused content again at once, and runs again what has failed.
-func (g *Gate) Retry() {
-	g.again.Send()
-	if g.after != nil {
-		g.after.retry()
-	}
-}
-
-// Placed reports that files of the tree were changed.
-func (g *Gate) Placed() {
-	if g.after != nil {
-		g.after.placed.Send()
-	}
-}
-
 // Status is what a Gate reports about itself.
 type Status struct {
 	// Hold is set while an operator keeps the tree at a revision.
@@ -336,6 +326,16 @@ type Status struct {
 	Check  *Outcome `json:"check,omitempty"`
 	Apply  *Outcome `json:"apply,omitempty"`
 	Health *Outcome `json:"health,omitempty"`
+	// In a tree with apply or health, the disk has all changes up to revision Placed. Apply has
+	// last succeeded with those up to Loaded, and health with those up to Healthy.
+	Placed  uint64 `json:"placed,omitempty"`
+	Loaded  uint64 `json:"loaded,omitempty"`
+	Healthy uint64 `json:"healthy,omitempty"`
+	// Busy is true while the hooks have no result for the files on the disk. These can change
+	// without a new revision, as with a restore.
+	Busy bool `json:"busy,omitempty"`
+	// Waits says why apply cannot run although it is due.
+	Waits string `json:"waits,omitempty"`
 }
 
 // Stays says why the tree keeps its files although the cluster has newer ones. It returns
@@ -360,8 +360,10 @@ func (g *Gate) Status() (s Status) {
 	g.mu.Lock()
 	s.Hold, s.Refused, s.Check = g.hold, g.refused, g.checked
 	g.mu.Unlock()
-	if g.after != nil {
-		s.Apply, s.Health = g.after.last()
+	if g.hooks != nil {
+		r, waits := g.hooks.state()
+		s.Apply, s.Health, s.Busy, s.Waits = outcomeOf(r.Apply), outcomeOf(r.Health), r.Busy(), waits
+		s.Placed, s.Loaded, s.Healthy = uint64(r.Placed.Revision), uint64(r.Loaded.Revision), uint64(r.Healthy.Revision)
 	}
 	return s
 }

@@ -60,8 +60,8 @@ type Health struct {
 	// Busy: the hooks have not ended for the newest files, or the gateway is not healthy at the
 	// moment.
 	Busy bool
-	// Failed says why a hook has failed. Refused is the newest revision that the check refuses,
-	// or 0.
+	// Failed says why a hook has failed with the newest files. Refused is the newest revision
+	// that the check refuses, or 0.
 	Failed  string
 	Refused manifest.Revision
 	Held    bool // an operator holds the tree
@@ -69,10 +69,12 @@ type Health struct {
 
 // Health never waits.
 func (g *Gate) Health() (h Health) {
-	if g.after != nil {
-		h.Busy = g.after.due(g) || g.after.isAiling() // before the outcomes, which are then at least as new
+	if g.hooks != nil {
+		r, _ := g.hooks.state()
+		if h.Busy = g.due(r) > 0; !h.Busy {
+			h.Failed = failure(r)
+		}
 	}
-	h.Failed = g.Failed()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	h.Held = g.hold != nil

@@ -1,14 +1,47 @@
 package trees
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/gatesync/gatesync/node/release"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // linesTold is how many lines of a hook's output other nodes get to know.
 const linesTold = 5
+
+// gatewayState returns the state of a gateway without hooks, which has the files on the disk.
+func gatewayState(disk loop.Placement) *pb.GatewayState {
+	rev := uint64(disk.Revision)
+	state := &pb.GatewayState{Placed: rev, Loaded: rev, Healthy: rev, Held: uint64(disk.Held)}
+	if disk.BlockedAt > 0 {
+		why := fmt.Sprintf("%q cannot be placed: %s", disk.Blocked.Path, disk.Blocked.Why)
+		state.Obstacle = &pb.Obstacle{Revision: uint64(disk.BlockedAt), Why: why, Retried: true}
+	}
+	return state
+}
+
+// addRelease adds to the state of a tree what its gate knows.
+func addRelease(state *pb.TreeState, gate *release.Gate) {
+	state.HooksDue = uint64(gate.Due()) // before the results, which are then at least as new
+	h := gate.Health()
+	state.Health = &pb.TreeHealth{Busy: h.Busy, Failed: h.Failed, Refused: uint64(h.Refused), Held: h.Held}
+	state.Stays, state.Failed = gate.Stays(), gate.Failed()
+	status := gate.Status()
+	state.Hooks = hookRuns(status)
+	if state.Gateway == nil {
+		state.Gateway = &pb.GatewayState{}
+	}
+	g := state.GetGateway()
+	if gate.HasHooks() {
+		g.Placed, g.Loaded, g.Healthy, g.Waits = status.Placed, status.Loaded, status.Healthy, status.Waits
+	}
+	if rev, why := gate.Obstacle(); rev > 0 && g.GetObstacle() == nil {
+		g.Obstacle = &pb.Obstacle{Revision: uint64(rev), Why: why}
+	}
+}
 
 // hookRuns returns how apply and health of a tree ended last.
 func hookRuns(s release.Status) (runs []*pb.HookRun) {

@@ -47,6 +47,14 @@ func (t *Tree) Relative(path string) (rel string, inside bool) {
 	return "", false
 }
 
+// WaitLoaded waits until the disk has a revision, and the hooks have a result for the files.
+func (t *Tree) WaitLoaded(ctx context.Context, rev manifest.Revision) error {
+	if err := t.Syncer.WaitPlaced(ctx, rev); err != nil {
+		return err
+	}
+	return t.Release.WaitFollowed(ctx, rev)
+}
+
 // Set has the trees of this node, in the order of the settings. A tree is added once the
 // cluster knows it, and is never removed. A Set is safe for concurrent use.
 type Set struct {
@@ -173,7 +181,7 @@ func (s *Set) Applied(ctx context.Context) manifest.Revision {
 	}
 	lowest := ^manifest.Revision(0)
 	for _, t := range s.All() {
-		rev, err := t.Syncer.Applied(ctx)
+		rev, err := t.Syncer.Placed(ctx)
 		if err != nil {
 			return 0
 		}
@@ -194,12 +202,7 @@ func (s *Set) WaitApplied(ctx context.Context, rev manifest.Revision) (manifest.
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	for _, t := range s.All() {
-		g.Go(func() error {
-			if err := t.Syncer.WaitApplied(gctx, rev); err != nil {
-				return err
-			}
-			return t.Release.WaitFollowed(gctx, rev)
-		})
+		g.Go(func() error { return t.WaitLoaded(gctx, rev) })
 	}
 	if err := g.Wait(); err != nil {
 		return 0, err

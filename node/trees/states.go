@@ -70,11 +70,7 @@ func (s *Set) States() []*pb.TreeState {
 			}
 		}
 		state.Unfit = !t.Syncer.Steady()
-		state.Stays, state.Failed = t.Release.Stays(), t.Release.Failed()
-		h := t.Release.Health()
-		state.Health = &pb.TreeHealth{Busy: h.Busy, Failed: h.Failed, Refused: uint64(h.Refused), Held: h.Held}
-		state.HooksDue = uint64(t.Release.Due()) // before the runs, which are then at least as new
-		state.Hooks = hookRuns(t.Release.Status())
+		addRelease(state, t.Release)
 		state.Rules = &pb.TreeRules{Tree: t.Config.Name, Preset: t.Config.Preset, Ignore: t.Config.Ignore}
 		out = append(out, state)
 	}
@@ -106,8 +102,14 @@ func (s *Set) Refresh(ctx context.Context) {
 		if err != nil {
 			continue
 		}
+		disk, err := t.Syncer.Placement(ctx)
+		if err != nil {
+			continue
+		}
 		held, what := Waiting(st.Loop)
-		state := &pb.TreeState{Name: t.Config.Name, Applied: uint64(st.Loop.Applied), Held: uint64(held), HeldWhat: what}
+		state := &pb.TreeState{
+			Name: t.Config.Name, Applied: uint64(disk.Revision), Held: uint64(held), HeldWhat: what, Gateway: gatewayState(disk),
+		}
 		if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
 			state.Conflicts = uint64(conflicts)
 		}

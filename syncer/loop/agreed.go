@@ -17,6 +17,7 @@ type Agreed struct {
 type changedDirs struct {
 	now, from uint64 // counts questions; what changed before from is not known
 	at        map[manifest.Path]uint64
+	changes   uint64 // see Placement.Changes
 }
 
 func newChangedDirs() changedDirs {

@@ -12,7 +12,8 @@ type AncestorMap struct {
 	tree  *btree.BTreeG[ancestorItem]
 	hint  btree.PathHint // where the last Set was, because most come in path order
 	files int
-	bytes int64 // in these files
+	bytes int64  // in these files
+	sum   uint64 // of the checksums of all entries
 }
 
 type ancestorItem struct {
@@ -54,7 +55,7 @@ func NewAncestorMap() *AncestorMap {
 
 // Clone returns a copy. It must not run at the same time as a change of m.
 func (m *AncestorMap) Clone() *AncestorMap {
-	return &AncestorMap{tree: m.tree.Copy(), files: m.files, bytes: m.bytes}
+	return &AncestorMap{tree: m.tree.Copy(), files: m.files, bytes: m.bytes, sum: m.sum}
 }
 
 // Len counts the paths.
@@ -95,7 +96,11 @@ func (m *AncestorMap) Delete(p manifest.Path) {
 }
 
 func (m *AncestorMap) count(it ancestorItem, n int) {
-	if it.anc != nil && it.anc.node.Entry.Kind == manifest.File {
+	if it.anc == nil {
+		return
+	}
+	m.sum += uint64(n) * checksum(it.path, it.anc.node.Entry)
+	if it.anc.node.Entry.Kind == manifest.File {
 		m.files += n
 		m.bytes += int64(n) * it.anc.node.Entry.Size
 	}
@@ -162,7 +167,7 @@ func (a Ancestor) Node() manifest.Node {
 // another node. It returns the map with the committed nodes where they are equal.
 func (m *AncestorMap) meet(committed *manifest.Manifest, differs func(p manifest.Path, is manifest.Node)) *AncestorMap {
 	out := NewAncestorMap()
-	out.files, out.bytes = m.files, m.bytes
+	out.files, out.bytes, out.sum = m.files, m.bytes, m.sum
 	next := committed.Pull()
 	p, is := next()
 	m.tree.Scan(func(it ancestorItem) bool {

@@ -284,6 +284,7 @@ func (l *Loop) stepped(w *work, r StepResult) {
 		if w.step.Repair {
 			l.repairs.did(w.path, l.now)
 		}
+		l.changedDirs.changes++ // also if the ancestor stays, as after a restore
 		l.setAncestor(w, r.Ancestor)
 		if c, _ := l.view.Manifest.Get(w.path); c.Entry.Same(w.step.New.Entry) {
 			w.news.pending = 0

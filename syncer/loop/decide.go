@@ -175,6 +175,9 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 	l.touchNoted(w.path)
 	was, _ := l.anc.Get(w.path)
 	l.changedDirs.entry(w.path, was.Entry.IsDir() || a != nil && a.Entry.IsDir())
+	if a == nil && !was.Entry.Absent() || a != nil && !a.Entry.Same(was.Entry) {
+		l.changedDirs.changes++
+	}
 	var rev manifest.Revision
 	if a == nil {
 		l.anc.Delete(w.path)

@@ -57,5 +57,6 @@
 // root.go is about a lost root, unread.go about directories that cannot be read,
 // edits.go about trees that take no edits, check.go about edits that the check of the
 // settings refuses, and shared.go about a directory that several nodes have in common.
+// placement.go says which files the disk has.
 // tally.go counts the works, notes.go keeps an index of the notes, and notesum.go sums them up.
 package loop

@@ -136,6 +136,10 @@ type PeerBack struct{}
 // WriterGone: a program has closed a file that was busy, so a look is worthwhile now.
 type WriterGone struct{ Path manifest.Path }
 
+// Recheck asks for a new look at each busy path, because a command is about to wait for the
+// edits that are complete by now.
+type Recheck struct{}
+
 // Applied answers an Apply, step by step.
 type Applied struct{ Results []StepResult }
 
@@ -197,6 +201,7 @@ func (Proposed) event()        {}
 func (Fetched) event()         {}
 func (PeerBack) event()        {}
 func (WriterGone) event()      {}
+func (Recheck) event()         {}
 func (Applied) event()         {}
 func (RootLost) event()        {}
 func (RootBack) event()        {}

@@ -76,6 +76,26 @@ func (l *Loop) writerGone(p manifest.Path) {
 	}
 }
 
+// maxRechecks is how many looks a busy path gets after a Recheck. A look is void if an event
+// arrives meanwhile, and the events of a writer that has just ended may still be on their way.
+const maxRechecks = 4
+
+// recheck looks at the paths that were busy, and counts them as unsettled until a look has
+// found that they still are.
+func (l *Loop) recheck() {
+	var paths []manifest.Path
+	l.works.each(func(w *work) bool {
+		if w.trouble.tries > 0 && !w.proposal.failed && (w.state == lookDue || w.state == looking) {
+			paths = append(paths, w.path)
+		}
+		return true
+	})
+	for _, p := range paths {
+		l.works.get(p).trouble.rechecks = maxRechecks
+		l.writerGone(p)
+	}
+}
+
 // lookNow asks for a look in this call.
 func (l *Loop) lookNow(w *work) {
 	l.unqueue(w)
@@ -217,9 +237,17 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	if obs.Result != Gone {
 		w.missingSince, w.seenPresent = time.Time{}, true // also if the file changed during the look
 	}
+	switch {
+	case w.again:
+		w.trouble.rechecks = max(0, w.trouble.rechecks-1)
+	case obs.Result == Busy && obs.Rest > 0: // without leases, only time shows that the writer has ended
+		w.trouble.rechecks = max(0, w.trouble.rechecks-maxRechecks/2)
+	default:
+		w.trouble.rechecks = 0
+	}
 	if w.again {
 		w.trouble.tries++
-		if w.trouble.tries < noisyLooks {
+		if w.trouble.tries < noisyLooks || w.trouble.rechecks > 0 {
 			l.lookNow(w)
 		} else {
 			w.trouble.why = "changes all the time"

@@ -231,6 +231,8 @@ func (l *Loop) take(ev Event) {
 		l.fetched(ev)
 	case WriterGone:
 		l.writerGone(ev.Path)
+	case Recheck:
+		l.recheck()
 	case PeerBack:
 		l.peerBack()
 	case Applied:

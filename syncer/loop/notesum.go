@@ -15,6 +15,9 @@ type noteSum struct {
 	edited    []Trouble // the first edits that are held because the tree takes none
 	editedAll int
 
+	// unplaced is the newest revision that changed a held path and is not on the disk.
+	unplaced manifest.Revision
+
 	// These count the committed entries that do not exist on the disk.
 	deleted int // a guard holds their deletion
 	removed int // in a tree that takes no edits
@@ -40,6 +43,10 @@ func (l *Loop) sumNotes() *noteSum {
 	for p := range l.noted.paths.all() {
 		n := l.notes[p]
 		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)
+		c, _ := l.view.Manifest.Get(p)
+		if a, _ := l.anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) {
+			s.unplaced = max(s.unplaced, c.Revision)
+		}
 		if n.Guard.IsEdit() {
 			if s.editedAll++; s.editedAll <= troublesMost {
 				s.edited = append(s.edited, Trouble{p, n.Why})

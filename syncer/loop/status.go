@@ -94,7 +94,7 @@ func (l *Loop) troubles(paths pathQueue, why func(*work) string) (list []Trouble
 func (l *Loop) Revision() manifest.Revision { return l.view.Revision }
 
 // Applied returns the revision up to which the disk has followed the log, except for
-// held and busy paths.
+// held and busy paths. A change that cannot be written is not applied.
 func (l *Loop) Applied() manifest.Revision {
 	applied := l.view.Revision
 	for rev := range l.works.counted().pending {
@@ -107,9 +107,11 @@ func (l *Loop) Applied() manifest.Revision {
 }
 
 // stuck reports whether a path is kept busy by a program or has failed several times,
-// so that nothing should wait for it. A full or read-only disk does not count: paths
-// that cannot be written there are behind, and `wait` and /readyz say so.
+// so that no other path should wait for it. A full or read-only disk does not count.
 func (w *work) stuck() bool {
+	if w.trouble.rechecks > 0 {
+		return false
+	}
 	if w.shared != nil && w.state == lookDue && w.shared.doubts > doubtsStuck {
 		return true
 	}

@@ -22,6 +22,7 @@ type tally struct {
 	unsent  pathQueue                 // local edits that could not be committed so far
 	busy    pathQueue                 // stuck, with a reason
 	failing pathQueue                 // committed changes that cannot be written
+	inUse   pathQueue                 // committed changes of other nodes that wait for a busy path
 }
 
 // count is what one work adds to the tally. The zero value adds nothing.
@@ -30,6 +31,7 @@ type count struct {
 	since                                             uint32            // work.unsettledSince
 	phase                                             phase
 	due, again, stuck, awaited, unsent, busy, failing bool
+	inUse                                             bool
 }
 
 // phase says to an operator what a work is about.
@@ -47,6 +49,7 @@ func newTally() tally {
 	return tally{
 		pending: map[manifest.Revision]int{}, awaited: map[uint32]int{},
 		unsent: newPathQueue(manifest.Order{}), busy: newPathQueue(manifest.Order{}), failing: newPathQueue(manifest.Order{}),
+		inUse: newPathQueue(manifest.Order{}),
 	}
 }
 
@@ -65,8 +68,11 @@ func (w *work) count() count {
 	case w.state == proposed:
 		c.phase = offers
 	}
-	if !stuck {
+	switch {
+	case !stuck, c.failing:
 		c.pending = w.news.pending
+	case w.news.pending > 0:
+		c.inUse = w.lacksChange()
 	}
 	return c
 }
@@ -89,6 +95,7 @@ func (t *tally) replace(p manifest.Path, was, is count) {
 	keep(t.unsent, was.unsent, is.unsent)
 	keep(t.busy, was.busy, is.busy)
 	keep(t.failing, was.failing, is.failing)
+	keep(t.inUse, was.inUse, is.inUse)
 }
 
 func (t *tally) add(c count, n int) {

@@ -65,6 +65,7 @@ var level = map[string]int{
 	"node":               12,
 	"cmd":                13,
 	"integration":        14,
+	"internal/gateway":   3,
 }
 
 // layerBreaches reports each import that does not point strictly down. Packages of one

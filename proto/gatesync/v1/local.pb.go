@@ -116,6 +116,7 @@ type WaitRequest struct {
 	Only          []string               `protobuf:"bytes,2,rep,name=only,proto3" json:"only,omitempty"`
 	TimeoutNs     int64                  `protobuf:"varint,3,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"` // after it, the answer names the late members; 0: until the deadline of the call
 	Targets       bool                   `protobuf:"varint,4,opt,name=targets,proto3" json:"targets,omitempty"`                      // wait for the targets, too
+	Tree          string                 `protobuf:"bytes,5,opt,name=tree,proto3" json:"tree,omitempty"`                             // only the rollout of this tree matters; empty: those of all trees
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -178,6 +179,13 @@ func (x *WaitRequest) GetTargets() bool {
 	return false
 }
 
+func (x *WaitRequest) GetTree() string {
+	if x != nil {
+		return x.Tree
+	}
+	return ""
+}
+
 type WaitResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -191,6 +199,8 @@ type WaitResponse struct {
 	Held          []string     `protobuf:"bytes,73,rep,name=held,proto3" json:"held,omitempty"`                                  // what guards hold back on these members, for people
 	Failed        []string     `protobuf:"bytes,74,rep,name=failed,proto3" json:"failed,omitempty"`                              // hooks that have failed there: for people
 	Hooks         []*NodeHooks `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                               // of the members that were waited for
+	Early         bool         `protobuf:"varint,130,opt,name=early,proto3" json:"early,omitempty"`                              // the wait has ended before its time, because waiting cannot help
+	Rollout       string       `protobuf:"bytes,131,opt,name=rollout,proto3" json:"rollout,omitempty"`                           // why the rollout of the revision has not ended well, for people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -293,6 +303,20 @@ func (x *WaitResponse) GetHooks() []*NodeHooks {
 		return x.Hooks
 	}
 	return nil
+}
+
+func (x *WaitResponse) GetEarly() bool {
+	if x != nil {
+		return x.Early
+	}
+	return false
+}
+
+func (x *WaitResponse) GetRollout() string {
+	if x != nil {
+		return x.Rollout
+	}
+	return ""
 }
 
 // NodeHooks is what apply and health of a tree said on one member.
@@ -2043,6 +2067,8 @@ type ResolveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Resolved      uint64                 `protobuf:"varint,1,opt,name=resolved,proto3" json:"resolved,omitempty"`
 	Failed        []string               `protobuf:"bytes,2,rep,name=failed,proto3" json:"failed,omitempty"` // trees in which nothing could be decided, and why: for people
+	Again         []string               `protobuf:"bytes,3,rep,name=again,proto3" json:"again,omitempty"`   // the hooks that retry has started, for people
+	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`     // why there was nothing to do, for people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2089,6 +2115,20 @@ func (x *ResolveResponse) GetFailed() []string {
 		return x.Failed
 	}
 	return nil
+}
+
+func (x *ResolveResponse) GetAgain() []string {
+	if x != nil {
+		return x.Again
+	}
+	return nil
+}
+
+func (x *ResolveResponse) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 type RemoveNodeRequest struct {
@@ -4109,13 +4149,14 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"v\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\"\x8a\x01\n" +
 	"\vWaitRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04only\x18\x02 \x03(\tR\x04only\x12\x1d\n" +
 	"\n" +
 	"timeout_ns\x18\x03 \x01(\x03R\ttimeoutNs\x12\x18\n" +
-	"\atargets\x18\x04 \x01(\bR\atargets\"\x95\x02\n" +
+	"\atargets\x18\x04 \x01(\bR\atargets\x12\x12\n" +
+	"\x04tree\x18\x05 \x01(\tR\x04tree\"\xc7\x02\n" +
 	"\fWaitResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x03(\tR\aapplied\x12\x12\n" +
@@ -4126,7 +4167,9 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\flate_targets\x18H \x03(\tR\vlateTargets\x12\x12\n" +
 	"\x04held\x18I \x03(\tR\x04held\x12\x16\n" +
 	"\x06failed\x18J \x03(\tR\x06failed\x12,\n" +
-	"\x05hooks\x18n \x03(\v2\x16.gatesync.v1.NodeHooksR\x05hooks\"o\n" +
+	"\x05hooks\x18n \x03(\v2\x16.gatesync.v1.NodeHooksR\x05hooks\x12\x15\n" +
+	"\x05early\x18\x82\x01 \x01(\bR\x05early\x12\x19\n" +
+	"\arollout\x18\x83\x01 \x01(\tR\arollout\"o\n" +
 	"\tNodeHooks\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12(\n" +
@@ -4250,10 +4293,12 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x0eResolveRequest\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x14\n" +
-	"\x05paths\x18\x03 \x03(\fR\x05paths\"E\n" +
+	"\x05paths\x18\x03 \x03(\fR\x05paths\"o\n" +
 	"\x0fResolveResponse\x12\x1a\n" +
 	"\bresolved\x18\x01 \x01(\x04R\bresolved\x12\x16\n" +
-	"\x06failed\x18\x02 \x03(\tR\x06failed\"=\n" +
+	"\x06failed\x18\x02 \x03(\tR\x06failed\x12\x14\n" +
+	"\x05again\x18\x03 \x03(\tR\x05again\x12\x12\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\"=\n" +
 	"\x11RemoveNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\"E\n" +

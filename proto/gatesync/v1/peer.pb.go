@@ -79,7 +79,7 @@ func (x FollowRedirect_Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowRedirect_Why.Descriptor instead.
 func (FollowRedirect_Why) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35, 0}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37, 0}
 }
 
 type HelloRequest struct {
@@ -694,6 +694,7 @@ type TreeState struct {
 	Hooks         []*HookRun             `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                        // how apply and health ended last
 	HooksDue      uint64                 `protobuf:"varint,111,opt,name=hooks_due,json=hooksDue,proto3" json:"hooks_due,omitempty"` // the first revision for which they have not run yet; 0: there is none
 	Health        *TreeHealth            `protobuf:"bytes,120,opt,name=health,proto3" json:"health,omitempty"`
+	Gateway       *GatewayState          `protobuf:"bytes,130,opt,name=gateway,proto3" json:"gateway,omitempty"` // missing from older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -812,6 +813,162 @@ func (x *TreeState) GetHealth() *TreeHealth {
 	return nil
 }
 
+func (x *TreeState) GetGateway() *GatewayState {
+	if x != nil {
+		return x.Gateway
+	}
+	return nil
+}
+
+// GatewayState is a node's record of what its gateway has, in revisions. Without hooks the three
+// revisions are equal.
+type GatewayState struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Placed  uint64                 `protobuf:"varint,1,opt,name=placed,proto3" json:"placed,omitempty"`   // the disk has all changes up to here
+	Loaded  uint64                 `protobuf:"varint,2,opt,name=loaded,proto3" json:"loaded,omitempty"`   // apply has succeeded with these files
+	Healthy uint64                 `protobuf:"varint,3,opt,name=healthy,proto3" json:"healthy,omitempty"` // health has succeeded with them
+	// Why apply cannot run, although it is due: the tree has a refused edit, or lacks held files. That
+	// says nothing about the newest change, which the gateway has not loaded.
+	Waits         string    `protobuf:"bytes,4,opt,name=waits,proto3" json:"waits,omitempty"`
+	Held          uint64    `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`        // the newest revision that a guard keeps from the disk
+	Obstacle      *Obstacle `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"` // absent: none is known
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GatewayState) Reset() {
+	*x = GatewayState{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GatewayState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GatewayState) ProtoMessage() {}
+
+func (x *GatewayState) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GatewayState.ProtoReflect.Descriptor instead.
+func (*GatewayState) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *GatewayState) GetPlaced() uint64 {
+	if x != nil {
+		return x.Placed
+	}
+	return 0
+}
+
+func (x *GatewayState) GetLoaded() uint64 {
+	if x != nil {
+		return x.Loaded
+	}
+	return 0
+}
+
+func (x *GatewayState) GetHealthy() uint64 {
+	if x != nil {
+		return x.Healthy
+	}
+	return 0
+}
+
+func (x *GatewayState) GetWaits() string {
+	if x != nil {
+		return x.Waits
+	}
+	return ""
+}
+
+func (x *GatewayState) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *GatewayState) GetObstacle() *Obstacle {
+	if x != nil {
+		return x.Obstacle
+	}
+	return nil
+}
+
+// Obstacle is a reason why a tree does not reach a revision by itself.
+type Obstacle struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // the first one that it does not reach
+	Why           string                 `protobuf:"bytes,2,opt,name=why,proto3" json:"why,omitempty"`            // for people
+	Retried       bool                   `protobuf:"varint,3,opt,name=retried,proto3" json:"retried,omitempty"`   // the node tries again every few seconds, so the obstacle may be gone already
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Obstacle) Reset() {
+	*x = Obstacle{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Obstacle) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Obstacle) ProtoMessage() {}
+
+func (x *Obstacle) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
+func (*Obstacle) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Obstacle) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Obstacle) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *Obstacle) GetRetried() bool {
+	if x != nil {
+		return x.Retried
+	}
+	return false
+}
+
 // HookRun is how a program of the settings ended.
 type HookRun struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -827,7 +984,7 @@ type HookRun struct {
 
 func (x *HookRun) Reset() {
 	*x = HookRun{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +996,7 @@ func (x *HookRun) String() string {
 func (*HookRun) ProtoMessage() {}
 
 func (x *HookRun) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +1009,7 @@ func (x *HookRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookRun.ProtoReflect.Descriptor instead.
 func (*HookRun) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *HookRun) GetHook() string {
@@ -910,7 +1067,7 @@ type TreeHealth struct {
 
 func (x *TreeHealth) Reset() {
 	*x = TreeHealth{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -922,7 +1079,7 @@ func (x *TreeHealth) String() string {
 func (*TreeHealth) ProtoMessage() {}
 
 func (x *TreeHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -935,7 +1092,7 @@ func (x *TreeHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeHealth.ProtoReflect.Descriptor instead.
 func (*TreeHealth) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TreeHealth) GetBusy() bool {
@@ -978,7 +1135,7 @@ type TreeRules struct {
 
 func (x *TreeRules) Reset() {
 	*x = TreeRules{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -990,7 +1147,7 @@ func (x *TreeRules) String() string {
 func (*TreeRules) ProtoMessage() {}
 
 func (x *TreeRules) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1003,7 +1160,7 @@ func (x *TreeRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRules.ProtoReflect.Descriptor instead.
 func (*TreeRules) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TreeRules) GetTree() string {
@@ -1044,7 +1201,7 @@ type TargetState struct {
 
 func (x *TargetState) Reset() {
 	*x = TargetState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1213,7 @@ func (x *TargetState) String() string {
 func (*TargetState) ProtoMessage() {}
 
 func (x *TargetState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1226,7 @@ func (x *TargetState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetState.ProtoReflect.Descriptor instead.
 func (*TargetState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TargetState) GetName() string {
@@ -1140,7 +1297,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1152,7 +1309,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1165,7 +1322,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ProposeRequest) GetCommand() *Command {
@@ -1192,7 +1349,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1204,7 +1361,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1217,7 +1374,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ProposeResponse) GetOutcome() *Outcome {
@@ -1243,7 +1400,7 @@ type AppliedRequest struct {
 
 func (x *AppliedRequest) Reset() {
 	*x = AppliedRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1255,7 +1412,7 @@ func (x *AppliedRequest) String() string {
 func (*AppliedRequest) ProtoMessage() {}
 
 func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1268,7 +1425,7 @@ func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedRequest.ProtoReflect.Descriptor instead.
 func (*AppliedRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AppliedRequest) GetRevision() uint64 {
@@ -1281,13 +1438,14 @@ func (x *AppliedRequest) GetRevision() uint64 {
 type AppliedResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Applied       uint64                 `protobuf:"varint,1,opt,name=applied,proto3" json:"applied,omitempty"`
+	Trees         []*TreeState           `protobuf:"bytes,2,rep,name=trees,proto3" json:"trees,omitempty"` // at that moment; missing from older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AppliedResponse) Reset() {
 	*x = AppliedResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1299,7 +1457,7 @@ func (x *AppliedResponse) String() string {
 func (*AppliedResponse) ProtoMessage() {}
 
 func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1312,7 +1470,7 @@ func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedResponse.ProtoReflect.Descriptor instead.
 func (*AppliedResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AppliedResponse) GetApplied() uint64 {
@@ -1320,6 +1478,13 @@ func (x *AppliedResponse) GetApplied() uint64 {
 		return x.Applied
 	}
 	return 0
+}
+
+func (x *AppliedResponse) GetTrees() []*TreeState {
+	if x != nil {
+		return x.Trees
+	}
+	return nil
 }
 
 type RenewRequest struct {
@@ -1331,7 +1496,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1508,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1521,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RenewRequest) GetCsrDer() []byte {
@@ -1376,7 +1541,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1553,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1566,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RenewResponse) GetCertPem() []byte {
@@ -1428,7 +1593,7 @@ type ManifestRequest struct {
 
 func (x *ManifestRequest) Reset() {
 	*x = ManifestRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1605,7 @@ func (x *ManifestRequest) String() string {
 func (*ManifestRequest) ProtoMessage() {}
 
 func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1618,7 @@ func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestRequest.ProtoReflect.Descriptor instead.
 func (*ManifestRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ManifestRequest) GetTree() string {
@@ -1481,7 +1646,7 @@ type ManifestResponse struct {
 
 func (x *ManifestResponse) Reset() {
 	*x = ManifestResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +1658,7 @@ func (x *ManifestResponse) String() string {
 func (*ManifestResponse) ProtoMessage() {}
 
 func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1506,7 +1671,7 @@ func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestResponse.ProtoReflect.Descriptor instead.
 func (*ManifestResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ManifestResponse) GetRevision() uint64 {
@@ -1540,7 +1705,7 @@ type ManifestNode struct {
 
 func (x *ManifestNode) Reset() {
 	*x = ManifestNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1717,7 @@ func (x *ManifestNode) String() string {
 func (*ManifestNode) ProtoMessage() {}
 
 func (x *ManifestNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1730,7 @@ func (x *ManifestNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestNode.ProtoReflect.Descriptor instead.
 func (*ManifestNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ManifestNode) GetPath() []byte {
@@ -1592,7 +1757,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +1769,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +1782,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemoveMemberRequest) GetId() string {
@@ -1642,7 +1807,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1654,7 +1819,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1667,7 +1832,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 type JoinRequest struct {
@@ -1691,7 +1856,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1868,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1881,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *JoinRequest) GetTokenId() string {
@@ -1827,7 +1992,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1839,7 +2004,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1852,7 +2017,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -1929,7 +2094,7 @@ type ChangeRoleRequest struct {
 
 func (x *ChangeRoleRequest) Reset() {
 	*x = ChangeRoleRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1941,7 +2106,7 @@ func (x *ChangeRoleRequest) String() string {
 func (*ChangeRoleRequest) ProtoMessage() {}
 
 func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1954,7 +2119,7 @@ func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ChangeRoleRequest) GetId() string {
@@ -1986,7 +2151,7 @@ type ChangeRoleResponse struct {
 
 func (x *ChangeRoleResponse) Reset() {
 	*x = ChangeRoleResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2163,7 @@ func (x *ChangeRoleResponse) String() string {
 func (*ChangeRoleResponse) ProtoMessage() {}
 
 func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2176,7 @@ func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleResponse.ProtoReflect.Descriptor instead.
 func (*ChangeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 type TransferRequest struct {
@@ -2023,7 +2188,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2200,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2213,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -2066,7 +2231,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2078,7 +2243,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2091,7 +2256,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 type SeesRequest struct {
@@ -2104,7 +2269,7 @@ type SeesRequest struct {
 
 func (x *SeesRequest) Reset() {
 	*x = SeesRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2116,7 +2281,7 @@ func (x *SeesRequest) String() string {
 func (*SeesRequest) ProtoMessage() {}
 
 func (x *SeesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,7 +2294,7 @@ func (x *SeesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesRequest.ProtoReflect.Descriptor instead.
 func (*SeesRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SeesRequest) GetTree() string {
@@ -2157,7 +2322,7 @@ type SeesResponse struct {
 
 func (x *SeesResponse) Reset() {
 	*x = SeesResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2169,7 +2334,7 @@ func (x *SeesResponse) String() string {
 func (*SeesResponse) ProtoMessage() {}
 
 func (x *SeesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2182,7 +2347,7 @@ func (x *SeesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesResponse.ProtoReflect.Descriptor instead.
 func (*SeesResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SeesResponse) GetHas() bool {
@@ -2217,7 +2382,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2229,7 +2394,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2242,7 +2407,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WhyRequest) GetTree() string {
@@ -2269,7 +2434,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2446,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2459,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WhyResponse) GetJson() []byte {
@@ -2314,7 +2479,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2326,7 +2491,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2339,7 +2504,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FollowRequest) GetPlace() *FollowPlace {
@@ -2370,7 +2535,7 @@ type FollowPlace struct {
 
 func (x *FollowPlace) Reset() {
 	*x = FollowPlace{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2547,7 @@ func (x *FollowPlace) String() string {
 func (*FollowPlace) ProtoMessage() {}
 
 func (x *FollowPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2560,7 @@ func (x *FollowPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPlace.ProtoReflect.Descriptor instead.
 func (*FollowPlace) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FollowPlace) GetApplied() uint64 {
@@ -2449,7 +2614,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2461,7 +2626,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2474,7 +2639,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FollowResponse) GetPulse() *FollowPulse {
@@ -2547,7 +2712,7 @@ type FollowPulse struct {
 
 func (x *FollowPulse) Reset() {
 	*x = FollowPulse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2559,7 +2724,7 @@ func (x *FollowPulse) String() string {
 func (*FollowPulse) ProtoMessage() {}
 
 func (x *FollowPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2572,7 +2737,7 @@ func (x *FollowPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPulse.ProtoReflect.Descriptor instead.
 func (*FollowPulse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FollowPulse) GetLeader() string {
@@ -2621,7 +2786,7 @@ type FollowRedirect struct {
 
 func (x *FollowRedirect) Reset() {
 	*x = FollowRedirect{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2633,7 +2798,7 @@ func (x *FollowRedirect) String() string {
 func (*FollowRedirect) ProtoMessage() {}
 
 func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2646,7 +2811,7 @@ func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRedirect.ProtoReflect.Descriptor instead.
 func (*FollowRedirect) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FollowRedirect) GetWhy() FollowRedirect_Why {
@@ -2678,7 +2843,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2855,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2868,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -2763,7 +2928,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +2940,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +2953,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -2906,7 +3071,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x10items_per_second\x18\b \x01(\x01R\x0eitemsPerSecond\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12!\n" +
 	"\fseconds_left\x18\n" +
-	" \x01(\x01R\vsecondsLeft\"\xf4\x02\n" +
+	" \x01(\x01R\vsecondsLeft\"\xaa\x03\n" +
 	"\tTreeState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x12\n" +
@@ -2919,7 +3084,19 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x05rules\x18F \x01(\v2\x16.gatesync.v1.TreeRulesR\x05rules\x12*\n" +
 	"\x05hooks\x18n \x03(\v2\x14.gatesync.v1.HookRunR\x05hooks\x12\x1b\n" +
 	"\thooks_due\x18o \x01(\x04R\bhooksDue\x12/\n" +
-	"\x06health\x18x \x01(\v2\x17.gatesync.v1.TreeHealthR\x06health\"\x8d\x01\n" +
+	"\x06health\x18x \x01(\v2\x17.gatesync.v1.TreeHealthR\x06health\x124\n" +
+	"\agateway\x18\x82\x01 \x01(\v2\x19.gatesync.v1.GatewayStateR\agateway\"\xb5\x01\n" +
+	"\fGatewayState\x12\x16\n" +
+	"\x06placed\x18\x01 \x01(\x04R\x06placed\x12\x16\n" +
+	"\x06loaded\x18\x02 \x01(\x04R\x06loaded\x12\x18\n" +
+	"\ahealthy\x18\x03 \x01(\x04R\ahealthy\x12\x14\n" +
+	"\x05waits\x18\x04 \x01(\tR\x05waits\x12\x12\n" +
+	"\x04held\x18\x05 \x01(\x04R\x04held\x121\n" +
+	"\bobstacle\x18\x06 \x01(\v2\x15.gatesync.v1.ObstacleR\bobstacle\"R\n" +
+	"\bObstacle\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x10\n" +
+	"\x03why\x18\x02 \x01(\tR\x03why\x12\x18\n" +
+	"\aretried\x18\x03 \x01(\bR\aretried\"\x8d\x01\n" +
 	"\aHookRun\x12\x12\n" +
 	"\x04hook\x18\x01 \x01(\tR\x04hook\x12\x0e\n" +
 	"\x02ok\x18\x02 \x01(\bR\x02ok\x12\x1a\n" +
@@ -2954,9 +3131,10 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\aoutcome\x18\x01 \x01(\v2\x14.gatesync.v1.OutcomeR\aoutcome\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\",\n" +
 	"\x0eAppliedRequest\x12\x1a\n" +
-	"\brevision\x18\x01 \x01(\x04R\brevision\"+\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\"Y\n" +
 	"\x0fAppliedResponse\x12\x18\n" +
-	"\aapplied\x18\x01 \x01(\x04R\aapplied\"'\n" +
+	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12,\n" +
+	"\x05trees\x18\x02 \x03(\v2\x16.gatesync.v1.TreeStateR\x05trees\"'\n" +
 	"\fRenewRequest\x12\x17\n" +
 	"\acsr_der\x18\x01 \x01(\fR\x06csrDer\"A\n" +
 	"\rRenewResponse\x12\x19\n" +
@@ -3107,7 +3285,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),      // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),         // 1: gatesync.v1.HelloRequest
@@ -3116,102 +3294,107 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*StateCheck)(nil),           // 4: gatesync.v1.StateCheck
 	(*LongWork)(nil),             // 5: gatesync.v1.LongWork
 	(*TreeState)(nil),            // 6: gatesync.v1.TreeState
-	(*HookRun)(nil),              // 7: gatesync.v1.HookRun
-	(*TreeHealth)(nil),           // 8: gatesync.v1.TreeHealth
-	(*TreeRules)(nil),            // 9: gatesync.v1.TreeRules
-	(*TargetState)(nil),          // 10: gatesync.v1.TargetState
-	(*ProposeRequest)(nil),       // 11: gatesync.v1.ProposeRequest
-	(*ProposeResponse)(nil),      // 12: gatesync.v1.ProposeResponse
-	(*AppliedRequest)(nil),       // 13: gatesync.v1.AppliedRequest
-	(*AppliedResponse)(nil),      // 14: gatesync.v1.AppliedResponse
-	(*RenewRequest)(nil),         // 15: gatesync.v1.RenewRequest
-	(*RenewResponse)(nil),        // 16: gatesync.v1.RenewResponse
-	(*ManifestRequest)(nil),      // 17: gatesync.v1.ManifestRequest
-	(*ManifestResponse)(nil),     // 18: gatesync.v1.ManifestResponse
-	(*ManifestNode)(nil),         // 19: gatesync.v1.ManifestNode
-	(*RemoveMemberRequest)(nil),  // 20: gatesync.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil), // 21: gatesync.v1.RemoveMemberResponse
-	(*JoinRequest)(nil),          // 22: gatesync.v1.JoinRequest
-	(*JoinResponse)(nil),         // 23: gatesync.v1.JoinResponse
-	(*ChangeRoleRequest)(nil),    // 24: gatesync.v1.ChangeRoleRequest
-	(*ChangeRoleResponse)(nil),   // 25: gatesync.v1.ChangeRoleResponse
-	(*TransferRequest)(nil),      // 26: gatesync.v1.TransferRequest
-	(*TransferResponse)(nil),     // 27: gatesync.v1.TransferResponse
-	(*SeesRequest)(nil),          // 28: gatesync.v1.SeesRequest
-	(*SeesResponse)(nil),         // 29: gatesync.v1.SeesResponse
-	(*WhyRequest)(nil),           // 30: gatesync.v1.WhyRequest
-	(*WhyResponse)(nil),          // 31: gatesync.v1.WhyResponse
-	(*FollowRequest)(nil),        // 32: gatesync.v1.FollowRequest
-	(*FollowPlace)(nil),          // 33: gatesync.v1.FollowPlace
-	(*FollowResponse)(nil),       // 34: gatesync.v1.FollowResponse
-	(*FollowPulse)(nil),          // 35: gatesync.v1.FollowPulse
-	(*FollowRedirect)(nil),       // 36: gatesync.v1.FollowRedirect
-	(*LogEntry)(nil),             // 37: gatesync.v1.LogEntry
-	(*FollowSnapshot)(nil),       // 38: gatesync.v1.FollowSnapshot
-	(*Member)(nil),               // 39: gatesync.v1.Member
-	(*Command)(nil),              // 40: gatesync.v1.Command
-	(*Outcome)(nil),              // 41: gatesync.v1.Outcome
-	(*PutTree)(nil),              // 42: gatesync.v1.PutTree
-	(*Node)(nil),                 // 43: gatesync.v1.Node
+	(*GatewayState)(nil),         // 7: gatesync.v1.GatewayState
+	(*Obstacle)(nil),             // 8: gatesync.v1.Obstacle
+	(*HookRun)(nil),              // 9: gatesync.v1.HookRun
+	(*TreeHealth)(nil),           // 10: gatesync.v1.TreeHealth
+	(*TreeRules)(nil),            // 11: gatesync.v1.TreeRules
+	(*TargetState)(nil),          // 12: gatesync.v1.TargetState
+	(*ProposeRequest)(nil),       // 13: gatesync.v1.ProposeRequest
+	(*ProposeResponse)(nil),      // 14: gatesync.v1.ProposeResponse
+	(*AppliedRequest)(nil),       // 15: gatesync.v1.AppliedRequest
+	(*AppliedResponse)(nil),      // 16: gatesync.v1.AppliedResponse
+	(*RenewRequest)(nil),         // 17: gatesync.v1.RenewRequest
+	(*RenewResponse)(nil),        // 18: gatesync.v1.RenewResponse
+	(*ManifestRequest)(nil),      // 19: gatesync.v1.ManifestRequest
+	(*ManifestResponse)(nil),     // 20: gatesync.v1.ManifestResponse
+	(*ManifestNode)(nil),         // 21: gatesync.v1.ManifestNode
+	(*RemoveMemberRequest)(nil),  // 22: gatesync.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil), // 23: gatesync.v1.RemoveMemberResponse
+	(*JoinRequest)(nil),          // 24: gatesync.v1.JoinRequest
+	(*JoinResponse)(nil),         // 25: gatesync.v1.JoinResponse
+	(*ChangeRoleRequest)(nil),    // 26: gatesync.v1.ChangeRoleRequest
+	(*ChangeRoleResponse)(nil),   // 27: gatesync.v1.ChangeRoleResponse
+	(*TransferRequest)(nil),      // 28: gatesync.v1.TransferRequest
+	(*TransferResponse)(nil),     // 29: gatesync.v1.TransferResponse
+	(*SeesRequest)(nil),          // 30: gatesync.v1.SeesRequest
+	(*SeesResponse)(nil),         // 31: gatesync.v1.SeesResponse
+	(*WhyRequest)(nil),           // 32: gatesync.v1.WhyRequest
+	(*WhyResponse)(nil),          // 33: gatesync.v1.WhyResponse
+	(*FollowRequest)(nil),        // 34: gatesync.v1.FollowRequest
+	(*FollowPlace)(nil),          // 35: gatesync.v1.FollowPlace
+	(*FollowResponse)(nil),       // 36: gatesync.v1.FollowResponse
+	(*FollowPulse)(nil),          // 37: gatesync.v1.FollowPulse
+	(*FollowRedirect)(nil),       // 38: gatesync.v1.FollowRedirect
+	(*LogEntry)(nil),             // 39: gatesync.v1.LogEntry
+	(*FollowSnapshot)(nil),       // 40: gatesync.v1.FollowSnapshot
+	(*Member)(nil),               // 41: gatesync.v1.Member
+	(*Command)(nil),              // 42: gatesync.v1.Command
+	(*Outcome)(nil),              // 43: gatesync.v1.Outcome
+	(*PutTree)(nil),              // 44: gatesync.v1.PutTree
+	(*Node)(nil),                 // 45: gatesync.v1.Node
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	39, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	41, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	39, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	41, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	6,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
-	10, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
+	12, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
 	5,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
 	4,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
-	9,  // 10: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
-	7,  // 11: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
-	8,  // 12: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
-	40, // 13: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	41, // 14: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
-	19, // 15: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	42, // 16: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	43, // 17: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	39, // 18: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	42, // 19: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	9,  // 20: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	33, // 21: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	35, // 22: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	37, // 23: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	38, // 24: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	36, // 25: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 26: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	39, // 27: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 28: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	11, // 29: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	13, // 30: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	15, // 31: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	17, // 32: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	20, // 33: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	24, // 34: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	26, // 35: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	28, // 36: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	30, // 37: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	22, // 38: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	32, // 39: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 40: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	12, // 41: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	14, // 42: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	16, // 43: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	18, // 44: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	21, // 45: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	25, // 46: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	27, // 47: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	29, // 48: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	31, // 49: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	23, // 50: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	34, // 51: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	40, // [40:52] is the sub-list for method output_type
-	28, // [28:40] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	11, // 10: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
+	9,  // 11: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
+	10, // 12: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
+	7,  // 13: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
+	8,  // 14: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
+	42, // 15: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	43, // 16: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	6,  // 17: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
+	21, // 18: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	44, // 19: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	45, // 20: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	41, // 21: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	44, // 22: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	11, // 23: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	35, // 24: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	37, // 25: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	39, // 26: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	40, // 27: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	38, // 28: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 29: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	41, // 30: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 31: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	13, // 32: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	15, // 33: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	17, // 34: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	19, // 35: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	22, // 36: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	26, // 37: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	28, // 38: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	30, // 39: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	32, // 40: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	24, // 41: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	34, // 42: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 43: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	14, // 44: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	16, // 45: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	18, // 46: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	20, // 47: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	23, // 48: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	27, // 49: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	29, // 50: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	31, // 51: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	33, // 52: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	25, // 53: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	36, // 54: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	43, // [43:55] is the sub-list for method output_type
+	31, // [31:43] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -3227,7 +3410,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -1,0 +1,84 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Record is what a node stores about the gateway of one tree.
+type Record struct {
+	// Checksum identifies the placed files, and Commands the hooks. A difference after a restart
+	// begins a new generation.
+	Checksum uint64 `json:"checksum"`
+	Commands string `json:"commands"`
+	// Dirty is true if the gateway may have read an edit that the cluster does not have. The hooks
+	// run again when that edit is gone.
+	Dirty bool `json:"dirty,omitempty"`
+
+	Placed  Files `json:"placed"`
+	Loaded  Files `json:"loaded"`
+	Healthy Files `json:"healthy"`
+
+	// Apply and Health are the last results, or nil. A Run never changes.
+	Apply  *Run `json:"apply,omitempty"`
+	Health *Run `json:"health,omitempty"`
+	// FailingSince is when `health` began to fail with the loaded files, or zero.
+	FailingSince time.Time `json:"failing_since,omitzero"`
+}
+
+// Files names one state of the tree on the disk.
+type Files struct {
+	// Generation increases with each change of the disk. Returning to earlier content is a change.
+	Generation uint64 `json:"generation"`
+	// Revision is the newest one up to which these files have all changes.
+	Revision manifest.Revision `json:"revision"`
+}
+
+// Run is the result of one hook.
+type Run struct {
+	Files   Files     `json:"files"` // placed or loaded when it began
+	OK      bool      `json:"ok"`
+	Why     string    `json:"why,omitempty"`
+	Output  string    `json:"output,omitempty"`
+	At      time.Time `json:"at"`
+	Seconds float64   `json:"seconds"`
+}
+
+// Failed reports whether a hook has run and failed.
+func (r *Run) Failed() bool { return r != nil && !r.OK }
+
+// Ended returns the newest files for which the hooks have a result, good or bad.
+func (r Record) Ended() Files {
+	var ended Files
+	if r.FailingSince.IsZero() {
+		ended = r.Healthy
+	}
+	for _, run := range []*Run{r.Apply, r.Health} {
+		if !run.Failed() || run.Files.Generation < max(ended.Generation, r.Loaded.Generation) {
+			continue
+		}
+		ended = run.Files
+		if ended.Generation == r.Placed.Generation {
+			ended = r.Placed // the log may have moved on with other trees
+		}
+	}
+	return ended
+}
+
+// Busy reports whether the hooks have no result for the placed files yet.
+func (r Record) Busy() bool { return r.Ended().Generation < r.Placed.Generation }
+
+// Current reports whether the gateway has loaded the placed files and is healthy with them.
+func (r Record) Current() bool { return !r.Busy() && !r.Apply.Failed() && !r.Health.Failed() }
+
+// Differs reports whether a record has news for one that was saved. The repetition of a result is
+// no news, because `health` runs each second during a rollout.
+func (r Record) Differs(saved Record) bool {
+	sameResult := func(a, b *Run) bool { return a == b || a != nil && b != nil && a.OK == b.OK && a.Files == b.Files }
+	if !sameResult(r.Apply, saved.Apply) || !sameResult(r.Health, saved.Health) {
+		return true
+	}
+	r.Apply, r.Health = saved.Apply, saved.Health
+	return r != saved
+}

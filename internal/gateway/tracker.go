@@ -1,0 +1,249 @@
+package gateway
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+const (
+	// quietPeriod is how long the tree must rest before `apply` runs, so that it runs once for a
+	// burst. maxDelay bounds the wait in a tree that does not rest.
+	quietPeriod = 100 * time.Millisecond
+	maxDelay    = 3 * time.Second
+	// healthInterval is the pause between two runs of `health` while the gateway has time to
+	// become healthy, and during a rollout.
+	healthInterval = time.Second
+	// A hook that has failed runs again after firstRetryDelay. The delay doubles up to maxRetryDelay.
+	firstRetryDelay = 2 * time.Second
+	maxRetryDelay   = time.Minute
+)
+
+// Hooks are the settings that a Tracker needs. An empty command always succeeds.
+type Hooks struct {
+	Apply, Health string
+	// HealthTimeout is how long `health` may fail before that counts as a failure.
+	HealthTimeout time.Duration
+}
+
+// Hook names a program of the settings.
+type Hook string
+
+// The hooks that follow a change.
+const (
+	Apply  Hook = "apply"
+	Health Hook = "health"
+)
+
+// Tracker keeps the Record of one tree. Its user calls Observe after each change of the tree, and
+// then Next. If Next returns a hook, the user saves the record, runs the hook, calls Observe and
+// Finish, and saves the record again. Observe may be called while a hook runs.
+type Tracker struct {
+	hooks  Hooks
+	record Record
+	disk   loop.Placement // the last one that was known
+	known  bool           // of the last observation
+
+	changedAt time.Time // of the newest generation
+	dueSince  time.Time // of the oldest generation with which no `apply` has begun
+	running   Hook
+	files     Files // of the running hook
+
+	// These belong to the present run of the daemon, which begins by retrying a failure.
+	lastEnd  time.Time // of any hook; zero: none has ended yet
+	failures int       // in a row, with the same files
+}
+
+// New returns a Tracker that continues a saved record. The zero Record stands for none.
+func New(hooks Hooks, saved Record) *Tracker {
+	return &Tracker{hooks: hooks, record: saved}
+}
+
+// Record returns the present record.
+func (t *Tracker) Record() Record { return t.record }
+
+// Observe notes which files the disk has now.
+func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
+	wasBlocked := !t.known || t.Waits() != ""
+	if t.known = disk.Known; !t.known {
+		return
+	}
+	r := &t.record
+	if wasBlocked && t.running == "" && r.Loaded.Generation < r.Placed.Generation {
+		t.changedAt, t.dueSince = now, now // the tree gets its time to rest
+	}
+	commands := t.hooks.Apply + "\n" + t.hooks.Health
+	changed := disk.Checksum != r.Checksum || disk.Changes != t.disk.Changes
+	switch {
+	case disk.Refused != "":
+		r.Dirty = true // `apply` may have run before the check refused it
+	case r.Dirty && !disk.Changing:
+		r.Dirty, changed = false, true
+	}
+	// An empty tree without a record has nothing to load.
+	if changed || commands != r.Commands && r.Placed.Generation > 0 {
+		t.newGeneration(now)
+	}
+	t.disk, r.Checksum, r.Commands = disk, disk.Checksum, commands
+	for _, files := range []*Files{&r.Loaded, &r.Healthy, &r.Placed} {
+		if files.Generation == r.Placed.Generation {
+			files.Revision = disk.Revision
+		}
+	}
+}
+
+func (t *Tracker) newGeneration(now time.Time) {
+	t.record.Placed.Generation++
+	t.changedAt, t.failures = now, 0
+	if t.dueSince.IsZero() {
+		t.dueSince = now
+	}
+}
+
+// Waits says why `apply` cannot run although it is due. It returns "" if nothing is in its way.
+// A reload reads the whole directory, so it would load a refused edit or drop held files.
+func (t *Tracker) Waits() string {
+	switch {
+	case t.record.Loaded.Generation == t.record.Placed.Generation, t.hooks.Apply == "":
+		return ""
+	case t.disk.Refused != "":
+		return fmt.Sprintf("the check refuses the local edit of %q", t.disk.Refused)
+	case t.disk.Missing > 0:
+		return fmt.Sprintf("the tree lacks %d paths whose deletion is held", t.disk.Missing)
+	}
+	return ""
+}
+
+// Next returns the hook that must run now. If there is none, it returns when to ask again, or the
+// zero time if only a change of the tree can make one due. onTrial is true while a rollout needs
+// to know whether the gateway stays healthy.
+func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) {
+	if t.running != "" || !t.known {
+		return "", time.Time{}
+	}
+	healthAt, healthDue := t.healthAt(onTrial)
+	applyAt, applyDue := t.applyAt()
+	// New files may be what makes the gateway healthy, so only the first run of `health` goes
+	// before them. That run lets the record advance in a tree that changes all the time.
+	switch untried := healthDue && t.record.FailingSince.IsZero() && t.record.Healthy.Generation < t.record.Loaded.Generation; {
+	case applyDue && !untried && !now.Before(applyAt):
+		return t.begin(now, Apply, onTrial)
+	case healthDue && !now.Before(healthAt):
+		return t.begin(now, Health, onTrial)
+	case healthDue && (!applyDue || healthAt.Before(applyAt)):
+		return "", healthAt
+	}
+	return "", applyAt
+}
+
+// applyAt returns when `apply` has to run.
+func (t *Tracker) applyAt() (at time.Time, due bool) {
+	r := t.record
+	switch {
+	case r.Loaded.Generation == r.Placed.Generation, t.Waits() != "":
+		return time.Time{}, false
+	case r.Apply.Failed() && r.Apply.Files.Generation == r.Placed.Generation:
+		return t.retryAt(), true
+	case t.disk.Changing || t.changedAt.Add(quietPeriod).After(t.dueSince.Add(maxDelay)):
+		return t.dueSince.Add(maxDelay), true
+	}
+	return t.changedAt.Add(quietPeriod), true
+}
+
+// healthAt returns when `health` has to run.
+func (t *Tracker) healthAt(onTrial bool) (at time.Time, due bool) {
+	r := t.record
+	switch {
+	case r.Apply.Failed(): // it is unknown which files the gateway has
+		return time.Time{}, false
+	case !r.FailingSince.IsZero():
+		if onTrial || t.failures == 0 {
+			return t.lastEnd.Add(healthInterval), true
+		}
+		return t.retryAt(), true
+	case r.Healthy.Generation < r.Loaded.Generation:
+		return t.lastEnd, true
+	case onTrial && t.hooks.Health != "" && r.Loaded.Generation == r.Placed.Generation:
+		return t.lastEnd.Add(healthInterval), true
+	}
+	return time.Time{}, false
+}
+
+func (t *Tracker) retryAt() time.Time {
+	return t.lastEnd.Add(loop.Backoff(firstRetryDelay, maxRetryDelay, max(0, t.failures-1)))
+}
+
+// begin starts a hook. One that the settings do not have succeeds at once.
+func (t *Tracker) begin(now time.Time, hook Hook, onTrial bool) (Hook, time.Time) {
+	r := &t.record
+	t.running, t.files = hook, r.Loaded
+	command := t.hooks.Health
+	if hook == Apply {
+		t.files, t.dueSince, command = r.Placed, time.Time{}, t.hooks.Apply
+		r.Dirty = r.Dirty || t.disk.Changing
+	}
+	if command != "" {
+		return hook, time.Time{}
+	}
+	t.finish(now, nil)
+	return t.Next(now, onTrial)
+}
+
+// Finish notes how the hook ended that Next has returned.
+func (t *Tracker) Finish(now time.Time, result Run) { t.finish(now, &result) }
+
+func (t *Tracker) finish(now time.Time, result *Run) {
+	r, hook := &t.record, t.running
+	if t.files.Generation == r.Placed.Generation {
+		t.files = r.Placed // the log may have moved on with other trees
+	}
+	if result != nil {
+		result.Files = t.files
+	}
+	t.running, t.lastEnd = "", now
+	switch {
+	case hook == Apply && result.Failed() && t.disk.Refused != "":
+		// The refused edit is the likely cause, so this says nothing about the committed files.
+	case hook == Apply && result.Failed():
+		r.Apply = result
+		t.failures++
+	case hook == Apply:
+		r.Apply, r.Loaded, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
+	case !result.Failed():
+		r.Health, r.Healthy, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
+	default:
+		t.healthFailed(now, result)
+	}
+}
+
+// healthFailed records a failure of `health` once the gateway has had its time.
+func (t *Tracker) healthFailed(now time.Time, result *Run) {
+	r := &t.record
+	if r.FailingSince.IsZero() || r.FailingSince.After(now) { // the clock may have been set back
+		r.FailingSince = now.Add(-time.Duration(result.Seconds * float64(time.Second)))
+	}
+	failedBefore := r.Health.Failed() && r.Health.Files.Generation == t.files.Generation
+	if failedBefore || now.Add(healthInterval).After(r.FailingSince.Add(t.hooks.HealthTimeout)) {
+		r.Health = result
+		t.failures++
+	}
+}
+
+// Retry makes the hooks due again if one of them has failed. It reports whether one had.
+func (t *Tracker) Retry(now time.Time) bool {
+	failed := t.record.Apply.Failed() || t.record.Health.Failed()
+	if failed {
+		t.newGeneration(now)
+	}
+	return failed
+}
+
+// Answered reports whether a command that waits for some files can end: the hooks have a result
+// for them or for newer ones, or `apply` cannot run. A failure from before the start of the daemon
+// is tried once more first.
+func (t *Tracker) Answered(files Files) bool {
+	r := t.record
+	untried := t.lastEnd.IsZero() && (r.Apply.Failed() || r.Health.Failed())
+	return r.Ended().Generation >= files.Generation && !untried || t.Waits() != ""
+}

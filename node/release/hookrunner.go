@@ -1,0 +1,189 @@
+package release
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// observeInterval is the shortest pause between two questions to a tree that changes.
+	observeInterval = 20 * time.Millisecond
+	// noticeTimeout bounds the scan that follows a failed apply.
+	noticeTimeout = 10 * time.Second
+)
+
+// placer is the tree behind a Gate, as its hooks need it. *syncer.Syncer implements it.
+type placer interface {
+	Placement(context.Context) (loop.Placement, error)
+	// NextRound returns a channel that is closed when the placement may have changed.
+	NextRound() <-chan struct{}
+	// Notice waits until the tree has looked at everything that is on the disk now.
+	Notice(context.Context) error
+}
+
+// hookRunner runs apply and health when its tracker says so, and saves the tracker's record.
+type hookRunner struct {
+	cfg     Config
+	wake    wait.Signal
+	changed wait.Broadcast // sent when the record may have changed
+	started chan struct{}  // closed once disk is set
+	disk    placer
+	reports atomic.Uint64 // counts the calls of Gate.Placed
+
+	observing chan struct{} // has a token while no observation is under way, so that they arrive in order
+
+	saving sync.Mutex
+	saved  gateway.Record
+
+	mu      sync.Mutex
+	tracker *gateway.Tracker
+}
+
+func newHookRunner(cfg Config) *hookRunner {
+	hooks := gateway.Hooks{Apply: cfg.Hooks.Apply, Health: cfg.Hooks.Health, HealthTimeout: cfg.Hooks.Patience()}
+	r := &hookRunner{
+		cfg: cfg, wake: wait.NewSignal(), started: make(chan struct{}), observing: make(chan struct{}, 1),
+		saved: cfg.Record, tracker: gateway.New(hooks, cfg.Record),
+	}
+	r.observing <- struct{}{}
+	return r
+}
+
+// with calls fn with the tracker, under the lock.
+func (r *hookRunner) with(fn func(*gateway.Tracker)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fn(r.tracker)
+}
+
+// state returns the record, and why apply cannot run.
+func (r *hookRunner) state() (record gateway.Record, waits string) {
+	r.with(func(t *gateway.Tracker) { record, waits = t.Record(), t.Waits() })
+	return record, waits
+}
+
+// run works until ctx ends. It keeps observing the tree while a hook runs.
+func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
+	r.disk = d
+	close(r.started)
+	released, stop := g.Watch() // a rollout can begin or end without a change of the files
+	defer stop()
+	var running sync.WaitGroup
+	defer r.save()
+	defer running.Wait()
+	for {
+		round := d.NextRound()
+		if r.observe(ctx) != nil {
+			return
+		}
+		onTrial := g.onTrial()
+		var hook gateway.Hook
+		var askAt time.Time
+		r.with(func(t *gateway.Tracker) { hook, askAt = t.Next(time.Now(), onTrial) })
+		r.changed.Send()
+		if hook != "" {
+			running.Go(func() { r.execute(ctx, hook) })
+		}
+		var due <-chan time.Time
+		if !askAt.IsZero() {
+			due = time.After(time.Until(askAt))
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-round:
+			_ = wait.For(ctx, observeInterval) // the next observation notices the end of ctx
+		case <-released:
+		case <-r.wake:
+		case <-due:
+		}
+	}
+}
+
+// observe tells the tracker which files the disk has now.
+func (r *hookRunner) observe(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-r.observing:
+	}
+	defer func() { r.observing <- struct{}{} }()
+	placement, err := r.disk.Placement(ctx)
+	if err != nil {
+		return err
+	}
+	placement.Changes += r.reports.Load()
+	r.with(func(t *gateway.Tracker) { t.Observe(time.Now(), placement) })
+	return nil
+}
+
+// execute runs one hook and records its result. If ctx ends meanwhile, nothing is recorded, so the
+// hook runs again at the next start.
+func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
+	r.save()
+	o := r.runProgram(ctx, hook)
+	if hook == gateway.Apply && !o.OK && r.cfg.Hooks.Check != "" {
+		r.findRefusedEdits(ctx)
+	}
+	if r.observe(ctx) != nil || ctx.Err() != nil {
+		return
+	}
+	var before, after gateway.Record
+	r.with(func(t *gateway.Tracker) {
+		before = t.Record()
+		t.Finish(time.Now(), gateway.Run{OK: o.OK, Why: o.Why, Output: o.Output, At: o.At, Seconds: o.Seconds})
+		after = t.Record()
+	})
+	if why := failure(after); why != "" && why != failure(before) {
+		r.cfg.Logger.Warn("a hook has failed", "tree", r.cfg.Tree, "hook", hook, "revision", after.Ended().Revision, "why", o.text())
+	}
+	r.save()
+	r.changed.Send()
+	r.wake.Send()
+}
+
+func (r *hookRunner) runProgram(ctx context.Context, hook gateway.Hook) Outcome {
+	command := r.cfg.Hooks.Apply
+	if hook == gateway.Health {
+		if command = r.cfg.Hooks.Health; config.IsURL(command) {
+			return get(ctx, command, r.cfg.Hooks.Limit())
+		}
+	}
+	words, _ := config.CommandWords(command)                                            // validated
+	o, _ := program{words: words, dir: r.cfg.Path, limit: r.cfg.Hooks.Limit()}.run(ctx) // o has the error, too
+	return o
+}
+
+// findRefusedEdits waits until the check has judged the local edits that apply has read. If it
+// refuses one, that edit is blamed for the failure, and not the committed files.
+func (r *hookRunner) findRefusedEdits(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
+	defer cancel()
+	for err := r.disk.Notice(ctx); err == nil; err = wait.For(ctx, observeInterval) {
+		if p, err := r.disk.Placement(ctx); err != nil || !p.Changing || p.Refused != "" {
+			return
+		}
+	}
+}
+
+// save writes the record if it has news. A record that is too old only makes the hooks run once more.
+func (r *hookRunner) save() {
+	r.saving.Lock()
+	defer r.saving.Unlock()
+	record, _ := r.state()
+	if r.cfg.SaveRecord == nil || !record.Differs(r.saved) {
+		return
+	}
+	if err := r.cfg.SaveRecord(record); err != nil {
+		r.cfg.Logger.Warn("cannot save what the gateway has loaded", "tree", r.cfg.Tree, "err", err)
+		return
+	}
+	r.saved = record
+}

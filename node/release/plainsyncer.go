@@ -1,0 +1,31 @@
+package release
+
+import (
+	"context"
+
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// placerOf returns what the hooks need to know about a Syncer.
+func (g *Gate) placerOf(s Syncer) placer {
+	if d, ok := s.(placer); ok {
+		return d
+	}
+	return plainSyncer{g, s}
+}
+
+// plainSyncer serves a Syncer that has only the methods of that interface. It takes each released
+// revision for a change of the files.
+type plainSyncer struct {
+	gate   *Gate
+	syncer Syncer
+}
+
+func (d plainSyncer) Placement(ctx context.Context) (loop.Placement, error) {
+	view, _ := d.gate.View(d.gate.cfg.Tree)
+	err := d.syncer.WaitApplied(ctx, view.Revision)
+	return loop.Placement{Known: true, Revision: view.Revision, Checksum: uint64(view.Revision)}, err
+}
+
+func (plainSyncer) NextRound() <-chan struct{}   { return nil }
+func (plainSyncer) Notice(context.Context) error { return nil }

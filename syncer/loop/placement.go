@@ -1,0 +1,88 @@
+package loop
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Placement says which files the disk has. It is cheap, so it can be read after each event.
+type Placement struct {
+	// Known is false while the root is lost, or has not been compared with the log yet.
+	Known bool
+	// Revision is the newest one up to which the disk has all changes, except for held paths.
+	Revision manifest.Revision
+	// Held is the newest revision that a guard keeps from the disk, or 0.
+	Held manifest.Revision
+	// Checksum identifies the entries on which disk and log agree. It is the same after a
+	// restart, and 0 for an empty tree.
+	Checksum uint64
+	// Changes increases in this run whenever a step changes the disk or an edit is committed.
+	Changes uint64
+	// Changing is true while edits are on their way to the log, or commits to the disk.
+	Changing bool
+	// Refused is the first local edit that the check refuses, or "".
+	Refused manifest.Path
+	// Missing counts the committed entries that the disk lacks because their deletion is held.
+	Missing int
+	// Blocked is a path whose committed change cannot be placed, and BlockedAt is the revision
+	// of that change. BlockedAt is 0 if there is none. Missing content does not count.
+	Blocked   Trouble
+	BlockedAt manifest.Revision
+}
+
+// Placement returns which files the disk has now.
+func (l *Loop) Placement() Placement {
+	t, notes := l.works.counted(), l.noteSum()
+	p := Placement{
+		Known: l.mayAct(), Revision: l.Placed(), Held: notes.unplaced, Checksum: l.anc.sum, Changes: l.changedDirs.changes,
+		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()),
+	}
+	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
+		p.Refused = refused[0]
+	}
+	for _, paths := range []pathQueue{t.failing, t.inUse} {
+		for path := range paths.all() {
+			w := l.works.byPath[path]
+			if w.counted.inUse || w.trouble.fails > 0 && w.news.pending > 0 {
+				p.Blocked, p.BlockedAt = Trouble{path, w.trouble.failing}, w.news.pending
+				if w.counted.inUse {
+					p.Blocked.Why = w.trouble.why
+				}
+				return p
+			}
+		}
+	}
+	return p
+}
+
+// Placed returns the revision up to which the disk has all changes, except for held paths.
+// Unlike Applied, it does not pass a change that waits for a busy path.
+func (l *Loop) Placed() manifest.Revision {
+	placed := l.Applied()
+	for p := range l.works.counted().inUse.all() {
+		placed = min(placed, l.works.byPath[p].news.pending-1)
+	}
+	return placed
+}
+
+// lacksChange reports whether the disk lacks a committed change of a stuck path. A change that was
+// read from this disk does not count, because the file has only moved on since.
+func (w *work) lacksChange() bool {
+	missingOnMount := w.shared != nil && w.shared.doubts > doubtsStuck
+	return missingOnMount || len(w.news.chain) == 0 ||
+		slices.ContainsFunc(w.news.chain, func(k link) bool { return !k.own })
+}
+
+// checksum returns the part that one entry adds to Placement.Checksum. Data directories store
+// such sums, so a change of this function makes each gateway reload once.
+func checksum(p manifest.Path, e manifest.Entry) uint64 {
+	b := append(make([]byte, 0, 256), byte(e.Kind))
+	b = binary.LittleEndian.AppendUint32(b, uint32(e.Mode))
+	b = append(b, e.Digest[:]...)
+	b = append(append(b, p...), 0)
+	return xxhash.Sum64(append(b, e.Target...))
+}
