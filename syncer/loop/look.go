@@ -80,9 +80,9 @@ func (l *Loop) writerGone(p manifest.Path) {
 // arrives meanwhile, and the events of a writer that has just ended may still be on their way.
 const maxRechecks = 4
 
-// recheck looks at the paths that were busy, and counts them as unsettled until a look has
+// recheckBusy looks at the paths that were busy, and counts them as unsettled until a look has
 // found that they still are.
-func (l *Loop) recheck() {
+func (l *Loop) recheckBusy() {
 	var paths []manifest.Path
 	l.works.each(func(w *work) bool {
 		if w.trouble.tries > 0 && !w.proposal.failed && (w.state == lookDue || w.state == looking) {

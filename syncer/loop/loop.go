@@ -232,7 +232,7 @@ func (l *Loop) take(ev Event) {
 	case WriterGone:
 		l.writerGone(ev.Path)
 	case Recheck:
-		l.recheck()
+		l.recheckBusy()
 	case PeerBack:
 		l.peerBack()
 	case Applied:
