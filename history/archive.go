@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -21,8 +22,28 @@ type member struct {
 	sum  uint32
 }
 
+// maxDirectory bounds the memory for an archive: its list of files may have this many bytes, which
+// is enough for about 150,000 files.
+const maxDirectory = 16 << 20
+
+var errLargeDirectory = errors.New("has too many files")
+
+// limitedReaderAt fails once too many bytes were read in all.
+type limitedReaderAt struct {
+	r    io.ReaderAt
+	left int
+}
+
+// ReadAt implements io.ReaderAt, for one goroutine.
+func (l *limitedReaderAt) ReadAt(b []byte, off int64) (int, error) {
+	if l.left -= len(b); l.left < 0 {
+		return 0, errLargeDirectory
+	}
+	return l.r.ReadAt(b, off)
+}
+
 // members lists the files of a zip archive, such as a .war, .car or .jar. It returns nil
-// for other content.
+// for other content. An error completes the sentence "the archive ...".
 func members(s Side) (map[string]member, error) {
 	if !s.Entry.HasContent() {
 		return nil, nil
@@ -31,12 +52,15 @@ func members(s Side) (map[string]member, error) {
 	if n, _ := s.Content.ReadAt(head, 0); n < len(head) || string(head[:2]) != "PK" {
 		return nil, nil
 	}
-	z, err := zip.NewReader(s.Content, s.Entry.Size)
-	if errors.Is(err, zip.ErrFormat) || errors.Is(err, zip.ErrAlgorithm) {
+	z, err := zip.NewReader(&limitedReaderAt{s.Content, maxDirectory}, s.Entry.Size)
+	switch {
+	case err == nil || errors.Is(err, zip.ErrInsecurePath):
+	case errors.Is(err, errLargeDirectory):
+		return nil, errLargeDirectory
+	case string(head) == "PK\x03\x04" || string(head) == "PK\x05\x06":
+		return nil, fmt.Errorf("is damaged (%w)", err)
+	default:
 		return nil, nil // it only begins like one
-	}
-	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
-		return nil, fmt.Errorf("read the archive: %w", err)
 	}
 	all := make(map[string]member, len(z.File))
 	for _, f := range z.File {

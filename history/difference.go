@@ -2,13 +2,10 @@ package history
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
-	"unicode"
 
-	"github.com/aymanbagabas/go-udiff"
 	utf16 "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
@@ -33,6 +30,10 @@ type Difference struct {
 	Text     string
 	Archive  bool
 	Members  []Member
+	// Converted is set if Text compares UTF-16 as UTF-8, so that patch cannot apply it.
+	Converted bool
+	// Skipped says why a text or an archive was not compared.
+	Skipped string
 }
 
 // Needs reports whether the content of both entries is needed to compare them.
@@ -47,66 +48,60 @@ func Compare(p manifest.Path, old, new Side) (Difference, error) {
 	if !Needs(old.Entry, new.Entry) || old.Entry.HasContent() && old.Content == nil || new.Entry.HasContent() && new.Content == nil {
 		return d, nil
 	}
-	was, err := members(old)
-	if err == nil {
-		var is map[string]member
-		if is, err = members(new); err == nil && (was != nil || is != nil) {
-			d.Archive, d.Members = true, compareMembers(was, is)
-			return d, nil
-		}
-	}
-	if err != nil {
-		return d, err
-	}
-	before, ok := text(old)
-	if !ok {
+	was, errOld := members(old)
+	is, errNew := members(new)
+	if errOld == nil && errNew == nil && (was != nil || is != nil) {
+		d.Archive, d.Members = true, compareMembers(was, is)
 		return d, nil
 	}
-	after, ok := text(new)
-	if !ok {
-		return d, nil
+	switch {
+	case errOld != nil:
+		d.Skipped = "the old archive " + errOld.Error()
+	case errNew != nil:
+		d.Skipped = "the new archive " + errNew.Error()
+	case max(old.Entry.Size, new.Entry.Size) > maxText:
+		d.Skipped = fmt.Sprintf("it is larger than %d MiB", maxText>>20)
+	default:
+		return d, d.compareTexts(old, new)
 	}
-	from, to := label("a/"+string(p)), label("b/"+string(p))
-	if old.Entry.Absent() {
-		from = "/dev/null"
-	}
-	if new.Entry.Absent() {
-		to = "/dev/null"
-	}
-	d.Text, err = udiff.ToUnified(from, to, before, udiff.Lines(before, after), udiff.DefaultContextLines)
-	return d, err
+	return d, nil
 }
 
-// label returns a file's name in a unified difference. patch reads quoted names, and a name
-// with a line break could otherwise pass for another file.
-func label(name string) string {
-	if strings.ContainsFunc(name, func(r rune) bool { return unicode.IsControl(r) || r == '"' || r == '\\' }) {
-		return strconv.Quote(name)
+// compareTexts sets d.Text if both sides are texts.
+func (d *Difference) compareTexts(old, new Side) error {
+	before, errOld := readText(old)
+	after, errNew := readText(new)
+	if err := errors.Join(errOld, errNew); err != nil || before.binary || after.binary {
+		return err
 	}
-	return name
+	d.Text = unified(label("a/", d.Path, d.Old), label("b/", d.Path, d.New), before.utf8, after.utf8)
+	d.Converted = before.converted || after.converted
+	return nil
 }
 
-// text returns the content of a text. Like git, it takes all content without a NUL at its
-// beginning for text. UTF-16 with a byte-order mark is converted.
-func text(s Side) (string, bool) {
+// text is the content of a file, for a comparison by lines.
+type text struct {
+	utf8              string
+	binary, converted bool
+}
+
+// readText reads a file. Like git, it takes all content without a NUL at its beginning for
+// text. UTF-16 with a byte-order mark is converted.
+func readText(s Side) (t text, err error) {
 	if !s.Entry.HasContent() {
-		return "", true
-	}
-	if s.Entry.Size > maxText {
-		return "", false
+		return t, nil
 	}
 	b := make([]byte, s.Entry.Size)
-	if n, _ := s.Content.ReadAt(b, 0); n < len(b) {
-		return "", false
+	if n, err := s.Content.ReadAt(b, 0); n < len(b) {
+		return t, fmt.Errorf("read the content: %w", err)
 	}
-	if bytes.HasPrefix(b, []byte{0xff, 0xfe}) || bytes.HasPrefix(b, []byte{0xfe, 0xff}) {
-		utf8, _, err := transform.Bytes(utf16.BOMOverride(utf16.UTF8.NewDecoder()), b)
-		if err != nil {
-			return "", false
-		}
-		b = utf8
+	if t.converted = bytes.HasPrefix(b, []byte{0xff, 0xfe}) || bytes.HasPrefix(b, []byte{0xfe, 0xff}); t.converted {
+		b, _, err = transform.Bytes(utf16.BOMOverride(utf16.UTF8.NewDecoder()), b)
 	}
-	return string(b), bytes.IndexByte(b[:min(len(b), 8000)], 0) < 0
+	if t.binary = err != nil || bytes.IndexByte(b[:min(len(b), 8000)], 0) >= 0; !t.binary {
+		t.utf8 = string(b)
+	}
+	return t, nil
 }
 
 // Facts describes in words what differs besides the lines of a text: kinds, modes, targets
@@ -127,6 +122,9 @@ func (d Difference) Facts() (facts []string) {
 		if d.Text == "" && !old.SameContent(new) {
 			facts = append(facts, describe(old)+" became "+describe(new))
 		}
+	}
+	if d.Skipped != "" {
+		facts = append(facts, "not compared, because "+d.Skipped)
 	}
 	return facts
 }

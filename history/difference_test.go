@@ -3,6 +3,7 @@ package history_test
 import (
 	"archive/zip"
 	"bytes"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -135,6 +136,42 @@ func TestSelect(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%v since %d, at most %d: %v, want %v", c.paths, c.since, c.limit, got, c.want)
+		}
+	}
+}
+
+func TestCompareDamagedArchive(t *testing.T) {
+	good := archive(t, "a", "1", "b", "2")
+	whole := make([]byte, good.Entry.Size)
+	if _, err := good.Content.ReadAt(whole, 0); err != nil {
+		t.Fatal(err)
+	}
+	if d := compare(t, "a.war", good, file(string(whole[:60]))); d.Archive || !strings.HasPrefix(d.Skipped, "the new archive is damaged") {
+		t.Errorf("an archive that was cut off: %+v", d)
+	}
+	for i := range whole {
+		damaged := bytes.Clone(whole)
+		damaged[i] ^= 0xff
+		compare(t, "a.war", file(string(damaged)), good) // fails the test on an error
+	}
+}
+
+func TestCompareBoundsItsMemory(t *testing.T) {
+	half := strings.Repeat("\n", 8<<20-1)
+	old := file(half + half)
+	for name, c := range map[string]struct {
+		new  history.Side
+		want string
+	}{
+		"one line":  {file(half + "x\n" + half), "@@ -8388605,6 +8388605,7 @@\n \n \n \n+x\n \n \n \n"},
+		"both ends": {file("x" + half + half + "x"), "@@ -1,16777214 +1,16777215 @@\n-\n"},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		d := compare(t, "a", old, c.new)
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; used > 256<<20 || !strings.HasPrefix(d.Text, "--- a/a\n+++ b/a\n"+c.want) {
+			t.Errorf("%s: %d MiB for %.100q", name, used>>20, d.Text)
 		}
 	}
 }
