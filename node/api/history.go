@@ -67,6 +67,9 @@ func (s *localService) Locate(ctx context.Context, req *pb.LocateRequest) (*pb.L
 	log := s.cfg.Log
 	res := &pb.LocateResponse{Tree: req.GetTree(), Newest: uint64(log.Revision()), Oldest: uint64(max(log.Oldest(), 2) - 1)}
 	for _, typed := range req.GetPaths() {
+		if len(typed) == 0 {
+			return nil, status.Error(codes.InvalidArgument, "a path is empty: name a file or a folder")
+		}
 		tree, p, err := s.pathIn(ctx, res.GetTree(), string(typed))
 		if err != nil {
 			return nil, err

@@ -20,9 +20,10 @@ func (a *app) catCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cat REV:PATH",
 		Short: "Print a file as of any kept revision",
-		Long: `Print a file as it was at a revision, or at a time. PATH is relative to the tree's
-directory, or absolute on this node. PATH alone prints the newest revision that
-is committed. Nothing changes.`,
+		Long: `Print a file as it was at a revision, or at a time. PATH alone prints the newest
+revision that is committed. Nothing changes.
+
+` + pathHelp,
 		Example: `  gatesync cat --data-dir /var/lib/gatesync 1234:conf/routes.xml
   gatesync cat --data-dir /var/lib/gatesync '1 hour ago:conf/routes.xml' > before.xml`,
 		Args: exactArgs("REV:PATH"),
@@ -42,6 +43,9 @@ func (p past) cat(ctx context.Context, tree string, at history.Point, path strin
 	if err != nil {
 		return err
 	}
+	if len(l.paths) == 0 {
+		return fmt.Errorf("%s is the directory of tree %s: name a file in it", showPath(path), l.tree)
+	}
 	view, err := p.view(ctx, l.tree, l.revision, l.paths)
 	if err != nil {
 		return err
@@ -49,7 +53,8 @@ func (p past) cat(ctx context.Context, tree string, at history.Point, path strin
 	name := showPath(string(l.paths[0]))
 	switch e := view.Entry(l.paths[0]); {
 	case e.Absent():
-		return fmt.Errorf("there was no %s in tree %s at revision %d: `gatesync log --tree %s %s` lists its revisions", name, l.tree, l.revision, l.tree, name)
+		return fmt.Errorf("there was no %s in tree %s at revision %d: `gatesync log --tree %s %s` lists its revisions",
+			name, l.tree, l.revision, l.tree, shellWord(string(l.paths[0])))
 	case e.IsDir():
 		return fmt.Errorf("%s is a directory: `gatesync materialize` copies a whole tree", name)
 	case !e.HasContent():

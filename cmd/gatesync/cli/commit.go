@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os/user"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -76,7 +76,7 @@ type edit struct {
 	content func(manifest.Committed) io.Reader
 	// The words for people: "rolled back to revision 7", "differs from revision 7".
 	did, differs string
-	paths        []manifest.Path   // it changes nothing else; nil: unknown
+	reverts      *jsonRevert       // of a revert
 	to           manifest.Revision // of a rollback
 	rollout      rolloutFlag
 	ifChanged    bool // if nothing differs, do not wait for the nodes
@@ -122,7 +122,7 @@ func (e edit) run(ctx context.Context) error {
 func (e edit) commit(ctx context.Context, changes []manifest.Committed) (manifest.Result, error) {
 	p := local.Proposal{
 		Tree: e.tree, Atomic: true, Message: cmp.Or(e.how.message, e.did), Author: cmp.Or(e.how.author, e.app.person()), Timeout: e.how.timeout,
-		Rollout: e.rollout.rules, AtOnce: e.rollout.atOnce || e.to != 0, // nobody wants to wait for the old files
+		Rollout: e.rollout.rules, AtOnce: e.rollout.atOnce,
 	}
 	for _, ch := range changes {
 		c := local.Change{Change: manifest.Change{Path: ch.Path, Expect: ch.Old.Revision, New: ch.New}}
@@ -139,11 +139,12 @@ func (e edit) commit(ctx context.Context, changes []manifest.Committed) (manifes
 	return res, err
 }
 
-// jsonEdit is what `rollback --json` and `publish --json` print.
+// jsonEdit is what `publish`, `rollback` and `revert` print with --json.
 type jsonEdit struct {
 	Tree     string       `json:"tree"`
 	To       uint64       `json:"to,omitempty"` // of a rollback
-	Revision uint64       `json:"revision"`     // 0 if nothing was committed
+	Reverts  *jsonRevert  `json:"reverts,omitempty"`
+	Revision uint64       `json:"revision"` // 0 if nothing was committed
 	Changes  []jsonChange `json:"changes"`
 	Nodes    []nodeState  `json:"nodes"`
 	Why      []string     `json:"why"`  // nodes are late
@@ -152,7 +153,7 @@ type jsonEdit struct {
 
 func (e edit) print(rev manifest.Revision, changes []manifest.Committed, at spread) error {
 	j := jsonEdit{
-		Tree: e.tree, To: uint64(e.to), Revision: uint64(rev), Changes: []jsonChange{},
+		Tree: e.tree, To: uint64(e.to), Reverts: e.reverts, Revision: uint64(rev), Changes: []jsonChange{},
 		Nodes: list(at.nodes), Why: list(at.why), Held: list(at.held),
 	}
 	for _, ch := range changes {
@@ -201,32 +202,21 @@ func (e edit) unchanged(ctx context.Context) error {
 	return e.wait(ctx, 0, manifest.Revision(now.Revision), nil)
 }
 
-// undone returns the paths that a rollback of this edit should name, as arguments. Other
-// files may have changed until then.
-func (e edit) undone(changes []manifest.Committed) string {
-	paths := e.paths
-	if len(changes) <= 5 {
-		paths = nil
-		for _, ch := range changes {
-			if !history.Within(ch.Path, paths) {
-				paths = append(paths, ch.Path)
-			}
-		}
+// pastedDataDir returns the flag with which a printed command reaches this node from any
+// directory, if it needs one.
+func (a *app) pastedDataDir() string {
+	dir, err := filepath.Abs(a.dataDir)
+	if err != nil || dir == defaultDataDir {
+		return a.dataDirFlag()
 	}
-	var args strings.Builder
-	for _, p := range paths {
-		args.WriteString(" " + shellWord(string(p)))
-	}
-	return args.String()
+	return " --data-dir " + shellWord(dir)
 }
 
 // done reports a committed edit, and waits for the nodes.
 func (e edit) done(ctx context.Context, rev manifest.Revision, changes []manifest.Committed) error {
 	if !e.app.json {
 		fmt.Fprintf(e.app.Stdout, "revision %d: %s, %s\n", rev, e.did, summarize(changes, true))
-		if rev > 1 { // before the first one there is nothing to go back to
-			fmt.Fprintf(e.app.Stderr, "to undo it: gatesync rollback --tree %s %d%s\n", e.tree, rev-1, e.undone(changes))
-		}
+		fmt.Fprintf(e.app.Stderr, "to undo it: gatesync revert %d%s\n", rev, e.app.pastedDataDir())
 	}
 	if err := e.released(ctx, rev, changes); err != nil {
 		return err

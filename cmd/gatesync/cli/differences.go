@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bufio"
 	"fmt"
-	"io"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
@@ -11,22 +13,30 @@ import (
 
 // differences prints compared paths for people. patch reads its output, too.
 type differences struct {
-	w        io.Writer
+	w        *bufio.Writer
+	patch    history.Patch
 	terminal bool // control characters are replaced
 	colours  bool
 }
 
-func (a *app) differences() differences {
+func (a *app) differences() *differences {
 	terminal := isTerminal(a.Stdout)
 	plain := false
 	for _, kv := range a.Environ {
 		plain = plain || kv == "TERM=dumb" || strings.HasPrefix(kv, "NO_COLOR=") && kv != "NO_COLOR="
 	}
-	return differences{w: unescaped(a.Stdout), terminal: terminal, colours: terminal && !plain}
+	return &differences{w: bufio.NewWriter(unescaped(a.Stdout)), terminal: terminal, colours: terminal && !plain}
 }
 
-func (o differences) show(d difference) {
+// likePatch matches names that patch or git would take for their own syntax at the start of a line.
+var likePatch = regexp.MustCompile(`^[ X]*([-+*@\\]|(diff|index|old|new|deleted|rename|copy) |Index|Prereq)`)
+
+// show prints one path.
+func (o *differences) show(d difference) error {
 	name := showPath(string(d.Path))
+	if likePatch.MatchString(name) {
+		name = strconv.Quote(name)
+	}
 	for _, fact := range d.Facts() {
 		o.line(name+": "+fact, "\x1b[1m")
 	}
@@ -39,12 +49,18 @@ func (o differences) show(d difference) {
 	if d.Archive && len(d.Members) == 0 {
 		o.line("  the files in the archive are the same", "")
 	}
-	if d.Text == "" {
-		return
+	for line := range strings.Lines(o.patch.Header(d.Difference)) {
+		o.line(strings.TrimSuffix(line, "\n"), "\x1b[1m")
+	}
+	margin := ""
+	if d.Converted && d.Text != "" {
+		o.line(name+": UTF-16 is shown as UTF-8, and patch skips it", "")
+		margin = "| "
 	}
 	for line := range strings.Lines(d.Text) {
-		o.line(strings.TrimSuffix(line, "\n"), lineColour(line))
+		o.line(margin+strings.TrimSuffix(line, "\n"), lineColour(line))
 	}
+	return o.w.Flush()
 }
 
 func memberLine(m history.Member) string {
@@ -74,14 +90,15 @@ func lineColour(line string) string {
 }
 
 // line prints one line. A file's content must not be able to control the terminal.
-func (o differences) line(s, colour string) {
+func (o *differences) line(s, colour string) {
 	if o.terminal {
 		s = escapeControls(strings.TrimSuffix(s, "\r"))
 	}
 	if o.colours && colour != "" {
 		s = colour + s + "\x1b[0m"
 	}
-	fmt.Fprintln(o.w, s)
+	_, _ = o.w.WriteString(s) // Flush reports the error
+	_ = o.w.WriteByte('\n')
 }
 
 // jsonEntry is the JSON of an entry before a change.
@@ -108,9 +125,10 @@ type jsonMember struct {
 	Size int64  `json:"size"`
 }
 
-// compared adds to the JSON of a change what the comparison has found.
-func (j jsonChange) compared(d difference) jsonChange {
-	j.Diff, j.Lost = d.Text, d.lost
+// newJSONDifference returns the JSON of a compared path, but for the diff of a text.
+func newJSONDifference(d difference) jsonChange {
+	j := newJSONChange(manifest.Committed{Path: d.Path, Old: manifest.Node{Entry: d.Old}, New: d.New})
+	j.Lost, j.Skipped = d.lost, d.Skipped
 	if !d.Old.Absent() {
 		old := newJSONEntry(d.Old)
 		j.Old = &old

@@ -86,7 +86,7 @@ func exitsOf(command string) string {
 	switch command {
 	case "diff":
 		return usual + " · 3 something differs"
-	case "publish", "rollback":
+	case "publish", "rollback", "revert":
 		return usual + " · 3 something would change (--dry-run) · 4 held by a guard · 5 no quorum"
 	case "verify":
 		return usual + " · 3 something differs · 5 no quorum"

@@ -24,8 +24,9 @@ func (a *app) logCmd() *cobra.Command {
 tree, and the changed paths. Changes that came by a command also have their
 message and the person.
 
-With PATH the list has only what changed at or below it. PATH is relative to the
-tree's directory, or absolute on this node.`,
+With PATH the list has only what changed at or below it.
+
+` + pathHelp,
 		Example: `  gatesync log --data-dir /var/lib/gatesync --limit 50
   gatesync log --data-dir /var/lib/gatesync --tree server --paths
   gatesync log --data-dir /var/lib/gatesync --since 2h
@@ -82,22 +83,21 @@ func (l logLines) list(ctx context.Context, c past, req *pb.LogRequest) error {
 		return err
 	}
 	names := memberNames(s)
-	rows := []jsonCommit{}
+	rows, out := a.changesEncoder(), a.differences()
+	separator := "["
 	seen := false
 	err = c.commits(ctx, req, func(commit manifest.Commit) error {
 		seen = true
 		if a.json {
 			row := newJSONCommit(commit, names)
-			rows = append(rows, row)
+			rows.write(separator + "\n  ")
+			separator = ","
 			if !l.patch {
+				rows.write(rows.encode(row, "  ", ""))
 				return nil
 			}
-			i := 0
-			return c.compare(ctx, commit.Changes, func(d difference) error {
-				row.Changes[i] = row.Changes[i].compared(d)
-				i++
-				return nil
-			})
+			row.Changes = []jsonChange{}
+			return rows.object(ctx, c, row, "  ", commit.Changes)
 		}
 		if header {
 			fmt.Fprintf(a.Stdout, "%-8s %-19s  %-12s %-10s %s\n", "REVISION", "TIME", "NODE", "TREE", "CHANGES (+ added, ~ changed, - deleted)")
@@ -107,19 +107,18 @@ func (l logLines) list(ctx context.Context, c past, req *pb.LogRequest) error {
 		if !l.patch {
 			return nil
 		}
-		out := a.differences()
-		err := c.compare(ctx, commit.Changes, func(d difference) error {
-			out.show(d)
-			return nil
-		})
+		err := c.compare(ctx, commit.Changes, out.show)
 		fmt.Fprintln(a.Stdout)
 		return err
 	})
 	switch {
 	case err != nil:
 		return err
+	case a.json && !seen:
+		return a.printJSON([]jsonCommit{})
 	case a.json:
-		return a.printJSON(rows)
+		rows.write("\n]")
+		return rows.end()
 	case !seen && (len(req.GetUnder()) > 0 || req.GetSinceNs() != 0):
 		fmt.Fprintln(a.Stderr, "no kept revision has such a change")
 	}
@@ -199,9 +198,9 @@ type jsonChange struct {
 	Mode   string `json:"mode"`
 	Digest string `json:"digest,omitempty"`
 	Target string `json:"target,omitempty"`
-	// Only where the command compares files.
+	// Only where the command compares files. changesEncoder adds "diff" for texts.
 	Old     *jsonEntry   `json:"old,omitempty"`
-	Diff    string       `json:"diff,omitempty"`         // unified, of texts
+	Skipped string       `json:"not_compared,omitempty"` // why
 	Members []jsonMember `json:"members,omitempty"`      // of archives
 	Lost    bool         `json:"content_lost,omitempty"` // the content is not kept any more
 }

@@ -31,6 +31,10 @@ type located struct {
 // locate asks the daemon for the tree, the paths and the revision that are meant. The
 // tree may be unknown ("") if the cluster has several and there is no path.
 func (p past) locate(ctx context.Context, tree string, paths []string, at history.Point) (located, error) {
+	tree, paths, err := p.shellPaths(ctx, tree, paths)
+	if err != nil {
+		return located{}, err
+	}
 	req := &pb.LocateRequest{Tree: tree, Revision: uint64(at.Revision)}
 	if !at.Time.IsZero() {
 		req.TimeNs = at.Time.UnixNano()
@@ -124,6 +128,33 @@ func (p past) missing(ctx context.Context, entries []manifest.Entry) (map[manife
 		req.Blobs = nil
 	}
 	return gone, nil
+}
+
+// fetchFor brings the content that changes need to this node. It returns the changes whose
+// content no member has any more.
+func (p past) fetchFor(ctx context.Context, changes []manifest.Committed) (lost []manifest.Committed, err error) {
+	var needed []manifest.Entry
+	for _, ch := range changes {
+		if !ch.New.SameContent(ch.Old.Entry) {
+			needed = append(needed, ch.New)
+		}
+	}
+	gone, err := p.missing(ctx, needed)
+	for _, ch := range changes {
+		if ch.New.HasContent() && gone[ch.New.Digest] {
+			lost = append(lost, ch)
+		}
+	}
+	return lost, err
+}
+
+// lostContent describes what fetchFor has returned for the files of a revision.
+func lostContent(lost []manifest.Committed, rev manifest.Revision) string {
+	what := showPath(string(lost[0].Path))
+	if len(lost) > 1 {
+		what += " and " + plural(len(lost)-1, "other file")
+	}
+	return fmt.Sprintf("no member that answers has the content of %s as of revision %d any more", what, rev)
 }
 
 // copyContent writes the content of an entry, which missing has brought to this node.

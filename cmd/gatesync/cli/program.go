@@ -87,6 +87,7 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 		Args:          noArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	root.PersistentPreRunE = refuseEmptyPaths
 	root.SetOut(a.Stdout)
 	root.SetErr(a.Stderr)
 	root.SetIn(a.Stdin)
@@ -112,7 +113,7 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 		{"node", a.upCmd()}, {"node", a.initCmd()}, {"node", a.tokenCmd()}, {"node", a.joinCmd()}, {"node", a.runCmd()},
 		{"look", a.statusCmd()}, {"look", a.topCmd()}, {"look", a.membersCmd()}, {"look", a.logCmd()}, {"look", a.showCmd()}, {"look", a.catCmd()}, {"look", a.diffCmd()}, {"look", a.waitCmd()}, {"look", a.whyCmd()}, {"look", a.verifyCmd()}, {"look", a.doctorCmd()},
 		{"look", a.conflictsCmd()}, {"look", a.heldCmd()},
-		{"act", a.publishCmd()}, {"act", a.rollbackCmd()}, {"act", a.rolloutCmd()}, {"act", a.resyncCmd()}, {"act", a.pushCmd()}, {"act", a.receiveCmd()}, {"act", a.targetsCmd()}, {"act", a.approveCmd()}, {"act", a.restoreCmd()}, {"act", a.retryCmd()}, {"act", a.holdCmd()}, {"act", a.drainCmd()}, {"act", a.removeCmd()},
+		{"act", a.publishCmd()}, {"act", a.revertCmd()}, {"act", a.rollbackCmd()}, {"act", a.rolloutCmd()}, {"act", a.resyncCmd()}, {"act", a.pushCmd()}, {"act", a.receiveCmd()}, {"act", a.targetsCmd()}, {"act", a.approveCmd()}, {"act", a.restoreCmd()}, {"act", a.retryCmd()}, {"act", a.holdCmd()}, {"act", a.drainCmd()}, {"act", a.removeCmd()},
 		{"act", a.promoteCmd()}, {"act", a.demoteCmd()}, {"act", a.transferCmd()}, {"act", a.rotateCACmd()},
 		{"act", a.recoverCmd()}, {"act", a.backupCmd()}, {"act", a.restoreClusterCmd()}, {"act", a.materializeCmd()}, {"act", a.presetCmd()}, {"act", a.configCmd()},
 		{"more", a.demoCmd()}, {"more", a.versionCmd()},

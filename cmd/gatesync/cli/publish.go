@@ -27,9 +27,9 @@ func (a *app) publishCmd() *cobra.Command {
 gets the path in the tree that it has below --from, and a directory stands for all
 that is in it. --remove deletes a path of the tree in the same revision.
 
-Files that the tree already has are not changed, and if nothing differs there is no
-new revision. An existing file keeps its mode. With --expect nothing is committed if
-one of the files has changed after that revision.
+Identical files are skipped, and files that differ are overwritten and keep their
+mode. If nothing differs there is no new revision. With --expect nothing is committed
+if one of the files has changed after that revision.
 
 If the tree has a check, the files pass it first. The command waits until every live
 node has them and its hooks have run, and lists the nodes. It does so also if nothing
@@ -93,8 +93,14 @@ type published struct {
 }
 
 func (p *publishing) run(ctx context.Context, args []string) (err error) {
+	if args, err = p.resolveDots(ctx, args); err != nil {
+		return err
+	}
 	if p.in, err = p.daemon.locateTree(ctx, p.tree, p.removed, history.Point{Revision: manifest.Revision(p.expect)}); err != nil {
 		return err
+	}
+	if len(p.removed) > 0 && len(p.in.paths) == 0 {
+		return fmt.Errorf("--remove %s is the whole tree %s: name the files or folders to delete", showPath(p.removed[0]), p.in.tree)
 	}
 	if p.files, err = p.collect(args); err != nil {
 		return err
@@ -108,6 +114,32 @@ func (p *publishing) run(ctx context.Context, args []string) (err error) {
 		content: func(ch manifest.Committed) io.Reader { return &unchanging{published: sources[ch.Path]} },
 		did:     "published", differs: "differs from what the tree has", rollout: p.rollout, ifChanged: p.ifChanged,
 	}.run(ctx)
+}
+
+// resolveDots gives --to and the files the meaning that they have in the shell, inside a tree. A
+// file of the tree that is named as ./x keeps its path, unless --from or --to says otherwise.
+func (p *publishing) resolveDots(ctx context.Context, args []string) ([]string, error) {
+	if p.to != "" {
+		tree, to, err := p.daemon.shellPaths(ctx, p.tree, []string{p.to})
+		if err != nil {
+			return nil, err
+		}
+		p.tree, p.to = tree, to[0]
+		return args, nil
+	}
+	if p.from != "" || len(args) == 0 || slices.ContainsFunc(args, func(arg string) bool { return !startsWithDot(arg) }) {
+		return args, nil
+	}
+	dirs, err := p.daemon.treeDirs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tree, paths, err := dirs.resolve("", args)
+	if err != nil || tree == "" || p.tree != "" && p.tree != tree { // not in a tree, or a copy into another one
+		return args, err
+	}
+	p.tree, p.from = tree, dirs[slices.IndexFunc(dirs, func(d treeDir) bool { return d.name == tree })].path
+	return paths, nil
 }
 
 // collect finds the files that the arguments name.

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -31,11 +33,21 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     verb + " [PATH…]",
 		Short:   short,
-		Long:    long + "\n\nPaths are relative to the tree's root, or absolute on this node.",
+		Long:    long + "\n\n" + pathHelp,
 		Example: fmt.Sprintf("  gatesync %[1]s --data-dir /var/lib/gatesync\n  gatesync %[1]s --data-dir /var/lib/gatesync --tree server synapse-configs/default/api/orders.xml", verb),
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "only in this tree")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		var unresolved error // reported after the mistakes that need no daemon to be seen
+		if slices.ContainsFunc(args, startsWithDot) {
+			unresolved = a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+				in, paths, err := past{c}.shellPaths(cmd.Context(), tree, args)
+				if err == nil {
+					tree, args = in, paths
+				}
+				return err
+			})
+		}
 		req := &pb.ResolveRequest{Action: verb, Tree: tree}
 		located := false // by the daemon, which knows the directories of the trees
 		for _, arg := range args {
@@ -44,8 +56,11 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			if filepath.IsAbs(arg) || arg == "." {
 				located = true
 			} else if _, err := manifest.ParsePath(arg); err != nil {
-				return usage(cmd, fmt.Errorf("%w; paths are relative to the tree's root", err))
+				return usage(cmd, errors.Join(unresolved, fmt.Errorf("%w; paths are relative to the tree's root", err)))
 			}
+		}
+		if unresolved != nil {
+			return unresolved
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			if located {

@@ -20,11 +20,13 @@ func (a *app) rollbackCmd() *cobra.Command {
 		Short: "Bring back a tree, a folder or a file as of an earlier revision",
 		Long: `Bring back a tree as it was at a revision or a time, on all nodes: what was changed
 or deleted since comes back, and what was added goes. With PATH it is only what is
-at or below it. PATH is relative to the tree's directory, or absolute on this node.
+at or below it. To undo one revision and keep later work, use ` + "`gatesync revert`" + `.
+
+` + pathHelp + `
 
 This is a new revision: all of it is committed, or nothing. The files get new
-times, so that gateways load them again. Another rollback undoes it. Paths that
-the tree ignores stay as they are.
+times, so that gateways load them again. It prints the command that undoes it.
+Paths that the tree ignores stay as they are.
 
 --dry-run only lists what would change, and the exit code is 3 if anything would.`,
 		Example: `  gatesync rollback --data-dir /var/lib/gatesync --dry-run 1234
@@ -67,7 +69,7 @@ func (r *rollback) run(ctx context.Context, at history.Point, paths []string) (e
 		return err
 	}
 	return edit{
-		app: r.app, daemon: r.daemon, how: r.how, tree: r.to.tree, plan: r.plan, to: r.to.revision, paths: r.to.paths,
+		app: r.app, daemon: r.daemon, how: r.how, tree: r.to.tree, plan: r.plan, to: r.to.revision, rollout: rolloutFlag{atOnce: true},
 		did: fmt.Sprintf("rolled back to revision %d", r.to.revision), differs: fmt.Sprintf("differs from revision %d", r.to.revision),
 	}.run(ctx)
 }
@@ -100,29 +102,14 @@ func (r *rollback) back(ctx context.Context, is *manifest.Manifest, rev manifest
 	if changes, err = history.Back(was, is, r.to.paths); err != nil {
 		return nil, nil, fmt.Errorf("revision %d: %w", rev, err)
 	}
-	var needed []manifest.Entry
-	for _, ch := range changes {
-		if !ch.New.SameContent(ch.Old.Entry) {
-			needed = append(needed, ch.New)
-		}
-	}
-	gone, err := r.daemon.missing(ctx, needed)
-	for _, ch := range changes {
-		if ch.New.HasContent() && gone[ch.New.Digest] {
-			lost = append(lost, ch)
-		}
-	}
+	lost, err = r.daemon.fetchFor(ctx, changes)
 	return changes, lost, err
 }
 
 // trimmed explains that content is not kept any more, and names the oldest revision to
 // which a rollback is possible.
 func (r *rollback) trimmed(ctx context.Context, is *manifest.Manifest, lost []manifest.Committed) error {
-	what := fmt.Sprintf("no member that answers has the content of %s as of revision %d any more", showPath(string(lost[0].Path)), r.to.revision)
-	if len(lost) > 1 {
-		what = fmt.Sprintf("no member that answers has the content of %s and %s as of revision %d any more",
-			showPath(string(lost[0].Path)), plural(len(lost)-1, "other file"), r.to.revision)
-	}
+	what := lostContent(lost, r.to.revision)
 	later := map[manifest.Path][]manifest.Revision{} // the newest first
 	req := &pb.LogRequest{Tree: r.to.tree, Limit: math.MaxInt32, Paths: true}
 	err := r.daemon.commits(ctx, req, func(c manifest.Commit) error {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -21,7 +20,9 @@ what changed in each file. Texts are compared line by line, archives (.war,
 .jar, .zip) file by file. Of other files it shows sizes and digests.
 
 REV is a number from ` + "`gatesync log`" + `, or a time: then it is the newest revision
-that is not later.`,
+that is not later.
+
+` + pathHelp,
 		Example: `  gatesync show --data-dir /var/lib/gatesync 1234
   gatesync show --data-dir /var/lib/gatesync 1234 conf/routes.xml
   gatesync show --data-dir /var/lib/gatesync now`,
@@ -71,13 +72,8 @@ func (a *app) showRevision(ctx context.Context, c past, at history.Point, paths 
 	}
 	row := newJSONCommit(commit, memberNames(s))
 	if a.json {
-		i := 0
-		err := c.compare(ctx, commit.Changes, func(d difference) error {
-			row.Changes[i] = row.Changes[i].compared(d)
-			i++
-			return nil
-		})
-		return errors.Join(err, a.printJSON(row))
+		row.Changes = []jsonChange{}
+		return a.printCompared(ctx, c, row, commit.Changes)
 	}
 	fmt.Fprintf(a.Stdout, "revision %d of tree %s\n", commit.Revision, commit.Tree)
 	fmt.Fprintf(a.Stdout, "time:    %s\nnode:    %s\n", stamp(commit.Time), row.Name)
@@ -88,11 +84,7 @@ func (a *app) showRevision(ctx context.Context, c past, at history.Point, paths 
 		fmt.Fprintf(a.Stdout, "message: %s\n", showPath(row.Message))
 	}
 	fmt.Fprintf(a.Stdout, "changes: %s\n\n", summarize(commit.Changes, true))
-	out := a.differences()
-	return c.compare(ctx, commit.Changes, func(d difference) error {
-		out.show(d)
-		return nil
-	})
+	return c.compare(ctx, commit.Changes, a.differences().show)
 }
 
 func (a *app) diffCmd() *cobra.Command {
@@ -101,8 +93,9 @@ func (a *app) diffCmd() *cobra.Command {
 		Use:   "diff REV[..REV] [PATH…]",
 		Short: "Compare two revisions of a tree, or one with the newest",
 		Long: `Compare a tree as of two revisions, or as of one revision with the newest. REV is a
-number from ` + "`gatesync log`" + `, or a time. PATH is relative to the tree's
-directory, or absolute on this node.
+number from ` + "`gatesync log`" + `, or a time.
+
+` + pathHelp + `
 
 Texts are compared line by line, and ` + "`patch -p1`" + ` reads the output. Archives (.war,
 .jar, .zip) are compared file by file. Of other files it shows sizes and
@@ -144,32 +137,17 @@ func (a *app) diff(ctx context.Context, c past, tree string, from, to history.Po
 	}
 	changes := history.Changes(was, is)
 	if a.json {
-		rows := []jsonChange{}
-		err := c.compare(ctx, changes, func(d difference) error {
-			rows = append(rows, newJSONChange(manifest.Committed{Path: d.Path, Old: manifest.Node{Entry: d.Old}, New: d.New}).compared(d))
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		err = a.printJSON(struct {
+		err = a.printCompared(ctx, c, struct {
 			Tree    string       `json:"tree"`
 			From    uint64       `json:"from"`
 			To      uint64       `json:"to"`
 			Changes []jsonChange `json:"changes"`
-		}{begin.tree, uint64(begin.revision), uint64(end.revision), rows})
-		if err != nil {
-			return err
-		}
+		}{begin.tree, uint64(begin.revision), uint64(end.revision), []jsonChange{}}, changes)
 	} else {
-		out := a.differences()
-		err := c.compare(ctx, changes, func(d difference) error {
-			out.show(d)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
+		err = c.compare(ctx, changes, a.differences().show)
+	}
+	if err != nil {
+		return err
 	}
 	if len(changes) > 0 {
 		return silent(errDifferences)

@@ -22,8 +22,9 @@ has, and what keeps it from being so. Such reasons are a rule that ignores the
 name, a guard, a conflict, a program that writes the file, a missing permission,
 or content that is still on its way.
 
-PATH is relative to the tree's directory, or absolute on this node. The command
-works on any node, and changes nothing.`,
+The command works on any node, and changes nothing.
+
+` + pathHelp,
 		Example: `  gatesync why --data-dir /var/lib/gatesync synapse-configs/default/api/orders.xml
   gatesync why --data-dir /var/lib/gatesync /opt/gateway/repository/deployment/server/api/orders.xml.back`,
 		Args: exactArgs("PATH"),
@@ -31,7 +32,11 @@ works on any node, and changes nothing.`,
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "tree of the path; needed if several trees could be meant")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			req.Path = []byte(args[0])
+			tree, paths, err := past{c}.shellPaths(cmd.Context(), req.GetTree(), args)
+			if err != nil {
+				return err
+			}
+			req.Tree, req.Path = tree, []byte(paths[0])
 			res, err := c.Why(cmd.Context(), req)
 			if err != nil {
 				return err
