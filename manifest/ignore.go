@@ -1,11 +1,11 @@
 package manifest
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/bmatcuk/doublestar/v4"
 )
 
 // Ignore reports which paths of a tree are ignored. They are not replicated, not
@@ -18,10 +18,11 @@ import (
 //   - Everything below an ignored directory is ignored, and no exception changes
 //     that. To keep one file of a directory, ignore "dir/*" and except "!dir/file".
 //   - A backslash takes the meaning from the next character: "\!important".
+//   - Brackets match one byte of a set, as in "[a-f]", "[!~]" and "[[:digit:]]".
+//   - Blanks at the end do not count, unless a backslash comes before them.
 //
-// There are two differences, because each pattern is an item of a list and not a
-// line of a file. A "#" does not begin a comment, and blanks at the end count.
-// Braces give alternatives: "*.{tmp,bak}".
+// There are two differences. A "#" does not begin a comment, because each pattern is
+// an item of a list. Braces give alternatives: "*.{tmp,bak}".
 //
 // What gatesync and NFS clients keep beside the gateway's files (.gatesync,
 // SillyRenamed) is always ignored.
@@ -33,7 +34,7 @@ type Ignore struct {
 }
 
 type ignoreRule struct {
-	glob      string
+	glob      *regexp.Regexp
 	rooted    bool // matches the whole path, not only the name
 	dirOnly   bool
 	exception bool
@@ -55,26 +56,43 @@ func NewIgnore(preset string, patterns []string) (*Ignore, error) {
 	all := slices.Concat(base.ignores, patterns)
 	ig := &Ignore{patterns: all, unpacks: base.unpacks}
 	for i, pattern := range all {
-		r := ignoreRule{glob: pattern, origin: fmt.Sprintf("%q under `ignore`", pattern)}
+		r, err := newIgnoreRule(trimBlanks(pattern))
+		if err != nil && trimBlanks(pattern) != pattern {
+			if _, asWritten := newIgnoreRule(pattern); asWritten == nil {
+				continue // like "/ ": it matches nothing, and earlier versions accepted it
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("the ignore pattern %q is not well formed: %w", pattern, err)
+		}
+		r.origin = fmt.Sprintf("%q under `ignore`", pattern)
 		if i < len(base.ignores) {
 			r.origin = fmt.Sprintf("%q of the preset %s", pattern, preset)
 		}
-		r.glob, r.exception = strings.CutPrefix(r.glob, "!")
-		r.glob, r.dirOnly = strings.CutSuffix(r.glob, "/")
-		r.rooted = strings.Contains(r.glob, "/")
-		r.glob = strings.TrimPrefix(r.glob, "/")
-		if r.glob == "" || !doublestar.ValidatePattern(r.glob) {
-			return nil, fmt.Errorf("the ignore pattern %q is not well formed", pattern)
-		}
-		if strings.HasSuffix(r.glob, "/**") && slices.ContainsFunc(all[i+1:], isException) {
-			// The directory itself must not match, or no exception below it counts.
-			// Lists without exceptions keep the meaning that they always had.
-			r.glob += "/*"
-		}
-		r.prefix, r.suffix = literalEnds(r.glob)
 		ig.rules = append(ig.rules, r)
 	}
 	return ig, nil
+}
+
+func newIgnoreRule(pattern string) (r ignoreRule, err error) {
+	pattern, r.exception = strings.CutPrefix(pattern, "!")
+	pattern, r.dirOnly = strings.CutSuffix(pattern, "/")
+	r.rooted = strings.Contains(pattern, "/")
+	if pattern = strings.TrimPrefix(pattern, "/"); pattern == "" {
+		return r, errors.New("it names no file")
+	}
+	r.prefix, r.suffix = literalEnds(pattern)
+	r.glob, err = compileGlob(pattern)
+	return r, err
+}
+
+// trimBlanks removes the blanks at the end of a pattern that no backslash protects.
+func trimBlanks(pattern string) string {
+	trimmed := strings.TrimRight(pattern, " ")
+	if backslashes := len(trimmed) - len(strings.TrimRight(trimmed, `\`)); backslashes%2 == 1 && trimmed != pattern {
+		return trimmed + " "
+	}
+	return trimmed
 }
 
 // Unpacked returns the same rules for a tree on a disk. For gateways that unpack archives,
@@ -107,8 +125,6 @@ func (ig *Ignore) inUnpacked(p Path, isDir bool) (dir Path, unpacked bool) {
 	top, _, below := strings.Cut(string(p), "/")
 	return Path(top), ig.unpacked != nil && (below || isDir) && ig.unpacked(Path(top))
 }
-
-func isException(pattern string) bool { return strings.HasPrefix(pattern, "!") }
 
 // Match reports whether p or a directory above it is ignored. A nil Ignore has no
 // patterns.
@@ -195,7 +211,7 @@ func (ig *Ignore) deciding(p Path, isDir bool) *ignoreRule {
 		if !strings.HasPrefix(name, r.prefix) || !strings.HasSuffix(name, r.suffix) {
 			continue
 		}
-		if ok, _ := doublestar.Match(r.glob, name); ok { // NewIgnore has checked the pattern
+		if r.glob.MatchString(bytesAsRunes(name)) {
 			return r
 		}
 	}
@@ -203,11 +219,11 @@ func (ig *Ignore) deciding(p Path, isDir bool) *ignoreRule {
 }
 
 // literalEnds returns the text before the first special character of a pattern and the text
-// behind the last one. "a/**" also matches "a", so slashes at these places do not count.
+// behind the last one. "**/b" also matches "b", so a slash after that character does not count.
 func literalEnds(glob string) (prefix, suffix string) {
 	first := strings.IndexAny(glob, `*?[{\`)
 	if first < 0 {
 		return glob, glob
 	}
-	return strings.TrimRight(glob[:first], "/"), strings.TrimLeft(glob[strings.LastIndexAny(glob, `*?]}\`)+1:], "/")
+	return glob[:first], strings.TrimLeft(glob[strings.LastIndexAny(glob, `*?]}\`)+1:], "/")
 }

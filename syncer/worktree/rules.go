@@ -4,10 +4,37 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
+
+// gitSyntaxMark ends the saved patterns of versions that read them exactly as git does. Earlier
+// versions take it for a pattern, which has no effect because that directory is always ignored.
+const gitSyntaxMark = "/" + manifest.MarkerDir + "/**/"
+
+// inGitSyntax rewrites the saved patterns of an earlier version so that they keep their meaning.
+// There, "dir/**" also matched dir unless an exception followed, and blanks at the end counted.
+func inGitSyntax(saved []string) (patterns []string) {
+	if slices.Contains(saved, gitSyntaxMark) {
+		return saved
+	}
+	for i, p := range saved {
+		if strings.HasSuffix(p, " ") && !strings.HasSuffix(p, `\ `) {
+			p = p[:len(p)-1] + `\ `
+		}
+		patterns = append(patterns, p)
+		glob, exception := strings.CutPrefix(strings.TrimSuffix(p, "/"), "!")
+		dir, all := strings.CutSuffix(strings.TrimPrefix(glob, "/"), "/**")
+		excepted := slices.ContainsFunc(saved[i+1:], func(later string) bool { return strings.HasPrefix(later, "!") })
+		if all && !exception && !excepted && dir != "" && !strings.HasSuffix(dir, `\`) {
+			patterns = append(patterns, "/"+dir+"/")
+		}
+	}
+	return patterns
+}
 
 // followRules compares the rules for ignored paths with those of the last run. For paths
 // that were ignored until now, it forgets what was agreed on before. The gateway may have
@@ -16,7 +43,7 @@ import (
 //
 // Records of an earlier version do not have the rules. They are taken to be the same.
 func (t *Tree) followRules(known loaded) error {
-	now, err := json.Marshal(t.cfg.Ignore.Patterns())
+	now, err := json.Marshal(append(t.cfg.Ignore.Patterns(), gitSyntaxMark))
 	if err != nil || bytes.Equal(now, known.rules) {
 		return err
 	}
@@ -26,7 +53,7 @@ func (t *Tree) followRules(known loaded) error {
 		if err := json.Unmarshal(known.rules, &patterns); err != nil {
 			return fmt.Errorf("the rules of the last run: %w", err)
 		}
-		before, err := manifest.NewIgnore("", patterns)
+		before, err := manifest.NewIgnore("", inGitSyntax(patterns))
 		if err != nil {
 			return fmt.Errorf("the rules of the last run: %w", err)
 		}
