@@ -12,6 +12,14 @@ import (
 // overflowing.
 const MaxSize = 1 << 40
 
+// TooLarge says why a file of this size cannot be in a tree. It returns "" if it can.
+func TooLarge(size int64) string {
+	if size <= MaxSize {
+		return ""
+	}
+	return fmt.Sprintf("has %d bytes, and the limit for a file is 1 TiB: move it out of the tree, or ignore it", size)
+}
+
 // CheckLink returns an error if a symlink at p with this target could lead out of the
 // tree. ".." is allowed only at the start of a target, because behind a name it would
 // start from wherever that name leads.

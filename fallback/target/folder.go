@@ -375,6 +375,9 @@ func (f *Folder) readFile(ctx context.Context, dir *os.File, u unread, buf []byt
 	if err := file.writer(); err != nil {
 		return e, now, err
 	}
+	if why := manifest.TooLarge(file.was.Size); why != "" {
+		return e, now, errors.New(why)
+	}
 	e.Kind, e.Size = manifest.File, file.was.Size
 	if f.versions.dir != "" && e.Size > delta.SmallLimit {
 		e.Digest, err = f.versions.scan(ctx, u.path, u.old, file)

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/fallback/target"
@@ -71,4 +72,17 @@ func TestPushOfANewVersion(t *testing.T) {
 	}
 	write(t, b.src, map[string]string{"big": two})
 	b.must()
+}
+
+// A file above the limit fails by its size, and the other files are pushed.
+func TestPushOfAFileAboveTheLimit(t *testing.T) {
+	b := keepingBed(t)
+	write(t, b.src, map[string]string{"huge": "x", "small": "y"})
+	if err := os.Truncate(filepath.Join(b.src, "huge"), 1<<40+1); err != nil {
+		t.Fatal(err)
+	}
+	s, err := b.push()
+	if err != nil || s.Added != 1 || s.Failed() != 1 || !strings.Contains(s.Lines[0].Why, "1 TiB") {
+		t.Errorf("%+v %v", s, err)
+	}
 }

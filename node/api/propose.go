@@ -67,6 +67,7 @@ type proposal struct {
 	stream  grpc.ClientStreamingServer[pb.ProposeChangesetRequest, pb.ProposeChangesetResponse]
 	header  *pb.ProposalHeader
 	tree    *trees.Tree
+	rules   *manifest.RolloutRules // nil: all nodes take the changes at once
 	changes []manifest.Change
 	unsent  map[int]bool // of changes: their content has to come with the call
 	size    int          // of the changes' messages, in bytes
@@ -124,8 +125,13 @@ func (p *proposal) takeHeader(h *pb.ProposalHeader) error {
 	if err != nil {
 		return status.Error(codes.NotFound, err.Error())
 	}
+	// The log checks these, too, but only after all content was read and sent.
+	if err := machine.CheckMessage(h.GetMessage()); err != nil {
+		return badProposal("%v", err)
+	}
 	p.header, p.tree = h, t
-	return nil
+	p.rules, err = p.rollout()
+	return err
 }
 
 // takeChanges reads further changes and checks them against the settings of this node's
@@ -316,16 +322,12 @@ func (p *proposal) digests() [][]byte {
 func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 	set := manifest.Changeset{
 		Tree: p.header.GetTree(), Mode: manifest.PerPath, Origin: manifest.Origin{Kind: manifest.FromAPI, ID: cluster.PlainText(p.header.GetAuthor(), maxAuthor)},
-		Time: time.Now().UnixNano(), Message: p.header.GetMessage(), Changes: p.changes,
+		Time: time.Now().UnixNano(), Message: p.header.GetMessage(), Changes: p.changes, Rollout: p.rules,
 	}
 	if p.header.GetAtomic() {
 		set.Mode = manifest.Atomic
 	}
 	refs := p.refs()
-	var err error
-	if set.Rollout, err = p.rollout(); err != nil {
-		return manifest.Result{}, cluster.NotCommitted(err)
-	}
 	if err := p.tree.Release.Permit(ctx, p.changes); err != nil {
 		return manifest.Result{}, cluster.NotCommitted(err)
 	}

@@ -37,6 +37,9 @@ func (t *Tree) Fit(p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
 	case 0:
 		return manifest.Entry{}, nil
 	case manifest.File:
+		if e.Size > manifest.MaxSize {
+			return unfit(fmt.Sprintf("has %d bytes, and the limit for a file is 1 TiB", e.Size))
+		}
 		e.Mode, e.Target = t.fitMode(e.Mode, defaultFileMode), ""
 	case manifest.Dir:
 		e = manifest.Entry{Kind: manifest.Dir, Mode: t.fitMode(e.Mode, defaultDirMode), MTime: e.MTime}

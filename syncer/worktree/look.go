@@ -72,6 +72,9 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 	case manifest.Symlink:
 		obs = t.lookLink(root, obs)
 	case manifest.File:
+		if st.Size > manifest.MaxSize {
+			return tooLarge(obs, st), false
+		}
 		if t.Unchanged(st, at.Was) {
 			obs.Entry = at.Was.Entry
 			return obs, false
@@ -148,6 +151,10 @@ func lookUnfit(root vfs.FS, obs loop.Observation, why string) loop.Observation {
 
 func unreadable(obs loop.Observation, err error) loop.Observation {
 	return loop.Observation{Path: obs.Path, Result: loop.Unreadable, Why: err.Error()}
+}
+
+func tooLarge(obs loop.Observation, st vfs.Stat) loop.Observation {
+	return loop.Observation{Path: obs.Path, Result: loop.Unfit, Why: manifest.TooLarge(st.Size), Ignored: obs.Ignored}
 }
 
 func busy(obs loop.Observation, why string) loop.Observation {
@@ -276,6 +283,9 @@ func (t *Tree) capture(ctx context.Context, f vfs.File, p manifest.Path, into Pu
 	}
 	if st, err = f.Stat(); err != nil {
 		return ref, st, err
+	}
+	if why := manifest.TooLarge(st.Size); why != "" {
+		return ref, st, errors.New(why)
 	}
 	if !leased {
 		if err := t.rests.rested(p, stampOf(st), t.cfg.Now()); err != nil {

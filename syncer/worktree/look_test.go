@@ -101,3 +101,15 @@ func TestAFileThatWaitsIsReadOnce(t *testing.T) {
 		t.Errorf("%d reads of a file that has changed", reads)
 	}
 }
+
+func TestAFileAboveTheLimitIsNotRead(t *testing.T) {
+	b, tree, root := restedFile(t)
+	must(t, os.Truncate(filepath.Join(b.root, "f"), manifest.MaxSize+1))
+	for _, shared := range []bool{false, true} {
+		tree.hooks.Shared = func() bool { return shared }
+		obs, later := tree.Look(t.Context(), root, loop.LookAt{Path: "f"}, true, during(func() { t.Fatal("it is read") }))
+		if later || obs.Result != loop.Unfit || !strings.Contains(obs.Why, "1 TiB") {
+			t.Errorf("shared %v: the look says %v, %q", shared, obs.Result, obs.Why)
+		}
+	}
+}

@@ -58,7 +58,7 @@ func (t *Tree) inheritOne(ctx context.Context, root vfs.FS, id, name string, isC
 // keeps it in the store.
 func (t *Tree) knows(ctx context.Context, root vfs.FS, name string, isCommitted func(manifest.BlobRef) bool) bool {
 	st, err := root.StatStaged(name)
-	if err != nil || st.Kind != manifest.File {
+	if err != nil || st.Kind != manifest.File || st.Size > manifest.MaxSize {
 		return err == nil && st.Kind == manifest.Symlink
 	}
 	ref, err := digestStaged(ctx, root, name)
