@@ -101,9 +101,9 @@ func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
 	}
 }
 
-// recheck takes the next step towards checking the refused edits again. New edits go first,
+// recheckRefused takes the next step towards checking the refused edits again. New edits go first,
 // because the executor checks them together with the refused ones.
-func (l *Loop) recheck() {
+func (l *Loop) recheckRefused() {
 	r := &l.refusals
 	if len(r.seen) == 0 {
 		if len(l.batches) == 0 {

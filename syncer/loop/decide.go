@@ -29,7 +29,7 @@ func (l *Loop) decideReady() {
 	l.stageRemovals()
 	l.judgeDeletes()
 	l.offerBatches()
-	l.recheck()
+	l.recheckRefused()
 	l.applySteps()
 }
 
