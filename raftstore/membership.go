@@ -41,9 +41,25 @@ func (s *Store) Promote(ctx context.Context, id cluster.NodeID) error {
 	if index := s.raft.LastIndex(); !s.transport.announcer.await(ctx, raft.ServerID(id), index, storesWithin) {
 		return fmt.Errorf("promote %s: it has not stored the log up to entry %d", id, index)
 	}
+	s.voting.Lock()
+	defer s.voting.Unlock()
+	if s.barredFromVoting(id) {
+		return fmt.Errorf("promote %s: an operator has demoted or removed it", id)
+	}
 	return s.reconfigure(ctx, func() raft.Future {
 		return s.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, s.cfg.Tuning.RPC)
 	})
+}
+
+// barredFromVoting reports whether the log says that a node must not vote. That may have been
+// committed after the caller of Promote made its decision.
+func (s *Store) barredFromVoting(id cluster.NodeID) bool {
+	for _, m := range s.machine.Members() {
+		if m.ID == id {
+			return m.Wish == cluster.NonVoter || m.Role == cluster.Follower
+		}
+	}
+	return s.machine.Removed(id)
 }
 
 // Demote makes a voter a non-voter. A leader cannot demote itself: it hands
@@ -53,6 +69,8 @@ func (s *Store) Demote(ctx context.Context, id cluster.NodeID) error {
 	if err := s.yield(ctx, id); err != nil {
 		return err
 	}
+	s.voting.Lock()
+	defer s.voting.Unlock()
 	return s.reconfigure(ctx, func() raft.Future {
 		return s.raft.DemoteVoter(raft.ServerID(id), 0, s.cfg.Tuning.RPC)
 	})

@@ -46,6 +46,8 @@ type Store struct {
 	silent   silence
 	outdated chan uint32
 
+	voting sync.Mutex // held by Promote and Demote, so that a promotion cannot undo a later demotion
+
 	feeding sync.Mutex           // held while a parent feeds this node
 	fed     atomic.Pointer[Told] // the last state that the parent has reported; nil: no parent feeds this node
 

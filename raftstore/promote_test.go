@@ -2,8 +2,11 @@ package raftstore
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
+
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // A member whose disk takes nothing gets no vote, because nothing could be committed
@@ -36,4 +39,24 @@ func TestPromise_Available_AMemberThatStoresNothingGetsNoVote(t *testing.T) {
 		}
 	}
 	c.agree(first, second)
+}
+
+// The leader may decide on a promotion just before an operator demotes or removes the node.
+func TestPromoteRefusesADemotedOrRemovedNode(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t)
+	first := c.found(1)[0]
+	second := c.open("n-2")
+	c.do(first, putMember("n-2", 0))
+	c.must(first.AddNonVoter(c.ctx(), "n-2"))
+	c.await(second, "caught up", second.CaughtUp)
+	for _, cmd := range []*pb.Command{
+		{Do: &pb.Command_SetRole{SetRole: &pb.SetRole{Id: "n-2", Role: "nonvoter"}}},
+		{Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: "n-2"}}},
+	} {
+		c.do(first, cmd)
+		if err := first.Promote(c.ctx(), "n-2"); err == nil || !strings.Contains(err.Error(), "demoted or removed") {
+			t.Errorf("after %v: %v", cmd, err)
+		}
+	}
 }

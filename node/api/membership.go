@@ -20,8 +20,9 @@ import (
 // These calls change the membership for an operator. A member sends them to the leader.
 // Each may be repeated, so that the member can ask the next leader if the first one dies.
 
-// RemoveMember removes a member for good. VoterControl in package leader then removes it
-// from Raft. A leader that is to be removed first hands its leadership over.
+// RemoveMember takes a member's vote and then removes the member for good. VoterControl in
+// package leader then removes it from Raft. A leader that is to be removed first hands its
+// leadership over.
 func (s *clusterService) RemoveMember(ctx context.Context, req *pb.RemoveMemberRequest) (*pb.RemoveMemberResponse, error) {
 	if err := s.leads(ctx); err != nil {
 		return nil, err
@@ -30,7 +31,8 @@ func (s *clusterService) RemoveMember(ctx context.Context, req *pb.RemoveMemberR
 	if all := s.cfg.Log.Members(); len(all) == 1 && all[0].ID == id {
 		return nil, status.Error(codes.FailedPrecondition, "it is the only member: stop its daemon and remove its data directory instead")
 	}
-	if err := s.soon(ctx, func(all []leader.Standing) error { return mayLeave(all, id, req.GetForce()) }); err != nil {
+	var all []leader.Standing
+	if err := s.soon(ctx, func(now []leader.Standing) error { all = now; return mayLeave(now, id, req.GetForce()) }); err != nil {
 		return nil, err
 	}
 	if id == s.cfg.Self {
@@ -39,8 +41,43 @@ func (s *clusterService) RemoveMember(ctx context.Context, req *pb.RemoveMemberR
 		}
 		return nil, &cluster.NotLeaderError{} // the next leader does it
 	}
+	if demoteFirst(all, id) {
+		if err := s.takeVote(ctx, id); err != nil {
+			return nil, err
+		}
+	}
 	err := s.commit(ctx, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: req.GetId()}}})
 	return &pb.RemoveMemberResponse{}, err
+}
+
+// demoteFirst reports whether a member must be a non-voter before it is removed. The other
+// members refuse the connections of a removed member, so Raft must not need its vote any more.
+// A non-voter counts too, because the leader may be about to promote it.
+//
+// A forced removal that leaves no quorum is the exception. Nothing could be committed after
+// the demotion, not even the removal.
+func demoteFirst(all []leader.Standing, id cluster.NodeID) bool {
+	m, others, err := standingOf(all, id)
+	if err != nil || m.Role == cluster.Follower {
+		return false
+	}
+	alive := 0
+	for _, o := range others {
+		if o.Alive {
+			alive++
+		}
+	}
+	return m.Role != cluster.Voter || alive >= machine.Majority(len(others))
+}
+
+// takeVote makes a member a non-voter. It records the role in the log first, so that no leader
+// promotes the member again.
+func (s *clusterService) takeVote(ctx context.Context, id cluster.NodeID) error {
+	role := &pb.SetRole{Id: string(id), Role: string(cluster.NonVoter)}
+	if err := s.commit(ctx, &pb.Command{Do: &pb.Command_SetRole{SetRole: role}}); err != nil {
+		return err
+	}
+	return retriable(s.cfg.Log.Demote(ctx, id))
 }
 
 // ChangeRole records an operator's choice and puts it in force.

@@ -54,6 +54,9 @@ type RecoveryMember struct {
 	Leader   bool       `json:"has_leader"`      // and it has a leader
 	Revision uint64     `json:"revision,omitempty"`
 	Last     uint64     `json:"last_index,omitempty"`
+	// Removed is set for a node that the cluster has removed and that still has a vote in
+	// Raft's configuration. It counts for the size of the majority, and cannot be part of one.
+	Removed bool `json:"removed,omitempty"`
 }
 
 // RecoveryTree is a tree as it would be.
@@ -138,18 +141,23 @@ func (f *RecoveryFacts) Newer() (names []string) {
 // dead members refuse the connection at once.
 const askWithin = 10 * time.Second
 
-// members lists the others and asks each of them whether it is alive.
+// members lists the others and asks each of them whether it is alive. Raft's own configuration
+// says which nodes vote, because the daemon needs a majority of those.
 func (r *Recovery) members(ctx context.Context, cfg config.Config, seen datadir.SeenFile) error {
 	identity, err := transport.LoadIdentity(datadir.IdentityFiles(cfg))
 	if err != nil {
 		return fmt.Errorf("this node's identity: %w", err)
 	}
+	members := r.log.Machine.Members()
 	voters := map[cluster.NodeID]bool{}
 	for _, s := range r.log.Servers {
 		voters[s.ID] = s.Role == cluster.Voter
+		if voters[s.ID] && !cluster.Contains(members, s.ID) {
+			r.Facts.Members = append(r.Facts.Members, RecoveryMember{ID: string(s.ID), Name: string(s.ID), Voter: true, Removed: true})
+		}
 	}
 	book := peers.OpenBook(r.dir.PeersPath(), slog.New(slog.DiscardHandler))
-	for _, m := range r.log.Machine.Members() {
+	for _, m := range members {
 		if m.ID == r.file.Node {
 			r.Facts.Voter = voters[m.ID]
 			continue
@@ -167,8 +175,10 @@ func (r *Recovery) members(ctx context.Context, cfg config.Config, seen datadir.
 	slices.SortFunc(r.Facts.Members, func(a, b RecoveryMember) int { return cmp.Compare(a.Name, b.Name) })
 	var asks sync.WaitGroup
 	errs := make([]error, len(r.Facts.Members))
-	for i := range r.Facts.Members {
-		asks.Go(func() { errs[i] = r.hello(ctx, identity, &r.Facts.Members[i]) })
+	for i, m := range r.Facts.Members {
+		if !m.Removed {
+			asks.Go(func() { errs[i] = r.hello(ctx, identity, &r.Facts.Members[i]) })
+		}
 	}
 	asks.Wait()
 	return errors.Join(errs...)

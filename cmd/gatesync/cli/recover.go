@@ -168,6 +168,9 @@ func recoveryRow(m offline.RecoveryMember) []string {
 	if m.Heard != nil {
 		heard = ago(time.Since(*m.Heard))
 	}
+	if m.Removed {
+		heard, now = "", "removed, but Raft still counts its vote"
+	}
 	if m.Alive {
 		now = fmt.Sprintf("answers, revision %d, log up to %d", m.Revision, m.Last)
 		if m.Leader {
