@@ -23,11 +23,6 @@ func (s *clusterService) changeFollower(ctx context.Context, id cluster.NodeID, 
 		return false, nil
 	case was && role == cluster.Follower:
 		return true, nil
-	case role == cluster.Follower && id == s.cfg.Self:
-		if err := s.handOver(ctx, ""); err != nil {
-			return true, err
-		}
-		return true, &cluster.NotLeaderError{} // the next leader does it
 	case role == cluster.Follower:
 		if err := s.mayFollow(ctx, id, force); err != nil {
 			return true, err
@@ -41,7 +36,8 @@ func (s *clusterService) changeFollower(ctx context.Context, id cluster.NodeID, 
 }
 
 // mayFollow checks whether a member may become an observer. If the member has a vote,
-// mayFollow first takes it.
+// mayFollow first takes it. For the leader itself, that hands the leadership over and returns a
+// *cluster.NotLeaderError, so that the caller asks the next leader.
 func (s *clusterService) mayFollow(ctx context.Context, id cluster.NodeID, force bool) error {
 	if s.cfg.Log.Format() < machine.FollowersFormat {
 		return refused("the cluster's log is of format %d, followers need format %d: upgrade every member first", s.cfg.Log.Format(), machine.FollowersFormat)

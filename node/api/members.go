@@ -31,8 +31,11 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 		asked = true
 		return err
 	})
-	if status.Code(err) == codes.NotFound { // this node has not heard of it yet
+	switch {
+	case status.Code(err) == codes.NotFound: // this node has not heard of it yet
 		err = s.noMember(req.GetNode())
+	case asked && m.ID == s.cfg.Self && errors.Is(err, cluster.ErrNotMember):
+		err = nil // the removal cut the connection before the answer arrived
 	}
 	res := &pb.RemoveNodeResponse{Id: string(m.ID)}
 	if !s.cfg.Log.RevocationKnown() {
