@@ -16,6 +16,8 @@ type Config struct {
 	DataDir string `yaml:"-"`
 	// HTTPUnset means that nobody has set HTTP, so the daemon may take another port.
 	HTTPUnset bool `yaml:"-"`
+	// OmitSSHTargets makes Text write an empty ssh_targets as a comment. See SSHTargetsFormat.
+	OmitSSHTargets bool `yaml:"-"`
 
 	Name      string `yaml:"name"`
 	Listen    string `yaml:"listen"`

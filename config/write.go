@@ -60,7 +60,7 @@ listen: {{q .Listen}}
 # The targets that this node may push to over ssh. "gatesync targets add" adds to
 # the list of the node on which it runs; other nodes need the entry to take over.
 {{if .SSHTargets}}ssh_targets:{{range .SSHTargets}}
-  - {{q .}}{{end}}{{else}}ssh_targets: []   # [ssh://deploy@gw9.example.com/opt/gateway/conf]{{end}}
+  - {{q .}}{{end}}{{else}}{{if .OmitSSHTargets}}# {{end}}ssh_targets: []   # [ssh://deploy@gw9.example.com/opt/gateway/conf]{{end}}
 
 # How much content this node sends in a second, to all others together. Small
 # files go first. The limit also holds for gatesync push.

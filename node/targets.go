@@ -18,8 +18,9 @@ import (
 func (n *Node) newUpkeep() *target.Upkeep {
 	return target.NewUpkeep(target.UpkeepConfig{
 		Self: n.file.Node, Cluster: n.file.Cluster, Version: n.opts.Version, Log: releasedLog{n.log},
-		Read: func() bool { return n.members.LogRead() && n.sshTargets.Settled(n.log.Targets) }, AllowSSH: n.sshTargets.Allows,
-		Open: n.openOrFetch, Old: func(d manifest.Digest) (io.ReadCloser, error) { return n.blobs.Open(d) },
+		Read:     func() bool { return n.members.LogRead() && n.sshTargets.SettledAt(n.log.Format(), n.log.Targets) },
+		AllowSSH: n.sshTargets.Allows,
+		Open:     n.openOrFetch, Old: func(d manifest.Digest) (io.ReadCloser, error) { return n.blobs.Open(d) },
 		SSH: strings.Fields(n.cfg.SSH), Limit: func() int64 { return int64(n.settings.current().Limit) }, Logger: n.slog,
 	})
 }

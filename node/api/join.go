@@ -142,7 +142,7 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 	res := &pb.JoinResponse{
 		Incarnation: uint64(s.cfg.Log.Incarnation()),
 		ClusterId:   clusterID, CertPem: certPEM, CaPem: caPEM, ClockNs: s.cfg.Now().UnixNano(),
-		Members: peers.ToMessages(s.cfg.Addresses()), Follower: member.GetFollower(), Rules: s.cfg.Rules(),
+		Members: s.knownMembers(), Follower: member.GetFollower(), Rules: s.cfg.Rules(),
 	}
 	for _, t := range s.cfg.Log.Trees() {
 		res.Trees = append(res.Trees, &pb.PutTree{Name: t.Name, Id: t.ID, Generation: t.Generation})
@@ -287,4 +287,18 @@ func tokenAdvice(err error) string {
 func isCode(err error, code machine.Code) bool {
 	var o *machine.OutcomeError
 	return errors.As(err, &o) && o.Code == code
+}
+
+// knownMembers lists the members for a joiner, each with its newest address and with the format
+// of the log that it understands.
+func (s *joinServer) knownMembers() []*pb.Member {
+	formats := map[cluster.NodeID]uint32{}
+	for _, m := range s.cfg.Log.Members() {
+		formats[m.ID] = m.Format
+	}
+	known := s.cfg.Addresses()
+	for i := range known {
+		known[i].Format = formats[known[i].ID]
+	}
+	return peers.ToMessages(known)
 }

@@ -2,28 +2,36 @@ package api
 
 import (
 	"errors"
+	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/node/datadir"
 )
 
 // SSHTargets are the targets that this node may push to over ssh. They come from its own
 // settings. Every member can add a target to the log, and must not decide where the ssh
 // keys of the others are used. Safe for concurrent use.
+//
+// Settings without ssh_targets do not get the key while the node can go back to a release
+// that refuses it. Until then the list is in a file of its own.
 type SSHTargets struct {
-	dataDir string
-	logger  *slog.Logger
+	dir    datadir.Dir
+	logger *slog.Logger
 
-	mu     sync.Mutex
-	listed []string // nil if the settings are from a version without ssh_targets
+	mu      sync.Mutex
+	listed  []string // nil until the list is known
+	ownFile bool     // the list is in its own file, and not in the settings
+	tried   bool     // this daemon has tried to move the list into the settings
 }
 
 func NewSSHTargets(cfg config.Config, logger *slog.Logger) *SSHTargets {
-	return &SSHTargets{dataDir: cfg.DataDir, logger: logger, listed: cfg.SSHTargets}
+	return &SSHTargets{dir: datadir.Dir(cfg.DataDir), logger: logger, listed: cfg.SSHTargets, ownFile: cfg.SSHTargets == nil}
 }
 
 // Allows reports whether this node may push to a target.
@@ -33,27 +41,76 @@ func (s *SSHTargets) Allows(entry string) bool {
 	return slices.Contains(s.listed, entry)
 }
 
-// Settled makes sure that the settings list the ssh targets, and returns true. An upgraded
-// node keeps the targets that the cluster has at that moment. If they cannot be written to
-// the settings, they are allowed until the next start.
+// Settled is SettledAt for a cluster whose members all know ssh_targets.
 func (s *SSHTargets) Settled(targets func() []cluster.Target) bool {
+	return s.SettledAt(config.SSHTargetsFormat, targets)
+}
+
+// SettledAt makes sure that this node has a list, and returns true. An upgraded node starts
+// with the targets that the cluster has at that moment. The list moves into the settings
+// once the format of the log allows that.
+func (s *SSHTargets) SettledAt(format uint32, targets func() []cluster.Target) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.listed != nil {
-		return true
+	if s.listed == nil {
+		s.listed = s.load(targets)
 	}
-	s.listed = []string{}
-	for _, t := range targets() {
-		if entry := target.SSHEntry(t.Address, t.RemoteBinary); entry != "" && !slices.Contains(s.listed, entry) {
-			s.listed = append(s.listed, entry)
+	if s.ownFile && !s.tried && format >= config.SSHTargetsFormat {
+		s.tried = true
+		if err := s.moveToSettings(); err != nil {
+			s.logger.Warn("the ssh targets of this node are not in its settings yet", "err", err)
 		}
 	}
-	if err := config.AddSSHTargets(s.dataDir, s.listed); err != nil {
-		s.logger.Warn("the ssh targets of the cluster are not in the settings yet", "err", err)
-	} else if len(s.listed) > 0 {
-		s.logger.Info("the ssh targets of the cluster were added to the settings (ssh_targets)", "targets", s.listed)
-	}
 	return true
+}
+
+// load reads the list from its own file. If there is none, it creates the file with the
+// targets of the cluster. A damaged file allows no target.
+func (s *SSHTargets) load(targets func() []cluster.Target) []string {
+	listed := []string{}
+	saved, err := s.dir.ReadSSHTargets()
+	switch {
+	case err == nil:
+		return append(listed, saved...)
+	case !errors.Is(err, fs.ErrNotExist):
+		s.logger.Warn("this node pushes to no target over ssh until `gatesync targets add` is run on it again", "err", err)
+		return listed
+	}
+	for _, t := range targets() {
+		if entry := target.SSHEntry(t.Address, t.RemoteBinary); entry != "" && !slices.Contains(listed, entry) {
+			listed = append(listed, entry)
+		}
+	}
+	if err := s.dir.WriteSSHTargets(listed); err != nil {
+		s.logger.Warn("the ssh targets of the cluster are allowed until the next start only", "err", err)
+	}
+	return listed
+}
+
+// moveToSettings writes the list into the settings and removes its own file. It keeps a list
+// that an operator has written into the settings since the start.
+func (s *SSHTargets) moveToSettings() error {
+	text, err := os.ReadFile(config.Path(string(s.dir)))
+	if err != nil {
+		return err
+	}
+	cfg, err := config.Parse(text)
+	if err != nil {
+		return err
+	}
+	if cfg.SSHTargets == nil {
+		if err := config.AddSSHTargets(string(s.dir), s.listed); err != nil {
+			return err
+		}
+		if len(s.listed) > 0 {
+			s.logger.Info("the ssh targets of this node were added to the settings (ssh_targets)", "targets", s.listed)
+		}
+	}
+	s.ownFile = false
+	if err := os.Remove(s.dir.SSHTargetsPath()); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // add allows a target that an operator adds on this node.
@@ -66,9 +123,15 @@ func (s *SSHTargets) add(entry string) error {
 	if slices.Contains(s.listed, entry) {
 		return nil
 	}
-	if err := config.AddSSHTargets(s.dataDir, []string{entry}); err != nil {
-		return err
+	longer := append(slices.Clone(s.listed), entry)
+	var err error
+	if s.ownFile {
+		err = s.dir.WriteSSHTargets(longer)
+	} else {
+		err = config.AddSSHTargets(string(s.dir), []string{entry})
 	}
-	s.listed = append(s.listed, entry)
-	return nil
+	if err == nil {
+		s.listed = longer
+	}
+	return err
 }

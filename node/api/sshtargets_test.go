@@ -1,13 +1,17 @@
 package api
 
 import (
+	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/node/datadir"
 )
 
 // An upgraded node keeps the ssh targets that the cluster already has, and lists them in its
@@ -61,5 +65,65 @@ func TestSSHTargetsAfterAnUpgrade(t *testing.T) {
 	open().Settled(func() []cluster.Target { return nil })
 	if b, err := os.ReadFile(config.Path(dir)); err != nil || !strings.Contains(string(b), "ssh_targets: []") {
 		t.Errorf("%v:\n%s", err, b)
+	}
+}
+
+// The first release refuses settings with ssh_targets. So they stay as they are until the format
+// of the log has moved, and the list holds all the same.
+func TestSSHTargetsKeepTheWayBackOpen(t *testing.T) {
+	const (
+		settings  = "name: gw1\n"
+		oldFormat = config.SSHTargetsFormat - 1
+	)
+	dir := datadir.Dir(t.TempDir())
+	write := func(file, text string) {
+		t.Helper()
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	inLog := []cluster.Target{{Name: "a", Address: "ssh://gw8/x"}}
+	targets := func() []cluster.Target { return inLog }
+	start := func() *SSHTargets {
+		s := NewSSHTargets(config.Config{DataDir: string(dir)}, slog.New(slog.DiscardHandler))
+		s.SettledAt(oldFormat, targets)
+		return s
+	}
+	file := config.Path(string(dir))
+	read := func() string {
+		t.Helper()
+		b, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(b)
+	}
+	write(file, settings)
+	if err := start().add("ssh://gw7/z"); err != nil {
+		t.Fatal(err)
+	}
+	inLog = append(inLog, cluster.Target{Name: "b", Address: "ssh://gw6/later"})
+	s := start()
+	if read() != settings || !slices.Equal(s.listed, []string{"ssh://gw8/x", "ssh://gw7/z"}) {
+		t.Errorf("after a restart %q are allowed, and the settings are\n%s", s.listed, read())
+	}
+
+	s.SettledAt(config.SSHTargetsFormat, targets)
+	if _, err := dir.ReadSSHTargets(); !errors.Is(err, fs.ErrNotExist) ||
+		!strings.HasSuffix(read(), "ssh_targets:\n  - ssh://gw8/x\n  - ssh://gw7/z\n") {
+		t.Errorf("after the format has moved: %v\n%s", err, read())
+	}
+
+	write(file, settings)
+	s = start()
+	write(file, settings+"ssh_targets: []\n")
+	s.SettledAt(config.SSHTargetsFormat, targets)
+	if read() != settings+"ssh_targets: []\n" {
+		t.Errorf("the operator's own list became\n%s", read())
+	}
+
+	write(dir.SSHTargetsPath(), "{")
+	if s = start(); len(s.listed) > 0 {
+		t.Errorf("a damaged list allows %q", s.listed)
 	}
 }

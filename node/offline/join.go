@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -99,8 +100,22 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 		}
 	} else {
 		cfg, made.Rules = takeRules(cfg, res.GetRules())
+		if cfg.OmitSSHTargets = mayGoBack(res, j.Node); cfg.OmitSSHTargets {
+			if err := d.WriteSSHTargets(nil); err != nil {
+				return made, err
+			}
+		}
 	}
 	return made, completeJoin(d, cfg, res, j, made, o)
+}
+
+// mayGoBack reports whether the cluster may have members of a release that refuses ssh_targets
+// in the settings. The joiner can then go back to that release, too. Older members do not tell
+// the formats, which counts as the first one.
+func mayGoBack(res *pb.JoinResponse, self cluster.NodeID) bool {
+	return slices.ContainsFunc(res.GetMembers(), func(m *pb.Member) bool {
+		return m.GetId() != string(self) && m.GetFormat() < config.SSHTargetsFormat
+	})
 }
 
 // beginJoin continues an interrupted join, or begins a new one. If the join already made
