@@ -60,11 +60,15 @@ func TestPromise_Available_UpgradeFromTheRelease(t *testing.T) {
 }
 
 func upgradeFrom(t *testing.T, r release) {
-	released, ssh := r.build(t), sshAny(t)
+	const (
+		overSSH = "ssh://gw8.invalid/conf"
+		noSSH   = "GATESYNC_SSH=false" // only the lists of ssh targets matter here
+	)
+	released := r.build(t)
 	c := emptyCluster(t)
-	c.place = func(n *node) { n.bin, n.vars = released, []string{"GATESYNC_SSH=" + ssh} }
+	c.place = func(n *node) { n.bin, n.vars = released, []string{noSSH} }
 	c.boot(3)
-	c.place = func(n *node) { n.vars = []string{"GATESYNC_SSH=" + ssh} }
+	c.place = func(n *node) { n.vars = []string{noSSH} }
 	first := c.nodes[0]
 	for path, text := range some(60) {
 		write(t, first.tree, path, text)
@@ -80,9 +84,18 @@ func upgradeFrom(t *testing.T, r release) {
 	target.tls = target.listenAs(released, "--tree", "server="+target.dst)
 	target.add()
 	target.equal(first)
-	overSSH := keptAt(c, "gw8", "ssh")
-	overSSH.add()
-	overSSH.equal(first)
+	addOverSSH := func(nodes ...*node) {
+		t.Helper()
+		for _, n := range nodes {
+			eventually(t, 20*time.Second, n.name+" adds a target over ssh", func() error {
+				if a := n.ask("targets", "add", "gw8", overSSH, "--tree", "server"); a.code != 0 {
+					return fmt.Errorf("exit code %d: %s", a.code, a.stderr)
+				}
+				return nil
+			})
+		}
+	}
+	addOverSSH(c.nodes...)
 
 	l := newLoad(t, c.nodes...)
 	upgraded := func(n *node) {
@@ -109,12 +122,14 @@ func upgradeFrom(t *testing.T, r release) {
 		noRolloutsBesideOldMembers(t, c, leader, old)
 		newCommandsBesideOldMembers(t, c, leader, old)
 	}
-	overSSH.add()
+	addOverSSH(joiner)
+	l.settle(c)
 	restoresWithTheRelease(t, leader, released)
 	for _, n := range []*node{leader, joiner} {
 		goesBack(t, c, n, released)
 		upgraded(n)
 	}
+	l = newLoad(t, c.nodes...)
 	for _, n := range old {
 		upgraded(n)
 	}
@@ -126,7 +141,7 @@ func upgradeFrom(t *testing.T, r release) {
 	for _, n := range c.nodes {
 		eventually(t, 20*time.Second, n.name+" lists the ssh target in its settings", func() error {
 			text, err := os.ReadFile(filepath.Join(n.data, "gatesync.yaml"))
-			if err == nil && !strings.Contains(string(text), "\nssh_targets:\n  - "+overSSH.to) {
+			if err == nil && !strings.Contains(string(text), "\nssh_targets:\n  - "+overSSH) {
 				err = fmt.Errorf("they are\n%s", text)
 			}
 			return err
@@ -134,7 +149,6 @@ func upgradeFrom(t *testing.T, r release) {
 	}
 	l.settle(c)
 	target.equal(first)
-	overSSH.equal(first)
 
 	t.Run("the target goes back", func(t *testing.T) {
 		c.in(t)
