@@ -2,19 +2,16 @@ package doctor
 
 import (
 	"fmt"
-	"net"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/node/certificates"
 )
 
 const (
-	// certSoon is the remaining life at which a certificate should have been
-	// renewed.
+	// certSoon is the remaining life at which another member's certificate should have been renewed.
 	certSoon = 14 * 24 * time.Hour
-	caSoon   = 180 * 24 * time.Hour
 	// slowMeet is the duration of a handshake at which the network or the machine
 	// has a problem.
 	slowMeet = 2 * time.Second
@@ -25,25 +22,12 @@ func checkIdentity(s *sheet, f Facts) {
 	if c.Err != "" {
 		return // checkMembers reports it
 	}
-	switch left := c.CertEnds.Sub(f.Now); {
-	case c.CertEnds.IsZero():
-	case c.CertBegins.After(f.Now):
-		s.problem(c.Name, "set this machine's clock (NTP)", "this node's certificate begins on %s, so the clock here is slow", day(c.CertBegins))
-	case left <= 0:
-		s.problem(c.Name, cluster.RenewSelf, "this node's certificate ended on %s", day(c.CertEnds))
-	case left < certSoon && c.OwnPKI:
-		s.warn(c.Name, "bring a new one; the daemon reads it by itself", "this node's certificate ends on %s", day(c.CertEnds))
-	case left < certSoon && !c.Running:
-		s.warn(c.Name, "start the daemon, which renews it", "this node's certificate ends on %s", day(c.CertEnds))
-	case left < certSoon:
-		s.note(c.Name, "this node's certificate ends on %s, and the daemon renews it", day(c.CertEnds))
+	cert := diagnosis.Certificate{
+		Begins: c.CertBegins, Ends: c.CertEnds, CAEnds: c.CAEnds, OwnPKI: c.OwnPKI, Running: c.Running,
+		Overdue: c.CertEnds.Sub(f.Now) < certificates.WarnBefore(c.CertEnds.Sub(c.CertBegins)),
 	}
-	if left := c.CAEnds.Sub(f.Now); !c.CAEnds.IsZero() && left < caSoon {
-		remedy := "run `gatesync rotate-ca`; nothing stops meanwhile"
-		if c.OwnPKI {
-			remedy = "bring certificates of a new CA"
-		}
-		s.warn(c.Name, remedy, "the CA's certificate ends on %s", day(c.CAEnds))
+	for _, x := range cert.Findings(f.Now) {
+		s.found(c.Name, x)
 	}
 }
 
@@ -62,7 +46,7 @@ func checkMembers(s *sheet, f Facts) {
 		return
 	}
 	if c.removed() {
-		s.problem(c.Name, "to come back, stop its daemon, then "+cluster.JoinAgain, "this node was removed from the cluster, and the other members refuse it")
+		s.found(c.Name, diagnosis.RemovedNode())
 		return
 	}
 	if !c.Running {
@@ -79,7 +63,7 @@ func checkMembers(s *sheet, f Facts) {
 		if m.Took > slowMeet {
 			s.warn(m.Name, "check the network between the two machines (loss, DNS, a firewall that drops packets) and the load there", "it took %s until both nodes had accepted each other", short(m.Took))
 		}
-		if x, off := c.Clock(m); off {
+		if x, off := c.clocks().Judge(m.clock()); off && m.HasClock {
 			s.found(m.Name, x)
 		}
 		if left := m.CertEnds.Sub(f.Now); !m.CertEnds.IsZero() && left < certSoon && c.OwnPKI {
@@ -108,38 +92,20 @@ func checkStopped(s *sheet, f Facts) {
 // unreachable reports a member to which no connection can be made. When the daemon
 // hears from it all the same, only one direction is blocked.
 func unreachable(s *sheet, c Cluster, m Member) {
-	switch {
-	case m.Heard:
-		s.found(m.Name, OneWay(m))
-	case !c.anyReached() && len(c.Members) > 1:
-		s.problem(m.Name, "check this machine's network first; if the machines have new addresses, run `gatesync config set seeds ADDRESS` with that of one member, and restart the daemon",
-			"%s", m.Err)
-	default:
-		remedy := fmt.Sprintf("start its daemon, or open port %s there", port(m.Address))
-		if c.Quorum { // without one no member can be removed
-			remedy += "; only if it is gone for good: `gatesync remove " + m.Name + "`"
-		}
-		s.problem(m.Name, remedy, "%s", m.Err)
+	if m.Heard {
+		s.found(m.Name, diagnosis.OneWay(m.Name, m.Address, m.Err))
+		return
 	}
+	down := diagnosis.Down{Name: m.Name, Address: m.Address, Why: m.Err, Successor: m.Successor, Quorum: c.Quorum, Isolated: c.isolated()}
+	s.found(m.Name, down.Finding())
 }
 
 // OneWay describes a member that reaches this node and cannot be reached from it.
-func OneWay(m Member) Finding {
-	return Finding{
-		Severity: Problem, Subject: m.Name,
-		What:   fmt.Sprintf("it reaches this node, but this node does not reach it at %s, so one direction is blocked: %s", m.Address, m.Err),
-		Remedy: fmt.Sprintf("open port %s of %s for connections from this machine", port(m.Address), m.Name),
-	}
-}
+func OneWay(m Member) Finding { return convert(diagnosis.OneWay(m.Name, m.Address, m.Err), m.Name) }
 
-// anyReached reports whether this node reaches at least one other member.
-func (c Cluster) anyReached() bool {
-	for _, m := range c.Members {
-		if m.Err == "" {
-			return true
-		}
-	}
-	return false
+// isolated reports whether this node reaches none of several other members.
+func (c Cluster) isolated() bool {
+	return len(c.Members) > 1 && !slices.ContainsFunc(c.Members, func(m Member) bool { return m.Err == "" })
 }
 
 // removed reports whether a member says that this node is not one, and no other
@@ -159,77 +125,39 @@ func checkQuorum(s *sheet, f Facts) {
 	if c.Err != "" || c.removed() {
 		return
 	}
-	voters, alive := 0, 0
-	var dead []string
-	blocked := true // the others are heard, so only the way to them is blocked
-	if c.Voter {
-		voters++
-		if c.Running {
-			alive++
-		}
-	}
-	for _, m := range c.Members {
-		if !m.Voter {
-			continue
-		}
-		voters++
-		if m.Err == "" {
-			alive++
-		} else {
-			dead = append(dead, m.Name)
-			blocked = blocked && m.Heard
-		}
-	}
-	need := voters/2 + 1
-	if c.Running && !c.Quorum {
-		noQuorum(s, c, voters, alive, need)
-		return
-	}
-	switch tolerance := alive - need; {
+	v := c.voters()
+	switch {
+	case c.Running && !c.Quorum:
+		s.found("", v.WithoutLeader())
 	case len(c.Members) == 0 && !c.Voter && !c.Running:
 		s.note("", "this node has joined and never run, so it does not know the other members yet")
 	case len(c.Members) == 0:
-		s.warn("", "run `gatesync token` here and `gatesync join` on the next machine", "this is the only member, so everything is on one disk only")
-	case voters == 2:
-		s.warn("", "add a third one: a gateway, or a witness (`gatesync join … --witness`)", "there are two voters, and if either fails nothing can be committed")
-	case voters%2 == 0:
-		s.warn("", "add a member, or `gatesync demote` one", "%d voters tolerate no more failures than %d", voters, voters-1)
-	case tolerance < 0 && slices.ContainsFunc(f.Ports, func(p Port) bool { return p.Absent }):
-		s.note("", "%d of %d voters answer at the addresses that this node knows. If all machines have new addresses, do not run `gatesync recover`: set `listen` on each, and name one of them under `seeds` on the others", alive, voters)
-	case tolerance < 0 && c.Running && blocked: // and a leader is heard
-		s.problem("", "open the way to "+strings.Join(dead, ", ")+", as said about the members; do not run `gatesync recover`, because the cluster works",
-			"this machine reaches %d of %d voters, so edits here cannot be committed", alive, voters)
-	case tolerance < 0:
-		s.problem("", "start the daemons of "+strings.Join(dead, ", ")+"; only if they are gone for good: `gatesync recover`", "%d of %d voters answer and %d are needed, so nothing can be committed", alive, voters, need)
-	case tolerance == 0 && len(dead) > 0 && blocked:
-		s.problem("", "open the way to "+strings.Join(dead, ", ")+", as said about the members", "no further voter may fail: %d of %d can be reached", alive, voters)
-	case tolerance == 0 && len(dead) > 0:
-		s.problem("", "start the daemons of "+strings.Join(dead, ", ")+", or let other members vote instead (`gatesync promote`)", "no further voter may fail: %d of %d answer", alive, voters)
-	}
-}
-
-// noQuorum reports why a running daemon has no leader. A majority is lost only when
-// too few voters answer.
-func noQuorum(s *sheet, c Cluster, voters, alive, need int) {
-	switch {
-	case c.LeaderOf != "":
-		s.problem("", fmt.Sprintf("open port %s of this machine for connections from %s and the other members; do not run `gatesync recover`, because the cluster works", port(c.Address), c.LeaderOf),
-			"%s leads the other members and can be reached from here, but this node hears nothing from it, so connections to this machine (%s) are blocked", c.LeaderOf, c.Address)
-	case alive >= need:
-		s.problem("", fmt.Sprintf("wait some seconds for an election; if there is still no leader, look for a firewall that blocks one direction: run this on each member, and open port %s where it is blocked", port(c.Address)),
-			"no node leads, so nothing can be committed, although %d of %d voters answer", alive, voters)
+		s.found("", diagnosis.Alone())
+	case !v.Majority() && slices.ContainsFunc(f.Ports, func(p Port) bool { return p.Absent }):
+		s.note("", "too few voters answer at the addresses that this node knows. "+
+			"If all machines have new addresses, set `listen` on each, and name one of them under `seeds` on the others")
 	default:
-		s.problem("", "start the daemons of the voters that are down; only if a majority is gone for good: `gatesync recover`", "no majority: nothing can be committed (%d of %d voters answer, %d are needed)", alive, voters, need)
+		if x, found := v.Redundancy(); found {
+			s.found("", x)
+		}
 	}
 }
 
-// port returns the port of an address, for people.
-func port(address string) string {
-	_, p, err := net.SplitHostPort(address)
-	if err != nil {
-		return "7946"
+// voters counts the voters as the doctor's own connections found them.
+func (c Cluster) voters() diagnosis.Voters {
+	v := diagnosis.Voters{Stopped: c.Voter && !c.Running, Blocked: true, Isolated: c.isolated(), Leader: c.LeaderOf, Address: c.Address}
+	if c.Voter {
+		v.Total++
 	}
-	return p
+	for _, m := range c.Members {
+		if m.Voter {
+			v.Total++
+		}
+		if m.Voter && m.Err != "" {
+			v.Down, v.Blocked = append(v.Down, m.Name), v.Blocked && m.Heard
+		}
+	}
+	return v
 }
 
 func day(t time.Time) string { return t.Local().Format("2006-01-02 15:04") }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 )
 
 func checkData(s *sheet, f Facts) {
@@ -48,6 +49,7 @@ func dataMount(s *sheet, d Data) {
 	}
 	if _, ro := d.Mount.Options["ro"]; ro {
 		s.problem(d.Path, "find the reason in the kernel's log (dmesg), then remount it read-write", "its filesystem is read-only")
+		s.as(diagnosis.DataDisk)
 	}
 	if v, ok := d.Mount.Options["barrier"]; ok && v == "0" {
 		s.problem(d.Path, "mount it without barrier=0", "its filesystem does not flush (barrier=0)")
@@ -61,6 +63,7 @@ func dataRoom(s *sheet, d Data) {
 	switch {
 	case d.Free < d.Reserve:
 		s.problem(d.Path, "make room, or lower free_reserve in gatesync.yaml", "%s are free, less than the reserve of %s, so this node takes no content", size(d.Free), size(d.Reserve))
+		s.as(diagnosis.DataDisk)
 	case d.Free < 2*d.Reserve:
 		s.warn(d.Path, "make room", "%s are free; below %s this node takes no content", size(d.Free), size(d.Reserve))
 	}

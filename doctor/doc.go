@@ -7,6 +7,10 @@
 // check is a pure function from Facts to findings. A fact that could not be
 // collected says why, and that is then the finding.
 //
-// The command `gatesync doctor` calls Examine. All functions may run at the same
+// The rules about the quorum, members, clocks and certificates are those of
+// package diagnosis, so `doctor` and `status` give the same answer.
+//
+// The command `gatesync doctor` calls Examine and StatusCheck.
+// All functions may run at the same
 // time, because none of them changes its arguments except Nest.
 package doctor

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -93,9 +94,9 @@ func TestFindings(t *testing.T) {
 
 		{"identity: not yet", group(func(c *Cluster) { c.CertBegins = now.Add(time.Hour) }), "identity", Problem, "clock here is slow"},
 		{"identity: ended", group(func(c *Cluster) { c.CertEnds = now.Add(-time.Hour) }), "identity", Problem, "ended on"},
-		{"identity: ends, stopped", both(group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), group(func(c *Cluster) { c.Running = false })), "identity", Warning, "start the daemon"},
-		{"identity: ends, own PKI", group(func(c *Cluster) { c.CertEnds, c.OwnPKI = now.AddDate(0, 0, 3), true }), "identity", Warning, "bring a new one"},
-		{"identity: ends", group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), "identity", Note, "the daemon renews it"},
+		{"identity: ends, stopped", both(group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), group(func(c *Cluster) { c.Running = false })), "identity", Warning, "Run `gatesync run`"},
+		{"identity: ends, own PKI", group(func(c *Cluster) { c.CertEnds, c.OwnPKI = now.AddDate(0, 0, 3), true }), "identity", Warning, "Install a new one"},
+		{"identity: ends", group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), "identity", Warning, "The daemon renews it"},
 		{"identity: CA ends", group(func(c *Cluster) { c.CAEnds = now.AddDate(0, 2, 0) }), "identity", Warning, "rotate-ca"},
 
 		{"members: unknown", group(func(c *Cluster) { c.Err = "no log" }), "members", Problem, "no log"},
@@ -104,7 +105,7 @@ func TestFindings(t *testing.T) {
 		}, "members", Problem, "gatesync remove gw4"},
 		{"members: connections from this node are blocked", func(f *Facts) {
 			f.Cluster.Members = append(f.Cluster.Members, Member{Name: "gw4", Address: "10.0.0.4:7000", Err: "timed out", Heard: true})
-		}, "members", Problem, "open port 7000 of gw4 for connections from this machine"},
+		}, "members", Problem, "Open port 7000 of gw4 for connections from this machine"},
 		{"members: port in use", func(f *Facts) {
 			f.Cluster.Running, f.Ports = false, []Port{{Key: "listen", Address: "0.0.0.0:7946", InUse: true, Err: "x"}, {Key: "http", Address: "127.0.0.1:7947"}}
 		}, "members", Problem, "another program listens on 0.0.0.0:7946"},
@@ -127,7 +128,7 @@ func TestFindings(t *testing.T) {
 		{"quorum: none", group(func(c *Cluster) { c.Quorum = false }), "quorum", Problem, "nothing can be committed"},
 		{"quorum: connections to this node are blocked", group(func(c *Cluster) {
 			c.Quorum, c.LeaderOf, c.Address = false, "gw2", "10.0.0.1:7946"
-		}), "quorum", Problem, "connections to this machine (10.0.0.1:7946) are blocked | open port 7946 of this machine for connections from gw2"},
+		}), "quorum", Problem, "On gw2, run `gatesync doctor`. Open port 7946 of this machine"},
 		{"quorum: never run", group(func(c *Cluster) { c.Members, c.Voter, c.Running = nil, false, false }), "quorum", Note, "never run"},
 		{"quorum: alone", group(func(c *Cluster) { c.Members = nil }), "quorum", Warning, "only member"},
 		{"quorum: two", group(func(c *Cluster) { c.Members = c.Members[:1] }), "quorum", Warning, "witness"},
@@ -149,17 +150,17 @@ func TestFindings(t *testing.T) {
 		{"trial: root may not write", func(f *Facts) {
 			onNFS("")(f)
 			f.User.UID = 0
-			f.Trees[0].Trial = &Trial{Steps: []Step{{Op: "make a directory", Err: "permission denied"}}, Leases: true, Locks: true}
+			f.Trees[0].Trial = &Trial{Steps: []Step{{Op: "make a directory", Err: "no", Errno: syscall.EACCES}}, Leases: true, Locks: true}
 		}, "file operations", Problem, "no_root_squash"},
 		{"trial: mapped users", trial(func(x *Trial) { x.Owner = 99 }), "file operations", Problem, "maps users"},
-		{"trial: not writable", trial(func(x *Trial) { x.Steps = []Step{{Op: "create", Err: "permission denied"}} }), "file operations", Problem, "make /opt/gw writable"},
-		{"trial: full", trial(func(x *Trial) { x.Steps = []Step{{Op: "flush", Err: "no space left on device"}} }), "file operations", Problem, "make room"},
+		{"trial: not writable", trial(func(x *Trial) { x.Steps = []Step{{Op: "create", Err: "/opt/space: permission denied"}} }), "file operations", Problem, "make /opt/gw writable"},
+		{"trial: full", trial(func(x *Trial) { x.Steps = []Step{{Op: "flush", Err: "no", Errno: syscall.ENOSPC}} }), "file operations", Problem, "make room"},
 		{"trial: no links", trial(func(x *Trial) { x.Steps = append(x.Steps, Step{Op: "link", Err: "not supported"}) }), "file operations", Problem, "link: not supported"},
 		{"trial: no chown", trial(func(x *Trial) { x.Steps = append(x.Steps, Step{Op: "change owner", Err: "not permitted"}) }), "file operations", Warning, "owners cannot be set"},
 		{"trial: no leases", trial(func(x *Trial) { x.Leases = false }), "file operations", Note, "after a quiet second"},
 		{"trial: no locks on NFS", both(onNFS(""), trial(func(x *Trial) { x.Locks = false })), "file operations", Warning, "rpc.statd"},
 		{"trial: period of grace", both(onNFS(""), trial(func(x *Trial) {
-			x.Locks, x.Steps = false, append(x.Steps, Step{Op: "lock", Err: "no answer", Took: 5 * time.Second})
+			x.Locks, x.Steps = false, append(x.Steps, Step{Op: "lock", Err: "no", TimedOut: true, Took: 5 * time.Second})
 		})), "file operations", Warning, "not granted within 5s"},
 		{"trial: clock", trial(func(x *Trial) { x.Clock = -time.Minute }), "file operations", Warning, "1m0s behind this machine's"},
 		{"trial: slow", trial(func(x *Trial) { x.Steps[0].Took = 2 * time.Second }), "file operations", Warning, "create took 2s"},
@@ -256,7 +257,7 @@ func TestDeadVoter(t *testing.T) {
 			problems = append(problems, x.Check+": "+x.What)
 		}
 	}
-	want := []string{"members: connection refused", "quorum: no further voter may fail: 2 of 3 answer"}
+	want := []string{"members: gw3 is down\nconnection refused", "quorum: no further voter may fail: 2 of 3 voters answer"}
 	if strings.Join(problems, "\n") != strings.Join(want, "\n") {
 		t.Errorf("have %q", problems)
 	}

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"syscall"
 	"time"
 )
 
@@ -127,6 +128,8 @@ type Member struct {
 	HasClock bool          `json:"clock_known"`
 	CertEnds time.Time     `json:"certificate_ends"`
 	Sights   []Sight       `json:"sights,omitempty"`
+	// Successor names another member that answers at its address, as the daemon has found.
+	Successor string `json:"successor,omitempty"`
 }
 
 // Sight says whether a member sees, through its own tree, a file that this node
@@ -205,6 +208,9 @@ type Step struct {
 	Op   string        `json:"op"`
 	Err  string        `json:"error,omitempty"`
 	Took time.Duration `json:"took_ns"`
+	// Errno is the error of the system call, if there was one. TimedOut is set if the call did not return.
+	Errno    syscall.Errno `json:"errno,omitempty"`
+	TimedOut bool          `json:"timed_out,omitempty"`
 }
 
 // Trial is the result of trying out file operations under .gatesync in a tree.

@@ -1,6 +1,11 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/node/status"
+)
 
 // Severity says how much a finding matters.
 type Severity string
@@ -16,11 +21,13 @@ const (
 
 // Finding is one result of a check.
 type Finding struct {
-	Severity Severity `json:"severity"`
-	Check    string   `json:"check"`
-	Subject  string   `json:"subject,omitempty"` // the tree, member or mount that it is about
-	What     string   `json:"what"`
-	Remedy   string   `json:"remedy,omitempty"`
+	// Code is that of the same finding in `status --json`, or else a code for the whole check.
+	Code     status.Code `json:"code"`
+	Severity Severity    `json:"severity"`
+	Check    string      `json:"check"`
+	Subject  string      `json:"subject,omitempty"` // the tree, member or mount that it is about
+	What     string      `json:"what"`
+	Remedy   string      `json:"remedy,omitempty"`
 }
 
 // Check is a group of findings about one thing.
@@ -33,22 +40,23 @@ type Check struct {
 func Examine(f Facts) []Check {
 	checks := []struct {
 		name string
+		code status.Code
 		ask  func(*sheet, Facts)
 	}{
-		{"data directory", checkData},
-		{"limits", checkLimits},
-		{"identity", checkIdentity},
-		{"members", checkMembers},
-		{"quorum", checkQuorum},
-		{"trees", checkTrees},
-		{"mounts", checkMounts},
-		{"file operations", checkTrials},
-		{"shared directories", checkShared},
-		{"share", checkShare},
+		{"data directory", "doctor-data-directory", checkData},
+		{"limits", "doctor-limits", checkLimits},
+		{"identity", "doctor-identity", checkIdentity},
+		{"members", "doctor-members", checkMembers},
+		{"quorum", "doctor-quorum", checkQuorum},
+		{"trees", "doctor-trees", checkTrees},
+		{"mounts", "doctor-mounts", checkMounts},
+		{"file operations", "doctor-file-operations", checkTrials},
+		{"shared directories", "doctor-shared-directories", checkShared},
+		{"share", "doctor-share", checkShare},
 	}
 	out := make([]Check, 0, len(checks))
 	for _, c := range checks {
-		s := &sheet{check: c.name}
+		s := &sheet{check: c.name, code: c.code, data: f.Data}
 		c.ask(s, f)
 		out = append(out, Check{Name: c.name, Findings: append([]Finding{}, s.findings...)})
 	}
@@ -70,17 +78,29 @@ func Count(checks []Check, of Severity) (n int) {
 // sheet collects the findings of one check.
 type sheet struct {
 	check    string
+	code     status.Code // of findings that only the doctor has
+	data     Data
 	findings []Finding
 }
 
 func (s *sheet) add(sev Severity, subject, remedy, format string, args ...any) {
-	s.findings = append(s.findings, Finding{Severity: sev, Check: s.check, Subject: subject, What: fmt.Sprintf(format, args...), Remedy: remedy})
+	what := fmt.Sprintf(format, args...)
+	s.findings = append(s.findings, Finding{Code: s.code, Severity: sev, Check: s.check, Subject: subject, What: what, Remedy: remedy})
 }
 
-// found adds a finding that `gatesync status` has in the same words.
-func (s *sheet) found(subject string, f Finding) {
-	s.add(f.Severity, subject, f.Remedy, "%s", f.What)
+// found adds a finding of the diagnosis, which `gatesync status` prints in the same words.
+func (s *sheet) found(subject string, f status.Finding) {
+	f = withoutSelf(diagnosis.Localize(f, s.data.Path), s.data.Path)
+	if f.Command == diagnosis.StartDaemon && f.On == "" {
+		f.Command = s.data.Start
+	}
+	x := convert(f, subject)
+	x.Check = s.check
+	s.findings = append(s.findings, x)
 }
+
+// as gives the last finding the code under which the daemon reports the same fact.
+func (s *sheet) as(code status.Code) { s.findings[len(s.findings)-1].Code = code }
 
 func (s *sheet) problem(subject, remedy, format string, args ...any) {
 	s.add(Problem, subject, remedy, format, args...)

@@ -1,6 +1,10 @@
 package doctor
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/diagnosis"
+)
 
 // checkShare judges the directory over which content is exchanged. It finds no
 // problems, only warnings, because content is pushed when the share fails.
@@ -13,9 +17,11 @@ func checkShare(s *sheet, f Facts) {
 	switch {
 	case t.Hung != "":
 		s.warn(t.Path, "check the file server and the network to it"+meanwhile, "it does not answer (%s hangs)", t.Hung)
+		s.as(diagnosis.ShareUnusable)
 		return
 	case t.Err != "":
 		s.warn(t.Path, "mount it"+meanwhile, "it cannot be used: %s", t.Err)
+		s.as(diagnosis.ShareUnusable)
 		return
 	}
 	if !t.Mount.Network() {
@@ -31,6 +37,7 @@ func checkShare(s *sheet, f Facts) {
 		s.warn(t.Path, "restart the daemon", "the daemon was started before the settings named it, and does not use it")
 	case seen != nil && !seen.Well:
 		s.warn(t.Path, "see `gatesync status`"+meanwhile, "the daemon does not use it: %s", seen.Why)
+		s.as(diagnosis.ShareUnusable)
 	case seen != nil && len(seen.Members) == 0 && len(f.Cluster.Members) > 0:
 		s.warn(t.Path, "mount the same directory on the other members, and name it in their gatesync.yaml (share:)", "no other member sees it")
 	case seen != nil:

@@ -1,8 +1,12 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
-	"strings"
+	"io/fs"
+	"syscall"
+
+	"github.com/gatesync/gatesync/internal/diagnosis"
 )
 
 func checkTrees(s *sheet, f Facts) {
@@ -32,7 +36,7 @@ func checkTree(s *sheet, f Facts, t Tree) {
 		s.warn(t.Name, "chmod o-w "+t.Path, "every user of this machine may write there (mode %s), and such changes go to all gateways", t.Mode)
 	}
 	if t.Size > 0 && t.Free < f.Data.Reserve {
-		s.found(t.Name, TreeFull(t.Free, f.Data.Reserve))
+		s.found(t.Name, diagnosis.TreeFull(t.Free, f.Data.Reserve))
 	}
 	treeMarker(s, f, t)
 	treeUser(s, f.Data, t)
@@ -42,19 +46,14 @@ func checkTree(s *sheet, f Facts, t Tree) {
 }
 
 // TreeFull describes a tree whose disk has less free space than the reserve.
-func TreeFull(free, reserve int64) Finding {
-	return Finding{
-		Severity: Problem, Remedy: "make room there, or lower free_reserve in gatesync.yaml",
-		What: fmt.Sprintf("%s are free on its disk, less than the reserve of %s, so new content is not written there", size(free), size(reserve)),
-	}
-}
+func TreeFull(free, reserve int64) Finding { return convert(diagnosis.TreeFull(free, reserve), "") }
 
 // treeUser names a daemon that runs as the gateway's user, or with more rights than it needs.
 func treeUser(s *sheet, d Data, t Tree) {
 	switch {
 	case d.DaemonPID == 0:
 	case d.DaemonUID == 0:
-		s.note(t.Name, "the daemon runs as root and needs less: see Run as a service in docs/cluster.md")
+		s.note(t.Name, "the daemon runs as root, and it does not need to. See Run as a service in docs/cluster.md")
 	case d.DaemonUID == t.UID:
 		s.note(t.Name, "the daemon runs as user %d, to whom the tree belongs. If that is the gateway's user, whoever breaks into the gateway can read the key of the cluster's CA: see Run as a service in docs/cluster.md", t.UID)
 	}
@@ -90,9 +89,9 @@ func checkTrial(s *sheet, f Facts, t Tree, x Trial) {
 	if bad, failed := x.Failed("make a directory", "create", "write", "flush", "read back"); failed {
 		remedy := "make " + t.Path + " writable for the daemon's user (chown, chmod, mount options)"
 		switch {
-		case strings.Contains(bad.Err, "space") || strings.Contains(bad.Err, "quota"):
+		case bad.Errno == syscall.ENOSPC || bad.Errno == syscall.EDQUOT:
 			remedy = "make room there"
-		case f.User.UID == 0 && t.Mount.NFS() && strings.Contains(bad.Err, "permi"): // only root squashing keeps root from writing
+		case f.User.UID == 0 && t.Mount.NFS() && errors.Is(bad.Errno, fs.ErrPermission): // only root squashing stops root
 			remedy = unsquash
 			bad.Err += " (the server treats root as nobody: root_squash)"
 		}
@@ -110,7 +109,7 @@ func checkTrial(s *sheet, f Facts, t Tree, x Trial) {
 	}
 	switch bad, _ := x.Failed("lock"); {
 	case x.Locks || !t.Mount.Network():
-	case strings.Contains(bad.Err, "no answer"):
+	case bad.TimedOut:
 		s.warn(t.Name, "wait two minutes and run this again", "a lock was not granted within %s; a file server that has just started grants none for up to 90 s", short(bad.Took))
 	default:
 		s.warn(t.Name, "mount it with vers=4.2, or for NFS 3 start rpc.statd and lockd and mount without nolock", "there are no locks, so only the cluster's log says which node is the steward, and no lock guards the file beside the tree")

@@ -65,7 +65,7 @@ type Options struct {
 	LogLevel *slog.LevelVar
 	// DryRun: trees are opened and looked at, and nothing is done to them.
 	DryRun bool
-	// Advise says what needs attention in a status, for the status page. Nil says nothing.
+	// Advise adds remarks to the findings on the status page. It may be nil.
 	Advise func(status.Status, time.Time) []overview.Remark
 	// Patience is how long the disk may take for the last writes; 0 means five seconds.
 	// Then the node ends without waiting for them.

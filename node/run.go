@@ -145,6 +145,8 @@ func (n *Node) start(s *stages) {
 	s.run("states of the trees", time.Second, n.trees.Observe)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)
+	s.run("readiness", 1500*time.Millisecond, n.report.AnnounceReadiness)
+	s.run("findings", time.Second, func(ctx context.Context) error { return n.report.LogFindings(ctx, n.slog) })
 	s.run("last hour", time.Second, n.report.RecordLastHour)
 	s.run("keeper", time.Second, n.keeper.Run).flushes()
 	s.run("targets", 2*time.Second, n.upkeep.Run)

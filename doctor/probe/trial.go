@@ -67,10 +67,7 @@ func (v *Visit) step(op string, fn func() error) bool {
 	}
 	begun := time.Now()
 	_, err := within(v.limit, func() (struct{}, error) { return struct{}{}, fn() })
-	s := doctor.Step{Op: op, Took: time.Since(begun)}
-	if err != nil {
-		s.Err = err.Error()
-	}
+	s := newStep(op, begun, err)
 	if errors.Is(err, errHung) {
 		v.Tree.Hung = op
 	}
@@ -138,11 +135,19 @@ func (x trial) features(a string) {
 	// A lock that is not granted does not mean that the tree hangs, because a file
 	// server that has just started grants none for a while.
 	v.Tree.Trial.Locks = err == nil
-	s := doctor.Step{Op: "lock", Took: time.Since(begun)}
+	v.Tree.Trial.Steps = append(v.Tree.Trial.Steps, newStep("lock", begun, err))
+}
+
+// newStep records the result of an operation. It keeps the errno, so that no check has to read the message.
+func newStep(op string, begun time.Time, err error) doctor.Step {
+	s := doctor.Step{Op: op, Took: time.Since(begun), TimedOut: errors.Is(err, errHung)}
 	if err != nil {
 		s.Err = err.Error()
 	}
-	v.Tree.Trial.Steps = append(v.Tree.Trial.Steps, s)
+	if errno := unix.Errno(0); errors.As(err, &errno) {
+		s.Errno = errno
+	}
+	return s
 }
 
 func readBack(file string) (st unix.Stat_t, err error) {

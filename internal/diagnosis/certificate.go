@@ -20,33 +20,34 @@ type Certificate struct {
 
 // Findings judges the certificate and the CA.
 func (c Certificate) Findings(now time.Time) (out []Finding) {
+	zone := now.Location()
 	switch {
 	case c.Ends.IsZero():
 	case c.Begins.After(now):
 		out = append(out, Finding{
 			Code: CertificateNotYetValid, Severity: Problem, Title: "this node's certificate is not valid yet",
-			Detail: "It begins on " + timestamp(c.Begins) + ", so the clock here is slow.", Advice: "Set the clock of this machine (NTP).",
+			Detail: "It begins on " + timestamp(c.Begins, zone) + ", so the clock here is slow.", Advice: "Set the clock of this machine (NTP).",
 		})
 	case !c.Ends.After(now):
 		out = append(out, Finding{
 			Code: CertificateExpired, Severity: Problem, Title: "this node's certificate has expired",
-			Detail: "It ended on " + timestamp(c.Ends) + ".", Command: runDoctor, Advice: "First " + cluster.RenewSelf + ".",
+			Detail: "It ended on " + timestamp(c.Ends, zone) + ".", Advice: "Run `timedatectl` to " + cluster.RenewSelf + ".",
 		})
 	case c.Overdue:
-		f := Finding{Code: CertificateExpiring, Severity: Warning, Title: "this node's certificate expires on " + timestamp(c.Ends)}
+		f := Finding{Code: CertificateExpiring, Severity: Warning, Title: "this node's certificate expires on " + timestamp(c.Ends, zone)}
 		switch {
 		case c.OwnPKI:
 			f.Advice = "Install a new one. The daemon reads it by itself."
 		case c.Running:
 			f.Advice = "The daemon renews it as soon as it has read the log or reaches a member."
 		default:
-			f.Command, f.Advice = startDaemon, "The daemon renews it when it starts."
+			f.Command, f.Advice = StartDaemon, "The daemon renews it when it starts."
 		}
 		out = append(out, f)
 	}
 	if !c.CAEnds.IsZero() && c.CAEnds.Sub(now) < caWarningPeriod {
 		f := Finding{
-			Code: CAExpiring, Severity: Warning, Title: "the CA expires on " + timestamp(c.CAEnds),
+			Code: CAExpiring, Severity: Warning, Title: "the CA expires on " + timestamp(c.CAEnds, zone),
 			Command: "gatesync rotate-ca -h", Advice: "Replace it with `gatesync rotate-ca`. Nothing stops meanwhile.",
 		}
 		if c.OwnPKI {
@@ -69,7 +70,7 @@ func (d *diagnoser) certificates() {
 	if r := ca.Replacing; r != nil && len(r.Waits) == 0 && len(r.Dead) > 0 {
 		f := Finding{
 			Code: CARotationWaits, Severity: Warning, Title: "the replacement of the CA waits for " + strings.Join(r.Dead, ", "),
-			Command: startDaemon, On: r.Dead[0], Advice: "Only if a node is gone for good, run `gatesync remove` for it.",
+			Command: StartDaemon, On: r.Dead[0], Advice: "Only if a node is gone for good, run `gatesync remove` for it.",
 		}
 		if r.Step == "renew" {
 			f.Detail = "The old CA stays trusted until every node has a certificate of the new one."

@@ -68,7 +68,7 @@ const DefaultDataDir = "/var/lib/gatesync"
 // Localize makes a finding ready to be printed on the node with this data directory. Its
 // command can then be pasted, and its texts cannot command a terminal.
 func Localize(f Finding, dataDir string) Finding {
-	if f.Command != "" && f.Command != startDaemon && f.On == "" && dataDir != "" && dataDir != DefaultDataDir {
+	if f.Command != "" && f.Command != StartDaemon && f.On == "" && dataDir != "" && dataDir != DefaultDataDir {
 		f.Command += " --data-dir " + text.Quote(dataDir)
 	}
 	f.Title = strings.ReplaceAll(text.Lines(f.Title), "\n", " ")
@@ -78,8 +78,8 @@ func Localize(f Finding, dataDir string) Finding {
 
 // The commands that findings offer first. All are harmless.
 const (
-	startDaemon  = "systemctl start gatesync"
-	runDoctor    = "gatesync doctor"
+	StartDaemon  = "systemctl start gatesync"
+	RunDoctor    = "gatesync doctor"
 	showStatus   = "gatesync status"
 	showHeld     = "gatesync held"
 	showConflict = "gatesync conflicts"
@@ -112,4 +112,4 @@ func indented(s string) string {
 	return "  " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n  ")
 }
 
-func timestamp(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05") }
+func timestamp(t time.Time, zone *time.Location) string { return t.In(zone).Format(time.DateTime) }

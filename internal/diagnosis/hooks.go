@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/release"
@@ -25,7 +26,7 @@ func hooks(t status.TreeStatus) (out []Finding) {
 	if r.Hold != nil {
 		out = append(out, Finding{
 			Code: TreeOnHold, Severity: Warning, Title: fmt.Sprintf("it is held at revision %d", r.Hold.Revision),
-			Detail:  "An operator put it on hold on " + timestamp(r.Hold.Since) + ". Its own edits wait, too.",
+			Detail:  "An operator put it on hold on " + timestamp(r.Hold.Since, time.Local) + ". Its own edits wait, too.",
 			Command: showLog, Advice: "That lists the newer revisions. `gatesync hold --end` lets the tree take them.",
 		})
 	}
@@ -33,7 +34,7 @@ func hooks(t status.TreeStatus) (out []Finding) {
 		out = append(out, Finding{
 			Code: RevisionRefused, Severity: Problem,
 			Title:   fmt.Sprintf("the check refuses revision %d, so this gateway keeps its own files", r.Refused.Revision),
-			Detail:  lines("It has refused them since "+timestamp(r.Refused.Since)+":", indented(r.Refused.Why)),
+			Detail:  lines("It has refused them since "+timestamp(r.Refused.Since, time.Local)+":", indented(r.Refused.Why)),
 			Command: fmt.Sprintf("gatesync show %d", r.Refused.Revision),
 			Advice:  "Correct the files on the node that changed them. `gatesync retry` runs the check here again.",
 		})

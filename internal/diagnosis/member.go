@@ -33,7 +33,7 @@ func (d *diagnoser) members() {
 		if m.Votes && s.Quorum && m.Leader == "" && leadersKnown {
 			d.add(Finding{
 				Code: MemberNoLeader, Severity: Warning, Member: m.Name, Title: m.Name + " hears no leader",
-				Detail: "If this lasts longer than a few seconds, connections to it are probably blocked.", Command: runDoctor,
+				Detail: "If this lasts longer than a few seconds, connections to it are probably blocked.", Command: RunDoctor,
 				Advice: fmt.Sprintf("Open port %s of %s (%s) for the other members.", port(m.Address), m.Name, m.Address),
 			})
 		}
@@ -136,7 +136,7 @@ func (m Down) Finding() Finding {
 	}
 	f := Finding{
 		Code: MemberDown, Severity: Problem, Member: m.Name, Title: m.Name + " is down", Detail: lines(m.Seen, m.Why),
-		Command: startDaemon, On: m.Name, Advice: "If its daemon runs, open port " + port(m.Address) + " there.",
+		Command: StartDaemon, On: m.Name, Advice: "If its daemon runs, open port " + port(m.Address) + " there.",
 	}
 	switch {
 	case m.Isolated:

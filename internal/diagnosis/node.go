@@ -22,7 +22,7 @@ func (d *diagnoser) node() {
 	if s.DoubtedLife != "" {
 		d.add(Finding{
 			Code: RecoveryClaimed, Severity: Problem, Title: "another node claims that the cluster was recovered without this node",
-			Command: runDoctor, Advice: s.DoubtedLife,
+			Command: RunDoctor, Advice: s.DoubtedLife,
 		})
 	}
 	if s.Data.Trouble != "" {
@@ -31,7 +31,7 @@ func (d *diagnoser) node() {
 	for _, task := range s.Stuck {
 		d.add(Finding{
 			Code: Stuck, Severity: Problem, Title: task, Detail: "Either a disk does not answer, or this is a bug in gatesync.",
-			Command: runDoctor, Advice: "If the disks are fine, restart the daemon with `systemctl restart gatesync`.",
+			Command: RunDoctor, Advice: "If the disks are fine, restart the daemon with `systemctl restart gatesync`.",
 		})
 	}
 	if s.MemoryTrouble != "" {
@@ -62,7 +62,7 @@ func RemovedNode() Finding {
 func dataDisk(data status.DataStatus) Finding {
 	f := Finding{
 		Code: DataDisk, Severity: Problem, Title: "the data directory " + text.Name(data.Path) + " cannot be written",
-		Detail: data.Trouble, Command: runDoctor,
+		Detail: data.Trouble, Command: RunDoctor,
 	}
 	if data.Silent {
 		f.Detail += "\nThe gateway here keeps serving its files, and local edits wait. " +
@@ -74,7 +74,7 @@ func dataDisk(data status.DataStatus) Finding {
 // readiness reports that load balancers send no traffic to this node's gateway. It is a warning,
 // because a cause that needs a person has a finding of its own.
 func (d *diagnoser) readiness() {
-	if why := d.status.Unready; len(why) > 0 {
+	if why := d.status.Unready; !d.status.Ready && len(why) > 0 { // older daemons report neither
 		d.add(Finding{
 			Code: NotReady, Severity: Warning, Title: "this node is not ready, so /readyz answers 503", Detail: strings.Join(why, "\n"),
 		})
@@ -88,13 +88,13 @@ func (d *diagnoser) content() {
 		d.add(Finding{
 			Code: ContentLost, Severity: Problem,
 			Title:  fmt.Sprintf("CONTENT LOST: blob %s (%s) is damaged here, and no reachable member has it", l.Digest, text.Size(l.Size)),
-			Detail: "It belongs to:\n" + indented(strings.Join(l.Where, "\n")), Command: runDoctor,
+			Detail: "It belongs to:\n" + indented(strings.Join(l.Where, "\n")), Command: RunDoctor,
 			Advice: "Start the members that are down, or restore the files from a backup. Then check the disk.",
 		})
 	}
 	if n := max(b.Mended, b.Corrupt); len(b.Lost) == 0 && n > 0 {
 		d.add(Finding{
-			Code: ContentDamaged, Severity: Warning, Command: runDoctor, Advice: "Then check the disk for hardware errors.",
+			Code: ContentDamaged, Severity: Warning, Command: RunDoctor, Advice: "Then check the disk for hardware errors.",
 			Title: fmt.Sprintf("%s damaged or missing on this disk, %d fetched again", text.Plural(n, "blob"), b.Mended),
 		})
 	}
@@ -143,12 +143,12 @@ func (d *diagnoser) cluster() {
 func (d *diagnoser) share(c status.CarrierStatus) {
 	const meanwhile = "\nContent is sent over the network instead, so nothing waits."
 	if c.Name == "share" && !c.Well {
-		d.add(Finding{Code: ShareUnusable, Severity: Warning, Title: "the share cannot be used", Detail: c.Why + meanwhile, Command: runDoctor})
+		d.add(Finding{Code: ShareUnusable, Severity: Warning, Title: "the share cannot be used", Detail: c.Why + meanwhile, Command: RunDoctor})
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Doubts)) {
 		d.add(Finding{
 			Code: MemberShare, Severity: Warning, Member: name, Title: name + " could not read from the share",
-			Detail: c.Doubts[name] + meanwhile, Command: runDoctor, On: name,
+			Detail: c.Doubts[name] + meanwhile, Command: RunDoctor, On: name,
 		})
 	}
 }

@@ -73,7 +73,7 @@ func (v Voters) WithoutLeader() Finding {
 			Code: LeaderUnreachable, Severity: Problem, Title: "this node hears nothing from the leader " + v.Leader,
 			Detail: "The cluster works, but connections to this machine (" + v.Address + ") are probably blocked. " +
 				"The gateway here keeps serving its files, and local edits wait.",
-			Command: runDoctor, On: v.Leader, Advice: "Open port " + port(v.Address) + " of this machine for the other members.",
+			Command: RunDoctor, On: v.Leader, Advice: "Open port " + port(v.Address) + " of this machine for the other members.",
 		}
 	case v.Majority():
 		return Finding{
@@ -91,13 +91,13 @@ func (v Voters) WithoutLeader() Finding {
 func (v Voters) noQuorum() Finding {
 	f := Finding{
 		Code: NoQuorum, Severity: Problem, Title: "no quorum: nothing can be committed",
-		Detail: fmt.Sprintf("%s, and %d are needed. %s", v.count(), v.needed(), stillServing), Command: runDoctor,
+		Detail: fmt.Sprintf("%s, and %d are needed. %s", v.count(), v.needed(), stillServing), Command: RunDoctor,
 	}
 	if len(v.Down) > 0 {
-		f.Command, f.On, f.Advice = startDaemon, v.Down[0], "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+"."
+		f.Command, f.On, f.Advice = StartDaemon, v.Down[0], "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+"."
 	}
 	if v.Stopped {
-		f.Command, f.On = startDaemon, ""
+		f.Command, f.On = StartDaemon, ""
 	}
 	if v.Isolated {
 		f.Advice = lines(f.Advice, newAddresses)
@@ -141,7 +141,7 @@ func (v Voters) Redundancy() (Finding, bool) {
 	}
 	f := Finding{Code: NoSpareVoter, Severity: Problem, Title: "no further voter may fail: " + v.count(), Advice: v.unblock()}
 	if !v.Blocked {
-		f.Command, f.On, f.Advice = startDaemon, v.Down[0], "Or let another member vote instead, with `gatesync promote`."
+		f.Command, f.On, f.Advice = StartDaemon, v.Down[0], "Or let another member vote instead, with `gatesync promote`."
 	}
 	return f, true
 }

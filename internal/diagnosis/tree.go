@@ -19,7 +19,7 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 	if t.Root != "" {
 		found = append(found, Finding{
 			Code: TreeUnusable, Severity: Problem, Title: "its directory cannot be used", Detail: "Nothing is replicated to it or from it.",
-			Command: runDoctor, Advice: t.Root, // the reason may offer commands that change files
+			Command: RunDoctor, Advice: t.Root, // the reason may offer commands that change files
 		})
 	}
 	if reserve := d.status.Data.Reserve; t.Free != nil && *t.Free < reserve {
@@ -32,7 +32,7 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 	explained := rollsOut(d.status, t.Name) || t.Release != nil && (t.Release.Hold != nil || t.Release.Refused != nil)
 	if lag(t) > maxQuietLag && !explained {
 		found = append(found, Finding{
-			Code: TreeBehind, Severity: Warning, Title: "it is " + text.Span(lag(t)) + " behind the cluster", Command: runDoctor,
+			Code: TreeBehind, Severity: Warning, Title: "it is " + text.Span(lag(t)) + " behind the cluster", Command: RunDoctor,
 		})
 	}
 	if len(t.RulesDiffer) > 0 {
@@ -105,7 +105,7 @@ func (d *diagnoser) unreplicated(t status.TreeStatus) (out []Finding) {
 	if n := t.Busy + t.Failing; len(t.Troubles) > 0 && t.Root == "" {
 		f := Finding{
 			Code: PathsFailing, Severity: Problem, Title: text.Plural(n, "path") + " cannot be replicated now",
-			Detail: listPaths(t.Troubles, n, true), Command: runDoctor,
+			Detail: listPaths(t.Troubles, n, true), Command: RunDoctor,
 		}
 		if t.Failing == 0 { // programs are writing the files, which is usual
 			f.Code, f.Severity, f.Command = PathsBusy, Note, ""

@@ -1,4 +1,3 @@
-// Package text formats names, numbers and durations for people. All functions are pure.
 package text
 
 import (

@@ -63,4 +63,6 @@ type Report struct {
 	LastHour      LastHour
 	Drained       func() bool // reports whether an operator wants no traffic here
 	Gateways      leader.Gateways
+
+	announced announcedReadiness
 }

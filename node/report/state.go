@@ -33,6 +33,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 		Targets:    r.PushedTo(),
 		NoQuorum:   r.noMajority(),
 		Stuck:      r.standstills(),
+		Unready:    r.announcedUnready(),
 		Upstream:   r.upstream(),
 		Work:       toldWork(r.longWork()),
 	}
@@ -41,8 +42,8 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 // standstills says what keeps this node from going on: loops that stand still, and disks
 // that take nothing in.
 func (r *Report) standstills() []string {
-	if why, _, _ := strings.Cut(r.dataStatus().Trouble, ";"); why != "" {
-		return append(r.Stuck(), "the data directory takes nothing in ("+why+")")
+	if why := r.dataStatus().Trouble; why != "" {
+		return append(r.Stuck(), "the data directory cannot be written ("+why+")")
 	}
 	return append(r.Stuck(), r.Trees.Failing()...)
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -27,6 +28,12 @@ func (r *Report) Status(ctx context.Context) (status.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusWithin)
 	defer cancel()
 	r.ask(ctx)
+	return r.status(ctx, true), nil
+}
+
+// status collects the status from what this node already knows. With summarize, it also adds
+// up the files of each tree.
+func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	leader, _ := r.Log.Leader()
 	blobs := r.Blobs.Stats()
 	begins, ends := r.Identity.Validity()
@@ -59,7 +66,13 @@ func (r *Report) Status(ctx context.Context) (status.Status, error) {
 	}
 	s.Targets = r.Targets()
 	for _, a := range answers {
-		s.Trees = append(s.Trees, r.treeStatus(ctx, a))
+		ts := r.treeStatus(a)
+		if summarize && a.err == nil {
+			if sum, ok := a.tree.Summary(ctx); ok {
+				ts.RootDigest, ts.Entries, ts.Files, ts.Bytes = sum.Digest.String(), sum.Entries, sum.Files, sum.Bytes
+			}
+		}
+		s.Trees = append(s.Trees, ts)
 	}
 	s.Rollouts = r.rollouts()
 	for _, t := range r.Config.Trees {
@@ -72,7 +85,11 @@ func (r *Report) Status(ctx context.Context) (status.Status, error) {
 		}
 	}
 	for _, m := range members {
-		s.Members = append(s.Members, r.memberStatus(ctx, m))
+		ms := r.memberStatus(ctx, m)
+		if m.ID == r.File.Node {
+			ms.Unready = firstReason(s.Unready)
+		}
+		s.Members = append(s.Members, ms)
 	}
 	slices.SortFunc(s.Members, func(a, b status.MemberStatus) int { return cmp.Compare(a.Name, b.Name) })
 	for _, m := range s.Members {
@@ -84,7 +101,7 @@ func (r *Report) Status(ctx context.Context) (status.Status, error) {
 		}
 	}
 	s.Tolerance = s.VotersAlive - machine.Majority(s.Voters)
-	return s, nil
+	return s
 }
 
 // ask asks the other members for their present state, for a short time. From a slow member,
@@ -161,6 +178,12 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 	if h.Err != nil && !alive {
 		st.Error = h.Err.Error()
 	}
+	if other := (*transport.PeerMismatchError)(nil); !alive && errors.As(h.Err, &other) {
+		st.AnsweredBy = string(other.Have)
+	}
+	if alive {
+		st.Unready = h.State.GetUnready()
+	}
 	if err := r.Peers.OneWay(m.ID); err != nil {
 		st.OneWay = err.Error()
 	}
@@ -177,7 +200,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 }
 
 // treeStatus describes one tree. If the tree did not answer in time, the status says so.
-func (r *Report) treeStatus(ctx context.Context, a treeAnswer) status.TreeStatus {
+func (r *Report) treeStatus(a treeAnswer) status.TreeStatus {
 	t, st := a.tree, a.status
 	ts := status.TreeStatus{Name: t.Config.Name, Path: t.Config.Path, Preset: preset(t.Config.Preset), Ignore: t.Config.Ignore, RulesDiffer: r.rulesDiffer(t.Config.Name), Storage: storageUnknown, StorageWhy: "the tree does not answer"}
 	if ts.Write, ts.Edits = r.Config.Direction(t.Config); ts.Write == "any" {
@@ -192,6 +215,7 @@ func (r *Report) treeStatus(ctx context.Context, a treeAnswer) status.TreeStatus
 	ts.Held, ts.Rejected = trees.HeldCount(st.Loop), trees.RejectedCount(st.Loop)
 	ts.Busy, ts.Pending = len(st.Loop.Busy), st.Loop.Unsettled
 	ts.Root, ts.Notices, ts.Watched, ts.Overflows = st.Loop.RootLost, append(ts.Notices, st.Warnings...), st.Watched, st.Overflows
+	ts.RootReadOnly = ts.Root != "" && t.Syncer.Worktree().Root().ReadOnly()
 	ts.Unsent, ts.UnsentWhy = st.Loop.Unsent, st.Loop.UnsentWhy
 	ts.Failing = len(st.Loop.Failing)
 	troubles := slices.Concat(st.Loop.Failing, st.Loop.Busy)
@@ -209,13 +233,11 @@ func (r *Report) treeStatus(ctx context.Context, a treeAnswer) status.TreeStatus
 	}
 	r.releaseStatus(&ts, t, st.Loop)
 	if st.Loop.Aside {
-		ts.Notices = append(ts.Notices, "this node has come back into the recovered cluster and compares its tree with it: until that is done whatever the cluster does not hold goes aside, fresh edits too")
+		ts.Notices = append(ts.Notices, "this node has rejoined the recovered cluster and is comparing its tree with it. "+
+			"Until that is done, files that the cluster does not have are saved as conflicts, new edits too")
 	}
 	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
 		ts.Conflicts = conflicts
-	}
-	if sum, ok := t.Summary(ctx); ok {
-		ts.RootDigest, ts.Entries, ts.Files, ts.Bytes = sum.Digest.String(), sum.Entries, sum.Files, sum.Bytes
 	}
 	if st.Free >= 0 {
 		ts.Free = &st.Free
@@ -258,7 +280,8 @@ func (r *Report) followersAlone(tree, mount string) string {
 			}
 		}
 		name, _ := r.Log.Member(m.Members[0])
-		return "only followers have this directory, and a follower is nobody's steward: what is written elsewhere does not come here; `gatesync promote " + name + "` (or another one of them) ends that"
+		return "only observers have this directory, and an observer cannot be its steward, so changes from other nodes do not arrive. " +
+			"To end that, give one of them a vote with `gatesync promote " + name + "`"
 	}
 	return ""
 }

@@ -93,6 +93,7 @@ type rootKeeper struct {
 	markerName   string      // name of the marker that the records belong to, "" if unknown
 	current      *OpenedRoot // nil before the first successful opening
 	lost         string      // why the root must not be used, "" if it may be used
+	cause        error       // of the last loss
 	markerless   bool        // the root is lost because it has no marker, and approve makes a new one
 }
 
@@ -145,7 +146,7 @@ func (k *rootKeeper) Verify(g *OpenedRoot) error {
 	}
 	fresh := err != nil && g == k.current && k.lost == ""
 	if fresh {
-		k.lost, k.markerless = err.Error(), errors.Is(err, ErrNoMarker)
+		k.lost, k.markerless, k.cause = err.Error(), errors.Is(err, ErrNoMarker), err
 		k.onLost(k.lost) // under the lock, so that nobody reports the root as found before this
 	}
 	k.mu.Unlock()
@@ -402,7 +403,7 @@ func (k *rootKeeper) persist(found *Found) error {
 func (k *rootKeeper) stayLost(err error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.lost, k.markerless = err.Error(), errors.Is(err, ErrNoMarker)
+	k.lost, k.markerless, k.cause = err.Error(), errors.Is(err, ErrNoMarker), err
 	return fmt.Errorf("%w: %w", ErrRootLost, err)
 }
 

@@ -1,8 +1,9 @@
 // Package overview says in one look how a node and its cluster are: whether all is well,
 // and if not, the one command that helps.
 //
-// A Gatherer asks a Source, which is the daemon itself or a connection to it, and judges the
-// answers. The status page (package page) and `gatesync top` draw the Overview. Names of
+// A Gatherer asks a Source, which is the daemon itself or a connection to it, and adds the
+// findings of package diagnosis.
+// The status page (package page) and `gatesync top` draw the Overview. Names of
 // files are made safe to print here (Name), and safe to paste into a shell (Quote), because
 // a file may have any name.
 //

@@ -2,9 +2,11 @@ package overview
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -18,8 +20,7 @@ type Source interface {
 	Latest(ctx context.Context, limit int) ([]manifest.Commit, error) // newest first
 }
 
-// Remark is one thing that needs attention, with what to do about it. Commands in Text are
-// between backticks.
+// Remark is something that a caller adds to the findings (see Gatherer.Advise).
 type Remark struct {
 	Severity doctor.Severity
 	Subject  string // "tree server"; "" for the node and the cluster
@@ -31,7 +32,7 @@ type Overview struct {
 	At      time.Time
 	Status  status.Status
 	Verdict Verdict
-	Remarks []Remark // the most urgent first
+	Remarks []Remark // of Gatherer.Advise
 	Waiting []Waiting
 	Latest  []Revision
 }
@@ -42,7 +43,7 @@ const latestShown = 12
 // Gatherer makes an Overview of what a Source answers.
 type Gatherer struct {
 	Source Source
-	Advise func(status.Status, time.Time) []Remark // nil: no remarks
+	Advise func(status.Status, time.Time) []Remark // adds to the findings; may be nil
 
 	seen   uint64 // revision of latest
 	latest []Revision
@@ -76,9 +77,22 @@ func (g *Gatherer) Gather(ctx context.Context) (*Overview, error) {
 		g.seen, g.latest = s.Revision, revisions(commits)
 	}
 	o := &Overview{At: time.Now(), Status: s, Waiting: waiting(s, held, conflicts), Latest: named(g.latest, s.Members)}
+	o.Status.Findings = diagnosis.Diagnose(s, o.At)
 	if g.Advise != nil {
 		o.Remarks = g.Advise(s, o.At)
 	}
-	o.Verdict = Judge(s, o.Remarks, o.At)
+	o.Verdict = verdictOf(s, o.Findings())
 	return o, nil
+}
+
+// Findings returns what needs attention: the findings of the diagnosis, and then the remarks.
+func (o *Overview) Findings() []status.Finding {
+	return slices.Concat(o.diagnosed(), findingsOf(o.Remarks))
+}
+
+func (o *Overview) diagnosed() []status.Finding {
+	if o.Status.Findings == nil { // no Gatherer has made this Overview
+		return diagnosis.Diagnose(o.Status, o.At)
+	}
+	return o.Status.Findings
 }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -17,7 +18,7 @@ import (
 func cluster(change func(*status.Status)) status.Status {
 	s := status.Status{
 		Node: status.NodeStatus{ID: "a", Name: "gw1"}, Leader: "a", Quorum: true, Revision: 7, Voters: 3, VotersAlive: 3,
-		Trees: []status.TreeStatus{{Name: "server", Applied: 7}}, Data: status.DataStatus{Path: usualDataDir},
+		Trees: []status.TreeStatus{{Name: "server", Applied: 7}}, Data: status.DataStatus{Path: diagnosis.DefaultDataDir},
 	}
 	for _, n := range []string{"a", "b", "c"} {
 		s.Members = append(s.Members, status.MemberStatus{ID: n, Name: "gw-" + n, Alive: true, Votes: true, Applied: 7})
@@ -34,45 +35,45 @@ func TestJudge(t *testing.T) {
 		want    Verdict
 	}{
 		"well": {change: func(*status.Status) {}, want: Verdict{Level: Well, Title: "All is well"}},
-		"held": {change: func(s *status.Status) { s.Trees[0].Held = 3 }, want: Verdict{Level: Problem, Title: "3 paths wait for your decision", Command: "gatesync held"}},
+		"held": {change: func(s *status.Status) { s.Trees[0].Held = 3 }, want: Verdict{Level: Problem, Title: "Tree server: 3 paths held back by guards", Command: "gatesync held"}},
 		"another data directory": {
 			change: func(s *status.Status) { s.Trees[0].Rejected, s.Data.Path = 1, "/srv/gate sync" },
-			want:   Verdict{Level: Problem, Title: "The gateway here rejected 1 file", Command: "gatesync retry --data-dir '/srv/gate sync'"},
+			want:   Verdict{Level: Problem, Title: "Tree server: the gateway here rejected 1 file", Command: "gatesync held --data-dir '/srv/gate sync'"},
 		},
 		"one is down": {
 			change: func(s *status.Status) { s.Members[2].Alive, s.VotersAlive = false, 2 },
-			want:   Verdict{Level: Warning, Title: "gw-c is down", Command: startDaemon, On: "gw-c"},
+			want:   Verdict{Level: Problem, Title: "gw-c is down", Command: diagnosis.StartDaemon, On: "gw-c"},
 		},
 		"one has a successor": {
 			change: func(s *status.Status) {
-				s.Members[1].ID, s.Members[2].ID, s.Members[2].Alive, s.Members[2].Error = "n-2", "n-3", false, "wanted n-3, but n-2 answered"
+				s.Members[1].ID, s.Members[2].ID, s.Members[2].Alive, s.Members[2].AnsweredBy = "n-2", "n-3", false, "n-2"
 			},
-			want: Verdict{Level: Warning, Title: "gw-c is gone", Command: "gatesync remove gw-c"},
+			want: Verdict{Level: Problem, Title: "gw-c was replaced by gw-b", Command: "gatesync status", On: "gw-b"},
 		},
 		"a conflict is less urgent": {
 			change: func(s *status.Status) { s.Members[2].Alive, s.Trees[0].Conflicts = false, 1 },
-			want:   Verdict{Level: Warning, Title: "gw-c is down", Command: startDaemon, On: "gw-c"},
+			want:   Verdict{Level: Problem, Title: "gw-c is down", Command: diagnosis.StartDaemon, On: "gw-c"},
 		},
 		"no majority": {
 			change: func(s *status.Status) {
 				s.Members[1].Alive, s.Members[2].Alive, s.VotersAlive, s.Quorum = false, false, 1, false
 			},
-			want: Verdict{Level: Problem, Title: "No quorum: nothing can be committed", Command: startDaemon, On: "gw-b"},
+			want: Verdict{Level: Problem, Title: "No quorum: nothing can be committed", Command: diagnosis.StartDaemon, On: "gw-b"},
 		},
 		"election": {
 			change: func(s *status.Status) { s.Quorum = false },
-			want:   Verdict{Level: Problem, Title: "No leader: nothing can be committed", Command: "gatesync doctor"},
+			want:   Verdict{Level: Problem, Title: "No leader: nothing can be committed until one is elected", Command: "gatesync status"},
 		},
 		"a rollout": {
 			change: func(s *status.Status) {
-				s.Rollouts = []status.RolloutStatus{{Tree: "server", Nodes: []status.RolloutNode{{Name: "gw-a", State: "healthy"}, {Name: "gw-b", State: "waiting"}}}}
+				s.Rollouts = []status.RolloutStatus{{Tree: "server", From: 7, To: 7, Nodes: []status.RolloutNode{{Name: "gw-a", State: "healthy"}, {Name: "gw-b", State: "waiting"}}}}
 			},
-			want: Verdict{Level: Well, Title: "A change goes from node to node", Command: "gatesync rollout"},
+			want: Verdict{Level: Well, Title: "Tree server: the rollout of revision 7 is running", Command: "gatesync rollout"},
 		},
-		"what has no sentence of its own": {
+		"a remark of the caller is not taken apart": {
 			change:  func(*status.Status) {},
-			remarks: []Remark{{doctor.Warning, "", "the CA ends in 9 days: replace it with `gatesync rotate-ca`; nothing stops"}},
-			want:    Verdict{Level: Warning, Title: "The CA ends in 9 days", Command: "gatesync rotate-ca"},
+			remarks: []Remark{{doctor.Warning, "", "old node: `gatesync remove x`"}},
+			want:    Verdict{Level: Warning, Title: "Old node: `gatesync remove x`"},
 		},
 	} {
 		got := Judge(cluster(c.change), c.remarks, now)
@@ -85,6 +86,7 @@ func TestJudge(t *testing.T) {
 
 // A command that decides about one reason must not decide about another one.
 func TestCommandsForHeldPaths(t *testing.T) {
+	const list = "gatesync held --all"
 	one := []*pb.HeldItem{{Tree: "server", Path: []byte("-x y"), Guard: "mass-delete", Why: "many"}}
 	commands := func(items []*pb.HeldItem) (out []string) {
 		for _, w := range waiting(cluster(func(*status.Status) {}), items, nil) {
@@ -94,11 +96,11 @@ func TestCommandsForHeldPaths(t *testing.T) {
 		}
 		return out
 	}
-	if got, want := commands(one), []string{"gatesync restore './-x y'", "gatesync approve './-x y'"}; !slices.Equal(got, want) {
+	if got, want := commands(one), []string{list, "gatesync restore './-x y'", "gatesync approve './-x y'"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	more := slices.Concat(one, one, []*pb.HeldItem{{Tree: "server", Path: []byte("b"), Guard: "joiner", Why: "new"}})
-	if got, want := commands(more), []string{"gatesync held --all", "gatesync restore b", "gatesync approve b"}; !slices.Equal(got, want) {
+	if got, want := commands(more), []string{list, list, "gatesync restore b", "gatesync approve b"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

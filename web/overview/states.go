@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -17,21 +18,8 @@ type State struct {
 
 // Member says how far a member is.
 func (o *Overview) Member(m status.MemberStatus) State {
-	switch {
-	case !m.Alive && m.LastSeen != nil:
-		return State{Problem, "down " + Span(o.At.Sub(*m.LastSeen))}
-	case !m.Alive:
-		return State{Problem, "down"}
-	case m.Applied < o.Status.Revision && AwaitsRollout(o.Status, m.Name):
-		return State{Well, "waits for a rollout"}
-	case m.Applied < o.Status.Revision:
-		return State{Warning, Count(o.Status.Revision-m.Applied) + " behind"}
-	case m.ID == o.Status.Leader:
-		return State{Well, "leads"}
-	case m.Role == "witness":
-		return State{Well, "witness"}
-	}
-	return State{Well, "current"}
+	state := diagnosis.MemberState(o.Status, o.diagnosed(), m, o.At)
+	return State{levelOf(state.Severity), state.Label}
 }
 
 // Upstream returns the id of the node from which a member gets the log. It returns "" for
@@ -56,18 +44,8 @@ func (o *Overview) Follows(m status.MemberStatus) string {
 
 // Tree compares a tree of this node with the log.
 func (o *Overview) Tree(t status.TreeStatus) State {
-	lag := time.Duration(t.LagSeconds * float64(time.Second))
-	switch {
-	case t.Root != "":
-		return State{Problem, "cannot be used"}
-	case t.Applied < o.Status.Revision && AwaitsRollout(o.Status, o.Status.Node.Name):
-		return State{Well, "waits for a rollout"}
-	case lag >= time.Second:
-		return State{Warning, Span(lag) + " behind"}
-	case t.Applied < o.Status.Revision:
-		return State{Warning, "catching up"}
-	}
-	return State{Well, "current"}
+	state := diagnosis.TreeState(o.Status, o.diagnosed(), t)
+	return State{levelOf(state.Severity), state.Label}
 }
 
 // Ago says how long ago something happened. It changes at most once a minute.

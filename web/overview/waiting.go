@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // Waiting is something in a tree that does not go on by itself, with its reason and the
-// commands that end it.
+// commands that end it. The first command changes nothing.
 type Waiting struct {
 	Tree  string
 	What  string // held, rejected, conflict, blocked
@@ -42,12 +43,9 @@ func waiting(s status.Status, held []*pb.HeldItem, conflicts []*pb.Conflict) []W
 // commander writes command lines for the node of a status.
 type commander struct{ status status.Status }
 
-// usualDataDir is the data directory that commands use without --data-dir.
-const usualDataDir = "/var/lib/gatesync"
-
 func (c commander) line(command string, words ...string) string {
 	line := "gatesync " + command
-	if dir := c.status.Data.Path; dir != "" && dir != usualDataDir {
+	if dir := c.status.Data.Path; dir != "" && dir != diagnosis.DefaultDataDir {
 		line += " --data-dir " + Quote(dir)
 	}
 	return strings.Join(append([]string{line}, words...), " ")
@@ -101,10 +99,12 @@ func (c commander) heldWays(w Waiting, guard string, alone bool) []Way {
 	case !alone:
 		return []Way{{c.line("held", "--all"), "lists each path"}}
 	}
+	list := Way{c.line("held", "--all"), "lists each path"}
+	restore := Way{c.line("restore", words...), "puts the cluster's files back here"}
 	if guard == guardRejected {
-		return []Way{{c.line("retry", words...), "offers it to the gateway again"}, {c.line("restore", words...), "puts the cluster's version back"}}
+		return []Way{list, {c.line("retry", words...), "offers it to the gateway again"}, restore}
 	}
-	return []Way{{c.line("restore", words...), "puts the cluster's files back here"}, {c.line("approve", words...), "spreads it to all nodes"}}
+	return []Way{list, restore, {c.line("approve", words...), "replicates it to all nodes"}}
 }
 
 func (c commander) conflicts(all []*pb.Conflict) (out []Waiting) {
@@ -115,12 +115,13 @@ func (c commander) conflicts(all []*pb.Conflict) (out []Waiting) {
 		}
 		why := cmp.Or(x.GetWhy(), "another edit was committed first, as revision "+Count(x.GetWinner()))
 		out = append(out, Waiting{Tree: x.GetTree(), What: "conflict", Why: why, Count: 1, Paths: []string{string(x.GetPath())}, Ways: []Way{
+			{c.line("conflicts show", x.GetId()), "shows the saved edit"},
 			{c.line("conflicts restore", x.GetId()), "makes this edit the newest version"}, {c.line("conflicts drop", x.GetId()), "deletes it"},
 		}})
 	}
 	for tree, n := range trees {
 		if n > pathsShown {
-			out = append(out, Waiting{Tree: tree, What: "conflict", Why: "more edits lost a conflict", Count: n - pathsShown, Ways: []Way{{c.line("conflicts"), "lists each one"}}})
+			out = append(out, Waiting{Tree: tree, What: "conflict", Why: "more edits were saved as conflicts", Count: n - pathsShown, Ways: []Way{{c.line("conflicts"), "lists each one"}}})
 		}
 	}
 	return out

@@ -132,10 +132,8 @@ func troubled() *scene {
 		changes = append(changes, edit(n))
 	}
 	s.latest = append([]manifest.Commit{changed(1205, 2, time.Minute, hostileNames[1], changes...)}, s.latest...)
-	s.remarks = []overview.Remark{
-		{Severity: doctor.Problem, Subject: "tree server", Text: "33 paths held back by guards: see `gatesync held`, then `gatesync approve` (spread it) or `gatesync restore` (put the cluster's files back)"},
-		{Severity: doctor.Warning, Text: "gw4 was last seen 11m0s ago: connection refused"},
-	}
+	st.Ready, st.Unready = false, []string{"tree server lacks 32 files of the cluster, whose deletion is held"}
+	s.remarks = []overview.Remark{{Severity: doctor.Warning, Text: hostileNames[0]}}
 	return s
 }
 

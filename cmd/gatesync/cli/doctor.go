@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/doctor/probe"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -56,7 +56,7 @@ Exits 1 when there are problems, 0 when there are none.`,
 		}
 		checks := doctor.Examine(facts)
 		if now != nil {
-			checks = append(checks, statusCheck(advise(*now, facts.Now), checks))
+			checks = append(checks, doctor.StatusCheck(diagnosis.Diagnose(*now, time.Now()), checks, now.Data.Path))
 		}
 		problems := doctor.Count(checks, doctor.Problem)
 		if a.json {
@@ -75,26 +75,6 @@ Exits 1 when there are problems, 0 when there are none.`,
 		return err
 	}
 	return a.jsonFlag(cmd)
-}
-
-// statusCheck adds what the daemon knows and no other check finds out by itself. What
-// the daemon says about a tree whose directory has a problem only follows from that.
-func statusCheck(remarks []remark, others []doctor.Check) doctor.Check {
-	broken := map[string]bool{}
-	for _, c := range others {
-		for _, x := range c.Findings {
-			if c.Name == "trees" && x.Severity == doctor.Problem {
-				broken["tree "+x.Subject] = true
-			}
-		}
-	}
-	check := doctor.Check{Name: "status", Findings: []doctor.Finding{}}
-	for _, r := range remarks {
-		if !r.examined && !broken[r.subject] {
-			check.Findings = append(check.Findings, doctor.Finding{Severity: r.severity, Check: check.Name, Subject: r.subject, What: r.text})
-		}
-	}
-	return check
 }
 
 // gatherFacts collects the facts, and the daemon's status if it answers. It visits all
@@ -148,7 +128,7 @@ func (a *app) gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Fact
 	}
 	for i := range f.Trees {
 		f.Trees[i].ReadOnly = now != nil && slices.ContainsFunc(now.Trees, func(t status.TreeStatus) bool {
-			return t.Name == f.Trees[i].Name && strings.Contains(t.Root, unix.EROFS.Error())
+			return t.Name == f.Trees[i].Name && t.RootReadOnly
 		})
 	}
 	doctor.Nest(f.Trees, cfg.DataDir)
@@ -166,11 +146,11 @@ func (a *app) compareWithStatus(ctx context.Context, c *doctor.Cluster) *status.
 	if err != nil {
 		return nil
 	}
-	c.Address, c.LeaderOf = s.Node.Address, leaderElsewhere(s)
+	c.Address, c.LeaderOf = s.Node.Address, diagnosis.VotersOf(s).Leader
 	for i := range c.Members {
 		for _, m := range s.Members {
 			if m.Name == c.Members[i].Name && m.Address == c.Members[i].Address {
-				c.Members[i].Heard = m.Alive
+				c.Members[i].Heard, c.Members[i].Successor = m.Alive, diagnosis.Successor(s, m)
 			}
 		}
 	}
@@ -189,12 +169,12 @@ func (a *app) showChecks(checks []doctor.Check) {
 		fmt.Fprintf(a.Stdout, "%-20s %s\n", c.Name, word)
 		for _, x := range c.Findings {
 			subject := ""
-			if x.Subject != "" {
+			if x.Subject != "" && !strings.HasPrefix(x.What, x.Subject+" ") && !strings.HasPrefix(x.What, x.Subject+":") {
 				subject = showPath(x.Subject) + ": "
 			}
 			fmt.Fprintf(a.Stdout, "  %-8s %s%s\n", x.Severity, subject, strings.ReplaceAll(x.What, "\n", "\n           "))
 			if x.Remedy != "" {
-				fmt.Fprintf(a.Stdout, "           do: %s\n", x.Remedy)
+				fmt.Fprintf(a.Stdout, "           do: %s\n", strings.ReplaceAll(x.Remedy, "\n", "\n               "))
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -21,12 +22,12 @@ func TestDoctorIncludesTheStatus(t *testing.T) {
 	} {
 		c.tree.Name = "server"
 		s := status.Status{Quorum: true, CaughtUp: true, Trees: []status.TreeStatus{c.tree}}
-		check := statusCheck(advise(s, time.Now()), nil)
+		check := doctor.StatusCheck(diagnosis.Diagnose(s, time.Now()), nil, "")
 		if n := doctor.Count([]doctor.Check{check}, doctor.Problem); n != 1 || !strings.Contains(check.Findings[0].What, c.want) {
 			t.Errorf("%s: %+v", name, check)
 		}
 		others := []doctor.Check{{Name: "trees", Findings: []doctor.Finding{{Severity: doctor.Problem, Subject: "server"}}}}
-		if check := statusCheck(advise(s, time.Now()), others); len(check.Findings) > 0 {
+		if check := doctor.StatusCheck(diagnosis.Diagnose(s, time.Now()), others, ""); len(check.Findings) > 0 {
 			t.Errorf("%s: it repeats what follows from the tree's problem: %+v", name, check)
 		}
 	}

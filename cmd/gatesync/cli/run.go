@@ -81,7 +81,7 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string) error {
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
 	reload := make(chan struct{}, 1)
 	defer onHangup(reload)()
-	return node.Serve(cmd.Context(), cfg, node.Options{Version: a.Version, Log: logger, Reload: reload, Settings: settings, LogLevel: level, Advise: remarks})
+	return node.Serve(cmd.Context(), cfg, node.Options{Version: a.Version, Log: logger, Reload: reload, Settings: settings, LogLevel: level})
 }
 
 // onHangup sends to ch at each SIGHUP until the returned function is called.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -29,7 +30,8 @@ func (a *app) statusCmd() *cobra.Command {
 far each tree is, what is held or in conflict, and what to do about it.
 
 Exits 1 when the daemon does not run or the node was removed from the cluster,
-and 5 when there is no quorum.`,
+and 5 when this node has no leader, also during an election. With --json, the
+field "findings" lists what needs attention, each with a stable code.`,
 		Example: `  gatesync status --data-dir /var/lib/gatesync
   gatesync status --data-dir /var/lib/gatesync --json | jq .revision
   gatesync status --data-dir /var/lib/gatesync --watch`,
@@ -49,7 +51,7 @@ and 5 when there is no quorum.`,
 				return err
 			}
 			switch {
-			case s.Node.Role == roleRemoved:
+			case s.Node.Role == diagnosis.RoleRemoved:
 				return silent(cluster.ErrNotMember)
 			case !s.Quorum:
 				return silent(cluster.ErrNoQuorum)
@@ -60,9 +62,15 @@ and 5 when there is no quorum.`,
 	return a.jsonFlag(cmd)
 }
 
+// diagnosed adds the findings to a status. The command makes them, so it also has them for an older daemon.
+func diagnosed(s status.Status) status.Status {
+	s.Findings = diagnosis.Diagnose(s, time.Now())
+	return s
+}
+
 func (a *app) showStatus(s status.Status) error {
 	if a.json {
-		return a.printJSON(s)
+		return a.printJSON(diagnosed(s))
 	}
 	writeStatus(a.Stdout, s, time.Now())
 	return nil
@@ -84,7 +92,7 @@ func (a *app) watchStatus(ctx context.Context) error {
 				return err
 			}
 			if a.json {
-				return a.printLine(s)
+				return a.printLine(diagnosed(s))
 			}
 			fmt.Fprint(unescaped(a.Stdout), clear)
 			return a.showStatus(s)
@@ -156,10 +164,13 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 		fmt.Fprintln(w)
 		writeTargets(w, s.Targets, now)
 	}
-	if remarks := advise(s, now); len(remarks) > 0 {
+	if findings := diagnosis.Diagnose(s, now); len(findings) > 0 {
 		fmt.Fprintln(w, "\nneeds attention:")
-		for _, r := range remarks {
-			fmt.Fprintf(w, "  ! %s\n", strings.ReplaceAll(r.String(), "\n", "\n    "))
+		for _, f := range findings {
+			fmt.Fprintf(w, "  ! %s\n", f.Headline())
+			for line := range strings.Lines(diagnosis.Explanation(f)) {
+				fmt.Fprintf(w, "    %s\n", strings.TrimSuffix(line, "\n"))
+			}
 		}
 	}
 }
@@ -346,9 +357,9 @@ func roleForPeople(role string) string {
 func quorumLine(s status.Status) string {
 	word := "yes"
 	switch {
-	case s.Node.Role == roleRemoved:
+	case s.Node.Role == diagnosis.RoleRemoved:
 		return "this node no longer belongs to the cluster"
-	case !s.Quorum && s.VotersAlive == s.Voters:
+	case !s.Quorum && diagnosis.VotersOf(s).Majority():
 		word = "NO leader"
 	case !s.Quorum:
 		word = "NO"

@@ -43,7 +43,7 @@ The arrow keys scroll, and q ends it. Without a terminal, top prints once.`,
 
 // printTop prints one overview, for pipes and files.
 func (a *app) printTop(ctx context.Context) error {
-	o, err := a.gather(ctx, &overview.Gatherer{Advise: remarks})
+	o, err := a.gather(ctx, &overview.Gatherer{})
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (a *app) watchTop(ctx context.Context) error {
 	}
 	defer s.close()
 	s.colours = a.noColour() == ""
-	g := &overview.Gatherer{Advise: remarks}
+	g := &overview.Gatherer{}
 	tick := time.NewTicker(topEvery)
 	defer tick.Stop()
 	for {

@@ -25,17 +25,17 @@ func exampleOverview() *overview.Overview {
 	o := &overview.Overview{
 		At: now,
 		Status: status.Status{
-			Node: status.NodeStatus{ID: "n-1", Name: "gw1"}, Leader: "n-2", Quorum: true, Revision: 1204,
+			Node: status.NodeStatus{ID: "n-1", Name: "gw1"}, Leader: "n-2", Quorum: true, CaughtUp: true, Revision: 1204,
 			Members: []status.MemberStatus{
 				{ID: "n-1", Name: "gw1", Alive: true, Applied: 1204}, {ID: "n-2", Name: "gw2", Alive: true, Applied: 1204},
 				{ID: "n-3", Name: "gw3", Alive: true, Applied: 1180}, {ID: "n-4", Name: "gw4", LastSeen: &seen},
 			},
-			Trees:    []status.TreeStatus{{Name: "server", Path: "/opt/gateway/conf", Files: 2314, Bytes: 61 << 20, Applied: 1204}},
+			Trees:    []status.TreeStatus{{Name: "server", Path: "/opt/gateway/conf", Files: 2314, Bytes: 61 << 20, Applied: 1204, Held: 32}},
 			LastHour: &status.LastHour{StepSeconds: 30},
 		},
 		Waiting: []overview.Waiting{{Tree: "server", What: "held", Why: "32 files were deleted within a minute", Count: 32, Paths: []string{"api/a\x1b[2J.xml", "api/b.xml"},
 			Ways: []overview.Way{{Command: "gatesync restore --tree server", Does: "puts the cluster's files back here"}}}},
-		Remarks: []overview.Remark{{Severity: doctor.Warning, Subject: "tree server", Text: "not all nodes ignore the same files:\n  gw3: ignores *.tmp\nSet the same `ignore`, and restart"}},
+		Remarks: []overview.Remark{{Severity: doctor.Warning, Subject: "tree server", Text: "a remark of the caller"}},
 		Latest: []overview.Revision{
 			{Number: 1204, Time: now.Add(-3 * time.Minute), Node: "gw2", Changed: 1, Paths: []overview.Path{{Sign: "~", Name: "api/orders.xml"}}},
 			{Number: 999, Time: now.Add(-3 * time.Hour), Node: "gw1", Message: "new limits", Added: 2, Deleted: 1},

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
-	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web/overview"
 )
@@ -147,7 +147,7 @@ func drawTop(o *overview.Overview, width int) []line {
 	v.trees()
 	v.lastHour()
 	v.latest()
-	v.remarks()
+	v.findings()
 	return v.lines
 }
 
@@ -295,21 +295,21 @@ func (v *topView) latest() {
 	}
 }
 
-func (v *topView) remarks() {
-	if len(v.Remarks) == 0 {
+func (v *topView) findings() {
+	findings := v.Findings()
+	if len(findings) == 0 {
 		return
 	}
-	v.head("REMARKS")
-	level := map[doctor.Severity]overview.Level{doctor.Problem: overview.Problem, doctor.Warning: overview.Warning}
-	for _, r := range v.Remarks {
-		text := r.Text
-		if r.Subject != "" {
-			text = r.Subject + ": " + text
-		}
-		lines := wrap("  ", text, plain, v.width)
-		if l := level[r.Severity]; l != "" {
+	v.head("NEEDS ATTENTION")
+	level := map[diagnosis.Severity]overview.Level{diagnosis.Problem: overview.Problem, diagnosis.Warning: overview.Warning}
+	for _, f := range findings {
+		lines := wrap("  ", f.Headline(), plain, v.width)
+		if l := level[f.Severity]; l != "" && len(lines[0]) > 0 {
 			lines[0][0] = span{levelSign[l] + " ", levelStyle[l]}
 		}
 		v.lines = append(v.lines, lines...)
+		if more := diagnosis.Explanation(f); more != "" {
+			v.text("    ", more, plain)
+		}
 	}
 }

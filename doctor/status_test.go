@@ -1,0 +1,25 @@
+package doctor
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// The doctor prints each fact once, and drops nothing that only the daemon knows.
+func TestStatusCheckDropsDoublesByCode(t *testing.T) {
+	f := well()
+	f.Cluster.Quorum, f.Cluster.Members[1].Err, f.Data.Mode = false, "refused", 0o755
+	check := StatusCheck([]status.Finding{
+		{Code: diagnosis.NoQuorum}, // a moment ago; the doctor has since found an election
+		{Code: diagnosis.MemberDown, Member: "gw3"},
+		{Code: diagnosis.MemberDown, Member: "gw2"},
+		{Code: diagnosis.DataDisk, Command: diagnosis.RunDoctor},
+	}, Examine(f), "")
+	want := []Finding{{Code: diagnosis.MemberDown, Check: "status", Subject: "gw2"}, {Code: diagnosis.DataDisk, Check: "status"}}
+	if !slices.Equal(check.Findings, want) {
+		t.Errorf("got %+v, want %+v", check.Findings, want)
+	}
+}

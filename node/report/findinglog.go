@@ -1,0 +1,88 @@
+package report
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/pulse"
+)
+
+// diagnoseInterval is how often the daemon diagnoses itself for its log.
+const diagnoseInterval = 10 * time.Second
+
+// LogFindings logs each problem and warning when it has lasted, and again when it has ended. It
+// runs until ctx ends.
+func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
+	tick := time.NewTicker(diagnoseInterval)
+	defer tick.Stop()
+	log := findingLog{logger: logger}
+	for {
+		pulse.Rests(ctx)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		pulse.Works(ctx, pulse.Short)
+		asking, cancel := context.WithTimeout(ctx, statusWithin)
+		s := r.status(asking, false)
+		cancel()
+		if ctx.Err() == nil {
+			log.update(ctx, diagnosis.Diagnose(s, time.Now()))
+		}
+	}
+}
+
+// findingKey identifies a finding while its texts change.
+type findingKey struct {
+	code         diagnosis.Code
+	tree, member string
+}
+
+func (k findingKey) attrs() []slog.Attr {
+	return withValues(slog.String("code", string(k.code)), slog.String("tree", k.tree), slog.String("member", k.member))
+}
+
+func withValues(all ...slog.Attr) (out []slog.Attr) {
+	for _, a := range all {
+		if a.Value.String() != "" {
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// findingLog logs a finding once two diagnoses in a row have it, so an election or a restart
+// of another node causes no line.
+type findingLog struct {
+	logger *slog.Logger
+	logged map[findingKey]bool // has each finding of the last diagnosis
+}
+
+func (l *findingLog) update(ctx context.Context, findings []diagnosis.Finding) {
+	now := map[findingKey]bool{}
+	for _, f := range findings {
+		key := findingKey{f.Code, f.Tree, f.Member}
+		if _, double := now[key]; double || f.Severity == diagnosis.Note {
+			continue
+		}
+		logged, lasted := l.logged[key]
+		now[key] = lasted
+		if lasted && !logged {
+			level := slog.LevelInfo
+			if f.Severity == diagnosis.Problem {
+				level = slog.LevelWarn
+			}
+			more := withValues(slog.String("detail", f.Detail), slog.String("command", f.Command), slog.String("on", f.On))
+			l.logger.LogAttrs(ctx, level, f.Headline(), append(key.attrs(), more...)...)
+		}
+	}
+	for key, logged := range l.logged {
+		if _, lasts := now[key]; logged && !lasts {
+			l.logger.LogAttrs(ctx, slog.LevelInfo, "resolved", key.attrs()...)
+		}
+	}
+	l.logged = now
+}
