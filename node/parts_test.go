@@ -109,7 +109,7 @@ func TestPartThatStandsStillIsNamed(t *testing.T) {
 	})
 	later := func() string { return fmt.Sprint(s.loops.Stuck(time.Now().Add(pulse.Short + time.Second))) }
 	<-works
-	if got := later(); !strings.HasPrefix(got, "[tree server: scans stands still for 2m") {
+	if got := later(); !strings.HasPrefix(got, "[tree server: scans has been stuck for 2m") {
 		t.Error(got)
 	}
 	close(goOn)

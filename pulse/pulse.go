@@ -83,7 +83,7 @@ type Stuck struct {
 }
 
 func (s Stuck) String() string {
-	return fmt.Sprintf("%s stands still for %s", s.Name, s.For.Round(time.Second))
+	return fmt.Sprintf("%s has been stuck for %s", s.Name, s.For.Round(time.Second))
 }
 
 // Stuck lists the loops whose round takes longer than it may, by name.

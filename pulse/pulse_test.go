@@ -21,11 +21,11 @@ func TestLoopsThatStandStill(t *testing.T) {
 	if got := in(pulse.Short - time.Second); got != "[]" {
 		t.Errorf("within its time: %s", got)
 	}
-	if got := in(pulse.Short + time.Second); got != "[tree server: scanner stands still for 2m1s]" {
+	if got := in(pulse.Short + time.Second); got != "[tree server: scanner has been stuck for 2m1s]" {
 		t.Errorf("after its time: %s", got)
 	}
 	pulse.Rests(scanner)
-	if got := in(pulse.Long + time.Second); got != "[tree server stands still for 1h0m1s]" {
+	if got := in(pulse.Long + time.Second); got != "[tree server has been stuck for 1h0m1s]" {
 		t.Errorf("one goes on: %s", got)
 	}
 	pulse.Works(scanner, 0)

@@ -63,6 +63,7 @@ const (
 	EditsReadOnly     Code = "edits-read-only"
 	EditsRefused      Code = "edits-refused"
 	RevisionRefused   Code = "revision-refused"
+	ApplyWaits        Code = "apply-waits"
 	ApplyFailed       Code = "apply-failed"
 	HealthFailed      Code = "health-failed"
 	IgnoreRulesDiffer Code = "ignore-rules-differ"

@@ -193,6 +193,7 @@ func treeScenarios() []scenario {
 		{"full", func(s *status.Status) { s.Trees[0].Free, s.Data.Reserve = &free, 256<<20 }, []Code{TreeDiskFull}, "1.0 MB are free", ""},
 		{"on hold", all(behind, hook(release.Status{Hold: &release.Hold{Revision: 4}})), []Code{TreeOnHold}, "held at revision 4", ""},
 		{"refused", all(behind, hook(release.Status{Refused: &release.Refused{Revision: 5}})), []Code{RevisionRefused}, "show 5", ""},
+		{"apply waits", hook(release.Status{Loaded: 3, Waits: "of x"}), []Code{ApplyWaits}, "revision 3. The hook waits because of x.", ""},
 		{"apply", hook(release.Status{Apply: &release.Outcome{Why: "exit 1", Output: "bad"}}), []Code{ApplyFailed}, "  exit 1\n  bad", ""},
 		{"health", hook(release.Status{Apply: &release.Outcome{OK: true}, Health: &release.Outcome{}}), []Code{HealthFailed}, "", ""},
 	}
@@ -266,7 +267,10 @@ func TestStates(t *testing.T) {
 		"held": {
 			all(unready, tree(func(t *status.TreeStatus) { t.Held = 45 })), "{problem not ready} { current} {problem waits for a decision}",
 		},
-		"apply failed": {hook(release.Status{Apply: &release.Outcome{}}), "{problem apply failed} { current} {problem apply failed}"},
+		"not loaded yet": {hook(release.Status{Placed: 5, Loaded: 4}), "{warning loading} { current} {warning loading}"},
+		"restored files": {hook(release.Status{Placed: 5, Loaded: 5, Busy: true}), "{warning loading} { current} {warning loading}"},
+		"gw2 is loading": {gw2(func(m *status.MemberStatus) { m.Loading = true }), "{ leads} {warning loading} { current}"},
+		"apply failed":   {hook(release.Status{Apply: &release.Outcome{}}), "{problem apply failed} { current} {problem apply failed}"},
 	} {
 		s := well()
 		c.change(&s)

@@ -39,6 +39,13 @@ func hooks(t status.TreeStatus) (out []Finding) {
 			Advice:  "Correct the files on the node that changed them. `gatesync retry` runs the check here again.",
 		})
 	}
+	if r.Waits != "" {
+		out = append(out, Finding{
+			Code: ApplyWaits, Severity: Problem, Title: "apply cannot run, so the gateway has not loaded the newest files",
+			Detail:  fmt.Sprintf("The gateway runs revision %d. The hook waits because %s.", r.Loaded, r.Waits),
+			Command: showHeld, Advice: "The hook runs by itself when that has ended.",
+		})
+	}
 	if r.Apply != nil && !r.Apply.OK {
 		out = append(out, failedHook(ApplyFailed, "apply", r.Apply))
 	}
@@ -53,4 +60,20 @@ func failedHook(code Code, name string, o *release.Outcome) Finding {
 		Code: code, Severity: Problem, Title: fmt.Sprintf("%s has failed after revision %d", name, o.Revision),
 		Detail: indented(o.Why + "\n" + o.Output), Command: runRetry, Advice: "That runs the hook again.",
 	}
+}
+
+// Gateway says which revisions the gateway of a tree has. It returns "" for a tree without
+// the hooks apply and health.
+func Gateway(t status.TreeStatus) string {
+	r := t.Release
+	if r == nil || r.Placed == 0 && r.Apply == nil && r.Health == nil && !r.Busy {
+		return ""
+	}
+	return fmt.Sprintf("placed %s, loaded %s, healthy %s", text.Count(r.Placed), text.Count(r.Loaded), text.Count(r.Healthy))
+}
+
+// loading reports whether the hooks of a tree have not yet succeeded with the files on the disk.
+func loading(t status.TreeStatus) bool {
+	r := t.Release
+	return r != nil && (r.Busy || r.Loaded < r.Placed)
 }

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/text"
@@ -12,6 +13,9 @@ type State struct {
 	Severity Severity // empty if it is well
 	Label    string
 }
+
+// Current is the label of a member or a tree whose gateway runs the newest revision.
+const Current = "current"
 
 // label returns the words that replace "current" while a finding lasts. It returns "" for
 // findings that do not keep a gateway from running the cluster's files.
@@ -45,6 +49,8 @@ func label(c Code) string {
 		return "edited locally"
 	case EditsRefused, RevisionRefused:
 		return "check failed"
+	case ApplyWaits:
+		return "not loaded"
 	case ApplyFailed:
 		return "apply failed"
 	case HealthFailed:
@@ -78,6 +84,8 @@ func MemberState(s status.Status, findings []Finding, m status.MemberStatus, now
 		return state
 	case s.Node.Role == RoleRemoved: // its view of the others is old
 		return State{Warning, "unknown"}
+	case m.Loading || self && slices.ContainsFunc(s.Trees, loading):
+		return State{Warning, "loading"}
 	case m.Applied < s.Revision && AwaitsRollout(s, m.Name):
 		return State{Label: "waits for a rollout"}
 	case m.Applied < s.Revision:
@@ -87,7 +95,7 @@ func MemberState(s status.Status, findings []Finding, m status.MemberStatus, now
 	case m.Role == "witness":
 		return State{Label: "witness"}
 	}
-	return State{Label: "current"}
+	return State{Label: Current}
 }
 
 // TreeState says how a tree of this node is. findings are those of Diagnose.
@@ -99,6 +107,8 @@ func TreeState(s status.Status, findings []Finding, t status.TreeStatus) State {
 	switch {
 	case found:
 		return state
+	case loading(t):
+		return State{Warning, "loading"}
 	case t.Applied < s.Revision && AwaitsRollout(s, s.Node.Name):
 		return State{Label: "waits for a rollout"}
 	case lag(t) >= time.Second:
@@ -106,5 +116,5 @@ func TreeState(s status.Status, findings []Finding, t status.TreeStatus) State {
 	case t.Applied < s.Revision:
 		return State{Warning, "catching up"}
 	}
-	return State{Label: "current"}
+	return State{Label: Current}
 }

@@ -159,7 +159,13 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		if r.awaitsRollout(t.GetName(), m.ID) {
 			stays = "" // the rollout has a remark of its own
 		}
-		for _, why := range []string{stays, t.GetFailed()} {
+		waits := t.GetGateway().GetWaits()
+		if waits != "" {
+			waits = "apply cannot run, because " + waits
+		}
+		// A revision that is not on the disk yet is due, too. That counts as behind.
+		st.Loading = st.Loading || t.GetHooksDue() > 0 && t.GetHooksDue() <= max(1, t.GetApplied(), t.GetGateway().GetPlaced())
+		for _, why := range []string{stays, t.GetFailed(), waits} {
 			if why != "" {
 				st.Trees = append(st.Trees, "tree "+t.GetName()+": "+why)
 			}

@@ -124,6 +124,8 @@ type MemberStatus struct {
 	Leader string   `json:"leader,omitempty"` // id of the leader that it follows, as it last reported
 	// Unready is the first reason why its /readyz answers 503. Older versions do not report it.
 	Unready string `json:"unready,omitempty"`
+	// Loading is set while its hooks have no result for the files on its disk.
+	Loading bool `json:"loading,omitempty"`
 	// AnsweredBy is the id of another node that answers at the address of this silent member.
 	AnsweredBy string `json:"answered_by,omitempty"`
 	// OneWay says why this node has not reached the member lately, although the member reaches

@@ -48,6 +48,9 @@ func (o *Overview) Tree(t status.TreeStatus) State {
 	return State{levelOf(state.Severity), state.Label}
 }
 
+// Gateway says which revisions the gateway of a tree has, or returns "" for a tree without hooks.
+func (o *Overview) Gateway(t status.TreeStatus) string { return diagnosis.Gateway(t) }
+
 // Ago says how long ago something happened. It changes at most once a minute.
 func (o *Overview) Ago(t time.Time) string {
 	if d := o.At.Sub(t); d >= time.Minute {

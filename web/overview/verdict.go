@@ -88,7 +88,7 @@ func AwaitsRollout(s status.Status, member string) bool { return diagnosis.Await
 func wellText(s status.Status) string {
 	behind := 0
 	for _, m := range s.Members {
-		if m.Applied < s.Revision {
+		if m.Applied < s.Revision || m.Loading {
 			behind++
 		}
 	}

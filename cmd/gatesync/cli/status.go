@@ -117,7 +117,7 @@ func (a *app) watchStatus(ctx context.Context) error {
 
 // writeStatus prints the status for people.
 func writeStatus(w io.Writer, s status.Status, now time.Time) {
-	names := memberNames(s)
+	names, findings := memberNames(s), diagnosis.Diagnose(s, now)
 	head := [][]string{
 		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, roleForPeople(s.Node.Role), duration(now.Sub(s.Node.Started).Round(time.Second)))},
 		{"version", s.Node.Version},
@@ -126,7 +126,7 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 		{"quorum", quorumLine(s)},
 		{"revision", count(s.Revision)},
 	}
-	if line := readyLine(s); line != "" {
+	if line := readyLine(s, findings); line != "" {
 		head = append(head, []string{"traffic", line})
 	}
 	if !s.Node.CertificateExpires.IsZero() {
@@ -164,7 +164,7 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 		fmt.Fprintln(w)
 		writeTargets(w, s.Targets, now)
 	}
-	if findings := diagnosis.Diagnose(s, now); len(findings) > 0 {
+	if len(findings) > 0 {
 		fmt.Fprintln(w, "\nneeds attention:")
 		for _, f := range findings {
 			fmt.Fprintf(w, "  ! %s\n", f.Headline())
@@ -177,11 +177,16 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 
 // readyLine says whether load balancers should send traffic to the gateway. It returns ""
 // for a witness, and for a daemon of an older version, which does not say it.
-func readyLine(s status.Status) string {
+func readyLine(s status.Status, findings []status.Finding) string {
 	switch {
 	case len(s.Trees) == 0:
 		return ""
 	case s.Ready:
+		for _, t := range s.Trees {
+			if state := diagnosis.TreeState(s, findings, t); state.Label != diagnosis.Current {
+				return fmt.Sprintf("yes (/readyz); tree %s: %s", t.Name, state.Label)
+			}
+		}
 		return "yes, this gateway has current files (/readyz)"
 	case len(s.Unready) == 0:
 		return ""
@@ -209,6 +214,9 @@ func writeTrees(w io.Writer, s status.Status) {
 	for _, t := range s.Trees {
 		if line := locationLine(t); line != "" {
 			fmt.Fprintln(w, line)
+		}
+		if line := diagnosis.Gateway(t); line != "" {
+			fmt.Fprintf(w, "%s: %s\n", t.Name, line)
 		}
 		if line := directionLine(t); line != "" {
 			fmt.Fprintln(w, line)
@@ -328,6 +336,9 @@ func memberRow(s status.Status, m status.MemberStatus, now time.Time) []string {
 	}
 	if m.Alive && m.Applied < s.Revision {
 		applied += fmt.Sprintf(" (-%s)", count(s.Revision-m.Applied))
+	}
+	if m.Alive && m.Loading {
+		applied += ", loading"
 	}
 	role := roleForPeople(m.Role)
 	if m.Chosen != "" {

@@ -218,6 +218,9 @@ func (v *topView) trees() {
 		state := v.Tree(t)
 		v.add(span{levelSign[state.Level] + " ", levelStyle[state.Level]}, span{t.Name + "  ", bold}, span{state.Says + "  ", plain},
 			span{overview.Plural(t.Files, "file") + ", " + overview.Size(t.Bytes) + "  " + overview.Name(t.Path), quiet})
+		if revisions := v.Gateway(t); revisions != "" {
+			v.text("  ", revisions, quiet)
+		}
 		if t.Root != "" {
 			v.text("  ", t.Root, plain)
 		}
