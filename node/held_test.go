@@ -78,7 +78,7 @@ func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
 		return err
 	})
 
-	if n, err := g.resolve("approve"); err == nil || !strings.Contains(err.Error(), "nothing is held") {
+	if n, err := g.resolve("approve"); n != 0 || err != nil {
 		t.Errorf("approved %d where nothing is held: %v", n, err)
 	}
 	release(".v2")

@@ -201,7 +201,7 @@ func (n *Node) registerCluster() {
 	pb.RegisterClusterServer(n.server.GRPC(), api.NewCluster(api.ClusterConfig{
 		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, Trees: n.cfg.Trees,
 		WaitApplied: n.report.WaitApplied, Standings: n.steering.Fresh, Signer: n.signer(), Now: time.Now,
-		Explain: n.explainer(),
+		Explain: n.explainer(), TreeStates: n.trees.FreshStates,
 	}))
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
 	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(api.JoinConfig{

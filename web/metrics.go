@@ -28,7 +28,7 @@ type collector struct {
 	failing, unsent, watched, overflows, dataFree, dataReserve, dataTrouble *prometheus.Desc
 	proposals, blobs, blobBytes, blobDisk, carrierBytes, carrierUp          *prometheus.Desc
 	carrierContent, carrierWire                                             *prometheus.Desc
-	edited, repaired, refused, hookFailed, rollout                          *prometheus.Desc
+	edited, repaired, refused, hookFailed, rollout, loaded, healthy         *prometheus.Desc
 	corrupt, mended, lostBlobs, scrubbed, scrubs                            *prometheus.Desc
 	targetRevision, targetCurrent, targetHeld, targetPusher                 *prometheus.Desc
 }
@@ -61,6 +61,8 @@ func newCollector(source Source) *collector {
 		repaired:       d("tree_repaired_total", "Local edits that were undone in a tree that takes none (write: never).", "tree"),
 		refused:        d("check_refused", "Local edits that the tree's check refuses, and 1 more while it refuses what is committed.", "tree"),
 		rollout:        d("rollout", "1 while a change that not all nodes have is in this state, else 0: running, paused or taking back.", "tree", "state"),
+		loaded:         d("loaded_revision", "Revision whose files the gateway has loaded: apply has succeeded with them.", "tree"),
+		healthy:        d("healthy_revision", "Revision with whose files the gateway was last found healthy.", "tree"),
 		hookFailed:     d("hook_failed", "1 if the last run of a program of the settings failed, else 0.", "tree", "hook"),
 		conflicts:      d("conflicts", "Contents that lost a conflict and are kept aside.", "tree"),
 		rejected:       d("rejected", "Paths that the gateway beside this node rejected.", "tree"),
@@ -135,6 +137,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for _, t := range s.Trees {
 		gauge(c.applied, float64(t.Applied), t.Name)
+		gauge(c.loaded, float64(t.Loaded), t.Name)
+		gauge(c.healthy, float64(t.Healthy), t.Name)
 		gauge(c.lag, t.Lag.Seconds(), t.Name)
 		gauge(c.entries, float64(t.Entries), t.Name)
 		gauge(c.held, float64(t.Held), t.Name)

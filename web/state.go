@@ -60,6 +60,9 @@ type Tree struct {
 	Refused int
 	// FailedHooks says, for each program of the settings that has run, whether it failed.
 	FailedHooks map[string]bool
+	// Loaded and Healthy are the revisions with which apply and health have last succeeded. Without
+	// these hooks they equal Applied.
+	Loaded, Healthy uint64
 	// Rollout is the state of a change that not all nodes have yet: running, paused, taking back.
 	Rollout   string
 	Overflows uint64

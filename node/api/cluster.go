@@ -53,6 +53,8 @@ type ClusterConfig struct {
 	// WaitApplied waits until this node has applied a revision, and returns the
 	// newest one that it has.
 	WaitApplied func(ctx context.Context, rev manifest.Revision) (manifest.Revision, error)
+	// TreeStates returns the state of this node's trees as of now. It may be nil.
+	TreeStates func(context.Context) []*pb.TreeState
 	// Standings asks all members how they are. It is called on the leader only.
 	Standings func(context.Context) []leader.Standing
 	Signer    certificates.Signer
@@ -163,7 +165,11 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 // Applied answers once this node's trees have applied a revision.
 func (s *clusterService) Applied(ctx context.Context, req *pb.AppliedRequest) (*pb.AppliedResponse, error) {
 	rev, err := s.cfg.WaitApplied(ctx, manifest.Revision(req.GetRevision()))
-	return &pb.AppliedResponse{Applied: uint64(rev)}, err
+	res := &pb.AppliedResponse{Applied: uint64(rev)}
+	if err == nil && s.cfg.TreeStates != nil {
+		res.Trees = s.cfg.TreeStates(ctx)
+	}
+	return res, err
 }
 
 // Renew signs a new certificate for the caller, with the name that the log

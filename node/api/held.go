@@ -99,9 +99,13 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 		return nil, missing
 	}
 	retryAll := verb == loop.Retry && len(paths) == 0
-	if verb == loop.Retry {
-		for _, t := range trees {
-			t.Release.Retry()
+	var again []string
+	for _, t := range trees {
+		if verb != loop.Retry {
+			break
+		}
+		if hooks := t.Release.RunAgain(); len(hooks) > 0 {
+			again = append(again, fmt.Sprintf("tree %s: %s", t.Config.Name, strings.Join(hooks, ", ")))
 		}
 	}
 	r := rule(ctx, trees, verb, paths)
@@ -117,14 +121,14 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	}
 	switch {
 	case r.ruled > 0 || retryAll:
-		return &pb.ResolveResponse{Resolved: uint64(r.ruled), Failed: r.failed}, nil
+		return &pb.ResolveResponse{Resolved: uint64(r.ruled), Failed: r.failed, Again: again}, nil
 	case len(r.failed) > 0:
 		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done: %s", strings.Join(r.failed, "; "))
 	}
 	if why := inTheWay(ctx, trees, verb, paths); why != "" {
 		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done, because %s", why)
 	}
-	return nil, status.Errorf(codes.NotFound, "nothing was done, because %s", s.nothingHeld(req.GetTree(), paths))
+	return &pb.ResolveResponse{Again: again, Note: s.nothingHeld(req.GetTree(), paths)}, nil
 }
 
 // ruling is what came of an operator's decision.

@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/wait"
 	"github.com/gatesync/gatesync/work"
 )
 
@@ -67,27 +70,16 @@ func (r Resync) Compare(ctx context.Context) error {
 	return r.Send(&pb.ResyncEvent{Of: &pb.ResyncEvent_Summary{Summary: sum}})
 }
 
-// Run waits until the edits of the trees are in the log and the newest revision is on the
-// disk. It fails if there is no quorum for long.
+// Run waits until the edits of the trees are in the log, the newest revision is on the disk, and the
+// hooks have run. It fails if a hook fails, if only a person can help, and if there is no quorum or
+// no progress for long.
 func (r Resync) Run(ctx context.Context, set *trees.Set) error {
 	in, out := r.Traffic()
 	g, gctx := errgroup.WithContext(ctx)
 	working, done := context.WithCancel(gctx)
 	g.Go(func() error {
 		defer done()
-		if err := set.Settle(gctx, r.Trees); err != nil {
-			return err
-		}
-		if err := r.Log.Barrier(gctx); err != nil {
-			return err
-		}
-		rev := r.Log.Revision()
-		for _, t := range r.Trees {
-			if err := t.Syncer.WaitApplied(gctx, rev); err != nil {
-				return fmt.Errorf("tree %s: %w", t.Config.Name, err)
-			}
-		}
-		return nil
+		return untilObstacle(gctx, r.obstacle, func(ctx context.Context) error { return r.converge(ctx, set) })
 	})
 	g.Go(func() error { return r.progress(working) })
 	g.Go(func() error { return untilNoQuorum(working, r.Log) })
@@ -103,6 +95,40 @@ func (r Resync) Run(ctx context.Context, set *trees.Set) error {
 	sum.ReceivedContent, sum.ReceivedWire = uint64(in.Bytes), uint64(in.Wire)
 	sum.SentContent, sum.SentWire = uint64(out.Bytes), uint64(out.Wire)
 	return r.Send(&pb.ResyncEvent{Of: &pb.ResyncEvent_Summary{Summary: sum}})
+}
+
+func (r Resync) converge(ctx context.Context, set *trees.Set) error {
+	if err := set.Settle(ctx, r.Trees); err != nil {
+		return err
+	}
+	if err := r.Log.Barrier(ctx); err != nil {
+		return err
+	}
+	rev := r.Log.Revision()
+	for _, t := range r.Trees {
+		t.Release.Retry()
+	}
+	var failed error
+	for _, t := range r.Trees {
+		if err := t.WaitLoaded(ctx, rev); err != nil {
+			return fmt.Errorf("tree %s: %w", t.Config.Name, err)
+		}
+		if why := t.Release.Failed(); why != "" {
+			failed = errors.Join(failed, fmt.Errorf("tree %s has the files of revision %d, but %s", t.Config.Name, rev, why))
+		}
+	}
+	return failed
+}
+
+// obstacle returns the first reason why a tree will not get the newest revision, or nil.
+func (r Resync) obstacle(ctx context.Context) *pb.Obstacle {
+	for _, t := range r.Trees {
+		if o := cmp.Or(settleObstacle(ctx, r.Log, t), followObstacle(ctx, r.Log, t)); o != nil {
+			o.Why = fmt.Sprintf("tree %s: %s", t.Config.Name, o.GetWhy())
+			return o
+		}
+	}
+	return nil
 }
 
 // untilNoQuorum returns an error once there was no quorum for QuorumWithin, because the
@@ -125,35 +151,59 @@ func untilNoQuorum(ctx context.Context, log interface{ Quorum() bool }) error {
 	}
 }
 
-// progress reports how many paths are still in work, until ctx ends.
+const (
+	// stallTimeout is how long a resync goes on without any progress. Reading one very large file
+	// shows none.
+	stallTimeout = 10 * time.Minute
+	// stallReportInterval is how often it says why there is none.
+	stallReportInterval = 10 * time.Second
+)
+
+// progress reports how many paths are still in work, until ctx ends. It fails if nothing changes for
+// stallTimeout.
 func (r Resync) progress(ctx context.Context) error {
-	tick := time.NewTicker(progressEvery)
-	defer tick.Stop()
 	most := map[string]uint64{}
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	last, changed, reported := "", time.Now(), time.Now()
+	for wait.For(ctx, progressEvery) == nil {
+		state := fmt.Sprint(r.Traffic())
 		for _, t := range r.Trees {
 			st, err := t.Syncer.Status(ctx)
 			if err != nil {
 				return nil // ctx ended
 			}
-			left := uint64(st.Loop.Unsettled)
-			most[t.Config.Name] = max(most[t.Config.Name], left)
-			if most[t.Config.Name] == 0 {
+			name, left := t.Config.Name, uint64(st.Loop.Unsettled)
+			state += fmt.Sprint(left, st.Loop.Applied, st.Loop.Entries)
+			if most[name] = max(most[name], left); most[name] == 0 {
 				continue
 			}
-			err = r.Send(&pb.ResyncEvent{Of: &pb.ResyncEvent_Progress{Progress: &pb.Progress{
-				Tree: t.Config.Name, Done: most[t.Config.Name] - left, Total: most[t.Config.Name],
-			}}})
-			if err != nil {
+			progress := &pb.Progress{Tree: name, Done: most[name] - left, Total: most[name]}
+			if err := r.Send(&pb.ResyncEvent{Of: &pb.ResyncEvent_Progress{Progress: progress}}); err != nil {
+				return err
+			}
+		}
+		switch {
+		case state != last:
+			last, changed, reported = state, time.Now(), time.Now()
+		case time.Since(changed) > stallTimeout:
+			return fmt.Errorf("no progress for %s: %s", stallTimeout, r.waitsFor(ctx))
+		case time.Since(reported) > stallReportInterval:
+			reported = time.Now()
+			if err := r.Send(&pb.ResyncEvent{Of: &pb.ResyncEvent_Waiting{Waiting: r.waitsFor(ctx)}}); err != nil {
 				return err
 			}
 		}
 	}
+	return nil
+}
+
+// waitsFor says why the resync has not ended.
+func (r Resync) waitsFor(ctx context.Context) string {
+	for _, t := range r.Trees {
+		if why := unfinished(ctx, t); why != "" {
+			return fmt.Sprintf("tree %s: %s", t.Config.Name, why)
+		}
+	}
+	return "the files are being read"
 }
 
 func (r Resync) summary(ctx context.Context) (*pb.Summary, error) {
@@ -171,6 +221,9 @@ func (r Resync) summary(ctx context.Context) (*pb.Summary, error) {
 		applied = min(applied, st.Loop.Applied)
 		sum.Held += uint64(trees.HeldCount(st.Loop))
 		sum.Conflicts += uint64(conflicts)
+		if waits := t.Release.Status().Waits; waits != "" {
+			sum.Unloaded = append(sum.Unloaded, fmt.Sprintf("tree %s: %s", t.Config.Name, notLoaded(waits)))
+		}
 	}
 	sum.Applied = uint64(applied)
 	return sum, nil

@@ -6,20 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/wait"
 )
 
-// Wait waits until every live member has applied a revision, and every target
-// has it, if asked for that.
+// Wait waits until the gateway of every live member has loaded a revision, and every target has
+// it, if asked for that. It ends early if only a person can help.
 func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitResponse, error) {
 	asked := ctx
 	ctx, cancel := ctx, context.CancelFunc(func() {})
@@ -36,31 +36,34 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 	} else if err := s.knowMembers(ctx); err != nil {
 		return nil, s.explain(err)
 	}
-	res, err := s.waitAll(ctx, rev, req.GetOnly())
-	if err == nil && req.GetTargets() {
+	answers, rollout := s.waitMembers(ctx, rev, req)
+	s.addStates(asked, answers)
+	res := waitResponse(rev, answers, rollout)
+	if (len(res.GetLate()) > 0 || rollout != nil) && !s.cfg.Log.Quorum() {
+		return nil, s.noQuorum()
+	}
+	if req.GetTargets() && !res.GetEarly() {
 		s.waitTargets(ctx, rev, res)
 	}
-	if err == nil {
-		s.addTrees(asked, req.GetOnly(), res)
-	}
-	return res, err
+	return res, nil
 }
 
-// newest settles what was edited here and tells the newest revision of all. Edits in a
-// tree whose root is lost are held, and not waited for.
+// newest waits until the edits on this node are committed, and returns the newest revision of the
+// cluster. Edits in a tree whose root is lost are held, and not waited for.
 func (s *localService) newest(ctx context.Context) (manifest.Revision, error) {
 	open, _ := s.cfg.Trees.Ready(ctx, nil) // the others are waited for with the rest of this node
 	g, gctx := errgroup.WithContext(ctx)
 	for _, t := range open {
 		g.Go(func() error {
-			err := s.cfg.Trees.Settle(gctx, []*trees.Tree{t})
+			find := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
+			err := untilObstacle(gctx, find, t.Syncer.Settle)
 			if err == nil || errors.Is(err, worktree.ErrRootLost) {
 				return nil
 			}
-			if stays := t.Release.Stays(); stays != "" {
-				err = fmt.Errorf("%s: %w", stays, err)
+			if why := unfinished(ctx, t); why != "" && !isObstacle(err) {
+				err = fmt.Errorf("%s: %w", why, err)
 			}
-			return err
+			return fmt.Errorf("tree %s: %w", t.Config.Name, err)
 		})
 	}
 	if err := g.Wait(); err != nil {
@@ -94,43 +97,33 @@ var (
 	errHeld = errors.New("a tree is held")
 )
 
-// waitAll asks every live member at the same time.
-func (s *localService) waitAll(ctx context.Context, rev manifest.Revision, only []string) (*pb.WaitResponse, error) {
-	res := &pb.WaitResponse{Revision: uint64(rev)}
-	type answer struct {
-		id   cluster.NodeID
-		name string
-		err  error
-	}
-	answers := make(chan answer)
-	asked := 0
+// waitMembers waits for all members at the same time, and for the rollouts of the revision. The
+// error says why these have not ended well. A wait for some members ignores rollouts.
+func (s *localService) waitMembers(ctx context.Context, rev manifest.Revision, req *pb.WaitRequest) (answers []*memberAnswer, rollout error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var waiting sync.WaitGroup
 	for _, m := range s.cfg.Log.Members() {
-		if len(only) > 0 && !named(m, only) {
+		if len(req.GetOnly()) > 0 && !named(m, req.GetOnly()) {
 			continue
 		}
-		asked++
-		go func() { answers <- answer{m.ID, m.Name, s.waitOne(ctx, m.ID, rev)} }()
+		a := &memberAnswer{member: m}
+		answers = append(answers, a)
+		find := func(context.Context) *pb.Obstacle { return firstObstacle(s.treesOf(m.ID), rev) }
+		waiting.Go(func() {
+			a.err = untilObstacle(ctx, find, func(ctx context.Context) (err error) {
+				a.trees, err = s.waitOne(ctx, m.ID, rev)
+				return err
+			})
+		})
 	}
-	for range asked {
-		a := <-answers
-		switch {
-		case a.err == nil:
-			res.Applied = append(res.Applied, a.name)
-		case errors.Is(a.err, errHeld): // addTrees names it
-		case !errors.Is(a.err, errSilent): // it is alive, and the time is up
-			res.Late = append(res.Late, a.name)
-			res.Why = append(res.Why, s.lacks(a.id, a.name, rev)...)
-		default:
-			res.Dead = append(res.Dead, a.name) // it may have died while we waited
+	if len(req.GetOnly()) == 0 {
+		if rollout = waitRollouts(ctx, s.cfg.Log, req.GetTree(), rev); isObstacle(rollout) {
+			cancel(rollout)
 		}
 	}
-	for _, names := range [][]string{res.Applied, res.Late, res.Dead, res.Why} { // they came as they came
-		slices.Sort(names)
-	}
-	if len(res.Late) > 0 && !s.cfg.Log.Quorum() {
-		return nil, s.noQuorum()
-	}
-	return res, nil
+	waiting.Wait()
+	return answers, rollout
 }
 
 // answersWithin is how long a silent member has to answer. One that has just started
@@ -161,44 +154,23 @@ func (s *localService) awake(ctx context.Context, id cluster.NodeID, after time.
 	}
 }
 
-// addTrees adds what guards hold back on the members that answer, as far as an operator can
-// approve or restore it, and what the hooks said there.
-func (s *localService) addTrees(ctx context.Context, only []string, res *pb.WaitResponse) {
+// addStates adds what is known about the members that have not sent their state with their answer.
+func (s *localService) addStates(ctx context.Context, answers []*memberAnswer) {
+	answers = slices.DeleteFunc(slices.Clone(answers), func(a *memberAnswer) bool { return a.trees != nil || errors.Is(a.err, errSilent) })
+	if len(answers) == 0 {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	s.cfg.Trees.Refresh(ctx)
 	s.cfg.Peers.Refresh(ctx)
-	for _, m := range s.cfg.Log.Members() {
-		if len(only) > 0 && !named(m, only) || slices.Contains(res.GetDead(), m.Name) {
-			continue
-		}
-		for _, t := range s.treesOf(m.ID) {
-			if t.GetHeldWhat() != "" {
-				res.Held = append(res.Held, fmt.Sprintf("%s: tree %s: %s", m.Name, t.GetName(), t.GetHeldWhat()))
-			}
-			if t.GetFailed() != "" {
-				res.Failed = append(res.Failed, fmt.Sprintf("%s: tree %s: %s", m.Name, t.GetName(), t.GetFailed()))
-			}
-			switch {
-			case slices.Contains(res.GetApplied(), m.Name) && len(t.GetHooks()) > 0:
-				res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: m.Name, Tree: t.GetName(), Runs: t.GetHooks()})
-			case s.hooksDue(m.ID, t, res.GetRevision()):
-				res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: m.Name, Tree: t.GetName(), Due: true})
-			}
+	for _, a := range answers {
+		h, _ := s.cfg.Peers.Last(a.member.ID)
+		a.trees, a.applied, a.lacks = s.treesOf(a.member.ID), h.State.GetApplied(), h.State.GetLacks()
+		if a.member.ID == s.cfg.Self {
+			a.lacks = s.cfg.Lacking()
 		}
 	}
-	slices.Sort(res.Held)
-	slices.Sort(res.Failed)
-	slices.SortFunc(res.Hooks, func(a, b *pb.NodeHooks) int {
-		return cmp.Or(cmp.Compare(a.GetNode(), b.GetNode()), cmp.Compare(a.GetTree(), b.GetTree()))
-	})
-}
-
-// hooksDue reports whether a tree of a member has the files of a revision, and its hooks have not
-// run for them yet. What a member says about each tree is older than what it says about all.
-func (s *localService) hooksDue(id cluster.NodeID, t *pb.TreeState, rev uint64) bool {
-	h, _ := s.cfg.Peers.Last(id)
-	return max(t.GetApplied(), h.State.GetApplied()) >= rev && t.GetHooksDue() > 0 && t.GetHooksDue() <= rev
 }
 
 // treesOf returns what is known about the trees of a member.
@@ -210,28 +182,6 @@ func (s *localService) treesOf(id cluster.NodeID) []*pb.TreeState {
 	return h.State.GetTrees()
 }
 
-// lacks says what keeps a member: trees that take nothing new, hooks that still run, and content
-// that no member who answers has.
-func (s *localService) lacks(id cluster.NodeID, name string, rev manifest.Revision) (why []string) {
-	for _, t := range s.treesOf(id) {
-		if s.hooksDue(id, t, uint64(rev)) {
-			why = append(why, fmt.Sprintf("%s: tree %s: the files are there, and the hooks still run", name, t.GetName()))
-		}
-		if t.GetStays() != "" {
-			why = append(why, fmt.Sprintf("%s: tree %s: %s", name, t.GetName(), t.GetStays()))
-		}
-	}
-	names := s.cfg.Lacking() // of this node itself
-	if id != s.cfg.Self {
-		h, _ := s.cfg.Peers.Last(id)
-		names = h.State.GetLacks()
-	}
-	for _, what := range names {
-		why = append(why, fmt.Sprintf("%s lacks %s, and no member that answers has it", name, what))
-	}
-	return why
-}
-
 func named(m cluster.Member, names []string) bool {
 	for _, n := range names {
 		if n == m.Name || n == string(m.ID) {
@@ -241,45 +191,47 @@ func named(m cluster.Member, names []string) bool {
 	return false
 }
 
-// waitOne waits until a member has applied a revision. One that ends meanwhile may come
-// back, because it is just being restarted.
-func (s *localService) waitOne(ctx context.Context, id cluster.NodeID, rev manifest.Revision) error {
+// waitOne waits until the hooks of a member have a result for a revision, and returns its trees as of
+// then, if it sends them. A member that ends meanwhile may come back, because it is being restarted.
+func (s *localService) waitOne(ctx context.Context, id cluster.NodeID, rev manifest.Revision) ([]*pb.TreeState, error) {
 	if id == s.cfg.Self {
 		return s.appliedOn(ctx, id, rev)
 	}
 	heard := time.Time{}
 	for {
 		if err := s.awake(ctx, id, heard); err != nil {
-			return err
+			return nil, err
 		}
-		err := s.appliedOn(ctx, id, rev)
+		states, err := s.appliedOn(ctx, id, rev)
 		if err == nil || errors.Is(err, errHeld) || ctx.Err() != nil {
-			return err
+			return states, err
 		}
 		heard = time.Now()
 	}
 }
 
-func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, rev manifest.Revision) error {
+func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, rev manifest.Revision) ([]*pb.TreeState, error) {
 	for _, t := range s.treesOf(id) {
 		if t.GetUnfit() && t.GetHeld() > 0 {
-			return errHeld
+			return nil, errHeld
 		}
 	}
 	if id == s.cfg.Self {
-		_, err := s.cfg.WaitApplied(ctx, rev)
-		return err
+		if _, err := s.cfg.WaitApplied(ctx, rev); err != nil {
+			return nil, err
+		}
+		return s.cfg.Trees.FreshStates(ctx), nil
 	}
 	if s.cfg.Peers.Observes() || s.cfg.Peers.IsObserver(id) {
 		// No node dials an observer, and an observer may be unable to dial.
-		return s.cfg.Peers.WaitApplied(ctx, id, rev)
+		return nil, s.cfg.Peers.WaitApplied(ctx, id, rev)
 	}
 	conn, err := s.cfg.Dial.Dial(ctx, id)
 	if err != nil {
-		return fmt.Errorf("ask %s: %w", id, err)
+		return nil, fmt.Errorf("ask %s: %w", id, err)
 	}
-	_, err = pb.NewClusterClient(conn).Applied(ctx, &pb.AppliedRequest{Revision: uint64(rev)})
-	return err
+	res, err := pb.NewClusterClient(conn).Applied(ctx, &pb.AppliedRequest{Revision: uint64(rev)})
+	return res.GetTrees(), err
 }
 
 // waitTargets waits until each target is known to have a revision. A target that is down is waited

@@ -121,6 +121,15 @@ func Dial(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
+// Absent reports whether no process listens on the socket of a data directory.
+func Absent(ctx context.Context, dir string) bool {
+	c, err := dialSocket(ctx, dir)
+	if err == nil {
+		_ = c.Close() // it was only to find out
+	}
+	return errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ECONNREFUSED)
+}
+
 // answers waits for the first bytes from the other end, because the kernel accepts
 // connections for a stopped process, too. It returns false if that takes too long. Other
 // failures appear in the call itself.

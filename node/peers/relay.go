@@ -178,7 +178,7 @@ func (p *Heartbeats) forgetBelow() {
 // hasApplied reports whether a member has applied a revision, and its hooks have run for it.
 func hasApplied(s *pb.NodeState, rev manifest.Revision) bool {
 	return s.GetApplied() >= uint64(rev) && !slices.ContainsFunc(s.GetTrees(), func(t *pb.TreeState) bool {
-		return t.GetHooksDue() > 0 && t.GetHooksDue() <= uint64(rev)
+		return t.GetHooksDue() > 0 && t.GetHooksDue() <= uint64(rev) && t.GetGateway().GetWaits() == ""
 	})
 }
 

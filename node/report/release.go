@@ -37,3 +37,12 @@ func releaseFigures(t *trees.Tree, is loop.Status) (refused int, failed map[stri
 	}
 	return refused, failed
 }
+
+// gatewayRevisions returns the revisions that the gateway has loaded and was healthy with.
+func gatewayRevisions(t *trees.Tree, is loop.Status) (loaded, healthy uint64) {
+	if !t.Release.HasHooks() {
+		return uint64(is.Applied), uint64(is.Applied)
+	}
+	s := t.Release.Status()
+	return s.Loaded, s.Healthy
+}

@@ -1,7 +1,6 @@
 package trees
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/gatesync/gatesync/node/release"
@@ -16,10 +15,7 @@ const linesTold = 5
 func gatewayState(disk loop.Placement) *pb.GatewayState {
 	rev := uint64(disk.Revision)
 	state := &pb.GatewayState{Placed: rev, Loaded: rev, Healthy: rev, Held: uint64(disk.Held)}
-	if disk.BlockedAt > 0 {
-		why := fmt.Sprintf("%q cannot be placed: %s", disk.Blocked.Path, disk.Blocked.Why)
-		state.Obstacle = &pb.Obstacle{Revision: uint64(disk.BlockedAt), Why: why, Retried: true}
-	}
+	state.Obstacle = DiskObstacle(disk)
 	return state
 }
 
@@ -38,8 +34,8 @@ func addRelease(state *pb.TreeState, gate *release.Gate) {
 	if gate.HasHooks() {
 		g.Placed, g.Loaded, g.Healthy, g.Waits = status.Placed, status.Loaded, status.Healthy, status.Waits
 	}
-	if rev, why := gate.Obstacle(); rev > 0 && g.GetObstacle() == nil {
-		g.Obstacle = &pb.Obstacle{Revision: uint64(rev), Why: why}
+	if g.GetObstacle() == nil {
+		g.Obstacle = GateObstacle(gate)
 	}
 }
 

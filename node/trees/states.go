@@ -77,6 +77,12 @@ func (s *Set) States() []*pb.TreeState {
 	return out
 }
 
+// FreshStates is States after a Refresh.
+func (s *Set) FreshStates(ctx context.Context) []*pb.TreeState {
+	s.Refresh(ctx)
+	return s.States()
+}
+
 // Observe keeps States current until ctx ends.
 func (s *Set) Observe(ctx context.Context) error {
 	tick := time.NewTicker(statesEvery)

@@ -30,8 +30,10 @@ type Placement struct {
 	Missing int
 	// Blocked is a path whose committed change cannot be placed, and BlockedAt is the revision
 	// of that change. BlockedAt is 0 if there is none. Missing content does not count.
-	Blocked   Trouble
-	BlockedAt manifest.Revision
+	// BlockedBusy is true if the path is busy, and false if writing it fails.
+	Blocked     Trouble
+	BlockedBusy bool
+	BlockedAt   manifest.Revision
 }
 
 // Placement returns which files the disk has now.
@@ -50,7 +52,7 @@ func (l *Loop) Placement() Placement {
 			if w.counted.inUse || w.trouble.fails > 0 && w.news.pending > 0 {
 				p.Blocked, p.BlockedAt = Trouble{path, w.trouble.failing}, w.news.pending
 				if w.counted.inUse {
-					p.Blocked.Why = w.trouble.why
+					p.Blocked.Why, p.BlockedBusy = w.trouble.why, true
 				}
 				return p
 			}

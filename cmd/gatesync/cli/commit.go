@@ -227,7 +227,7 @@ func (e edit) done(ctx context.Context, rev manifest.Revision, changes []manifes
 // wait waits until the nodes have a revision, and reports them. made is the revision that the edit
 // has made, or 0.
 func (e edit) wait(ctx context.Context, made, rev manifest.Revision, changes []manifest.Committed) error {
-	at, err := e.how.follow(ctx, e.daemon, rev, e.tree)
+	at, err := e.how.follow(ctx, e.app, e.daemon, rev, e.tree)
 	if err != nil {
 		return err
 	}

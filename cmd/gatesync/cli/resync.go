@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ func (a *app) resyncCmd() *cobra.Command {
 	var dryRun bool
 	var from string
 	var trees []string
+	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "resync",
 		Short: "Bring this node's trees and the cluster together, once",
@@ -24,6 +26,13 @@ func (a *app) resyncCmd() *cobra.Command {
 and write what other nodes have committed. A running daemon always does this by
 itself, and the command only makes it do so now. Without a daemon, the command
 does it with any member that it can reach, and ends when it is complete.
+
+The hooks of the trees run, too. Exit code 0 means that the gateway has loaded
+the newest files.
+
+The command ends with exit code 1 and the reason if a hook fails, if waiting
+cannot help (the check refuses a change, the tree is on hold, a file cannot be
+written), or if it makes no progress for ten minutes.
 
 Exits 3 when --dry-run finds differences, 4 when guards hold something back, 5
 without a quorum.`,
@@ -34,10 +43,22 @@ without a quorum.`,
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list what differs")
 	addressVar(cmd.Flags(), &from, "from", "HOST[:PORT] of a member to ask first (without a daemon)")
 	cmd.Flags().StringArrayVar(&trees, "tree", nil, "only this tree (repeatable)")
+	durationVar(cmd.Flags(), &timeout, "timeout", "how long the whole command may take; 0 is without a limit")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if timeout < 0 {
+			return usage(cmd, fmt.Errorf("--timeout %s: it must not be less than zero; 0 is without a limit", timeout))
+		}
+		ctx, cancel := context.WithCancel(cmd.Context())
+		defer cancel()
+		if timeout > 0 {
+			defer time.AfterFunc(timeout, cancel).Stop()
+		}
 		r := &resyncReport{app: a, dryRun: dryRun, bar: a.newProgress("resync")}
-		err := a.resync(cmd.Context(), &pb.ResyncRequest{DryRun: dryRun, Trees: trees}, from, r.take)
+		err := a.resync(ctx, &pb.ResyncRequest{DryRun: dryRun, Trees: trees}, from, r.take)
 		r.bar.end()
+		if err != nil && ctx.Err() != nil && cmd.Context().Err() == nil {
+			return fmt.Errorf("the resync has not ended within %s%s; run it again to continue", timeout, because(r.waiting))
+		}
 		if err != nil {
 			return err
 		}
@@ -82,6 +103,7 @@ type resyncReport struct {
 	bar     *progress
 	diffs   []jsonDifference
 	summary *pb.Summary
+	waiting string // the last reason that the resync gave for a lack of progress
 }
 
 // jsonResync is the JSON of a resync.
@@ -122,6 +144,10 @@ func (r *resyncReport) take(ev *pb.ResyncEvent) error {
 		r.bar.show(ev.GetProgress())
 	case ev.GetSummary() != nil:
 		r.summary = ev.GetSummary()
+	case ev.GetWaiting() != "":
+		if r.waiting = ev.GetWaiting(); !r.app.json {
+			fmt.Fprintln(r.app.Stderr, "still waiting:", r.waiting)
+		}
 	}
 	return nil
 }
@@ -151,6 +177,9 @@ func (r *resyncReport) finish() error {
 		}
 	} else {
 		fmt.Fprintln(r.app.Stdout, r.words())
+		for _, why := range s.GetUnloaded() {
+			fmt.Fprintln(r.app.Stderr, why)
+		}
 	}
 	switch {
 	case len(r.diffs) > 0:

@@ -19,6 +19,8 @@ import (
 type spread struct {
 	nodes     []nodeState
 	why, held []string // nodes are late; guards hold changes
+	early     bool     // the wait has ended because waiting cannot help
+	rollout   string   // why the rollout has not ended well
 }
 
 // nodeState is whether a node has a revision.
@@ -34,23 +36,24 @@ type nodeState struct {
 var stateTexts = map[string]string{
 	"applied": "has it",
 	"late":    "does not have it yet",
-	"held":    "does not have it: a guard holds the tree there",
+	"held":    "does not run it, because a guard holds a change there",
 	"away":    "does not answer, and gets it when it returns",
 }
 
 // follow waits until the nodes have a revision.
-func (o committing) follow(ctx context.Context, c past, rev manifest.Revision, tree string) (spread, error) {
+func (o committing) follow(ctx context.Context, a *app, c past, rev manifest.Revision, tree string) (spread, error) {
 	if o.until == "none" {
 		return spread{}, nil
 	}
 	for end := time.Now().Add(o.timeout); ; {
-		res, err := c.Wait(ctx, &pb.WaitRequest{Revision: uint64(rev), TimeoutNs: int64(max(time.Until(end), time.Millisecond))})
+		req := &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(max(time.Until(end), time.Millisecond))}
+		res, err := a.waitAloud(ctx, c, req)
 		if err != nil {
 			return spread{}, fmt.Errorf("revision %d is committed, but which nodes have it is not known: %w", rev, err)
 		}
-		if o.until != "all" || len(res.GetDead()) == 0 || time.Until(end) < time.Second {
+		if o.until != "all" || len(res.GetDead()) == 0 || res.GetEarly() || time.Until(end) < time.Second {
 			s, err := askStatus(ctx, c)
-			return spread{nodeStates(s, res, tree), res.GetWhy(), res.GetHeld()}, err
+			return spread{nodeStates(s, res, tree), res.GetWhy(), res.GetHeld(), res.GetEarly(), res.GetRollout()}, err
 		}
 		if err := wait.For(ctx, time.Second); err != nil { // they may return
 			return spread{}, err
@@ -155,6 +158,10 @@ func (o committing) reached(s spread, rev manifest.Revision) error {
 		missing = append(missing, s.in("away")...)
 	}
 	switch {
+	case len(missing) > 0 && s.early:
+		return fmt.Errorf("revision %d is committed, but %s cannot take it", rev, strings.Join(s.in("late"), ", "))
+	case len(missing) == 0 && s.rollout != "":
+		return fmt.Errorf("revision %d is committed, but %s", rev, s.rollout)
 	case len(missing) > 0:
 		return fmt.Errorf("revision %d is committed, but %s did not have it within %s", rev, strings.Join(missing, ", "), o.timeout)
 	case len(s.in("held")) > 0:

@@ -2,13 +2,21 @@ package cli
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
+	gproto "google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 func (a *app) waitCmd() *cobra.Command {
@@ -17,14 +25,18 @@ func (a *app) waitCmd() *cobra.Command {
 	timeout := 30 * time.Second
 	cmd := &cobra.Command{
 		Use:   "wait",
-		Short: "Wait until every live member has applied a revision",
-		Long: `Wait until every live member has applied a revision. By default this is the
-newest one, after the edits on this node have been committed. Members that do
-not answer within five seconds are named and not waited for. This is for
-pipelines: edit, wait, test.
+		Short: "Wait until the gateway of every live member runs a revision",
+		Long: `Wait until the gateway of every live member runs a revision. By default this is
+the newest one, after the edits on this node have been committed. This is for
+pipelines: edit, wait, test. Members that do not answer within five seconds are
+named and not waited for.
 
-Where a tree has hooks, the command also waits until they have run. A hook that has
-failed makes it fail.
+Where a tree has hooks, the command waits until apply and health have succeeded.
+If the revision is rolled out step by step, it waits for the end of the rollout.
+
+The command ends early if waiting cannot help: a hook has failed, a check refuses
+the revision, a tree is on hold, a file cannot be written, or the rollout is
+paused or taken back.
 
 Changes that guards hold back on any live member are named, too: they are not on
 the other nodes.
@@ -32,8 +44,8 @@ the other nodes.
 With --targets the command also waits for all targets (see ` + "`gatesync targets`" + `),
 including those that are off.
 
-The exit code is 1 when the time is up, 4 when something is held, and 5 when
-there is no quorum.`,
+The exit code is 1 when a gateway does not run the revision, 4 when something is
+held, and 5 when there is no quorum.`,
 		Example: `  gatesync wait --data-dir /var/lib/gatesync
   gatesync wait --data-dir /var/lib/gatesync --revision 1234 --timeout 2m
   gatesync wait --data-dir /var/lib/gatesync --targets`,
@@ -46,35 +58,92 @@ there is no quorum.`,
 		if timeout < 0 {
 			return usage(cmd, fmt.Errorf("--timeout %s: it must not be less than zero; 0 waits without a limit", timeout))
 		}
+		a.awaitSocket(cmd.Context(), timeout)
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.Wait(cmd.Context(), &pb.WaitRequest{Revision: revision, TimeoutNs: int64(cmp.Or(timeout, saySoEvery)), Targets: targets})
-			for err == nil && timeout == 0 && len(late(res)) > 0 { // waits without a limit, and says so
-				fmt.Fprintf(a.Stderr, "still waiting for %s: %s\n", strings.Join(late(res), ", "), whyLate(res))
-				res, err = c.Wait(cmd.Context(), &pb.WaitRequest{Revision: res.GetRevision(), TimeoutNs: int64(saySoEvery), Targets: targets})
-			}
+			res, err := a.waitAloud(cmd.Context(), c, &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets})
 			if err != nil {
 				return err
 			}
 			if err := a.showWait(res); err != nil {
 				return err
 			}
-			if late := late(res); len(late) > 0 {
-				return fmt.Errorf("revision %d was not applied within %s by %s: %s", res.GetRevision(), timeout, strings.Join(late, ", "), whyLate(res))
-			}
-			if failed := res.GetFailed(); len(failed) > 0 {
-				return fmt.Errorf("the files are there, but a hook has failed:\n  %s", strings.Join(failed, "\n  "))
-			}
-			if len(res.GetHeld()) > 0 {
-				return silent(errHeld)
-			}
-			return nil
+			return waitError(res, timeout)
 		})
 	}
 	return a.jsonFlag(cmd)
 }
 
-// saySoEvery is the interval at which a wait without a limit says what it waits for.
-const saySoEvery = 30 * time.Second
+// waitError returns nil if the gateways run the revision, and nothing is held.
+func waitError(res *pb.WaitResponse, timeout time.Duration) error {
+	switch names := strings.Join(late(res), ", "); {
+	case names != "" && res.GetEarly():
+		return fmt.Errorf("revision %d cannot be applied by %s: %s", res.GetRevision(), names, whyLate(res))
+	case names != "":
+		return fmt.Errorf("revision %d was not applied within %s by %s: %s", res.GetRevision(), timeout, names, whyLate(res))
+	case res.GetRollout() != "":
+		return errors.New(res.GetRollout())
+	case len(res.GetFailed()) > 0:
+		return fmt.Errorf("the files are there, but a hook has failed:\n  %s", strings.Join(res.GetFailed(), "\n  "))
+	case len(res.GetHeld()) > 0:
+		return silent(errHeld)
+	}
+	return nil
+}
+
+const (
+	// daemonStartTimeout is how long a daemon that was started with the command has to lock its
+	// data directory. daemonOpenTimeout bounds the rest of its start in a wait without a limit.
+	daemonStartTimeout = 2 * time.Second
+	daemonOpenTimeout  = 5 * time.Minute
+	// waitReportInterval is how often a waiting command says what it waits for.
+	waitReportInterval = 10 * time.Second
+)
+
+// awaitSocket gives a daemon that is just starting time to open its socket.
+func (a *app) awaitSocket(ctx context.Context, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(timeout, daemonOpenTimeout))
+	defer cancel()
+	for begun := time.Now(); config.Missing(a.dataDir) == nil && local.Absent(ctx, a.dataDir); {
+		gone := time.Since(begun) > daemonStartTimeout && datadir.Dir(a.dataDir).LockHolder() == 0
+		if gone || wait.For(ctx, 20*time.Millisecond) != nil {
+			return
+		}
+	}
+}
+
+// waitAloud calls Wait, and says from time to time what it is waiting for.
+func (a *app) waitAloud(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) (*pb.WaitResponse, error) {
+	reporting, stop := context.WithCancel(ctx)
+	var reporter sync.WaitGroup
+	defer reporter.Wait()
+	defer stop()
+	reporter.Go(func() {
+		for !a.json && wait.For(reporting, waitReportInterval) == nil {
+			if what := awaited(reporting, c, req); reporting.Err() == nil {
+				fmt.Fprintln(a.Stderr, "still waiting for", what)
+			}
+		}
+	})
+	return c.Wait(ctx, req)
+}
+
+// awaited says what a call of Wait is waiting for at the moment.
+func awaited(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) string {
+	now := gproto.CloneOf(req)
+	now.TimeoutNs = int64(time.Second)
+	if s, err := askStatus(ctx, c); err == nil && now.GetRevision() == 0 {
+		now.Revision = s.Revision
+	}
+	switch res, err := c.Wait(ctx, now); {
+	case err != nil:
+		return "the cluster: " + err.Error()
+	case len(late(res)) > 0:
+		return strings.Join(late(res), ", ") + ": " + whyLate(res)
+	case res.GetRollout() != "":
+		return "the rollout: `gatesync rollout status` shows how far it is"
+	}
+	return "the edits on this node to be committed"
+}
 
 // late names the members and targets that do not have the revision yet.
 func late(res *pb.WaitResponse) []string {
@@ -111,7 +180,9 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 	if len(res.GetApplied()) > 0 {
 		by = strings.Join(res.GetApplied(), ", ")
 	}
-	fmt.Fprintf(a.Stdout, "revision %s is applied by %s\n", count(res.GetRevision()), by)
+	if res.GetRollout() == "" {
+		fmt.Fprintf(a.Stdout, "revision %s is applied by %s\n", count(res.GetRevision()), by)
+	}
 	if at := res.GetTargets(); len(at) > 0 {
 		fmt.Fprintf(a.Stdout, "and by the targets %s\n", strings.Join(at, ", "))
 	}

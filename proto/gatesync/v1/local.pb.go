@@ -788,6 +788,7 @@ type ResyncEvent struct {
 	//	*ResyncEvent_Difference
 	//	*ResyncEvent_Progress
 	//	*ResyncEvent_Summary
+	//	*ResyncEvent_Waiting
 	Of            isResyncEvent_Of `protobuf_oneof:"of"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -857,6 +858,15 @@ func (x *ResyncEvent) GetSummary() *Summary {
 	return nil
 }
 
+func (x *ResyncEvent) GetWaiting() string {
+	if x != nil {
+		if x, ok := x.Of.(*ResyncEvent_Waiting); ok {
+			return x.Waiting
+		}
+	}
+	return ""
+}
+
 type isResyncEvent_Of interface {
 	isResyncEvent_Of()
 }
@@ -873,11 +883,17 @@ type ResyncEvent_Summary struct {
 	Summary *Summary `protobuf:"bytes,3,opt,name=summary,proto3,oneof"`
 }
 
+type ResyncEvent_Waiting struct {
+	Waiting string `protobuf:"bytes,4,opt,name=waiting,proto3,oneof"` // why it has not ended yet, for people
+}
+
 func (*ResyncEvent_Difference) isResyncEvent_Of() {}
 
 func (*ResyncEvent_Progress) isResyncEvent_Of() {}
 
 func (*ResyncEvent_Summary) isResyncEvent_Of() {}
+
+func (*ResyncEvent_Waiting) isResyncEvent_Of() {}
 
 // Difference is a path on which the disk and the committed manifest differ.
 type Difference struct {
@@ -1051,10 +1067,11 @@ type Summary struct {
 	Differences uint64                 `protobuf:"varint,7,opt,name=differences,proto3" json:"differences,omitempty"`
 	Past        bool                   `protobuf:"varint,8,opt,name=past,proto3" json:"past,omitempty"` // there is no quorum, so revision is only the newest that this node knows
 	// Content that was transferred meanwhile, and the bytes that this took on the wire.
-	ReceivedContent uint64 `protobuf:"varint,9,opt,name=received_content,json=receivedContent,proto3" json:"received_content,omitempty"`
-	ReceivedWire    uint64 `protobuf:"varint,10,opt,name=received_wire,json=receivedWire,proto3" json:"received_wire,omitempty"`
-	SentContent     uint64 `protobuf:"varint,11,opt,name=sent_content,json=sentContent,proto3" json:"sent_content,omitempty"`
-	SentWire        uint64 `protobuf:"varint,12,opt,name=sent_wire,json=sentWire,proto3" json:"sent_wire,omitempty"`
+	ReceivedContent uint64   `protobuf:"varint,9,opt,name=received_content,json=receivedContent,proto3" json:"received_content,omitempty"`
+	ReceivedWire    uint64   `protobuf:"varint,10,opt,name=received_wire,json=receivedWire,proto3" json:"received_wire,omitempty"`
+	SentContent     uint64   `protobuf:"varint,11,opt,name=sent_content,json=sentContent,proto3" json:"sent_content,omitempty"`
+	SentWire        uint64   `protobuf:"varint,12,opt,name=sent_wire,json=sentWire,proto3" json:"sent_wire,omitempty"`
+	Unloaded        []string `protobuf:"bytes,13,rep,name=unloaded,proto3" json:"unloaded,omitempty"` // why gateways have not loaded the files, for people
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1171,6 +1188,13 @@ func (x *Summary) GetSentWire() uint64 {
 		return x.SentWire
 	}
 	return 0
+}
+
+func (x *Summary) GetUnloaded() []string {
+	if x != nil {
+		return x.Unloaded
+	}
+	return nil
 }
 
 type VerifyRequest struct {
@@ -4197,13 +4221,14 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x13RevokeTokenResponse\">\n" +
 	"\rResyncRequest\x12\x17\n" +
 	"\adry_run\x18\x01 \x01(\bR\x06dryRun\x12\x14\n" +
-	"\x05trees\x18\x02 \x03(\tR\x05trees\"\xb5\x01\n" +
+	"\x05trees\x18\x02 \x03(\tR\x05trees\"\xd1\x01\n" +
 	"\vResyncEvent\x129\n" +
 	"\n" +
 	"difference\x18\x01 \x01(\v2\x17.gatesync.v1.DifferenceH\x00R\n" +
 	"difference\x123\n" +
 	"\bprogress\x18\x02 \x01(\v2\x15.gatesync.v1.ProgressH\x00R\bprogress\x120\n" +
-	"\asummary\x18\x03 \x01(\v2\x14.gatesync.v1.SummaryH\x00R\asummaryB\x04\n" +
+	"\asummary\x18\x03 \x01(\v2\x14.gatesync.v1.SummaryH\x00R\asummary\x12\x1a\n" +
+	"\awaiting\x18\x04 \x01(\tH\x00R\awaitingB\x04\n" +
 	"\x02of\"\x84\x01\n" +
 	"\n" +
 	"Difference\x12\x12\n" +
@@ -4220,7 +4245,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\n" +
 	"bytes_done\x18\x04 \x01(\x04R\tbytesDone\x12\x1f\n" +
 	"\vbytes_total\x18\x05 \x01(\x04R\n" +
-	"bytesTotal\"\xe9\x02\n" +
+	"bytesTotal\"\x85\x03\n" +
 	"\aSummary\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1a\n" +
@@ -4234,7 +4259,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\rreceived_wire\x18\n" +
 	" \x01(\x04R\freceivedWire\x12!\n" +
 	"\fsent_content\x18\v \x01(\x04R\vsentContent\x12\x1b\n" +
-	"\tsent_wire\x18\f \x01(\x04R\bsentWire\"%\n" +
+	"\tsent_wire\x18\f \x01(\x04R\bsentWire\x12\x1a\n" +
+	"\bunloaded\x18\r \x03(\tR\bunloaded\"%\n" +
 	"\rVerifyRequest\x12\x14\n" +
 	"\x05trees\x18\x01 \x03(\tR\x05trees\"\xab\x01\n" +
 	"\vVerifyEvent\x12/\n" +
@@ -4647,6 +4673,7 @@ func file_gatesync_v1_local_proto_init() {
 		(*ResyncEvent_Difference)(nil),
 		(*ResyncEvent_Progress)(nil),
 		(*ResyncEvent_Summary)(nil),
+		(*ResyncEvent_Waiting)(nil),
 	}
 	file_gatesync_v1_local_proto_msgTypes[18].OneofWrappers = []any{
 		(*VerifyEvent_Drift)(nil),

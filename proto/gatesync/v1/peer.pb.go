@@ -911,9 +911,9 @@ func (x *GatewayState) GetObstacle() *Obstacle {
 // Obstacle is a reason why a tree does not reach a revision by itself.
 type Obstacle struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // the first one that it does not reach
-	Why           string                 `protobuf:"bytes,2,opt,name=why,proto3" json:"why,omitempty"`            // for people
-	Retried       bool                   `protobuf:"varint,3,opt,name=retried,proto3" json:"retried,omitempty"`   // the node tries again every few seconds, so the obstacle may be gone already
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                       // the first one that it does not reach
+	Why           string                 `protobuf:"bytes,2,opt,name=why,proto3" json:"why,omitempty"`                                  // for people
+	PatienceNs    int64                  `protobuf:"varint,3,opt,name=patience_ns,json=patienceNs,proto3" json:"patience_ns,omitempty"` // how long a command should wait for it to go away
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -962,11 +962,11 @@ func (x *Obstacle) GetWhy() string {
 	return ""
 }
 
-func (x *Obstacle) GetRetried() bool {
+func (x *Obstacle) GetPatienceNs() int64 {
 	if x != nil {
-		return x.Retried
+		return x.PatienceNs
 	}
-	return false
+	return 0
 }
 
 // HookRun is how a program of the settings ended.
@@ -3092,11 +3092,12 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\ahealthy\x18\x03 \x01(\x04R\ahealthy\x12\x14\n" +
 	"\x05waits\x18\x04 \x01(\tR\x05waits\x12\x12\n" +
 	"\x04held\x18\x05 \x01(\x04R\x04held\x121\n" +
-	"\bobstacle\x18\x06 \x01(\v2\x15.gatesync.v1.ObstacleR\bobstacle\"R\n" +
+	"\bobstacle\x18\x06 \x01(\v2\x15.gatesync.v1.ObstacleR\bobstacle\"Y\n" +
 	"\bObstacle\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x10\n" +
-	"\x03why\x18\x02 \x01(\tR\x03why\x12\x18\n" +
-	"\aretried\x18\x03 \x01(\bR\aretried\"\x8d\x01\n" +
+	"\x03why\x18\x02 \x01(\tR\x03why\x12\x1f\n" +
+	"\vpatience_ns\x18\x03 \x01(\x03R\n" +
+	"patienceNs\"\x8d\x01\n" +
 	"\aHookRun\x12\x12\n" +
 	"\x04hook\x18\x01 \x01(\tR\x04hook\x12\x0e\n" +
 	"\x02ok\x18\x02 \x01(\bR\x02ok\x12\x1a\n" +

@@ -1,0 +1,149 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// This file ends waits that cannot succeed.
+
+const (
+	// obstacleInterval is how often a waiting command looks for an obstacle.
+	obstacleInterval = 250 * time.Millisecond
+	// pausePatience is how long a rollout must be paused. This node may not know yet that it goes on.
+	pausePatience = 2 * time.Second
+	// retryPatience is how long proposals or fetches must fail although there is a quorum.
+	retryPatience = 20 * time.Second
+)
+
+// obstacleError says why waiting cannot help.
+type obstacleError struct{ why string }
+
+func (e *obstacleError) Error() string { return e.why }
+
+func isObstacle(err error) bool {
+	var o *obstacleError
+	return errors.As(err, &o)
+}
+
+// untilObstacle runs fn. If find reports an obstacle for longer than its patience, it cancels fn and
+// returns an *obstacleError.
+func untilObstacle(ctx context.Context, find func(context.Context) *pb.Obstacle, fn func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() {
+		var since time.Time
+		for wait.For(ctx, obstacleInterval) == nil {
+			switch o := find(ctx); {
+			case o == nil:
+				since = time.Time{}
+			case since.IsZero():
+				since = time.Now()
+			case time.Since(since) >= time.Duration(o.GetPatienceNs()):
+				cancel(&obstacleError{o.GetWhy()})
+			}
+		}
+	})
+	err := fn(ctx)
+	if cause := context.Cause(ctx); err != nil && !errors.Is(err, errSilent) && isObstacle(cause) {
+		return cause
+	}
+	return err
+}
+
+// firstObstacle returns what keeps one of a member's trees from a revision, or nil.
+func firstObstacle(states []*pb.TreeState, rev manifest.Revision) *pb.Obstacle {
+	for _, t := range states {
+		if o := t.GetGateway().GetObstacle(); o != nil && o.GetRevision() <= uint64(rev) {
+			return o
+		}
+	}
+	return nil
+}
+
+// settleObstacle returns what keeps a tree of this node from finishing its present work, or nil.
+func settleObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstacle {
+	disk, err := t.Syncer.Placement(ctx)
+	if err != nil {
+		return nil
+	}
+	st, err := t.Syncer.Status(ctx)
+	if err != nil {
+		return nil
+	}
+	gate, unsent := trees.GateObstacle(t.Release), st.Loop.Unsent > 0
+	view, _ := log.View(t.Config.Name)
+	switch {
+	case disk.BlockedAt > 0:
+		return trees.DiskObstacle(disk)
+	case gate != nil && (!disk.Known && st.Loop.Scanned || unsent && t.Release.Status().Hold != nil):
+		return gate
+	case view.Rollout != nil && t.Release.Stays() != "":
+		if disk.Changing {
+			return pauseObstacle(view.Rollout)
+		}
+	case unsent && log.Quorum():
+		return &pb.Obstacle{Why: unsentText(st.Loop.UnsentWhy), PatienceNs: int64(retryPatience)}
+	}
+	return nil
+}
+
+// followObstacle returns what keeps a tree of this node from the newest revision, or nil.
+func followObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstacle {
+	if o := trees.GateObstacle(t.Release); o != nil && o.GetRevision() <= uint64(log.Revision()) {
+		return o
+	}
+	if view, _ := log.View(t.Config.Name); view.Rollout != nil && t.Release.Stays() != "" {
+		return pauseObstacle(view.Rollout)
+	}
+	if st, err := t.Syncer.Status(ctx); err == nil && len(st.Loop.Failing) > 0 && log.Quorum() {
+		return &pb.Obstacle{Why: failingText(st.Loop.Failing[0].Path, st.Loop.Failing[0].Why), PatienceNs: int64(retryPatience)}
+	}
+	return nil
+}
+
+// pauseObstacle returns nil unless a rollout is paused.
+func pauseObstacle(r *manifest.Rollout) *pb.Obstacle {
+	if r.State != manifest.RolloutPaused {
+		return nil
+	}
+	why := fmt.Sprintf("the rollout of revision %d is paused (%s): see `gatesync rollout status`", r.Newest, r.Why)
+	return &pb.Obstacle{Why: why, PatienceNs: int64(pausePatience)}
+}
+
+// unfinished says why a tree of this node is still at work, or returns "". It also answers if ctx has
+// just ended.
+func unfinished(ctx context.Context, t *trees.Tree) string {
+	if stays := t.Release.Stays(); stays != "" {
+		return stays
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), obstacleInterval)
+	defer cancel()
+	switch st, _ := t.Syncer.StatusOrLast(ctx); {
+	case len(st.Loop.Failing) > 0:
+		return failingText(st.Loop.Failing[0].Path, st.Loop.Failing[0].Why)
+	case st.Loop.Unsent > 0:
+		return unsentText(st.Loop.UnsentWhy)
+	case t.Release.Status().Busy:
+		return hooksRun
+	case len(st.Loop.Busy) > 0:
+		return fmt.Sprintf("%q is busy: %s", st.Loop.Busy[0].Path, st.Loop.Busy[0].Why)
+	}
+	return ""
+}
+
+func unsentText(why string) string { return "the edits on this node cannot be committed: " + why }
+
+func failingText(p manifest.Path, why string) string {
+	return fmt.Sprintf("%q cannot be placed: %s", p, why)
+}

@@ -1,0 +1,114 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// memberAnswer is how the wait for one member has ended.
+type memberAnswer struct {
+	member cluster.Member
+	err    error // nil: its hooks have a result for the revision, or apply cannot run
+	trees  []*pb.TreeState
+	// These come from its last hello, if it has not answered.
+	applied uint64
+	lacks   []string // content that no live member has
+}
+
+const hooksRun = "the files are there, and the hooks still run"
+
+func notLoaded(waits string) string { return "the gateway was not reloaded, because " + waits }
+
+// waitResponse sums up the answers of the members. rollout says why a rollout has not ended well.
+func waitResponse(rev manifest.Revision, answers []*memberAnswer, rollout error) *pb.WaitResponse {
+	res := &pb.WaitResponse{Revision: uint64(rev)}
+	for _, a := range answers {
+		a.addTo(res)
+	}
+	if rollout != nil {
+		res.Rollout, res.Early = rollout.Error(), res.GetEarly() || isObstacle(rollout)
+		res.Why = append(res.Why, rollout.Error())
+	}
+	for _, texts := range [][]string{res.Applied, res.Late, res.Dead, res.Why, res.Held, res.Failed} {
+		slices.Sort(texts)
+	}
+	slices.SortFunc(res.Hooks, func(a, b *pb.NodeHooks) int {
+		return cmp.Or(cmp.Compare(a.GetNode(), b.GetNode()), cmp.Compare(a.GetTree(), b.GetTree()))
+	})
+	return res
+}
+
+func (a *memberAnswer) addTo(res *pb.WaitResponse) {
+	name, rev := a.member.Name, res.GetRevision()
+	if errors.Is(a.err, errSilent) {
+		res.Dead = append(res.Dead, name)
+		return
+	}
+	held := errors.Is(a.err, errHeld)
+	late := a.err != nil && !held
+	for _, t := range a.trees {
+		add := func(to *[]string, text string) {
+			if text != "" {
+				*to = append(*to, fmt.Sprintf("%s: tree %s: %s", name, t.GetName(), text))
+			}
+		}
+		why := heldBack(t, rev)
+		held = held || why != ""
+		add(&res.Held, why)
+		add(&res.Held, t.GetHeldWhat())
+		add(&res.Failed, t.GetFailed())
+		due := why == "" && a.hooksDue(t, rev)
+		if late {
+			add(&res.Why, whyLate(t, rev, due))
+		}
+		switch {
+		case a.err == nil && why == "" && len(t.GetHooks()) > 0:
+			res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: name, Tree: t.GetName(), Runs: t.GetHooks()})
+		case late && due:
+			res.Hooks = append(res.Hooks, &pb.NodeHooks{Node: name, Tree: t.GetName(), Due: true})
+		}
+	}
+	switch {
+	case late:
+		res.Late, res.Early = append(res.Late, name), res.GetEarly() || isObstacle(a.err)
+		for _, what := range a.lacks {
+			res.Why = append(res.Why, fmt.Sprintf("%s lacks %s, and no member that answers has it", name, what))
+		}
+	case !held:
+		res.Applied = append(res.Applied, name)
+	}
+}
+
+// heldBack says how a guard keeps a revision from the gateway of a tree. It returns "" if none does.
+func heldBack(t *pb.TreeState, rev uint64) string {
+	switch g := t.GetGateway(); {
+	case g.GetHeld() >= rev && rev > 0:
+		return fmt.Sprintf("a change of revision %d was not placed, because its path is held", g.GetHeld())
+	case g.GetWaits() != "" && g.GetLoaded() < rev:
+		return notLoaded(g.GetWaits())
+	}
+	return ""
+}
+
+// hooksDue reports whether a tree has the files of a revision, and its hooks have no result for them
+// yet. What a member says about each tree is older than what it says about all.
+func (a *memberAnswer) hooksDue(t *pb.TreeState, rev uint64) bool {
+	return max(t.GetApplied(), a.applied) >= rev && t.GetHooksDue() > 0 && t.GetHooksDue() <= rev
+}
+
+// whyLate says why a tree does not have a revision. It returns "" if no reason is known.
+func whyLate(t *pb.TreeState, rev uint64, hooksDue bool) string {
+	if o := firstObstacle([]*pb.TreeState{t}, manifest.Revision(rev)); o != nil {
+		return o.GetWhy()
+	}
+	if hooksDue {
+		return hooksRun
+	}
+	return t.GetStays()
+}

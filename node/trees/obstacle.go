@@ -1,0 +1,43 @@
+package trees
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/gatesync/gatesync/node/release"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// How long a command waits for an obstacle to go away.
+const (
+	// decisionPatience is for what lasts until a person acts. What a node has heard of another one
+	// can be two seconds old.
+	decisionPatience = 3 * time.Second
+	// writePatience is for a write that fails. The node tries it again every five seconds.
+	writePatience = 8 * time.Second
+	// writerPatience is for a file that a program keeps open.
+	writerPatience = time.Minute
+)
+
+// DiskObstacle returns what keeps a committed change from the disk, or nil.
+func DiskObstacle(disk loop.Placement) *pb.Obstacle {
+	if disk.BlockedAt == 0 {
+		return nil
+	}
+	patience := writePatience
+	if disk.BlockedBusy {
+		patience = writerPatience
+	}
+	why := fmt.Sprintf("%q cannot be placed: %s", disk.Blocked.Path, disk.Blocked.Why)
+	return &pb.Obstacle{Revision: uint64(disk.BlockedAt), Why: why, PatienceNs: int64(patience)}
+}
+
+// GateObstacle returns the hold or the refusal of the check that keeps a tree at its revision, or nil.
+func GateObstacle(gate *release.Gate) *pb.Obstacle {
+	rev, why := gate.Obstacle()
+	if rev == 0 {
+		return nil
+	}
+	return &pb.Obstacle{Revision: uint64(rev), Why: why, PatienceNs: int64(decisionPatience)}
+}
