@@ -22,7 +22,8 @@ func TestRevertKeepsLaterWork(t *testing.T) {
 	write(t, release, "api/old.xml", "2\n")
 	write(t, release, "new/a.xml", "a\n")
 	published := n.ask("publish", "--from", release, ".")
-	undo := regexp.MustCompile(`to undo it: gatesync revert (\d+) --data-dir ` + regexp.QuoteMeta(n.data)).FindStringSubmatch(published.stderr)
+	printed := regexp.MustCompile(`to undo it: gatesync revert (\d+) --data-dir ` + regexp.QuoteMeta(n.data))
+	undo := printed.FindStringSubmatch(published.stderr)
 	if published.code != 0 || undo == nil {
 		t.Fatalf("publish: %+v", published)
 	}

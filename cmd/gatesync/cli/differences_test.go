@@ -79,7 +79,8 @@ func checkPatch(t *testing.T, files map[string][2]version) {
 func TestPatchAppliesEveryKindOfChange(t *testing.T) {
 	versions := []version{{}, {0o644, ""}, {0o644, "1\n"}, {0o644, "1"}, {0o755, "1\n"}, {0o644, "\x1b[1m\xff\r\n2\r\n"}}
 	names := []string{
-		"plain", "Order API.xml", " blank ", `q"uo'te`, `\back`, "tab\tnew\nline", "größe \x1b\u009b\xff", "--- a", "Prereq", "@@ -1 +1 @@",
+		"plain", "Order API.xml", " blank ", `q"uo'te`, `\back`, "tab\tnew\nline", "größe \x1b\u009b\xff",
+		"--- a", "Prereq", "@@ -1 +1 @@",
 	}
 	all := map[string][2]version{}
 	for i, old := range versions {
