@@ -22,7 +22,8 @@ import (
 //   - Blanks at the end do not count, unless a backslash comes before them.
 //
 // There are two differences. A "#" does not begin a comment, because each pattern is
-// an item of a list. Braces give alternatives: "*.{tmp,bak}".
+// an item of a list. Braces give alternatives: "*.{tmp,bak}". Like git, a tree also has no
+// empty directory for "dir/**", unless an exception follows.
 //
 // What gatesync and NFS clients keep beside the gateway's files (.gatesync,
 // SillyRenamed) is always ignored.
@@ -70,6 +71,12 @@ func NewIgnore(preset string, patterns []string) (*Ignore, error) {
 			r.origin = fmt.Sprintf("%q of the preset %s", pattern, preset)
 		}
 		ig.rules = append(ig.rules, r)
+		if dir, ok := strings.CutSuffix(trimBlanks(pattern), "/**"); ok && !slices.ContainsFunc(all[i:], isException) {
+			if itself, err := newIgnoreRule("/" + strings.TrimPrefix(dir, "/") + "/"); err == nil { // else it is the root
+				itself.origin = r.origin
+				ig.rules = append(ig.rules, itself)
+			}
+		}
 	}
 	return ig, nil
 }
@@ -125,6 +132,8 @@ func (ig *Ignore) inUnpacked(p Path, isDir bool) (dir Path, unpacked bool) {
 	top, _, below := strings.Cut(string(p), "/")
 	return Path(top), ig.unpacked != nil && (below || isDir) && ig.unpacked(Path(top))
 }
+
+func isException(pattern string) bool { return strings.HasPrefix(pattern, "!") }
 
 // Match reports whether p or a directory above it is ignored. A nil Ignore has no
 // patterns.

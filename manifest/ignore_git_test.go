@@ -81,6 +81,9 @@ func TestIgnoreAsGitDoes(t *testing.T) {
 				patterns = append(patterns, strings.Repeat("!", min(i, rng.IntN(2)))+p)
 			}
 		}
+		if len(lists)%2 == 0 {
+			patterns = append(patterns, "!nothing")
+		}
 		ig, err := NewIgnore("plain", patterns)
 		if err != nil {
 			continue // git says nothing about a malformed pattern
@@ -105,6 +108,9 @@ func TestIgnoreAsGitDoes(t *testing.T) {
 	}
 	for i, ig := range rules {
 		for _, p := range paths {
+			if i%2 == 1 && isDir[p] {
+				continue // without an exception after it, "dir/**" ignores the empty directory, too
+			}
 			want := ignored[fmt.Sprint(i)+"/"+string(p)]
 			if got, in := ig.Match(p, isDir[p]), ig.In(p.Dir())(p, isDir[p]); got != want || in != want {
 				t.Errorf("%q: %q is ignored: %v, in its directory: %v; git says %v", lists[i], p, got, in, want)

@@ -38,7 +38,7 @@ func TestIgnoreExceptions(t *testing.T) {
 		{"plain", []string{"/d/*", "!/d/keep"}, "d/x", "d d/keep keep"},
 		{"plain", []string{"/d/", "!/d/keep"}, "d/ d/keep", "keep"},
 		{"plain", []string{"/d/**", "!/d/keep"}, "d/x d/a/x", "d/ d/keep"},
-		{"plain", []string{"/d/**"}, "d/x", "d/ e"},
+		{"plain", []string{"/d/**"}, "d/ d/x", "d e"},
 		{"plain", []string{"logs/**/"}, "logs/old/ logs/old/a", "logs/ logs/keep"},
 		{"plain", []string{"*.{tmp,b{a,}k}", "{a/**,x[,]}", "{y"}, "a.tmp d/a.bak a.bk a/b/c x, {y", "a.b a/ x y"},
 		{"plain", []string{`\!a`, "#*#"}, "!a #b#", "a #b"},

@@ -256,7 +256,8 @@ type recaller interface {
 // findRoot finds out the root digest of the source. It reads the source if it has changed.
 func (x *treePush) findRoot() error {
 	src, recalls := x.src.(recaller)
-	rules := fmt.Appendf(nil, "%q %q %o", x.to.GetPreset(), x.to.GetIgnore(), x.to.GetModeMask())
+	// "git" names the way in which patterns are read. Earlier versions left out other files.
+	rules := fmt.Appendf(nil, "git %q %q %o", x.to.GetPreset(), x.to.GetIgnore(), x.to.GetModeMask())
 	if recalls {
 		var ok bool
 		if x.root, ok = src.unchanged(x.ctx, rules); ok {

@@ -30,7 +30,7 @@ func inGitSyntax(saved []string) (patterns []string) {
 		dir, all := strings.CutSuffix(strings.TrimPrefix(glob, "/"), "/**")
 		excepted := slices.ContainsFunc(saved[i+1:], func(later string) bool { return strings.HasPrefix(later, "!") })
 		if all && !exception && !excepted && dir != "" && !strings.HasSuffix(dir, `\`) {
-			patterns = append(patterns, "/"+dir+"/")
+			patterns = append(patterns, "/"+dir)
 		}
 	}
 	return patterns

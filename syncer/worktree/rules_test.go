@@ -7,7 +7,7 @@ import (
 
 func TestSavedPatternsKeepTheirMeaning(t *testing.T) {
 	for _, c := range []struct{ saved, want []string }{
-		{[]string{"logs/**/", "a "}, []string{"logs/**/", "/logs/", `a\ `}},
+		{[]string{"logs/**/", "a "}, []string{"logs/**/", "/logs", `a\ `}},
 		{[]string{"/d/**", "!d/keep"}, []string{"/d/**", "!d/keep"}},
 		{[]string{"logs/**/", gitSyntaxMark}, []string{"logs/**/", gitSyntaxMark}},
 	} {
