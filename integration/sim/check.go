@@ -83,7 +83,7 @@ func (w *world) checkRefusals(n *node, st loop.Status) {
 		tree[p] = n.disk.at[p].entry()
 	}
 	if w.passes(tree) {
-		w.fail("Unattended: the tree of node %d passes the check, and %q stay refused", n.index, refused)
+		w.fail("Gateway: the tree of node %d passes the check, and %q stay refused", n.index, refused)
 	}
 }
 

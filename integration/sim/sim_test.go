@@ -25,9 +25,9 @@ func TestPromise_Gateway_SimulatedRollouts(t *testing.T) {
 	simulate(t, "SimulatedRollouts", RolloutOptions)
 }
 
-// TestPromise_Unattended_SimulatedChecks simulates clusters whose nodes have a check. No edit stays
+// TestPromise_Gateway_SimulatedChecks simulates clusters whose nodes have a check. No edit stays
 // refused on a node whose tree passes it.
-func TestPromise_Unattended_SimulatedChecks(t *testing.T) {
+func TestPromise_Gateway_SimulatedChecks(t *testing.T) {
 	simulate(t, "SimulatedChecks", CheckOptions)
 }
 
