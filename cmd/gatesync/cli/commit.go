@@ -128,7 +128,7 @@ func (e edit) commit(ctx context.Context, changes []manifest.Committed) (manifes
 		c := local.Change{Change: manifest.Change{Path: ch.Path, Expect: ch.Old.Revision, New: ch.New}}
 		c.New.MTime = 0 // a new one, because gateways load files whose time differs
 		if e.content != nil && ch.New.HasContent() && !ch.New.SameContent(ch.Old.Entry) {
-			c.New.Digest, c.New.Size, c.Content = manifest.Digest{}, 0, e.content(ch)
+			c.New.Digest, c.Content = manifest.Digest{}, e.content(ch) // the size lets the daemon refuse it unread
 		}
 		p.Changes = append(p.Changes, c)
 	}
