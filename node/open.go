@@ -128,6 +128,7 @@ type Node struct {
 	report     *report.Report
 	history    *ready.History // what leaders have said was committed
 	life       *halt.Life
+	divergence *halt.Divergence
 	drain      *api.Drain
 }
 
@@ -275,7 +276,7 @@ func (n *Node) openLog() (err error) {
 	n.log, err = raftstore.Open(raftstore.Config{
 		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Log: n.slog,
 		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops,
-		FirstSequence: n.file.CurrentIncarnation().Number() << 40,
+		FirstSequence: n.file.CurrentIncarnation().Number() << 40, KnownRevision: n.treesRevision,
 	})
 	if err != nil {
 		return fmt.Errorf("open the log: %w", err)
@@ -341,6 +342,7 @@ func (n *Node) wire() {
 		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started, Logger: n.slog,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack, DemotedToObserver: n.ownRole.DemotedElsewhere,
 	})
+	n.divergence = n.newDivergence()
 	n.counted = opener.NewCountedLog(n.log)
 	n.useShare()
 	n.carrier = &content.Carrier{Self: n.file.Node, Members: n.log, Alive: n.peers.Alive, Way: n.push, Follows: n.ownRole.Observes, Upstream: n.following.Upstream}
@@ -379,7 +381,7 @@ func (n *Node) fillReport() {
 		Seen: n.seen, History: n.history, Role: &n.ownRole, Feeder: n.feeding, Receiver: n.following,
 		Trees: n.trees, Proposals: n.counted.Totals, Blobs: n.blobs, Keeper: n.keeper, Repair: n.mender, Scrubber: n.scrubber,
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
-		Gateways: n.gateways(),
+		Gateways: n.gateways(), Divergence: n.divergence,
 	}
 }
 

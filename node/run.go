@@ -44,8 +44,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case <-n.drain.Stop():
 		n.slog.Info("stopping, because this node was drained")
 	case failed = <-s.failed:
-		var yield *halt.YieldError
-		if errors.As(failed, &yield) {
+		if rejoins(failed) {
 			n.slog.Warn("stopping to rejoin", "reason", failed)
 		} else {
 			n.slog.Error("stopping after a failure", "err", failed)
@@ -60,7 +59,7 @@ func (n *Node) Run(ctx context.Context) error {
 }
 
 // Serve runs the node of a data directory until ctx ends. If the cluster was recovered
-// without this node, Serve opens it again, and the node rejoins.
+// without this node, or its state is not the cluster's, Serve opens it again, and it rejoins.
 func Serve(ctx context.Context, cfg config.Config, o Options) error {
 	for {
 		n, err := Open(cfg, o)
@@ -68,8 +67,7 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 			return err
 		}
 		err = n.Run(ctx)
-		var yield *halt.YieldError
-		if !errors.As(err, &yield) || ctx.Err() != nil {
+		if !rejoins(err) || ctx.Err() != nil {
 			return err
 		}
 		if o.Settings != nil { // they may have changed meanwhile
@@ -78,6 +76,13 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 			}
 		}
 	}
+}
+
+// rejoins reports whether the node has stopped to give up its log and get the cluster's.
+func rejoins(err error) bool {
+	var yield *halt.YieldError
+	var rebuild *halt.RebuildError
+	return errors.As(err, &yield) || errors.As(err, &rebuild)
 }
 
 // sayProxy logs once that this node reaches members through a proxy. On a LAN, the variable
@@ -117,6 +122,7 @@ func (n *Node) start(s *stages) {
 	s.run("log's disk", time.Second, n.log.Failed)
 	s.run("members", time.Second, func(ctx context.Context) error { return n.members.Run(ctx, n.server, n.instances) }).flushes()
 	s.run("hello", time.Second, n.peers.Run)
+	s.run("divergence", time.Second, n.divergence.Run).flushes()
 	s.run("following", time.Second, n.following.Run).flushes()
 	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.report.SeenNow) }).flushes() // it writes a last file
 	if len(n.cfg.Seeds) > 0 {
@@ -220,7 +226,8 @@ func (n *Node) localService() pb.LocalServer {
 		Blobs: n.blobs, Carrier: n.carrier, Identity: n.identity, SSHTargets: n.sshTargets, Proposals: n.counted,
 		WaitApplied: n.report.WaitApplied, Lacking: n.keeper.Lacking, KnowsCommitted: n.report.KnowsCommitted, Traffic: n.report.Traffic,
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
-		Explain: n.explainer(), Settings: n.settings.report, Drain: n.drain, Work: &n.work,
+		Diverged: n.report.Diverged,
+		Explain:  n.explainer(), Settings: n.settings.report, Drain: n.drain, Work: &n.work,
 	})
 }
 
@@ -239,7 +246,10 @@ func (n *Node) current(ctx context.Context) error {
 }
 
 func (n *Node) explainer() *api.Explainer {
-	return &api.Explainer{Self: n.file.Node, Name: n.file.Name, Peers: n.peers, Trees: n.trees, Blobs: n.blobs, Ignore: n.ignores, Log: n.log}
+	return &api.Explainer{
+		Self: n.file.Node, Name: n.file.Name, Peers: n.peers, Trees: n.trees, Blobs: n.blobs, Ignore: n.ignores, Log: n.log,
+		Diverged: n.report.Diverged,
+	}
 }
 
 // knowsTrees waits until this node can name the cluster's trees to joining nodes.

@@ -14,7 +14,11 @@ import (
 // Barrier was called. It costs one entry of the log, which callers at the same
 // time share.
 func (s *Store) Barrier(ctx context.Context) error {
+	before := s.fsm.applied.Load()
 	index, err := s.mark(ctx)
+	if err == nil {
+		err = s.extendsApplied(before, index)
+	}
 	if err != nil {
 		return err
 	}

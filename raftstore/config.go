@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 )
@@ -28,6 +29,10 @@ type Config struct {
 	// log was set aside has already used smaller ones.
 	FirstSequence uint64
 	Reserve       int64 // bytes to keep free on Dir's disk; 0: 32 MB, negative: do not look
+
+	// KnownRevision returns the newest revision that this node has acted on before the start. The
+	// entries up to it are committed, even if the log had no time to note that. It may be nil.
+	KnownRevision func() manifest.Revision
 
 	free func(dir string) (int64, error) // nil: asks the file system
 	// saves lets a test put a faulty disk under Raft's term and vote.

@@ -83,7 +83,8 @@ func (s *Store) catchUp(ctx context.Context) {
 	if !fed {
 		err = s.Barrier(ctx)
 	}
-	if err == nil {
+	if err == nil && s.Diverged() == "" {
+		s.endRebuild()
 		s.caughtUp.Store(true)
 		s.watchers.notify()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -17,13 +18,18 @@ import (
 // fsm feeds Raft's committed entries to the machine. Raft calls it from one
 // goroutine; a snapshot's Persist and resume may run beside it.
 type fsm struct {
-	machine *machine.Machine
-	mu      sync.Mutex
-	resumed uint64               // the machine has applied the entries up to this one (resume), and Raft brings them again
-	brought uint64               // index of the newest entry that Raft has brought
-	applied atomic.Uint64        // index of the newest entry that the machine has seen
-	moved   func(changeset bool) // called after each entry
-	ahead   func(uint32)         // called when the log has a format that this version does not know
+	machine  *machine.Machine
+	mu       sync.Mutex
+	resumed  uint64               // the machine has applied the entries up to this one (resume), and Raft brings them again
+	brought  uint64               // index of the newest entry that Raft has brought
+	applied  atomic.Uint64        // index of the newest entry that the machine has seen
+	restored atomic.Uint64        // index of the snapshot with which the state began
+	moved    func(changeset bool) // called after each entry
+	ahead    func(uint32)         // called when the log has a format that this version does not know
+	// replaced is called when a snapshot contradicts the state that it replaces. It may be nil.
+	replaced func(snapshot uint64, revision manifest.Revision)
+
+	checkpoints checkpoints
 }
 
 // Apply implements raft.FSM; its answer is a *pb.Outcome.
@@ -69,6 +75,7 @@ func (f *fsm) configure(index uint64, c raft.Configuration) {
 }
 
 func (f *fsm) reached(index uint64, changeset bool) {
+	f.checkpoints.add(index, f.machine, changeset)
 	f.applied.Store(index)
 	f.moved(changeset)
 }
@@ -95,6 +102,7 @@ func (f *fsm) Restore(in io.ReadCloser) error {
 	if _, err := io.ReadFull(in, index[:]); err != nil {
 		return fmt.Errorf("%w: %w", machine.ErrSnapshot, err)
 	}
+	revision, files := f.machine.FilesDigest()
 	if err := f.machine.Restore(in); err != nil {
 		var newer *machine.NewerError
 		if errors.As(err, &newer) {
@@ -103,8 +111,27 @@ func (f *fsm) Restore(in io.ReadCloser) error {
 		return err
 	}
 	f.resumed, f.brought = 0, binary.BigEndian.Uint64(index[:])
+	if f.replaced != nil && revision > 0 && f.contradicts(revision, files) {
+		f.replaced(f.brought, revision)
+	}
+	f.restored.Store(f.brought)
+	f.checkpoints.forget()
 	f.reached(f.brought, false)
 	return nil
+}
+
+// contradicts reports whether the snapshot that was just restored has another past than the
+// state before it, which had a revision with these files.
+func (f *fsm) contradicts(revision manifest.Revision, files machine.FilesDigest) bool {
+	now, _ := f.machine.FilesDigest()
+	if f.brought < f.applied.Load() { // Raft brings the entries after the snapshot again
+		before, known := f.checkpoints.at(f.brought)
+		var restored checkpoints
+		restored.add(f.brought, f.machine, false)
+		return known && before != restored.newest()
+	}
+	then, known := f.machine.FilesDigestAt(revision)
+	return now < revision || known && then != files
 }
 
 // fsmSnapshot is the index of the newest entry in it, then the machine's snapshot.

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/vfs"
@@ -50,6 +51,9 @@ type Store struct {
 
 	feeding sync.Mutex           // held while a parent feeds this node
 	fed     atomic.Pointer[Told] // the last state that the parent has reported; nil: no parent feeds this node
+
+	divergence divergence
+	voteFloor  atomic.Pointer[position] // set while the log is rebuilt, see mayVoteFor
 
 	led      led
 	slots    chan struct{} // bounds the commands inside Raft
@@ -186,6 +190,10 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 		outdated: make(chan uint32, 1), failed: make(chan error, 1),
 	}
 	s.fsm = &fsm{machine: s.machine, moved: func(changeset bool) { s.applied.Send(); s.watchers.notifyOf(changeset) }, ahead: s.fellBehind}
+	s.fsm.replaced = func(snapshot uint64, revision manifest.Revision) {
+		// If the mark cannot be saved now, the caller of Abandon tries again.
+		_ = s.diverge(0, "the leader's snapshot of entry %d lacks revision %d as this node has applied it", snapshot, revision)
+	}
 	s.logs = &watchedLogs{logs: wrap(disk)}
 	s.stable = &steadfast{
 		StableStore: cfg.saves(guardedStable{disk, s}), log: s.log, closing: s.closing, failed: s.failed, fence: func() { s.stream.fence(termNotSaved) },
@@ -200,6 +208,9 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 
 func (s *Store) start() (err error) {
 	if s.sequence, err = newSequence(s.disk, s.cfg.FirstSequence); err != nil {
+		return err
+	}
+	if err := s.loadRebuild(); err != nil {
 		return err
 	}
 	config := s.cfg.raftConfig()
@@ -224,14 +235,16 @@ func (s *Store) start() (err error) {
 		Stream: s.stream, Logger: config.Logger, MaxPool: 3, Timeout: s.cfg.Tuning.RPC,
 		MaxRPCsInFlight: 1, // pipelining can stop the replication to a node for ever
 	}), s.log, s.cfg.Dir)
-	s.kept = kept
-	if s.raft, err = raft.NewRaft(config, s.fsm, cache, s.stable, kept, s.transport); err != nil {
+	s.kept, s.transport.admit = kept, s.admit
+	proven := s.provenRevision()
+	if s.raft, err = raft.NewRaft(config, s.fsm, cache, ownVote{s.stable, s}, kept, s.transport); err != nil {
 		s.transport.CloseStreams()
 		_ = s.transport.Close()
 		s.stream.wait()
 		return err
 	}
-	if err := s.resume(); err != nil {
+	s.divergence.lastAtStart = s.raft.LastIndex()
+	if err := s.resume(proven); err != nil {
 		s.log.Warn("the committed entries of before the start are not known yet", "err", err)
 	}
 	s.started.Store(true)

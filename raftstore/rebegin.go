@@ -97,7 +97,7 @@ func Begun(dir string) (cluster.Incarnation, error) {
 // writeNumbers saves the numbers that must never be used twice: terms and
 // sequences.
 func (r Replayed) writeNumbers(disk *disk) error {
-	if err := disk.SetUint64([]byte("CurrentTerm"), r.Term+1); err != nil {
+	if err := disk.SetUint64(termKey, r.Term+1); err != nil {
 		return err
 	}
 	if err := disk.SetUint64(snapshotKey, r.Last); err != nil {

@@ -67,7 +67,7 @@ func Replay(dir string, upTo, mark uint64, tail func(Tailing)) (r Replayed, err 
 	if err := r.restore(dir, f); err != nil {
 		return r, err
 	}
-	if r.Term, err = number(disk, "CurrentTerm"); err != nil {
+	if r.Term, err = number(disk, string(termKey)); err != nil {
 		return r, err
 	}
 	if r.sequence, err = number(disk, string(seqKey)); err != nil {
@@ -221,7 +221,7 @@ func Extent(dir string) (term, last uint64, err error) {
 		return 0, 0, err
 	}
 	defer func() { err = errors.Join(err, disk.Close()) }()
-	if term, err = number(disk, "CurrentTerm"); err != nil {
+	if term, err = number(disk, string(termKey)); err != nil {
 		return 0, 0, err
 	}
 	if last, err = disk.LastIndex(); err != nil {

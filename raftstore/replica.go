@@ -59,11 +59,15 @@ func (s *Store) Take(ctx context.Context, told Told, prev, prevTerm uint64, entr
 		}
 		term, through = max(term, e.Term), max(through, e.Index)
 	}
-	if err := s.transport.check(&raft.AppendEntriesRequest{Term: term, PrevLogEntry: prev, Entries: entries}); err != nil {
+	request := &raft.AppendEntriesRequest{Term: term, PrevLogEntry: prev, PrevLogTerm: prevTerm, Entries: entries}
+	if err := s.transport.check(request); err != nil {
 		return err
 	}
 	if len(entries) > 0 {
-		var err error
+		err := s.keepsApplied(request)
+		if err != nil {
+			return err
+		}
 		if prev, prevTerm, entries, err = s.behindApplied(prev, prevTerm, entries); err != nil {
 			return err
 		}
@@ -211,7 +215,8 @@ func (s *Store) Unfed() {
 
 // fedUp waits until a node that is fed has applied everything that its parent had
 // when the parent caught up with the present leader. It returns false if no
-// parent feeds this node.
+// parent feeds this node, or if this node began with more entries than the parent
+// has. Only the leader can say then whether they are the cluster's.
 func (s *Store) fedUp(ctx context.Context) (bool, error) {
 	mark, known := uint64(0), false
 	for {
@@ -224,7 +229,7 @@ func (s *Store) fedUp(ctx context.Context) (bool, error) {
 			mark, known = told.Applied, true
 		}
 		if known && s.fsm.applied.Load() >= mark {
-			return true, nil
+			return s.divergence.lastAtStart <= mark, nil
 		}
 		select {
 		case <-moved:

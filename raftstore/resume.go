@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -16,10 +17,23 @@ var committedKey = []byte("gatesync-committed")
 // markEvery is how often the newest committed entry is noted, if it has changed.
 const markEvery = time.Second
 
+// provenRevision returns the revision up to which the entries after the mark are known to be
+// committed. They must be applied at the start, so that a leader cannot replace them unnoticed.
+// A log that ends in an earlier term may have other entries than those which the node acted on.
+func (s *Store) provenRevision() manifest.Revision {
+	mark, markErr := number(s.disk, string(committedKey))
+	term, termErr := number(s.disk, string(termKey))
+	last, lastErr := lastOf(s.disk)
+	if s.cfg.KnownRevision == nil || errors.Join(markErr, termErr, lastErr) != nil || last.Index <= mark || last.Term != term {
+		return 0
+	}
+	return s.cfg.KnownRevision()
+}
+
 // resume applies the entries that were committed before the start. Raft keeps no
 // commit index on disk and applies nothing before it hears from a leader. So a
 // node without a quorum would know the state of its last snapshot alone.
-func (s *Store) resume() error {
+func (s *Store) resume(proven manifest.Revision) error {
 	mark, err := number(s.disk, string(committedKey))
 	if err != nil {
 		return err
@@ -31,7 +45,7 @@ func (s *Store) resume() error {
 	if first > from {
 		return nil // Raft has installed a snapshot or compacted the log meanwhile
 	}
-	for i := from; i <= min(mark, last); i++ {
+	for i := from; i <= last && (i <= mark || s.machine.Revision() < proven); i++ {
 		var entry raft.Log
 		if err := s.disk.GetLog(i, &entry); errors.Is(err, raft.ErrLogNotFound) {
 			return nil // compacted meanwhile

@@ -24,6 +24,7 @@ type strict struct {
 
 	ready chan struct{} // closed when raft is set; earlier requests wait for it
 	raft  *raft.Raft
+	admit func(command any) error // judges well-formed requests by this node's own log; set before serve
 
 	passed  chan raft.RPC
 	arrived chan incoming
@@ -191,9 +192,10 @@ func (t *strict) begins(rpc raft.RPC) bool {
 func (t *strict) accept(rpc raft.RPC) bool {
 	err := t.check(rpc.Command)
 	if err == nil {
-		return true
-	}
-	if !errors.Is(err, ErrClosed) && !t.refused.Swap(true) {
+		if err = t.admit(rpc.Command); err == nil {
+			return true
+		}
+	} else if !errors.Is(err, ErrClosed) && !t.refused.Swap(true) {
 		t.log.Error("a member says over Raft what cannot be; it is refused, and further ones are without a word", "err", err)
 	}
 	rpc.Respond(nil, err)

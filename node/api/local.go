@@ -69,6 +69,8 @@ type LocalConfig struct {
 	// KnowsCommitted reports whether this node has read all entries of its log that it
 	// ever knew to be committed.
 	KnowsCommitted func() bool
+	// Diverged returns an error while this node's state is not the cluster's. It may be nil.
+	Diverged func() error
 	// Traffic counts what all carriers have brought here and taken away since the start.
 	Traffic      func() (in, out fallback.Moved)
 	Status       func(ctx context.Context) (status.Status, error)

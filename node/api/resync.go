@@ -231,6 +231,9 @@ func (r Resync) summary(ctx context.Context) (*pb.Summary, error) {
 
 // Verify rehashes the trees and the blob store.
 func (s *localService) Verify(req *pb.VerifyRequest, stream grpc.ServerStreamingServer[pb.VerifyEvent]) error {
+	if err := diverged(s.cfg.Diverged); err != nil {
+		return err // the trees may well equal a log that is not the cluster's
+	}
 	trees, err := s.cfg.Trees.Ready(stream.Context(), req.GetTrees())
 	if err != nil {
 		return err
@@ -281,6 +284,9 @@ func (s *localService) Verify(req *pb.VerifyRequest, stream grpc.ServerStreaming
 	}
 	if store.err != nil {
 		return fmt.Errorf("blob store: %w", store.err)
+	}
+	if err := diverged(s.cfg.Diverged); err != nil {
+		return err
 	}
 	return send(&pb.VerifyEvent{Of: &pb.VerifyEvent_Summary{Summary: sum}})
 }

@@ -36,10 +36,23 @@ type Explainer struct {
 	Log    interface {
 		Members() []cluster.Member
 	}
+	// Diverged returns an error while this node's state is not the cluster's. It may be nil.
+	Diverged func() error
+}
+
+// diverged calls a Diverged function that may be nil.
+func diverged(check func() error) error {
+	if check == nil {
+		return nil
+	}
+	return check()
 }
 
 // explain answers for one tree of this node.
 func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) why.Answer {
+	if err := diverged(e.Diverged); err != nil {
+		return why.Answer{Node: e.Name, Error: err.Error()}
+	}
 	t, ok := trees.Find(e.Trees.All(), tree)
 	if !ok {
 		return why.Answer{Node: e.Name, Error: "it does not have this tree"}

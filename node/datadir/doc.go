@@ -8,6 +8,7 @@
 //	lock          locked by the process that uses the directory
 //	spare         room on the disk for writing node.json when the disk is full
 //	raft/         the log
+//	raft.diverged the last log that was not the cluster's; nothing reads it
 //	blobs/        the content
 //	trees/        one file of records for each tree
 //	tls/          key and certificates

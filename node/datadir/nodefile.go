@@ -41,6 +41,11 @@ type NodeFile struct {
 	FollowerAt uint64 `json:"follower_at,omitempty"`
 	// Store is the blob store that was complete last.
 	Store string `json:"store,omitempty"`
+	// Rebuilding says why the node abandoned its state, until it has rebuilt it from the cluster.
+	Rebuilding string `json:"rebuilding,omitempty"`
+	// AbandonedLast is the highest index of any abandoned log. The other members remember it, and
+	// would take a shorter log for an old copy of the data directory.
+	AbandonedLast uint64 `json:"abandoned_last,omitempty"`
 }
 
 // TreeFile has what the marker of a tree's root must say.
@@ -56,8 +61,8 @@ type TreeFile struct {
 	// KeepFrom: markers and records from this generation on are this node's own
 	// (absent: of Generation alone).
 	KeepFrom uint64 `json:"keep_from,omitempty"`
-	// Returned is set if the cluster was recovered without this node, and the node has
-	// rejoined. Files that only this node has are then kept as conflicts.
+	// Returned is set if the cluster was recovered without this node and the node has
+	// rejoined, or if the node has abandoned its state. Files that only this node has are then kept as conflicts.
 	Returned bool `json:"returned,omitempty"`
 }
 

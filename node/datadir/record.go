@@ -63,6 +63,18 @@ func (r *Record) Yield(to cluster.Incarnation) error {
 	return r.change(func(f *NodeFile) { f.YieldTo = to })
 }
 
+// Rebuilding returns why the node abandoned its state, and "" once it has rebuilt it.
+func (r *Record) Rebuilding() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.file.Rebuilding
+}
+
+// EndRebuild saves that the node has the cluster's state again.
+func (r *Record) EndRebuild() error {
+	return r.change(func(f *NodeFile) { f.Rebuilding = "" })
+}
+
 func (r *Record) change(with func(*NodeFile)) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

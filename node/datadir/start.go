@@ -24,6 +24,9 @@ func (d Dir) Begin(log *slog.Logger) (f NodeFile, is transport.Instance, err err
 			return f, is, fmt.Errorf("give up the log of incarnation %s: %w", f.CurrentIncarnation(), err)
 		}
 	}
+	if err := d.replaceAbandonedLog(&f, log); err != nil {
+		return f, is, fmt.Errorf("replace a log that is not the cluster's: %w", err)
+	}
 	begun, err := raftstore.Begun(d.Raft())
 	if err != nil {
 		return f, is, err
@@ -48,6 +51,7 @@ func (d Dir) Begin(log *slog.Logger) (f NodeFile, is transport.Instance, err err
 	if is.Term, is.Last, err = raftstore.Extent(d.Raft()); err != nil {
 		return f, is, err
 	}
+	is.Last = max(is.Last, f.AbandonedLast)
 	return f, is, d.WriteNode(f)
 }
 

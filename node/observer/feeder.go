@@ -3,6 +3,7 @@ package observer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"slices"
@@ -51,6 +52,8 @@ type Feeder struct {
 	LogUnread func() bool                     // reports whether the log is not read yet, so that the observers are not known
 	Address   func(cluster.NodeID) (string, bool)
 	Logger    *slog.Logger
+	// Barrier waits until Log has everything that is committed. It may be nil.
+	Barrier func(context.Context) error
 
 	mu       sync.Mutex
 	children map[cluster.NodeID]*fedChild
@@ -87,12 +90,14 @@ func (f *Feeder) Follow(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.Fol
 		return stream.Send(f.pulse())
 	}
 	defer f.leave(caller, child)
-	feed, err := f.Log.Feed(raftstore.Place{Applied: at.GetApplied(), AppliedTerm: at.GetAppliedTerm(), Last: at.GetLast(), LastTerm: at.GetLastTerm()})
+	feed, err := f.begin(ctx, raftstore.Place{
+		Applied: at.GetApplied(), AppliedTerm: at.GetAppliedTerm(), Last: at.GetLast(), LastTerm: at.GetLastTerm(),
+	})
 	switch {
 	case errors.Is(err, raftstore.ErrBehind):
 		return stream.Send(&pb.FollowResponse{Redirect: &pb.FollowRedirect{Why: pb.FollowRedirect_BEHIND}})
 	case errors.Is(err, raftstore.ErrDiverged):
-		f.Logger.Error("a follower's log is not a part of this cluster's: remove that node and join it anew", "id", string(caller), "err", err)
+		f.Logger.Warn("a follower's log is not a part of this cluster's; it has to rebuild its state", "id", string(caller), "err", err)
 		return stream.Send(&pb.FollowResponse{Redirect: &pb.FollowRedirect{Why: pb.FollowRedirect_DIVERGED}})
 	case err != nil:
 		return err
@@ -109,6 +114,27 @@ func (f *Feeder) Follow(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.Fol
 	failed := make(chan error, 1)
 	sides.Go(func() { failed <- read(ctx, feed, portions) })
 	return f.send(ctx, stream, caller, child, portions, failed)
+}
+
+// barrierTimeout bounds the question to the leader whether a child is ahead of the cluster.
+const barrierTimeout = 2 * time.Second
+
+// begin finds the place of a child in the log. If the child does not fit, begin first applies
+// everything that is committed. A child that does not fit then has diverged.
+func (f *Feeder) begin(ctx context.Context, p raftstore.Place) (*raftstore.Feed, error) {
+	feed, err := f.Log.Feed(p)
+	if f.Barrier == nil || !errors.Is(err, raftstore.ErrBehind) && !errors.Is(err, raftstore.ErrDiverged) {
+		return feed, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
+	defer cancel()
+	if !f.Log.Tell().CaughtUp || f.Barrier(ctx) != nil {
+		return nil, raftstore.ErrBehind
+	}
+	if feed, err = f.Log.Feed(p); errors.Is(err, raftstore.ErrBehind) {
+		return nil, fmt.Errorf("%w: it has applied %d entries, more than the cluster has", raftstore.ErrDiverged, p.Applied)
+	}
+	return feed, err
 }
 
 // read reads portions from the log. It is one portion ahead of the sender.

@@ -55,6 +55,7 @@ type Receiver struct {
 	Observes      func() bool
 	SaveRole      func() error // saves the role of this node once the log has it
 	NotAnObserver func()       // called when a parent says that this node is no observer
+	Diverged      func()       // called when a parent says that this log is not the cluster's; may be nil
 	Candidates    func() []cluster.Member
 	Learn         func(...cluster.Member) // addresses that a redirect names
 	Dial          Dialer
@@ -128,6 +129,9 @@ func (f *Receiver) round(ctx context.Context) {
 		how, instead = end.how, end.instead
 		if how == endNoFollower {
 			f.NotAnObserver()
+		}
+		if how == endDiverged && f.Diverged != nil {
+			f.Diverged()
 		}
 	} else if was {
 		how = endLost

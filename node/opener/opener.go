@@ -177,7 +177,8 @@ func (o *Opener) agree(ctx context.Context, name string) (datadir.TreeFile, erro
 	said := false
 	for {
 		for _, t := range o.Log.Trees() {
-			if t.Name != name {
+			// A tree that has forgotten its past must not follow a log that is still being read.
+			if t.Name != name || mine.Returned && !o.Members.LogRead() {
 				continue
 			}
 			agreed := datadir.TreeFile{

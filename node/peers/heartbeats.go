@@ -170,6 +170,7 @@ func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, req *pb.Hello
 // These are the limits of what a member may say about itself.
 const (
 	maxVersion    = 64 // bytes
+	maxDigest     = 64 // bytes
 	maxLacks      = 5
 	maxLackText   = 512 // bytes of each
 	maxTreeStates = 256
@@ -243,6 +244,9 @@ func clean(s *pb.NodeState) {
 	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
 	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
 	cleanTargets(s)
+	if c := s.GetCheck(); c != nil {
+		c.Diverged, c.Digest = cluster.PlainText(c.GetDiverged(), maxLackText), c.GetDigest()[:min(len(c.GetDigest()), maxDigest)]
+	}
 }
 
 // cleanRules makes the rules of a tree fit to be printed, and to be given to a joiner.

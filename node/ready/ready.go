@@ -13,11 +13,12 @@ type Facts struct {
 	Limit  time.Duration // ready.max_lag
 	Policy string        // ready.without_quorum
 
-	Drained bool     // an operator wants no traffic here
-	Removed bool     // the cluster has removed this node
-	Data    string   // why the data directory cannot be used any more; "" if it can
-	Closed  []string // trees of the settings that are not open yet
-	Stuck   []string // loops that trees need and that stand still
+	Drained  bool     // an operator wants no traffic here
+	Removed  bool     // the cluster has removed this node
+	Data     string   // why the data directory cannot be used any more; "" if it can
+	Diverged error    // set while the node's state is not the cluster's
+	Closed   []string // trees of the settings that are not open yet
+	Stuck    []string // loops that trees need and that stand still
 
 	// Silence is for how long no leader has said what is committed. If none has said so
 	// since the daemon started, Told is false, and Silence is the daemon's age.
@@ -62,6 +63,9 @@ func (f Facts) Reasons() (why []string) {
 	}
 	if f.Removed {
 		say("this node was removed from the cluster")
+	}
+	if f.Diverged != nil {
+		say("%v", f.Diverged)
 	}
 	if f.Data != "" {
 		say("%s", f.Data)

@@ -99,7 +99,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 	f := ready.Facts{
 		Limit: limits.MaxLag.Std(), Policy: limits.WithoutQuorum,
 		Removed: r.Members.SelfRemoved() || r.Peers.Disowned(), Others: others,
-		Data: r.Presence.Gone(), Drained: r.Drained(),
+		Data: r.Presence.Gone(), Drained: r.Drained(), Diverged: r.Diverged(),
 	}
 	f.Silence, f.Told = r.History.Silence(now)
 	for _, stuck := range r.Loops.Stuck(now) {

@@ -36,18 +36,19 @@ type Report struct {
 	Presence *datadir.Presence
 	Loops    *pulse.Board // all loops of the daemon
 
-	Identity  *transport.Identity
-	Instances *transport.Instances
-	Log       *raftstore.Store
-	Life      *halt.Life
-	Members   *members.Members
-	Book      *peers.Book
-	Peers     *peers.Heartbeats
-	Seen      *peers.Seen
-	History   *ready.History
-	Role      *observer.Role
-	Feeder    *observer.Feeder
-	Receiver  *observer.Receiver
+	Identity   *transport.Identity
+	Instances  *transport.Instances
+	Log        *raftstore.Store
+	Life       *halt.Life
+	Divergence *halt.Divergence
+	Members    *members.Members
+	Book       *peers.Book
+	Peers      *peers.Heartbeats
+	Seen       *peers.Seen
+	History    *ready.History
+	Role       *observer.Role
+	Feeder     *observer.Feeder
+	Receiver   *observer.Receiver
 
 	Trees         *trees.Set
 	Proposals     func() map[string]uint64 // results of the trees' changesets, counted

@@ -40,5 +40,5 @@ func (r *Report) KnowsCommitted() bool {
 	_, applied, _ := r.Log.Extent()
 	f := datadir.SeenFile{Node: r.File.Node, Life: r.File.CurrentIncarnation(), Applied: applied}
 	id, _, _ := r.Log.Cluster()
-	return id != "" && f.AtLeast(r.Seen.Last).Applied == applied
+	return id != "" && r.Diverged() == nil && f.AtLeast(r.Seen.Last).Applied == applied
 }

@@ -35,6 +35,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 		Stuck:      r.standstills(),
 		Unready:    r.announcedUnready(),
 		Upstream:   r.upstream(),
+		Check:      r.Divergence.State(),
 		Work:       toldWork(r.longWork()),
 	}
 }
@@ -58,8 +59,12 @@ func (r *Report) upstream() string {
 }
 
 // Applied returns the newest revision that all trees have applied. A witness has no tree,
-// and has applied a revision when it has its content.
+// and has applied a revision when it has its content. A node whose state is not the cluster's has
+// applied none of the cluster's revisions.
 func (r *Report) Applied(ctx context.Context) manifest.Revision {
+	if r.Diverged() != nil {
+		return 0
+	}
 	if r.witness() {
 		return r.Keeper.CompleteTo()
 	}
@@ -68,6 +73,17 @@ func (r *Report) Applied(ctx context.Context) manifest.Revision {
 
 // WaitApplied waits until it is at least rev.
 func (r *Report) WaitApplied(ctx context.Context, rev manifest.Revision) (manifest.Revision, error) {
+	if err := r.waitRebuilt(ctx); err != nil {
+		return 0, err
+	}
+	applied, err := r.waitTrees(ctx, rev)
+	if err != nil {
+		return applied, err
+	}
+	return applied, r.Diverged()
+}
+
+func (r *Report) waitTrees(ctx context.Context, rev manifest.Revision) (manifest.Revision, error) {
 	if r.witness() {
 		err := r.Keeper.WaitFor(ctx, rev)
 		return r.Keeper.CompleteTo(), err

@@ -57,6 +57,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	s.Unready = r.readyFacts(answers).Reasons()
 	s.Ready = len(s.Unready) == 0
 	s.Stuck = r.Stuck()
+	s.Diverged = divergenceStatus(r.Divergence.State())
 	if s.Quorum {
 		s.Leader = string(leader)
 	}
@@ -153,6 +154,9 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		Votes: m.Role == cluster.Voter, Chosen: string(m.Wish), Content: h.State.GetContent(), Missing: h.State.GetMissing(), Nowhere: h.State.GetLacks(),
 		Format: max(m.Format, machine.Format), Leader: h.State.GetLeader(), Stuck: h.State.GetStuck(), Upstream: h.State.GetUpstream(), Work: heardWork(h.State.GetWork()),
 	}
+	if alive {
+		st.Diverged = divergenceStatus(h.State.GetCheck())
+	}
 	for _, t := range h.State.GetTrees() {
 		st.Held, st.Conflicts = st.Held+t.GetHeld(), st.Conflicts+t.GetConflicts()
 		stays := t.GetStays()
@@ -201,6 +205,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		st.Applied, st.Version = uint64(r.Applied(ctx)), r.Version
 		st.Content, st.Missing, st.Nowhere = uint64(r.Keeper.CompleteTo()), r.Keeper.LacksBlobs(), r.Keeper.Lacking()
 		st.Upstream, st.Work = r.upstream(), r.longWork()
+		st.Diverged = divergenceStatus(r.Divergence.State())
 	}
 	return st
 }
@@ -239,7 +244,7 @@ func (r *Report) treeStatus(a treeAnswer) status.TreeStatus {
 	}
 	r.releaseStatus(&ts, t, st.Loop)
 	if st.Loop.Aside {
-		ts.Notices = append(ts.Notices, "this node has rejoined the recovered cluster and is comparing its tree with it. "+
+		ts.Notices = append(ts.Notices, "this node has rejoined the cluster and is comparing its tree with it. "+
 			"Until that is done, files that the cluster does not have are saved as conflicts, new edits too")
 	}
 	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {

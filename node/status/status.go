@@ -26,6 +26,8 @@ type Status struct {
 	// the reasons why it should not.
 	Ready   bool     `json:"ready"`
 	Unready []string `json:"unready,omitempty"`
+	// Diverged is set while this node's state is not the cluster's.
+	Diverged *Divergence `json:"diverged,omitempty"`
 	// Stuck names the loops of the daemon that stand still.
 	Stuck    []string        `json:"stuck,omitempty"`
 	Members  []MemberStatus  `json:"members"`
@@ -128,6 +130,8 @@ type MemberStatus struct {
 	Loading bool `json:"loading,omitempty"`
 	// AnsweredBy is the id of another node that answers at the address of this silent member.
 	AnsweredBy string `json:"answered_by,omitempty"`
+	// Diverged is set while its state is not the cluster's, as it last reported.
+	Diverged *Divergence `json:"diverged,omitempty"`
 	// OneWay says why this node has not reached the member lately, although the member reaches
 	// this node.
 	OneWay string `json:"one_way,omitempty"`

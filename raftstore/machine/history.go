@@ -124,6 +124,9 @@ func (m *Machine) Oldest() manifest.Revision {
 // commit appends the next revision.
 func (s *state) commit(about manifest.Commit, changes []keptChange) {
 	s.revision = about.Revision
+	for _, ch := range changes {
+		s.files.replace(about.Tree, ch.path, ch.old, ch.new)
+	}
 	s.history = append(s.history, kept{about, changes})
 }
 

@@ -35,6 +35,7 @@ type state struct {
 	parts    []*partial
 	history  []kept            // consecutive revisions, the newest last
 	below    manifest.Revision // the oldest revision in history
+	files    FilesDigest       // of all trees; derived from them, so not written into snapshots
 	// incarnation is the life of the cluster to which this log belongs.
 	incarnation cluster.Incarnation
 }

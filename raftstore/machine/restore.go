@@ -153,7 +153,8 @@ func (r *restoring) addNode(n *pb.SnapshotNode) error {
 		return fmt.Errorf("path %q has no parent directory", p)
 	}
 	node.Author = r.authors.Shared(node.Author)
-	r.tree.nodes.Set(p, node)
+	r.tree.nodes.Put(p, &node)
+	r.files.replace(n.GetTree(), p, nil, &node)
 	return nil
 }
 

@@ -459,7 +459,7 @@ func (l *Loop) endJoining() {
 // reason.
 func (l *Loop) lost(otherwise string) string {
 	if l.state.Joiner && l.state.Aside {
-		return "it stood here before the cluster was recovered, and the recovered cluster does not hold it"
+		return "it stood here before this node rejoined, and the cluster does not hold it"
 	}
 	return otherwise
 }

@@ -3,12 +3,18 @@ package worktree
 import (
 	"errors"
 	"os"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // RecordsAhead is a record file that is read while the node still reads its log. Open takes it
 // over. A nil one has nothing. Safe for concurrent use.
 type RecordsAhead struct {
 	read chan readRecords // has one at most, and is closed then
+
+	done       chan struct{} // closed when the fields below are set
+	floor      manifest.Revision
+	generation uint64
 }
 
 // readRecords is an open record file with what it holds.
@@ -20,19 +26,33 @@ type readRecords struct {
 // ReadAhead begins to read a record file. It leaves one that is missing or has any fault to Open.
 // The caller must call Close.
 func ReadAhead(file, bootID string) *RecordsAhead {
-	a := &RecordsAhead{read: make(chan readRecords, 1)}
+	a := &RecordsAhead{read: make(chan readRecords, 1), done: make(chan struct{})}
 	go func() {
+		defer close(a.done)
 		defer close(a.read)
 		if _, err := os.Lstat(file); err != nil {
 			return
 		}
 		if r, err := openRecords(file); err == nil {
 			if all, err := r.readOrClose(bootID); err == nil {
+				a.floor, a.generation = all.known.state.Floor(), all.known.generation
 				a.read <- all
 			}
 		}
 	}()
 	return a
+}
+
+// Floor waits for the file, and returns the newest revision that it knows to be committed. It
+// returns 0 if the records belong to another generation of the tree.
+func (a *RecordsAhead) Floor(generation uint64) manifest.Revision {
+	if a == nil {
+		return 0
+	}
+	if <-a.done; a.generation != generation {
+		return 0
+	}
+	return a.floor
 }
 
 // take waits for the file. Only its first caller gets it.

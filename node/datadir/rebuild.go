@@ -1,0 +1,82 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+
+	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// divergedRaft keeps the last log that was not the cluster's. rebuiltRaft is its successor until
+// that is moved into place.
+func (d Dir) divergedRaft() string { return d.Path("raft.diverged") }
+func (d Dir) rebuiltRaft() string  { return d.Path("raft.rebuilt") }
+
+// replaceAbandonedLog gives a node that has diverged an empty log, and makes its trees compare
+// all files with the cluster's. The blobs stay. The mark in the old log goes last, so the next
+// start repeats the steps after a crash.
+func (d Dir) replaceAbandonedLog(f *NodeFile, logger *slog.Logger) error {
+	if !raftstore.Exists(d.Raft()) && raftstore.Exists(d.rebuiltRaft()) {
+		return d.rename(d.rebuiltRaft(), d.Raft()) // a crash came between the two renames below
+	}
+	why, err := raftstore.Abandoned(d.Raft())
+	if why == "" || err != nil {
+		return err
+	}
+	logger.Warn("rebuilding this node's state from the cluster; files that only this node has are kept in `gatesync conflicts`",
+		"why", why, "old_log", d.divergedRaft())
+	if err := errors.Join(d.forgetAgreement(f, why), d.forgetCommitted()); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(d.divergedRaft()); err != nil {
+		return err
+	}
+	if err := raftstore.WriteSuccessor(d.Raft(), d.rebuiltRaft()); err != nil {
+		return err
+	}
+	if err := d.rename(d.Raft(), d.divergedRaft()); err != nil {
+		return err
+	}
+	return d.rename(d.rebuiltRaft(), d.Raft())
+}
+
+func (d Dir) rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return vfs.SyncDir(string(d))
+}
+
+// forgetAgreement voids the records of the trees, and notes the rebuild in node.json.
+func (d Dir) forgetAgreement(f *NodeFile, why string) error {
+	_, last, err := raftstore.Extent(d.Raft())
+	if err != nil {
+		return err
+	}
+	f.Rebuilding, f.AbandonedLast, f.Adopt = why, max(f.AbandonedLast, last), false
+	for i := range f.Trees {
+		t := &f.Trees[i]
+		if t.New && !t.Returned {
+			continue // it has not agreed with any log yet
+		}
+		t.New, t.Made, t.Returned = true, false, true
+		if err := worktree.ForgetAgreement(d.Records(t.Name)); err != nil {
+			return fmt.Errorf("tree %s: %w", t.Name, err)
+		}
+	}
+	return d.WriteNode(*f)
+}
+
+// forgetCommitted removes from seen.json how far the abandoned log was committed.
+func (d Dir) forgetCommitted() error {
+	seen, err := ReadSeen(d.SeenPath())
+	if err != nil {
+		return nil // the node works without the file, and writes it again
+	}
+	seen.Applied, seen.Revision = 0, 0
+	return WriteJSON(d.SeenPath(), seen)
+}
