@@ -60,6 +60,7 @@ func (d *diagnoser) reportsOf(m status.MemberStatus) {
 			Command: command, On: m.Name,
 		})
 	}
+	d.divergence(m.Name, m.Diverged)
 	if len(m.Stuck) > 0 {
 		add(MemberStuck, Problem, showStatus, "is stuck", m.Stuck...)
 	}

@@ -19,6 +19,7 @@ func (d *diagnoser) node() {
 	if s.Node.Role == RoleRemoved {
 		d.add(RemovedNode())
 	}
+	d.divergence("", s.Diverged)
 	if s.DoubtedLife != "" {
 		d.add(Finding{
 			Code: RecoveryClaimed, Severity: Problem, Title: "another node claims that the cluster was recovered without this node",
