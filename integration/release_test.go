@@ -119,8 +119,8 @@ func upgradeFrom(t *testing.T, r release) {
 	publishBesideOldMembers(t, c, leader)
 	if r.format < 4 {
 		leader.waitFormat(r.format, 4, old[0].name, old[1].name)
-		noRolloutsBesideOldMembers(t, c, leader, old)
 		newCommandsBesideOldMembers(t, c, leader, old)
+		noRolloutsBesideOldMembers(t, c, leader, old)
 	}
 	addOverSSH(joiner)
 	l.settle(c)
@@ -232,7 +232,8 @@ func noRolloutsBesideOldMembers(t *testing.T, c *cluster, upgraded *node, old []
 	from := filepath.Join(c.dir, "published")
 	write(t, from, "rolled.xml", "new\n")
 	a := upgraded.ask("publish", "--from", from, "--rollout", "canary=1", ".")
-	if a.code != 1 || !strings.Contains(a.stderr, "no rollouts until these members are upgraded: ") || !strings.Contains(a.stderr, old[0].name) {
+	if a.code != 1 || !strings.Contains(a.stderr, "no rollouts until these members are upgraded: ") ||
+		!strings.Contains(a.stderr, old[0].name) {
 		t.Errorf("publish --rollout: %+v", a)
 	}
 	upgraded.settings("    preset:", "    rollout: {health_for: 1h}\n    preset:")
@@ -245,6 +246,7 @@ func noRolloutsBesideOldMembers(t *testing.T, c *cluster, upgraded *node, old []
 	upgraded.settings("    rollout: {health_for: 1h}\n", "")
 	upgraded.term()
 	upgraded.start()
+	c.waitVoters(3)
 }
 
 // publishBesideOldMembers checks that `publish` and `rollback` also wait for members of the release.
@@ -277,7 +279,8 @@ func newCommandsBesideOldMembers(t *testing.T, c *cluster, upgraded *node, old [
 	}
 	was := old[0].bin
 	old[0].bin = "" // the package is new, and the daemon was not restarted
-	if a := old[0].ask("publish", "--from", from, "."); a.code != 1 || !strings.Contains(a.stderr, "runs an older version, which cannot do this: restart it") {
+	a := old[0].ask("publish", "--from", from, ".")
+	if a.code != 1 || !strings.Contains(a.stderr, "runs an older version, which cannot do this: restart it") {
 		t.Errorf("publish through an old daemon: %+v", a)
 	}
 	old[0].bin = was
