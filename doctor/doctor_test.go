@@ -94,8 +94,10 @@ func TestFindings(t *testing.T) {
 
 		{"identity: not yet", group(func(c *Cluster) { c.CertBegins = now.Add(time.Hour) }), "identity", Problem, "clock here is slow"},
 		{"identity: ended", group(func(c *Cluster) { c.CertEnds = now.Add(-time.Hour) }), "identity", Problem, "ended on"},
-		{"identity: ends, stopped", both(group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), group(func(c *Cluster) { c.Running = false })), "identity", Warning, "Run `gatesync run`"},
-		{"identity: ends, own PKI", group(func(c *Cluster) { c.CertEnds, c.OwnPKI = now.AddDate(0, 0, 3), true }), "identity", Warning, "Install a new one"},
+		{"identity: ends, stopped", both(group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), group(func(c *Cluster) { c.Running = false })),
+			"identity", Warning, "Run `gatesync run`"},
+		{"identity: ends, own PKI", group(func(c *Cluster) { c.CertEnds, c.OwnPKI = now.AddDate(0, 0, 3), true }),
+			"identity", Warning, "Install a new one"},
 		{"identity: ends", group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), "identity", Warning, "The daemon renews it"},
 		{"identity: CA ends", group(func(c *Cluster) { c.CAEnds = now.AddDate(0, 2, 0) }), "identity", Warning, "rotate-ca"},
 
@@ -153,8 +155,10 @@ func TestFindings(t *testing.T) {
 			f.Trees[0].Trial = &Trial{Steps: []Step{{Op: "make a directory", Err: "no", Errno: syscall.EACCES}}, Leases: true, Locks: true}
 		}, "file operations", Problem, "no_root_squash"},
 		{"trial: mapped users", trial(func(x *Trial) { x.Owner = 99 }), "file operations", Problem, "maps users"},
-		{"trial: not writable", trial(func(x *Trial) { x.Steps = []Step{{Op: "create", Err: "/opt/space: permission denied"}} }), "file operations", Problem, "make /opt/gw writable"},
-		{"trial: full", trial(func(x *Trial) { x.Steps = []Step{{Op: "flush", Err: "no", Errno: syscall.ENOSPC}} }), "file operations", Problem, "make room"},
+		{"trial: not writable", trial(func(x *Trial) { x.Steps = []Step{{Op: "create", Err: "/opt/space: permission denied"}} }),
+			"file operations", Problem, "make /opt/gw writable"},
+		{"trial: full", trial(func(x *Trial) { x.Steps = []Step{{Op: "flush", Err: "no", Errno: syscall.ENOSPC}} }),
+			"file operations", Problem, "make room"},
 		{"trial: no links", trial(func(x *Trial) { x.Steps = append(x.Steps, Step{Op: "link", Err: "not supported"}) }), "file operations", Problem, "link: not supported"},
 		{"trial: no chown", trial(func(x *Trial) { x.Steps = append(x.Steps, Step{Op: "change owner", Err: "not permitted"}) }), "file operations", Warning, "owners cannot be set"},
 		{"trial: no leases", trial(func(x *Trial) { x.Leases = false }), "file operations", Note, "after a quiet second"},

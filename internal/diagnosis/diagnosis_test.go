@@ -64,6 +64,8 @@ func following(leader string) change {
 	}
 }
 
+func silence(seconds float64) change { return func(s *status.Status) { s.LeaderSilence = &seconds } }
+
 func clocks(ahead ...time.Duration) change {
 	return func(s *status.Status) {
 		for i, d := range ahead {
@@ -99,7 +101,8 @@ func clusterScenarios() []scenario {
 			"an edit without a leader", all(following(""), tree(func(t *status.TreeStatus) { t.Unsent = 1 })),
 			[]Code{NoLeader, EditsUncommitted}, "this node has no leader", "quorum",
 		},
-		{"connections to this node are blocked", following("n-2"), []Code{LeaderUnreachable}, "Open port 7000 of this", "Start the|recover"},
+		{"the dead leader still counts as alive", all(following("n-2"), silence(1.5)), []Code{NoLeader}, "", "blocked|recover"},
+		{"this node is blocked", all(following("n-2"), silence(9)), []Code{LeaderUnreachable}, "Open port 7000 of this", "Start the|recover"},
 		{"a member is down", down(2), []Code{MemberDown}, "gw3 is down\nIt has not been seen since this daemon started.\nOn gw3, run `sys", ""},
 		{
 			"a machine with a new data directory", all(down(2), func(s *status.Status) { s.Members[2].AnsweredBy = "n-2" }),

@@ -5,9 +5,14 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gatesync/gatesync/node/status"
 )
+
+// maxElection is how long the nodes may disagree about the leader during an election. Until
+// then a leader that has died still counts as alive, and members still name it.
+const maxElection = 5 * time.Second
 
 // Voters is what one node knows about the voters of its cluster.
 type Voters struct {
@@ -28,6 +33,8 @@ type Voters struct {
 // VotersOf reads the voters from a status.
 func VotersOf(s status.Status) Voters {
 	v := Voters{Address: s.Node.Address, Isolated: len(s.Members) > 1}
+	// An older daemon does not report the time.
+	lasts := !s.Quorum && (s.LeaderSilence == nil || *s.LeaderSilence > maxElection.Seconds())
 	for _, m := range s.Members {
 		if m.Votes {
 			v.Total++
@@ -39,9 +46,8 @@ func VotersOf(s status.Status) Voters {
 			continue
 		}
 		v.Isolated = false
-		// For a moment, members still name a leader that has died. That is an election.
 		leads := func(l status.MemberStatus) bool { return l.ID == m.Leader && l.ID != s.Node.ID && l.Alive }
-		if i := slices.IndexFunc(s.Members, leads); i >= 0 && m.Leader != "" && !s.Quorum {
+		if i := slices.IndexFunc(s.Members, leads); i >= 0 && m.Leader != "" && lasts {
 			v.Leader = s.Members[i].Name
 		}
 	}

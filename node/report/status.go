@@ -60,6 +60,10 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	s.Diverged = divergenceStatus(r.Divergence.State())
 	if s.Quorum {
 		s.Leader = string(leader)
+	} else {
+		silence, _ := r.History.Silence(time.Now())
+		seconds := silence.Round(time.Millisecond).Seconds()
+		s.LeaderSilence = &seconds
 	}
 	s.Feeds = r.Feeder.Children()
 	if s.Upstream = r.upstream(); s.Upstream != "" {

@@ -35,10 +35,15 @@ func TestJudge(t *testing.T) {
 		want    Verdict
 	}{
 		"well": {change: func(*status.Status) {}, want: Verdict{Level: Well, Title: "All is well"}},
-		"held": {change: func(s *status.Status) { s.Trees[0].Held = 3 }, want: Verdict{Level: Problem, Title: "Tree server: 3 paths held back by guards", Command: "gatesync held"}},
+		"held": {
+			change: func(s *status.Status) { s.Trees[0].Held = 3 },
+			want:   Verdict{Level: Problem, Title: "Tree server: 3 paths held back by guards", Command: "gatesync held"},
+		},
 		"another data directory": {
 			change: func(s *status.Status) { s.Trees[0].Rejected, s.Data.Path = 1, "/srv/gate sync" },
-			want:   Verdict{Level: Problem, Title: "Tree server: the gateway here rejected 1 file", Command: "gatesync held --data-dir '/srv/gate sync'"},
+			want: Verdict{
+				Level: Problem, Title: "Tree server: the gateway here rejected 1 file", Command: "gatesync held --data-dir '/srv/gate sync'",
+			},
 		},
 		"one is down": {
 			change: func(s *status.Status) { s.Members[2].Alive, s.VotersAlive = false, 2 },
@@ -66,7 +71,8 @@ func TestJudge(t *testing.T) {
 		},
 		"a rollout": {
 			change: func(s *status.Status) {
-				s.Rollouts = []status.RolloutStatus{{Tree: "server", From: 7, To: 7, Nodes: []status.RolloutNode{{Name: "gw-a", State: "healthy"}, {Name: "gw-b", State: "waiting"}}}}
+				s.Rollouts = []status.RolloutStatus{{Tree: "server", From: 7, To: 7,
+					Nodes: []status.RolloutNode{{Name: "gw-a", State: "healthy"}, {Name: "gw-b", State: "waiting"}}}}
 			},
 			want: Verdict{Level: Well, Title: "Tree server: the rollout of revision 7 is running", Command: "gatesync rollout"},
 		},

@@ -121,7 +121,10 @@ func (c commander) conflicts(all []*pb.Conflict) (out []Waiting) {
 	}
 	for tree, n := range trees {
 		if n > pathsShown {
-			out = append(out, Waiting{Tree: tree, What: "conflict", Why: "more edits were saved as conflicts", Count: n - pathsShown, Ways: []Way{{c.line("conflicts"), "lists each one"}}})
+			out = append(out, Waiting{
+				Tree: tree, What: "conflict", Why: "more edits were saved as conflicts", Count: n - pathsShown,
+				Ways: []Way{{c.line("conflicts"), "lists each one"}},
+			})
 		}
 	}
 	return out

@@ -23,13 +23,14 @@ type dot struct {
 	X, Y, Radius float64
 	Name, Says   string
 	Level        overview.Level
-	Leads        bool
+	Leads, Down  bool
 }
 
 // line leads from a member to the one that feeds it.
 type line struct {
 	X1, Y1, X2, Y2 float64
 	Level          overview.Level
+	Down           bool
 }
 
 const (
@@ -98,7 +99,7 @@ func (p *picture) follow(at map[string]int, id, upstream string) {
 	// The line begins and ends beside the dots.
 	long := math.Hypot(b.X-a.X, b.Y-a.Y)
 	dx, dy := (b.X-a.X)/long, (b.Y-a.Y)/long
-	p.Lines = append(p.Lines, line{a.X + dx*(a.Radius+5), a.Y + dy*(a.Radius+5), b.X - dx*(b.Radius+5), b.Y - dy*(b.Radius+5), b.Level})
+	p.Lines = append(p.Lines, line{a.X + dx*(a.Radius+5), a.Y + dy*(a.Radius+5), b.X - dx*(b.Radius+5), b.Y - dy*(b.Radius+5), b.Level, b.Down})
 }
 
 // rank puts observers after the members of Raft.
@@ -136,7 +137,7 @@ func ring(n int) (center point, places []point) {
 
 func newDot(o *overview.Overview, m status.MemberStatus) dot {
 	state := o.Member(m)
-	d := dot{Name: m.Name, Radius: 9, Level: state.Level, Says: state.Says, Leads: m.ID == o.Status.Leader}
+	d := dot{Name: m.Name, Radius: 9, Level: state.Level, Says: state.Says, Leads: m.ID == o.Status.Leader, Down: !m.Alive}
 	if d.Leads {
 		d.Radius = 13
 	}
