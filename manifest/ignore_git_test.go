@@ -28,7 +28,7 @@ func randomGlob(rng *rand.Rand) string {
 		}
 		glob += pick(rng, "[", "[", "[!", "[^")
 		for range 1 + rng.IntN(3) {
-			class := pick(rng, "alnum", "alpha", "blank", "cntrl", "digit", "graph", "lower", "print", "punct", "space", "upper", "xdigit", "no")
+			class := pick(rng, strings.Fields("alnum alpha blank cntrl digit graph lower print punct space upper xdigit unknown")...)
 			glob += pick(rng, "a", "a-d", "d-a", "-", "]", `\]`, `\\`, `+-\]`, "[", "[:", "/", "!", "é", "[:"+class+":]", "[:"+class+":]")
 		}
 		glob += "]"
