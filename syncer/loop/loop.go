@@ -126,7 +126,8 @@ type Loop struct {
 	bases     manifest.Bases                      // older versions of these
 	lacks     map[manifest.Digest]lack            // blobs that could not be fetched
 
-	told manifest.Revision // the newest revision that Status has reported as applied
+	told   manifest.Revision // the newest revision that Status has reported as applied
+	placed manifest.Revision // the same for Placed
 
 	strayed string // see Strayed
 
@@ -325,6 +326,9 @@ func (l *Loop) committed(ev Committed) {
 		if is.Entry.Absent() {
 			rev = l.view.Revision
 		}
+		if ev.Jump || l.state.Joiner { // no commits say which earlier revisions changed p, too
+			rev = min(rev, max(was.Revision, l.state.Followed)+1)
+		}
 		l.concern(p, rev)
 	}
 	switch {
@@ -403,7 +407,7 @@ func (l *Loop) vanished(p manifest.Path) bool {
 // concern marks a path that the log has changed.
 func (l *Loop) concern(p manifest.Path, rev manifest.Revision) {
 	w := l.works.ensure(p)
-	if w.news.pending == 0 {
+	if w.news.pending == 0 || rev < w.news.pending {
 		w.news.pending = rev
 	}
 	if w.state == lookDue && w.doubtful() {

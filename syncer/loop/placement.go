@@ -26,6 +26,8 @@ type Placement struct {
 	Changing bool
 	// Refused is the first local edit that the check refuses, or "".
 	Refused manifest.Path
+	// HeldPaths counts the paths that guards hold. The disk may differ from the log there.
+	HeldPaths int
 	// Missing counts the committed entries that the disk lacks because their deletion is held.
 	Missing int
 	// Blocked is a path whose committed change cannot be placed, and BlockedAt is the revision
@@ -41,7 +43,7 @@ func (l *Loop) Placement() Placement {
 	t, notes := l.works.counted(), l.noteSum()
 	p := Placement{
 		Known: l.mayAct(), Revision: l.Placed(), Held: notes.unplaced, Checksum: l.anc.sum, Changes: l.changedDirs.changes,
-		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()),
+		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()), HeldPaths: len(l.notes),
 	}
 	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
 		p.Refused = refused[0]
@@ -64,11 +66,17 @@ func (l *Loop) Placement() Placement {
 // Placed returns the revision up to which the disk has all changes, except for held paths.
 // Unlike Applied, it does not pass a change that waits for a busy path.
 func (l *Loop) Placed() manifest.Revision {
-	placed := l.Applied()
-	for p := range l.works.counted().inUse.all() {
+	t, placed := l.works.counted(), l.view.Revision
+	for rev := range t.pending { // Applied may have passed it while its path was busy
+		placed = min(placed, rev-1)
+	}
+	for p := range t.inUse.all() {
 		placed = min(placed, l.works.byPath[p].news.pending-1)
 	}
-	return placed
+	if l.mayAct() {
+		l.placed = max(l.placed, placed)
+	}
+	return l.placed
 }
 
 // lacksChange reports whether the disk lacks a committed change of a stuck path. A change that was

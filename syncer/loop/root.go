@@ -61,15 +61,14 @@ func (l *Loop) dropAncestors() {
 	l.anc, l.noted.sum = NewAncestorMap(), nil
 	l.changedDirs.all()
 	clear(l.volumes)
-	l.floor, l.told, l.state.Followed, l.state.Reached = 0, 0, 0, 0
+	l.floor, l.told, l.placed, l.state.Followed, l.state.Reached = 0, 0, 0, 0, 0
 	l.works.each(func(w *work) bool {
 		w.news.chain, w.witness.here, w.witness.looked, w.witness.missed = nil, false, false, false
 		w.otherRoot = w.state == proposed || w.state == applying
 		return true
 	})
-	l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
-		w := l.works.ensure(p)
-		w.news.pending = n.Revision
+	l.view.Manifest.All(func(p manifest.Path, _ manifest.Node) bool {
+		l.works.ensure(p).news.pending = 1 // the new root has no revision yet
 		return true
 	})
 }
