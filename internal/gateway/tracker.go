@@ -81,6 +81,9 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 	case r.Dirty && !disk.Changing:
 		r.Dirty, changed = false, true
 	}
+	if !disk.Changing {
+		changed, r.HeldPaths = changed || disk.HeldPaths < r.HeldPaths, disk.HeldPaths
+	}
 	// An empty tree without a record has nothing to load.
 	if changed || commands != r.Commands && r.Placed.Generation > 0 {
 		t.newGeneration(now)
