@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -56,18 +57,50 @@ func lostTimeout(r manifest.Rollout) time.Duration { return max(lostAfter, r.Rul
 // takes part in the rollout. A held gateway does not if it has nothing of the change, or if it is
 // healthy with an earlier part of it.
 func (g *Gateway) judge(t *pb.TreeState, r manifest.Rollout) (takesPart bool) {
-	h := t.GetHealth()
-	g.placed, g.healthy = manifest.Revision(t.GetApplied()), manifest.Revision(t.GetApplied())
-	g.Held = h.GetHeld() || t.GetUnfit() && t.GetHeld() > 0
+	h, record := t.GetHealth(), t.GetGateway()
+	if record == nil { // an older version
+		record = &pb.GatewayState{Placed: t.GetApplied(), Healthy: t.GetApplied()}
+	}
+	g.placed, g.healthy = manifest.Revision(record.GetPlaced()), manifest.Revision(record.GetHealthy())
+	g.Waits = cmp.Or(record.GetWaits(), record.GetObstacle().GetWhy())
 	rev := r.UpTo(g.ID)
-	if g.Held {
-		rev = min(rev, g.placed)
+	if limit, held := heldAt(t, g.placed); held {
+		g.Held, rev = true, min(rev, limit)
 	}
 	ended := g.placed >= rev && !h.GetBusy()
 	failed := slices.ContainsFunc(t.GetHooks(), func(run *pb.HookRun) bool { return !run.GetOk() && run.GetRevision() >= uint64(rev) })
 	if ended || failed || h.GetRefused() >= uint64(rev) {
 		g.Failed = h.GetFailed()
 	}
-	g.Healthy = ended && g.Failed == ""
+	g.Healthy = ended && g.healthy >= rev && g.Failed == ""
+
+	switch loaded := manifest.Revision(record.GetLoaded()); {
+	case record.GetWaits() != "" && loaded < rev:
+		// A local edit keeps `apply` from running, so the gateway stays with the files that it has tried last.
+		g.Held, rev = true, lastTried(t)
+		if rev > r.Base {
+			g.Failed = cmp.Or(g.Failed, t.GetFailed())
+		}
+		g.Healthy = g.healthy >= rev && g.Failed == ""
+	case record.GetHeld() > uint64(r.Base) && g.Healthy:
+		return false // a guard keeps a part of the change from the disk, so its health proves nothing
+	}
 	return !g.Held || rev > r.Base && (rev >= r.Newest || !g.Healthy)
+}
+
+// heldAt reports whether a hold or a lost root stops a tree, and at which revision.
+func heldAt(t *pb.TreeState, placed manifest.Revision) (manifest.Revision, bool) {
+	if o := t.GetGateway().GetObstacle(); t.GetHealth().GetHeld() && o.GetRevision() > 0 && o.GetPatienceNs() == 0 {
+		return manifest.Revision(o.GetRevision() - 1), true // the disk may still be on its way there
+	}
+	return placed, t.GetHealth().GetHeld() || t.GetUnfit() && t.GetHeld() > 0
+}
+
+// lastTried returns the newest revision with which a hook has run.
+func lastTried(t *pb.TreeState) manifest.Revision {
+	rev := t.GetGateway().GetLoaded()
+	for _, run := range t.GetHooks() {
+		rev = max(rev, run.GetRevision())
+	}
+	return manifest.Revision(rev)
 }

@@ -21,8 +21,10 @@ type Gateway struct {
 	Failed  string
 	// Said is when it last said so. News of an observer takes some seconds.
 	Said time.Time
-	// Held: the tree takes no newer revisions, because of a hold or a lost root.
+	// Held: the gateway loads no newer revisions, because of a hold, a lost root or a refused edit.
 	Held bool
+	// Waits says what keeps the gateway from a revision, for people.
+	Waits string
 
 	placed  manifest.Revision // the revision of its files; 0 if it is not known
 	healthy manifest.Revision // the last revision with which it was healthy; placed if it is not known

@@ -68,6 +68,8 @@ func rolloutStatus(tree string, r manifest.Rollout, gateways []leader.Gateway, w
 			n.State, n.Why = "failed", g.Failed
 		case g.Healthy:
 			n.State = "healthy"
+		default:
+			n.Why = g.Waits
 		}
 		s.Nodes = append(s.Nodes, n)
 	}
