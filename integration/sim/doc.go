@@ -1,6 +1,6 @@
 // Package sim simulates a cluster in one process on virtual time. Each node has the real
-// loop.Loop and the real machine.Machine. Everything else is a model, and a seed decides
-// everything that happens.
+// loop.Loop, machine.Machine, gateway.Tracker and leader.RolloutControl. Everything else is a
+// model, and a seed decides everything that happens.
 //
 // The models are:
 //
@@ -11,10 +11,13 @@
 //     wiped stores;
 //   - the disk of a machine (disk.go, power.go) and its blob store (store.go);
 //   - the executor (executor.go, look.go, persist.go, apply.go, quarantine.go);
+//   - hooks (hooks.go) and the process that they reload (proxy.go);
+//   - holds and rollouts (rollout.go), with heartbeats and terms of leaders (steering.go);
 //   - gateways (gateway.go, edit.go) and operators (operator.go).
 //
 // oracle.go checks each commit, rules.go each offer and each step, and ledger.go and
-// check.go the end of a run.
+// check.go the end of a run. truth.go checks what a record says about its gateway, and trials.go
+// each decision about a rollout.
 //
 // Run returns the first failure, or nil. The test prints the command that replays it.
 package sim

@@ -12,6 +12,7 @@ func (n *node) post(ev loop.Event) {
 	for _, e := range n.loop.Handle(n.w.now, ev) {
 		n.do(e)
 	}
+	n.wakeHooks()
 	if strayed := n.loop.Strayed(); strayed != "" {
 		n.w.fail("node %d: %s", n.index, strayed)
 	}

@@ -110,6 +110,8 @@ func (n *node) hear() {
 		}
 	}
 	n.readLog()
+	n.wakeHooks()
+	n.wakeSteering()
 }
 
 // trim removes the older part of the history.

@@ -122,17 +122,20 @@ func (w *world) spare(n *node) bool {
 
 // removeSome removes a random node for good.
 func (w *world) removeSome() {
-	n := w.someNode()
-	switch {
-	case w.peace, len(w.servers) < 3:
-		return
-	case !w.spare(n), w.oracle.removed[n.id], !slices.Contains(w.servers, n.id), !w.quorate(w.voters):
+	if n := w.someNode(); !w.peace && len(w.servers) >= 3 && !w.remove(n) {
 		w.after(retryChange, w.removeSome)
-		return
+	}
+}
+
+// remove removes a node for good if that is safe now, and reports whether it was.
+func (w *world) remove(n *node) bool {
+	if len(w.servers) < 3 || !w.spare(n) || w.oracle.removed[n.id] || !slices.Contains(w.servers, n.id) || !w.quorate(w.voters) {
+		return false
 	}
 	w.trace("node %d is removed", n.index)
 	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: n.id}}})})
 	w.after(w.some(time.Second), func() { w.dismiss(n) })
+	return true
 }
 
 // dismiss removes the node from Raft, and ends its daemon a little later.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -35,11 +36,14 @@ type node struct {
 	snap    *snapshot                 // the snapshot with which Raft starts
 	epoch   uint64                    // of its announcement
 
+	hold manifest.Revision // at which an operator holds the tree, or 0
+
 	// State of the machine.
-	skew time.Duration // difference of its clock to the true time
-	boot bool          // no power cut since the last Follow
-	root root
-	gone bool // removed for good
+	proxy proxy
+	skew  time.Duration // difference of its clock to the true time
+	boot  bool          // no power cut since the last Follow
+	root  root
+	gone  bool // removed for good
 
 	// State in the daemon's memory.
 	alive   bool
@@ -53,6 +57,8 @@ type node struct {
 	jobs    []job // to be persisted, in order
 	rest    map[manifest.Path]resting
 	rules   rules
+	hooks   hookRunner
+	steers  steering
 }
 
 // saved is what the executor has saved on the disk.
@@ -66,6 +72,7 @@ type saved struct {
 	closed    bool
 	followed  manifest.Revision
 	reached   manifest.Revision
+	gateway   gateway.Record
 }
 
 func (w *world) newNode() *node {
@@ -147,6 +154,8 @@ func (n *node) start() {
 	}
 	n.loop = loop.New(cfg, st)
 	n.rules.started(st.Joiner, n.saved.notes)
+	n.startHooks()
+	n.startSteering()
 	n.post(loop.Tick{})
 	n.acting = false
 	n.later(500*time.Millisecond, n.hearPlace)

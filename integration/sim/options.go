@@ -33,6 +33,12 @@ type Options struct {
 	Rollouts bool // all changes are released step by step
 	Checks   bool // each node has a check, which refuses some trees
 
+	Hooks     bool    // each gateway has the hooks apply and health
+	Flaky     float64 // probability that a hook fails whatever the files are
+	Holds     int     // of trees, for some seconds
+	Reactions float64 // probability that an operator holds, stops or removes a gateway that has become sick
+	Canaries  int     // of each rollout; 0: one
+
 	Mounted int // how many of the first nodes share a mount
 
 	Mishaps   float64              // probability of a crash between two steps of a task

@@ -52,6 +52,7 @@ func (o *oracle) hasHeld(p manifest.Path, e manifest.Entry) bool { return o.held
 
 // take applies a record of the log and checks the resulting commits.
 func (o *oracle) take(w *world, r record) *pb.Outcome {
+	before := o.view()
 	out := r.apply(o.machine)
 	if gone := r.cmd.GetRemoveMember().GetId(); gone != "" {
 		o.removed[gone] = true
@@ -82,6 +83,9 @@ func (o *oracle) take(w *world, r record) *pb.Outcome {
 	}
 	if w.opt.Rollouts {
 		o.released.take(w)
+	}
+	if w.opt.Hooks {
+		w.trials.take(w, before, r.cmd.GetSteerRollout(), out)
 	}
 	return out
 }

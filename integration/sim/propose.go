@@ -138,12 +138,12 @@ func (o *offer) submit() {
 		o.end(manifest.Result{}, errors.New("the root is lost"))
 		return
 	}
+	if n.awaits() {
+		o.end(manifest.Result{}, errWaits)
+		return
+	}
 	if n.w.opt.Rollouts {
-		if n.awaits() {
-			o.end(manifest.Result{}, errWaits)
-			return
-		}
-		o.cs.Rollout = &rolloutRules
+		o.cs.Rollout = w.rolloutRules()
 	}
 	o.sent = true
 	n.seq++

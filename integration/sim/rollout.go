@@ -3,32 +3,31 @@ package sim
 import (
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// RolloutOptions returns DefaultOptions for a cluster that releases all changes step by step.
-// Some contents make gateways ill, so that the leaders take them back.
+// RolloutOptions returns HookOptions for a cluster that releases all changes step by step. The
+// leaders take back the changes that make gateways fail.
 func RolloutOptions(seed uint64) Options {
-	o := DefaultOptions(seed)
+	o := HookOptions(seed)
 	rng := rand.New(rand.NewPCG(seed, 13))
-	o.Rollouts = true
-	o.Writes = 5 + rng.IntN(20)
+	o.Rollouts, o.Canaries = true, 1+rng.IntN(4)/3
+	o.Writes, o.Chaos = 5+rng.IntN(20), time.Duration(30+rng.IntN(60))*time.Second
 	if rng.IntN(2) == 0 {
 		o.Nodes = 5
 	}
-	o.Trims, o.Unmounts, o.Rulings, o.Sweeps, o.ReadOnly, o.Refusals = rng.IntN(4), 0, 0, 0, 0, 0
-	o.Limit = manifest.DeleteLimit{Count: 1 << 30, Percent: 100}
+	o.Trims = rng.IntN(4)
 	return o
 }
 
-var rolloutRules = manifest.RolloutRules{Canary: 1, StepPercent: 25, HealthFor: time.Second}
+func (w *world) rolloutRules() *manifest.RolloutRules {
+	return &manifest.RolloutRules{Canary: max(1, w.opt.Canaries), StepPercent: 25, HealthFor: 2 * time.Second}
+}
 
 // released is what the oracle knows about rollouts: which nodes were ever allowed to take each
 // revision.
@@ -63,95 +62,79 @@ func (n *node) checkReleased(s loop.Step) {
 func (n *node) view() (manifest.View, bool) {
 	v, ok := n.machine.View(treeName)
 	upTo := v.ReleasedTo(n.id)
+	if n.hold > 0 {
+		upTo = min(upTo, n.hold)
+	}
 	if upTo == v.Revision {
 		return v, ok
 	}
 	commits, whole := n.machine.Since(treeName, upTo)
-	if !whole {
+	if !whole && upTo != n.hold {
 		n.w.fail("node %d lacks the history of a rollout", n.index)
 	}
-	return v.Before(upTo, commits), ok
+	return v.Before(upTo, commits), ok && whole
 }
 
-// awaits reports whether a rollout has not come to the node. Then its offers end without effect.
+// awaits reports whether the node is held, or a rollout has not come to it. Then its offers end
+// without effect.
 func (n *node) awaits() bool {
 	v, _ := n.machine.View(treeName)
-	return !v.Rollout.Reached(n.id)
+	return !v.Rollout.Reached(n.id) || n.hold > 0
 }
 
-var errWaits = errors.New("edits on this node wait for a rollout")
+var errWaits = errors.New("edits on this node wait for a rollout or a hold")
 
-// ill reports whether the newest files contain a new content that no gateway bears.
-func ill(v manifest.View) (is bool) {
-	v.Manifest.All(func(_ manifest.Path, n manifest.Node) bool {
-		is = is || n.Revision > v.Rollout.Base && n.Entry.HasContent() && n.Entry.Digest[0]%8 == 0
-		return true
+// onTrial reports whether the node has a change that a rollout has not released to all nodes.
+func (n *node) onTrial() bool {
+	v, _ := n.machine.View(treeName)
+	return v.Rollout != nil && v.Rollout.UpTo(n.id) > v.Rollout.Base
+}
+
+// holdTree lets an operator hold the node's tree for a while.
+func (n *node) holdTree() {
+	if !n.alive || n.hold > 0 || !n.reader.read || n.reader.at == 0 {
+		return
+	}
+	n.hold = n.reader.at
+	n.w.trace("node %d is held at revision %d", n.index, n.hold)
+	n.w.after(n.w.some(20*time.Second), func() {
+		n.w.trace("node %d is not held any more", n.index)
+		n.hold = 0
+		if n.alive {
+			n.readLog()
+		}
 	})
-	return is
 }
 
-// rollOut lets one of the possible leaders take the next step of a rollout.
-func (w *world) rollOut() {
-	w.after(500*time.Millisecond, w.rollOut)
-	var able []*node
-	for _, id := range w.voters {
-		if n := w.node(id); w.leads(n, w.voters) {
-			able = append(able, n)
-		}
-	}
-	if len(able) == 0 {
+// reactToSickness lets an operator do to an unhealthy gateway what people do in that case.
+func (n *node) reactToSickness() {
+	w := n.w
+	if w.peace || !w.chance(w.opt.Reactions) {
 		return
 	}
-	l := able[w.rng.IntN(len(able))]
-	v, _ := l.machine.View(treeName)
-	if v.Rollout == nil {
+	w.after(w.some(2*time.Second), func() {
+		switch k := w.rng.IntN(5); {
+		case w.peace:
+		case k < 2:
+			n.holdTree()
+		case k < 4: // a restart, or a stop that lasts longer than the leader waits
+			n.crash(false)
+			w.after(w.some([]time.Duration{time.Second, 20 * time.Second}[k-2]), n.start)
+		default:
+			w.remove(n)
+		}
+	})
+}
+
+// decidePauses lets a person go on with a paused rollout, or take its change back.
+func (w *world) decidePauses() {
+	w.after(3*time.Second, w.decidePauses)
+	r := w.oracle.view().Rollout
+	if r == nil || r.State != manifest.RolloutPaused || !w.quorate(w.voters) {
 		return
 	}
-	r := *v.Rollout
-	gateways := w.gateways(l, v)
-	if w.well.epoch != r.Epoch || w.chance(0.05) || slices.ContainsFunc(gateways, func(g leader.Gateway) bool { return r.Reached(g.ID) && !(g.Alive && g.Healthy) }) {
-		w.well.epoch, w.well.since = r.Epoch, w.now
-	}
-	commits, _ := l.machine.Since(treeName, r.BackTo())
-	was := v.Before(r.BackTo(), commits).Manifest
-	step := leader.NextRollout(r, gateways, w.now.Sub(w.well.since)).Spare(v, was)
-	if r.State == manifest.RolloutPaused { // a person goes on, or takes the change back
-		step.Action = []machine.RolloutAction{machine.RolloutResume, machine.RolloutFinish, machine.RolloutAbort}[w.rng.IntN(2+int(min(r.Base, 1)))]
-	}
-	do := &pb.SteerRollout{Tree: treeName, Epoch: r.Epoch, Action: uint32(step.Action), Nodes: step.Nodes, Why: step.Why, Node: l.id, Proven: step.Proven}
-	if r.State == manifest.RolloutReturning {
-		do.Action, do.Receipts = uint32(machine.RolloutRevert), w.receiptsOfOld(v, was)
-	}
-	if do.GetAction() != 0 {
-		w.trace("node %d steers the rollout of %s: %d %v %s", l.index, r.Doubted(), do.GetAction(), step.Nodes, step.Why)
-		w.append(record{cmd: command(&pb.Command{TimeNs: l.wall(), Do: &pb.Command_SteerRollout{SteerRollout: do}})})
-	}
-}
-
-func (w *world) gateways(l *node, v manifest.View) (all []leader.Gateway) {
-	sick := ill(v)
-	for _, m := range l.machine.Members() {
-		n := w.node(string(m.ID))
-		g := leader.Gateway{ID: n.id, Name: n.id, Alive: w.connected(l, n)}
-		g.Lost = !g.Alive && w.chance(0.1)
-		if has := g.Alive && n.loop.Status().Applied >= v.Rollout.Newest; has && sick {
-			g.Failed = "ill"
-		} else {
-			g.Healthy = has
-		}
-		all = append(all, g)
-	}
-	return all
-}
-
-// receiptsOfOld lists the stores that have all content to which a rollout goes back.
-func (w *world) receiptsOfOld(v manifest.View, was *manifest.Manifest) (receipts []*pb.Receipt) {
-	changes := v.WayBack(was, 0)
-	for _, n := range w.nodes {
-		lacks := slices.ContainsFunc(changes, func(c manifest.Change) bool { return c.New.HasContent() && !n.store.durable[c.New.Digest] })
-		if n.alive && !lacks {
-			receipts = append(receipts, &pb.Receipt{Node: n.id, Store: n.store.id})
-		}
-	}
-	return receipts
+	actions := []machine.RolloutAction{machine.RolloutResume, machine.RolloutFinish, machine.RolloutAbort}
+	action := actions[w.rng.IntN(2+int(min(r.Base, 1)))] // to abort the first rollout would empty the tree
+	w.trace("a person decides %d about the rollout of %s", action, r.Doubted())
+	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{Tree: treeName, Action: uint32(action)}}})})
 }

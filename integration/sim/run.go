@@ -26,6 +26,8 @@ func Run(opt Options) error {
 	w.settle(toSettle)
 	if w.fault == nil {
 		w.checkSettled()
+		w.checkGateways()
+		w.checkNoReloads()
 	}
 	w.lenient = true
 	for range lastWords {
@@ -35,6 +37,7 @@ func Run(opt Options) error {
 	}
 	if w.fault == nil {
 		w.checkPeace()
+		w.checkGateways()
 	}
 	return w.fault
 }
@@ -68,12 +71,13 @@ func (w *world) found() {
 	}
 	if w.opt.Rollouts {
 		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.Newest}}})})
-		w.rollOut()
+		w.decidePauses()
 	}
 	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: treeName, Id: "t-sim", Generation: 1}}})})
 	// No gateway changes this file. Otherwise a tree could become empty, and the guard would hold that.
 	n := w.nodes[0]
 	n.finished("keep", n.disk.put("keep", w.text(), n.wall()))
+	w.trials.tolerate(n.disk.at["keep"].entry())
 	for _, n := range w.nodes {
 		n.start()
 	}
@@ -125,6 +129,9 @@ func (w *world) disturb() {
 	}
 	for range w.opt.Sweeps {
 		w.during(w.sweep)
+	}
+	for range w.opt.Holds {
+		w.during(func() { w.someNode().holdTree() })
 	}
 	w.steer()
 }

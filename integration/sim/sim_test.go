@@ -20,7 +20,8 @@ func TestPromise_Converge_SimulatedMount(t *testing.T) {
 }
 
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
-// No node ever places a change that was not released to it.
+// No node ever places a change that was not released to it, a bad change stays in the step in which
+// it failed, and a change that has passed is not taken back because of a later one.
 func TestPromise_Gateway_SimulatedRollouts(t *testing.T) {
 	simulate(t, "SimulatedRollouts", RolloutOptions)
 }
@@ -30,6 +31,10 @@ func TestPromise_Gateway_SimulatedRollouts(t *testing.T) {
 func TestPromise_Gateway_SimulatedChecks(t *testing.T) {
 	simulate(t, "SimulatedChecks", CheckOptions)
 }
+
+// TestPromise_Truth_SimulatedHooks simulates gateways with slow and failing hooks. A record never
+// claims more than its gateway has loaded, and in the end each gateway has loaded its tree.
+func TestPromise_Truth_SimulatedHooks(t *testing.T) { simulate(t, "SimulatedHooks", HookOptions) }
 
 // TestPromise_Converge_Simulated simulates many clusters on virtual time. It also checks the
 // promises Order, NoLoss, NoTornFile, NoSurpriseDelete and NoEcho.

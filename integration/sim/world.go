@@ -29,13 +29,11 @@ type world struct {
 
 	oracle oracle
 	ledger ledger
-	well   struct { // since when all gateways with the newest change of a rollout have been healthy
-		epoch uint64
-		since time.Time
-	}
-	texts int  // number of contents so far, which makes each new one unique
-	peace bool // all faults have ended
-	fault error
+	trials trials
+	term   term
+	texts  int  // number of contents so far, which makes each new one unique
+	peace  bool // all faults have ended
+	fault  error
 
 	lenient bool // the checks pass every tree from now on
 }
@@ -43,7 +41,7 @@ type world struct {
 func newWorld(opt Options) *world {
 	return &world{
 		opt: opt, rng: rand.New(rand.NewPCG(opt.Seed, 42)), now: epoch,
-		cut: map[[2]int]bool{}, oracle: newOracle(), ledger: newLedger(),
+		cut: map[[2]int]bool{}, oracle: newOracle(), ledger: newLedger(), trials: newTrials(),
 	}
 }
 

@@ -1,0 +1,98 @@
+package sim
+
+import (
+	"maps"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// proxy models the running process of a gateway. It reads the whole tree when it is reloaded.
+type proxy struct {
+	loaded snapshotOfTree // what it runs
+	read   snapshotOfTree // what it has read last, also if it refused that
+	readAt time.Time
+}
+
+// snapshotOfTree has the entries of a disk at one moment.
+type snapshotOfTree struct {
+	entries map[manifest.Path]manifest.Entry
+	edited  map[manifest.Path]bool // the entry, or its absence, is a local edit on which the log has not agreed
+}
+
+func (n *node) snapshotTree() snapshotOfTree {
+	s := snapshotOfTree{entries: map[manifest.Path]manifest.Entry{}, edited: map[manifest.Path]bool{}}
+	for p, i := range n.disk.at {
+		s.entries[p] = i.entry()
+	}
+	ancestors := n.loop.Ancestor()
+	for p := range n.rules.lately {
+		a, _ := ancestors.Get(p)
+		s.edited[p] = !a.Entry.Same(s.entries[p])
+	}
+	ancestors.All(func(p manifest.Path, _ loop.Ancestor) bool { // a directory may have been moved with its files
+		for dir := p.Dir(); dir != "" && s.entries[p].Absent(); dir = dir.Dir() {
+			s.edited[p] = s.edited[p] || n.rules.lately[dir] != nil
+		}
+		return true
+	})
+	return s
+}
+
+// defect is what a file does to a gateway.
+type defect int
+
+const (
+	harmless     defect = iota
+	breaksApply         // the gateway refuses to load the tree
+	breaksHealth        // the gateway loads the tree and becomes unhealthy
+)
+
+// everyNode stands for all gateways in a question about a defect.
+const everyNode = -1
+
+// defectOf returns what an entry does to the gateway of a node. Most defects show on all gateways,
+// and some on every second one. The digest decides, so that the same content always does the same.
+func (w *world) defectOf(e manifest.Entry, index int) defect {
+	switch {
+	case e.Kind != manifest.File, e.Digest[1]%6 != 0, w.trials.tolerated[e.Digest], w.peace && !w.opt.Rollouts:
+		return harmless
+	case e.Digest[2]%4 == 0 && index%2 != 1:
+		return harmless
+	case e.Digest[3]%3 == 0:
+		return breaksApply
+	}
+	return breaksHealth
+}
+
+// suffers reports whether some files have a defect for the node's gateway.
+func (n *node) suffers(s snapshotOfTree, d defect) bool {
+	for e := range maps.Values(s.entries) {
+		if n.w.defectOf(e, n.index) == d {
+			return true
+		}
+	}
+	return false
+}
+
+// reload lets the gateway read its tree, and reports whether it has accepted the files.
+func (n *node) reload() bool {
+	wasSick := n.sick()
+	s := n.snapshotTree()
+	accepted := !n.suffers(s, breaksApply)
+	if n.proxy.read, n.proxy.readAt = s, n.w.now; accepted {
+		n.proxy.loaded = s
+	}
+	n.w.trace("node %d gateway reloads: accepted %v, sick %v", n.index, accepted, n.sick())
+	n.w.trials.tried(n, s)
+	if n.sick() && !wasSick {
+		n.reactToSickness()
+	}
+	return accepted
+}
+
+// sick reports whether the gateway has refused its last files, or is unhealthy with those it runs.
+func (n *node) sick() bool {
+	return n.suffers(n.proxy.read, breaksApply) || n.suffers(n.proxy.loaded, breaksHealth)
+}

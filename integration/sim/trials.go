@@ -1,0 +1,156 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// trials is what the oracle knows about changes and the gateways that have tried them.
+type trials struct {
+	manifests []*manifest.Manifest     // by revision
+	tolerated map[manifest.Digest]bool // contents for which people have repaired the gateways
+
+	// These belong to the present rollout.
+	passed  manifest.Revision           // the newest revision whose files have passed a step
+	doomed  bool                        // a person has aborted it, or the files of passed have failed
+	victims map[manifest.Digest][]*node // the gateways that have failed with each committed content
+	masked  map[manifest.Digest]bool    // contents that a local edit has hidden from a gateway
+	late    map[*node]manifest.Revision // the oldest revision at which each gateway was stopped
+}
+
+func newTrials() trials {
+	return trials{
+		manifests: []*manifest.Manifest{manifest.New()}, tolerated: map[manifest.Digest]bool{},
+		victims: map[manifest.Digest][]*node{}, masked: map[manifest.Digest]bool{}, late: map[*node]manifest.Revision{},
+	}
+}
+
+func (t *trials) tolerate(e manifest.Entry) { t.tolerated[e.Digest] = true }
+
+// tried notes that a gateway has read some files.
+func (t *trials) tried(n *node, s snapshotOfTree) {
+	v := n.w.oracle.view()
+	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
+		d := c.Entry.Digest
+		switch {
+		case v.Rollout == nil || n.w.defectOf(c.Entry, n.index) == harmless || v.Rollout.UpTo(n.id) < c.Revision:
+		case s.entries[p].Digest != d:
+			t.masked[d] = t.masked[d] || s.edited[p]
+		case !slices.Contains(t.victims[d], n):
+			t.victims[d] = append(t.victims[d], n)
+		}
+		return true
+	})
+}
+
+// take checks a record of the log. before is the tree before it, and steer is its decision or nil.
+func (t *trials) take(w *world, before manifest.View, steer *pb.SteerRollout, out *pb.Outcome) {
+	v := w.oracle.view()
+	for manifest.Revision(len(t.manifests)) <= v.Revision {
+		t.manifests = append(t.manifests, v.Manifest)
+		t.forgetGone(v.Manifest)
+	}
+	if r := before.Rollout; r != nil && steer != nil && machine.Code(out.GetCode()) == machine.Done {
+		t.decided(w, before, steer)
+	}
+	if before.Rollout == nil || v.Rollout != nil {
+		return
+	}
+	// People repair the gateways that cannot bear what all nodes may take now. The hooks must notice that.
+	v.Manifest.All(func(_ manifest.Path, c manifest.Node) bool { t.tolerate(c.Entry); return true })
+	t.passed, t.doomed = 0, false
+	clear(t.victims)
+	clear(t.masked)
+	clear(t.late)
+}
+
+// decided checks a decision about the rollout of v.
+func (t *trials) decided(w *world, v manifest.View, steer *pb.SteerRollout) {
+	r, byLeader := v.Rollout, steer.GetNode() != ""
+	switch machine.RolloutAction(steer.GetAction()) {
+	case machine.RolloutRelease:
+		if steer.GetProven() {
+			t.passed = r.Newest
+		}
+		if slices.ContainsFunc(steer.GetNodes(), func(id string) bool { return !r.Reached(id) }) {
+			t.checkRelease(w, v, steer.GetNodes(), steer.GetProven())
+		}
+	case machine.RolloutFinish:
+		if byLeader {
+			t.checkRelease(w, v, nil, true)
+		}
+	case machine.RolloutAbort:
+		t.doomed = true
+	case machine.RolloutReturn:
+		t.doomed = t.doomed || t.passed == r.Newest
+	case machine.RolloutRevert:
+		if r.BackTo() < t.passed && !t.doomed {
+			w.fail("Gateway: revision %d has passed, and is taken back because of %d", t.passed, r.Newest)
+		}
+		t.passed, t.doomed = w.oracle.last, false
+	case machine.RolloutPause:
+		t.checkPause(w, v, steer.GetWhy())
+	case machine.RolloutResume:
+		if !byLeader { // the person has seen the failure and takes the risk
+			clear(t.victims)
+		}
+	}
+}
+
+// forgetGone forgets the failures with contents that a tree does not have any more.
+func (t *trials) forgetGone(m *manifest.Manifest) {
+	kept := map[manifest.Digest][]*node{}
+	m.All(func(_ manifest.Path, c manifest.Node) bool {
+		kept[c.Entry.Digest] = t.victims[c.Entry.Digest]
+		return true
+	})
+	t.victims = kept
+}
+
+// checkPause fails the run if the leader asks for a person without one of the two known reasons.
+func (t *trials) checkPause(w *world, v manifest.View, why string) {
+	unmarked := v.Rollout.BackTo() < t.passed && t.passed < v.Rollout.Newest
+	if !unmarked && !strings.Contains(why, "to take it back would delete") {
+		w.fail("Unattended: the rollout of %s waits for a person: %s", v.Rollout.Doubted(), why)
+	}
+}
+
+// checkRelease fails the run if a bad content goes beyond the step in which it has failed. The
+// release is to some nodes, or to all if there are none. It is a further step, or adds canaries.
+func (t *trials) checkRelease(w *world, v manifest.View, to []string, furtherStep bool) {
+	r := v.Rollout
+	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
+		d := c.Entry.Digest
+		isNew := func(id string) bool { return !hasContent(t.manifests[r.UpTo(id)], d) }
+		if t.masked[d] || c.Entry.Kind != manifest.File || to != nil && !slices.ContainsFunc(to, isNew) {
+			return true
+		}
+		failed := 0
+		for _, n := range t.victims[d] {
+			if at, late := t.late[n]; !late || at >= c.Revision { // the leader may not know yet that a late one has it
+				failed++
+			}
+		}
+		if furtherStep && (failed > 0 || w.defectOf(c.Entry, everyNode) != harmless) || failed >= r.Rules.Canary {
+			w.fail("Gateway: %q of revision %d has failed on %d gateways, and is released to %v", p, c.Revision, failed, to)
+		}
+		return true
+	})
+}
+
+// hasContent reports whether a tree has a content at any path.
+func hasContent(m *manifest.Manifest, d manifest.Digest) (has bool) {
+	m.All(func(_ manifest.Path, c manifest.Node) bool { has = has || c.Entry.Digest == d; return !has })
+	return has
+}
+
+// stopped notes that a gateway has told the others that it loads nothing after a revision.
+func (t *trials) stopped(n *node, at manifest.Revision) {
+	if was, ok := t.late[n]; !ok || at < was {
+		t.late[n] = at
+	}
+}
