@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,7 +26,7 @@ func (a *app) restoreCmd() *cobra.Command {
 
 func (a *app) retryCmd() *cobra.Command {
 	return a.resolveCmd("retry", "Try again what was refused",
-		"Try to replicate again what was refused or rejected: these paths, or all.", "tried again:")
+		"Try to replicate again what was refused or rejected: these paths, or all.\nHooks that have failed run again, too.", "tried again:")
 }
 
 // resolveCmd makes one of the three commands that decide what happens to held paths.
@@ -74,19 +76,32 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, failed := range res.GetFailed() {
-				fmt.Fprintln(a.Stderr, "not done everywhere:", failed)
-			}
-			if a.json {
-				return a.printJSON(map[string]uint64{"resolved": res.GetResolved()})
-			}
-			if res.GetResolved() == 0 {
-				fmt.Fprintln(a.Stdout, "nothing to do: no such path is held, refused or rejected")
-				return nil
-			}
-			fmt.Fprintf(a.Stdout, "%s %s\n", done, plural(res.GetResolved(), "path"))
-			return nil
+			return a.showResolved(res, done)
 		})
 	}
 	return a.jsonFlag(cmd)
+}
+
+// showResolved prints what a decision has done. It fails if that was not possible in every tree.
+func (a *app) showResolved(res *pb.ResolveResponse, done string) error {
+	var failed error
+	if len(res.GetFailed()) > 0 {
+		failed = fmt.Errorf("not done everywhere: %s", strings.Join(res.GetFailed(), "; "))
+	}
+	if a.json {
+		return errors.Join(failed, a.printJSON(struct {
+			Resolved uint64   `json:"resolved"`
+			Again    []string `json:"started_again,omitempty"`
+		}{res.GetResolved(), res.GetAgain()}))
+	}
+	if res.GetResolved() > 0 {
+		fmt.Fprintf(a.Stdout, "%s %s\n", done, plural(res.GetResolved(), "path"))
+	}
+	for _, hooks := range res.GetAgain() {
+		fmt.Fprintf(a.Stdout, "started again in %s; `gatesync wait` reports the result\n", hooks)
+	}
+	if res.GetResolved() == 0 && len(res.GetAgain()) == 0 && failed == nil {
+		fmt.Fprintln(a.Stdout, "nothing to do:", cmp.Or(res.GetNote(), "no path is held, refused or rejected, and no hook has failed"))
+	}
+	return failed
 }
