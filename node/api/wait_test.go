@@ -52,8 +52,8 @@ func TestWaitNamesMembersInOrder(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		res, err := s.waitAll(t.Context(), 7, nil)
-		if err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) || time.Since(begun) != answersWithin {
+		answers, err := s.waitMembers(t.Context(), 7, &pb.WaitRequest{Only: []string{"gw1", "gw2", "gw3", "gw4"}})
+		if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) || time.Since(begun) != answersWithin {
 			t.Errorf("%q after %s, %v", res.GetDead(), time.Since(begun), err)
 		}
 	})
@@ -92,8 +92,8 @@ func TestVerifyWithoutAQuorum(t *testing.T) {
 
 // The answer to `wait` names the content that a member lacks.
 func TestWaitNamesContentThatNobodyHas(t *testing.T) {
-	s := &localService{cfg: LocalConfig{Self: "n-1", Trees: &trees.Set{}, Lacking: func() []string { return []string{"blob 12 of server: a.xml"} }}}
-	if why := s.lacks("n-1", "gw1", 7); len(why) != 1 || !strings.Contains(why[0], "gw1 lacks blob 12 of server: a.xml") {
+	late := &memberAnswer{member: cluster.Member{Name: "gw1"}, err: context.DeadlineExceeded, lacks: []string{"blob 12 of server: a.xml"}}
+	if why := waitResponse(7, []*memberAnswer{late}, nil).GetWhy(); len(why) != 1 || !strings.Contains(why[0], "gw1 lacks blob 12 of server: a.xml") {
 		t.Errorf("wait says %q", why)
 	}
 }
@@ -134,7 +134,45 @@ func TestWaitTellsLateMembersFromSilentOnes(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if res, err := s.waitAll(ctx, 7, nil); err != nil || !slices.Equal(res.GetLate(), []string{"gw2"}) {
+	answers, err := s.waitMembers(ctx, 7, &pb.WaitRequest{Only: []string{"gw2"}})
+	if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetLate(), []string{"gw2"}) {
 		t.Errorf("%v, %v", res, err)
 	}
+}
+
+// A member has applied a revision only if no guard keeps it from the disk or from the gateway.
+func TestWaitCountsWhatTheGatewayRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		gateway *pb.GatewayState
+		applied bool
+	}{
+		"an older version":           {nil, true},
+		"loaded":                     {&pb.GatewayState{Placed: 7, Loaded: 7, Healthy: 7}, true},
+		"apply waits":                {&pb.GatewayState{Placed: 7, Loaded: 6, Waits: "a typo"}, false},
+		"apply of a later one waits": {&pb.GatewayState{Placed: 8, Loaded: 7, Healthy: 7, Waits: "a typo"}, true},
+		"its path is held":           {&pb.GatewayState{Placed: 7, Loaded: 7, Healthy: 7, Held: 7}, false},
+	} {
+		a := &memberAnswer{member: cluster.Member{Name: "gw2"}, trees: []*pb.TreeState{{Name: "server", Gateway: c.gateway}}}
+		res := waitResponse(7, []*memberAnswer{a}, nil)
+		if (len(res.GetApplied()) == 1) != c.applied || (len(res.GetHeld()) == 0) != c.applied || len(res.GetLate()) > 0 {
+			t.Errorf("%s: %v", name, res)
+		}
+	}
+}
+
+// An obstacle ends a wait only if it lasts for its patience without a break.
+func TestObstacleEndsAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		find := func(context.Context) *pb.Obstacle {
+			if time.Since(begun) == 2*time.Second {
+				return nil
+			}
+			return &pb.Obstacle{Why: "it is on hold", PatienceNs: int64(3 * time.Second)}
+		}
+		err := untilObstacle(t.Context(), find, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
+		if took := time.Since(begun); !isObstacle(err) || err.Error() != "it is on hold" || took != 5*time.Second+obstacleInterval {
+			t.Errorf("after %s: %v", took, err)
+		}
+	})
 }
