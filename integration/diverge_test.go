@@ -73,8 +73,27 @@ func TestPromise_Order_RestoredSnapshotsOfDifferentAges(t *testing.T) {
 	a.start()
 	b.start()
 	c.leader(time.Minute)
-	voter.start()
+	// Without its directory the voter cannot finish the rebuild, so there is time to ask about it.
+	home := filepath.Dir(voter.tree)
+	rename(t, home, "tree", "away")
+	voter.launch()
 	observer.start()
+	voter.unready("this node's state is not the cluster's")
+	eventually(t, time.Minute, "another node names the diverged one", func() error {
+		if out := a.ask("status").stdout; !strings.Contains(out, voter.name+" has diverged") {
+			return fmt.Errorf("status says:\n%s", out)
+		}
+		return nil
+	})
+	for _, command := range [][]string{{"verify"}, {"doctor"}, {"wait", "--timeout", "1s"}} {
+		if got := voter.ask(command[0], command[1:]...); got.code == 0 {
+			t.Errorf("%s succeeds on a node that has diverged:\n%s", command[0], got.stdout)
+		}
+	}
+	if got := a.ask("why", "orders.xml"); !strings.Contains(got.stdout, "state is not the cluster's") {
+		t.Errorf("why says:\n%s%s", got.stdout, got.stderr)
+	}
+	rename(t, home, "away", "tree")
 	c.waitTree(time.Minute, monday) // without any further edit
 	c.allHave("orders.xml", "monday")
 	for _, n := range []*node{voter, observer} {

@@ -112,7 +112,10 @@ func (s *Store) keepsApplied(a *raft.AppendEntriesRequest) error {
 		if theirs.Index > applied {
 			break
 		}
-		if theirs.Index > snapshot && s.entry(theirs.Index, &ours) == nil && (ours.Term != theirs.Term || !bytes.Equal(ours.Data, theirs.Data)) {
+		if theirs.Index <= snapshot || s.entry(theirs.Index, &ours) != nil {
+			continue
+		}
+		if ours.Term != theirs.Term || !bytes.Equal(ours.Data, theirs.Data) {
 			return s.diverge(theirs.Index, replaced, theirs.Index)
 		}
 	}
