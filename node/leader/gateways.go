@@ -90,7 +90,7 @@ func (g *Gateway) judge(t *pb.TreeState, r manifest.Rollout) (takesPart bool) {
 
 // heldAt reports whether a hold or a lost root stops a tree, and at which revision.
 func heldAt(t *pb.TreeState, placed manifest.Revision) (manifest.Revision, bool) {
-	if o := t.GetGateway().GetObstacle(); t.GetHealth().GetHeld() && o.GetRevision() > 0 && o.GetPatienceNs() == 0 {
+	if o := t.GetGateway().GetObstacle(); t.GetHealth().GetHeld() && o.GetRevision() > 0 {
 		return manifest.Revision(o.GetRevision() - 1), true // the disk may still be on its way there
 	}
 	return placed, t.GetHealth().GetHeld() || t.GetUnfit() && t.GetHeld() > 0
