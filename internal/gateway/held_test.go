@@ -19,3 +19,18 @@ func TestHooksRunAgainWhenAHeldFileIsGone(t *testing.T) {
 	b.pass(time.Minute, Apply, Health)
 	b.requireRevisions(1, 1, 1)
 }
+
+// A slow run of `health` reports the revision that its files have reached meanwhile.
+func TestSlowHealthDoesNotSetTheRecordBack(t *testing.T) {
+	b := newBench(t)
+	b.place(1)
+	b.pass(time.Minute, Apply, Health)
+	if hook, _ := b.Next(b.now, true); hook != Health {
+		t.Fatalf("%q runs during a rollout, want health", hook)
+	}
+	b.disk.Revision++ // of another tree
+	b.Observe(b.now, b.disk)
+	b.place(2)
+	b.Finish(b.now, Run{OK: true})
+	b.requireRevisions(3, 2, 2)
+}

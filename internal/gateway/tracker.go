@@ -198,8 +198,10 @@ func (t *Tracker) Finish(now time.Time, result Run) { t.finish(now, &result) }
 
 func (t *Tracker) finish(now time.Time, result *Run) {
 	r, hook := &t.record, t.running
-	if t.files.Generation == r.Placed.Generation {
-		t.files = r.Placed // the log may have moved on with other trees
+	for _, files := range []Files{r.Loaded, r.Placed} {
+		if t.files.Generation == files.Generation {
+			t.files = files // the log may have moved on with other trees
+		}
 	}
 	if result != nil {
 		result.Files = t.files
