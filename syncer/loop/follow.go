@@ -27,6 +27,10 @@ func (l *Loop) follow(w *work, a Ancestor, d manifest.Entry, c manifest.Node, wh
 	case c.Entry.Absent() && d.IsDir() && l.hasHeldBelow(w.path) && !l.replacedAbove(w.path):
 		// Another node deleted the directory, and a file in it is held here.
 		l.agree(w, Ancestor{}, false)
+		if n := l.notes[w.path]; n.Guard == GuardCheck && n.Entry.Same(d) {
+			l.finish(w) // the refused files in it can be checked again only together with it
+			return
+		}
 		l.holdBack(w, GuardLeft, "what is held back stands in it", d)
 		return
 	case d.IsDir() && !c.Entry.IsDir() && (l.steward() || l.rulings[w.path] == Restore):
