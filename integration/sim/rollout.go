@@ -136,5 +136,6 @@ func (w *world) decidePauses() {
 	actions := []machine.RolloutAction{machine.RolloutResume, machine.RolloutFinish, machine.RolloutAbort}
 	action := actions[w.rng.IntN(2+int(min(r.Base, 1)))] // to abort the first rollout would empty the tree
 	w.trace("a person decides %d about the rollout of %s", action, r.Doubted())
-	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{Tree: treeName, Action: uint32(action)}}})})
+	steer := &pb.SteerRollout{Tree: treeName, Action: uint32(action)}
+	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: steer}})})
 }

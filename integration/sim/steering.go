@@ -113,7 +113,8 @@ func (l nodeLog) Do(_ context.Context, cmd *pb.Command) (*pb.Outcome, error) {
 	if !w.peace && w.chance(0.05) {
 		return nil, errors.New("not committed in time")
 	}
-	w.trace("node %d steers the rollout: %d %v, proven %v: %s", l.n.index, steer.GetAction(), steer.GetNodes(), steer.GetProven(), steer.GetWhy())
+	w.trace("node %d steers the rollout: %d %v, proven %v: %s",
+		l.n.index, steer.GetAction(), steer.GetNodes(), steer.GetProven(), steer.GetWhy())
 	cmd.TimeNs = l.n.wall()
 	return w.append(record{cmd: command(cmd)}), nil
 }

@@ -138,7 +138,8 @@ func (s RolloutStep) Spare(v manifest.View, was *manifest.Manifest) RolloutStep 
 		return true
 	})
 	if manifest.MassDeletion(mostDeleted, d) {
-		return RolloutStep{Action: machine.RolloutPause, Why: fmt.Sprintf("%s; to take it back would delete %d of %d files", s.Why, d.Pending, d.Present)}
+		why := fmt.Sprintf("%s; to take it back would delete %d of %d files", s.Why, d.Pending, d.Present)
+		return RolloutStep{Action: machine.RolloutPause, Why: why}
 	}
 	return s
 }

@@ -94,7 +94,7 @@ func TestRevertWithoutChangesKeepsTheGoodChange(t *testing.T) {
 }
 
 func TestUnhealthyCanaryIsNotReplaced(t *testing.T) {
-	failedRun := []*pb.HookRun{{Hook: "health", Revision: 2}}
+	failedRun, trying := []*pb.HookRun{{Hook: "health", Revision: 2}}, &pb.TreeHealth{Busy: true, Failed: "500"}
 	for name, c := range map[string]struct {
 		says []*pb.TreeState
 		want string // after 15 seconds
@@ -104,7 +104,7 @@ func TestUnhealthyCanaryIsNotReplaced(t *testing.T) {
 		"without its root":  {[]*pb.TreeState{{Name: "site", Applied: 2, Unfit: true, Held: 1, Health: &pb.TreeHealth{Busy: true}}}, "2 new"},
 		"starting":          {[]*pb.TreeState{{Name: "site", Unfit: true, Health: &pb.TreeHealth{Busy: true}}}, "2 new"},
 		"without the tree":  {nil, "1 2 3 old"},
-		"failed and trying": {[]*pb.TreeState{{Name: "site", Applied: 2, Hooks: failedRun, Health: &pb.TreeHealth{Busy: true, Failed: "500"}}}, "1 2 3 old"},
+		"failed and trying": {[]*pb.TreeState{{Name: "site", Applied: 2, Hooks: failedRun, Health: trying}}, "1 2 3 old"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newTrialBed(t)
