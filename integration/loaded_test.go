@@ -10,8 +10,8 @@ import (
 
 // gatewayPair starts two nodes whose gateways run the configuration "1".
 func gatewayPair(t *testing.T) (c *cluster, a, b *node) {
-	c = newCluster(t, 2)
-	a, b = c.nodes[0], c.nodes[1]
+	c = newCluster(t, 1)
+	a, b = c.nodes[0], c.join()
 	write(t, a.tree, "a.conf", "1")
 	a.waits()
 	a.attachGateway("")
