@@ -82,6 +82,7 @@ func (s *gatewaySoak) restoreSnapshots() {
 	}
 	for _, d := range disks {
 		d.restore()
+		d.node.forgetOthers()                                         // as the manual says for the restore of all machines
 		write(s.t, "/", d.node.gatewayFile(), d.node.configuration()) // a machine that boots starts its gateway
 	}
 	for _, i := range s.rng.Perm(len(s.c.nodes)) {
