@@ -155,7 +155,7 @@ func TestMountOfFollowersAlone(t *testing.T) {
 					return errors.Join(err, fmt.Errorf("%s: %+v", g.cfg.Name, s.Trees))
 				}
 				text := strings.Join(s.Trees[0].Notices, "\n")
-				if said := strings.Contains(text, "gatesync promote") && strings.Contains(text, "only followers"); said != want {
+				if said := strings.Contains(text, "gatesync promote") && strings.Contains(text, "only observers"); said != want {
 					return fmt.Errorf("%s says %q", g.cfg.Name, text)
 				}
 				return nil

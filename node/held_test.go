@@ -110,9 +110,12 @@ func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
 		if err := os.RemoveAll(other.cfg.Trees[0].Path); err != nil {
 			return err
 		}
-		if _, err := g.resolve("approve"); err == nil || !strings.Contains(err.Error(), "held on gw2: run the command there") {
-			return errors.New("it does not name gw2")
-		}
-		return nil
+		return g.local(func(ctx context.Context, c pb.LocalClient) error {
+			res, err := c.Resolve(ctx, &pb.ResolveRequest{Action: "approve"})
+			if err == nil && !strings.Contains(res.GetNote(), "held on gw2: run the command there") {
+				err = errors.New("it does not name gw2")
+			}
+			return err
+		})
 	})
 }
