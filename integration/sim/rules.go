@@ -83,9 +83,18 @@ func note(by map[manifest.Path]map[written]bool, p manifest.Path, w written) {
 // placed records that this daemon has written p, so that earlier edits are no longer visible.
 // On a mount they still are, because looks may be outdated and offers may be waiting.
 func (r *rules) placed(n *node, p manifest.Path) {
-	if n.on == nil {
-		delete(r.lately, p)
+	if n.on != nil {
+		return
 	}
+	if gone := writtenOf(manifest.Entry{}); r.lately[p][gone] { // the files of a moved directory stay away when it is made again
+		n.loop.Ancestor().Under(p, func(below manifest.Path, _ loop.Ancestor) bool {
+			if n.disk.at[below] == nil {
+				note(r.lately, below, gone)
+			}
+			return true
+		})
+	}
+	delete(r.lately, p)
 }
 
 // joins records the files on a joiner's disk.
