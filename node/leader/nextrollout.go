@@ -45,6 +45,9 @@ type RolloutStep struct {
 // until all that have it have been healthy for long enough. Members that are away and have no part
 // of the change are left out. They take everything when they return after the end.
 func NextRollout(r manifest.Rollout, gateways []Gateway, well time.Duration) RolloutStep {
+	if r.State == manifest.RolloutPaused {
+		return repair(r, gateways)
+	}
 	if r.State != manifest.RolloutRunning {
 		return RolloutStep{}
 	}
@@ -75,6 +78,21 @@ func NextRollout(r manifest.Rollout, gateways []Gateway, well time.Duration) Rol
 		return RolloutStep{}
 	}
 	return RolloutStep{Action: machine.RolloutRelease, Nodes: next[:min(r.Rules.Step(have+len(waiting)), len(next))], Proven: true}
+}
+
+// repair gives the newest revision of a paused rollout to the gateways that have failed with an
+// earlier one, because it may be the correction. The rollout stays paused.
+func repair(r manifest.Rollout, gateways []Gateway) RolloutStep {
+	step := RolloutStep{Action: machine.RolloutRelease, Why: r.Why}
+	for _, g := range gateways {
+		if g.Failed != "" && g.Alive && !g.Held && r.UpTo(g.ID) > r.Base && !r.Reached(g.ID) {
+			step.Nodes = append(step.Nodes, g.ID)
+		}
+	}
+	if len(step.Nodes) == 0 {
+		return RolloutStep{}
+	}
+	return step
 }
 
 // nextInLine returns the ids of the waiting gateways that can get the newest revision now, sorted by
