@@ -62,6 +62,7 @@ func TestPromise_Truth_RefusedEditIsNotLoaded(t *testing.T) {
 	c, a, b := gatewayPair(t)
 	write(t, b.tree, "b.conf", "TYPO")
 	requireAnswer(t, b.ask("wait", "--timeout", patience.String()), 4, "b.conf")
+	requireAnswer(t, b.ask("approve"), 1, `the check refuses "b.conf"`)
 	write(t, c.dir, "release/a.conf", "2")
 	published := a.ask("publish", "--from", filepath.Join(c.dir, "release"), "--timeout", patience.String(), ".")
 	requireAnswer(t, published, 4, `the gateway was not reloaded, because the check refuses the local edit of "b.conf"`)

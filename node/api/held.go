@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sort"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/proto"
@@ -116,6 +118,9 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 			r.failed = append(r.failed, late.Error())
 		}
 	}
+	if verb == loop.Approve && r.ruled > 0 {
+		r.dropRefused(ctx, trees, paths)
+	}
 	if missing != nil {
 		r.failed = append(r.failed, missing.Error())
 	}
@@ -146,6 +151,31 @@ func rule(ctx context.Context, trees []*trees.Tree, verb loop.Verb, paths []mani
 		r.ruled += n
 	}
 	return r
+}
+
+// dropRefused waits until the check has judged approved paths (none: all), and counts those that it
+// refuses as failures. An approval does not overrule the check.
+func (r *ruling) dropRefused(ctx context.Context, list []*trees.Tree, paths []manifest.Path) {
+	for _, t := range list {
+		if !t.Release.Checks() {
+			continue
+		}
+		settling, cancel := context.WithTimeout(ctx, noticeWithin)
+		_ = t.Syncer.Settle(settling) // edits that are still on their way are not refused so far
+		cancel()
+		st, err := t.Syncer.Status(ctx)
+		if err != nil {
+			continue
+		}
+		refused := slices.DeleteFunc(slices.Clone(st.Loop.Noted[loop.GuardCheck]), func(p manifest.Path) bool {
+			return len(paths) > 0 && !history.Within(p, paths)
+		})
+		if len(refused) > 0 {
+			r.ruled = max(0, r.ruled-len(refused))
+			r.failed = append(r.failed, fmt.Sprintf("tree %s: the check refuses %q (%s): correct it, or run `gatesync restore`",
+				t.Config.Name, refused[0], st.Loop.Notes[refused[0]].Why))
+		}
+	}
 }
 
 // Conflicts lists, restores or drops what lost a conflict.

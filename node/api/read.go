@@ -18,8 +18,8 @@ func (s *localService) ReadTree(req *pb.ReadTreeRequest, stream grpc.ServerStrea
 	if req.GetLinearizable() {
 		// The entry of the barrier comes after everything that was acknowledged before this
 		// call.
-		if err := s.cfg.Log.Barrier(stream.Context()); err != nil {
-			return s.explain(err)
+		if err := s.read(stream.Context()); err != nil {
+			return err
 		}
 	}
 	view, _, err := export.ViewAt(s.cfg.Log, req.GetTree(), manifest.Revision(req.GetRevision()))

@@ -17,8 +17,8 @@ import (
 // RotateCA begins the replacement of the CA, or (finish) ends it although
 // members that are down have no certificate of the new one.
 func (s *localService) RotateCA(ctx context.Context, req *pb.RotateCARequest) (*pb.RotateCAResponse, error) {
-	if err := s.cfg.Log.Barrier(ctx); err != nil {
-		return nil, s.explain(err)
+	if err := s.read(ctx); err != nil {
+		return nil, err
 	}
 	a := s.cfg.Log.Authorities()
 	if req.GetFinish() {

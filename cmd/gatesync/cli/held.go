@@ -62,7 +62,8 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", plural(len(items), "path"))
 	}
 	if others {
-		fmt.Fprintf(a.Stderr, "\n`gatesync approve [PATH…]` spreads it; `gatesync restore [PATH…]` puts the cluster's files back here and keeps aside what was here\n")
+		fmt.Fprintf(a.Stderr, "\n`gatesync restore [PATH…]` puts the cluster's files back here, and saves the local ones as conflicts.\n"+
+			"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n")
 	}
 	if unfit {
 		fmt.Fprintln(a.Stderr, "\nwhat is unfit cannot be spread: change or remove it, or name it under `ignore` of its tree in gatesync.yaml")

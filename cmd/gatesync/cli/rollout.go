@@ -211,7 +211,9 @@ func (e edit) released(ctx context.Context, rev manifest.Revision, changes []man
 	if e.how.until == "none" || !e.rollout.steps {
 		return nil
 	}
+	stop := e.app.reportWaiting(ctx, e.daemon, &pb.WaitRequest{Revision: uint64(rev), Tree: e.tree})
 	back, err := e.daemon.rolledOut(ctx, e.tree, rev, e.how.timeout)
+	stop()
 	switch {
 	case err != nil:
 		err = fmt.Errorf("revision %d is committed, and not all nodes have it: %w", rev, err)

@@ -113,10 +113,14 @@ func (a *app) awaitSocket(ctx context.Context, timeout time.Duration) {
 
 // waitAloud calls Wait, and says from time to time what it is waiting for.
 func (a *app) waitAloud(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) (*pb.WaitResponse, error) {
-	reporting, stop := context.WithCancel(ctx)
+	defer a.reportWaiting(ctx, c, req)()
+	return c.Wait(ctx, req)
+}
+
+// reportWaiting says from time to time what a request would wait for, until stop is called.
+func (a *app) reportWaiting(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) (stop func()) {
+	reporting, cancel := context.WithCancel(ctx)
 	var reporter sync.WaitGroup
-	defer reporter.Wait()
-	defer stop()
 	reporter.Go(func() {
 		for !a.json && wait.For(reporting, waitReportInterval) == nil {
 			if what := awaited(reporting, c, req); reporting.Err() == nil {
@@ -124,7 +128,10 @@ func (a *app) waitAloud(ctx context.Context, c pb.LocalClient, req *pb.WaitReque
 			}
 		}
 	})
-	return c.Wait(ctx, req)
+	return func() {
+		cancel()
+		reporter.Wait()
+	}
 }
 
 // awaited says what a call of Wait is waiting for at the moment.
