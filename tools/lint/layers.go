@@ -20,6 +20,8 @@ var level = map[string]int{
 	"work":               0,
 	"testkit":            0,
 	"xmlmeaning":         0,
+	"internal/backoff":   0,
+	"internal/periodic":  1,
 	"proto":              1,
 	"vfs":                1,
 	"config":             1,

@@ -1,0 +1,2 @@
+// Package periodic runs background work at an interval, and reports its progress to package pulse.
+package periodic

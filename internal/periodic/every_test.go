@@ -1,0 +1,33 @@
+package periodic
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gatesync/gatesync/pulse"
+)
+
+func TestEveryRunsAtOnceAndReportsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var board pulse.Board
+		ctx, done := board.Watch(t.Context(), "scan")
+		defer done()
+		ctx, cancel := context.WithTimeout(ctx, 2500*time.Millisecond)
+		defer cancel()
+		stuckLater := func() bool { return len(board.Stuck(time.Now().Add(2*pulse.Short))) > 0 }
+		begun := time.Now()
+		var calls []time.Duration
+		Every(ctx, time.Second, func() {
+			calls = append(calls, time.Since(begun))
+			if !stuckLater() {
+				t.Error("a call that hangs would not be noticed")
+			}
+		})
+		if !slices.Equal(calls, []time.Duration{0, time.Second, 2 * time.Second}) || stuckLater() {
+			t.Errorf("calls at %v, stuck while idle: %v", calls, stuckLater())
+		}
+	})
+}
