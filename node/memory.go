@@ -68,7 +68,7 @@ func (k *memoryKeeper) run(ctx context.Context) error {
 	defer tick.Stop()
 	looked, percent, collected := time.Now(), gcPercent, nextCollection()
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -76,7 +76,7 @@ func (k *memoryKeeper) run(ctx context.Context) error {
 		case <-collected:
 			collected = nextCollection()
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		metrics.Read(samples)
 		free, held, live := samples[0].Value.Uint64(), samples[1].Value.Uint64(), samples[2].Value.Uint64()
 		if now := percentFor(live); now != percent {

@@ -127,7 +127,7 @@ type Node struct {
 	loops      pulse.Board // all loops of this daemon
 	report     *report.Report
 	history    *ready.History // what leaders have said was committed
-	life       *halt.Life
+	life       *halt.IncarnationGuard
 	divergence *halt.Divergence
 	drain      *api.Drain
 }
@@ -167,7 +167,7 @@ func (n *Node) open() (err error) {
 	}
 	n.book = peers.OpenBook(n.dir.PeersPath(), n.slog)
 	n.members = members.New(n.file.Node, n.book)
-	n.life = halt.NewLife(n.file, n.began, n.members, n.book)
+	n.life = halt.NewIncarnationGuard(n.file, n.began, n.members, n.book)
 	n.format = halt.NewFormat(n.began.Format)
 	n.seen = peers.OpenSeen(n.dir.SeenPath(), n.slog)
 	if err := n.listen(instance); err != nil {

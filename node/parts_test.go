@@ -99,10 +99,10 @@ func TestPartThatStandsStillIsNamed(t *testing.T) {
 	s.run("tree server", time.Minute, func(ctx context.Context) error {
 		ctx, ended := pulse.Part(ctx, "scans")
 		defer ended()
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		close(works)
 		<-goOn
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		close(rests)
 		<-ctx.Done()
 		return nil

@@ -181,7 +181,7 @@ func (n *Node) janitor() *content.Cleanup {
 func (n *Node) serveLocal(ctx context.Context) error {
 	failed := make(chan error, 1)
 	go func() { failed <- n.localSrv.Serve(n.local) }()
-	pulse.Rests(ctx)
+	pulse.Idle(ctx)
 	select {
 	case err := <-failed:
 		return err

@@ -99,13 +99,13 @@ func (n *Node) openSettings() {
 // asked to.
 func (n *Node) reloadSettings(ctx context.Context) error {
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-n.opts.Reload:
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		select {
 		case n.renew <- struct{}{}:
 		default: // the certificates will be read anyway

@@ -1,9 +1,8 @@
-// Package pulse notices loops that stand still.
+// Package pulse notices background loops that are stuck.
 //
-// Each loop of the daemon says when it begins a round of work (Works) and when it waits
-// for something to do (Rests). A Board knows all loops of one daemon, and names those
-// whose round has taken longer than it may. The loop travels in the context, so that a
-// loop can be used without a Board, as in tests; then the calls do nothing.
+// Each loop of the daemon reports when it makes progress (Busy) and when it waits for work
+// (Idle). A Board knows all loops of one daemon, and lists those that have exceeded their
+// timeout. The context identifies the loop. Without a Board, as in tests, the calls do nothing.
 //
-// Every part of gatesync may use it. All of it is safe for concurrent use.
+// Every package may use it. It is safe for concurrent use.
 package pulse

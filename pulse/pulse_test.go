@@ -16,19 +16,19 @@ func TestLoopsThatStandStill(t *testing.T) {
 	if got := in(24 * time.Hour); got != "[]" {
 		t.Errorf("loops that rest are stuck: %s", got)
 	}
-	pulse.Works(scanner, pulse.Short)
-	pulse.Works(tree, pulse.Long)
+	pulse.Busy(scanner, pulse.Short)
+	pulse.Busy(tree, pulse.Long)
 	if got := in(pulse.Short - time.Second); got != "[]" {
 		t.Errorf("within its time: %s", got)
 	}
 	if got := in(pulse.Short + time.Second); got != "[tree server: scanner has been stuck for 2m1s]" {
 		t.Errorf("after its time: %s", got)
 	}
-	pulse.Rests(scanner)
+	pulse.Idle(scanner)
 	if got := in(pulse.Long + time.Second); got != "[tree server has been stuck for 1h0m1s]" {
 		t.Errorf("one goes on: %s", got)
 	}
-	pulse.Works(scanner, 0)
+	pulse.Busy(scanner, 0)
 	scanned()
 	done()
 	if got := in(24 * time.Hour); got != "[]" {
@@ -37,7 +37,7 @@ func TestLoopsThatStandStill(t *testing.T) {
 	if _, ended := (*pulse.Board)(nil).Watch(t.Context(), "x"); ended == nil {
 		t.Error("a loop needs a board")
 	}
-	pulse.Works(t.Context(), 0) // a loop without a board
+	pulse.Busy(t.Context(), 0) // a loop without a board
 	if _, done := pulse.Part(t.Context(), "x"); done == nil {
 		t.Error("a part needs a board")
 	}

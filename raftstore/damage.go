@@ -190,7 +190,7 @@ func (s *Store) halt(err error) {
 // log turns out to be damaged, and returns a *DamagedError. The caller must then
 // close the store.
 func (s *Store) Guard(ctx context.Context) error {
-	pulse.Rests(ctx)
+	pulse.Idle(ctx)
 	select {
 	case <-ctx.Done():
 		return nil
@@ -203,13 +203,13 @@ func (s *Store) Guard(ctx context.Context) error {
 // store closes. Nodes that lag need one.
 func (s *Store) renewSnapshots(ctx context.Context, wanted <-chan struct{}) {
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-s.closing:
 			return
 		case <-wanted:
 		}
-		pulse.Works(ctx, pulse.Long)
+		pulse.Busy(ctx, pulse.Long)
 		if err := s.raft.Snapshot().Error(); err != nil && !s.isClosing() {
 			s.log.Warn("cannot make a new snapshot in place of the damaged one yet", "err", err)
 		}

@@ -219,8 +219,8 @@ func (f *Feed) snapshot() (Portion, error) {
 	return Portion{Snapshot: meta, Content: in}, nil
 }
 
-// Told is what a parent knows about the cluster at one moment.
-type Told struct {
+// ParentState is what a parent knows about the cluster at one moment.
+type ParentState struct {
 	Leader   cluster.NodeID
 	Quorum   bool   // a leader works, as far as the parent can see
 	CaughtUp bool   // the parent has applied what that leader had committed when it was found
@@ -230,9 +230,9 @@ type Told struct {
 // Tell says what this node knows, for those that it feeds. A follower without
 // room takes nothing more: to its children it is as deaf as one that hears of no
 // leader, and they look for another parent.
-func (s *Store) Tell() Told {
+func (s *Store) Tell() ParentState {
 	leader, _ := s.Leader()
-	t := Told{Leader: leader, Quorum: s.Quorum(), CaughtUp: s.CaughtUp()}
+	t := ParentState{Leader: leader, Quorum: s.Quorum(), CaughtUp: s.CaughtUp()}
 	t.Applied = s.fsm.applied.Load() // read last, so that the other values are not newer
 	if s.fed.Load() != nil && s.room() != nil {
 		t.Quorum = false
@@ -243,3 +243,8 @@ func (s *Store) Tell() Told {
 
 // AppliedIndex is the entry up to which this node has applied the log.
 func (s *Store) AppliedIndex() uint64 { return s.raft.AppliedIndex() }
+
+// Told is the former name of ParentState.
+//
+// Deprecated: Use ParentState.
+type Told = ParentState

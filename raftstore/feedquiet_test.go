@@ -136,7 +136,7 @@ func TestWaitingAsAFollowerEndsWithTheFeeding(t *testing.T) {
 	c := newTestCluster(t)
 	child := c.openFollower("f-1")
 	// This parent knows no leader, so the Store itself waits for nothing.
-	c.must(child.Take(c.ctx(), Told{Quorum: true}, 0, 0, nil))
+	c.must(child.Take(c.ctx(), ParentState{Quorum: true}, 0, 0, nil))
 	waited, ctx := make(chan bool, 1), awaited{c.ctx(), wait.NewSignal()}
 	go func() {
 		fed, _ := child.fedUp(ctx)

@@ -33,7 +33,7 @@ func (s *Store) follow(ctx context.Context) {
 	defer func() { stop() }()
 	leader := cluster.NodeID("")
 	for first := true; ; first = false {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if id, _ := s.Leader(); id != leader || first {
 			stop()
 			s.caughtUp.Store(false)
@@ -43,7 +43,7 @@ func (s *Store) follow(ctx context.Context) {
 		}
 		s.leaders.Send()
 		s.watchers.notify()
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-news:
 		case <-s.closing:

@@ -49,7 +49,7 @@ func (s *Store) askRaft(ctx context.Context) {
 	tick := time.NewTicker(askEvery)
 	defer tick.Stop()
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		answered := make(chan struct{})
 		if !s.verifyLeader(func(error) { close(answered) }) {
 			return
@@ -59,7 +59,7 @@ func (s *Store) askRaft(ctx context.Context) {
 			return
 		case <-answered:
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-s.closing:
 			return

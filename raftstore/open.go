@@ -49,8 +49,8 @@ type Store struct {
 
 	voting sync.Mutex // held by Promote and Demote, so that a promotion cannot undo a later demotion
 
-	feeding sync.Mutex           // held while a parent feeds this node
-	fed     atomic.Pointer[Told] // the last state that the parent has reported; nil: no parent feeds this node
+	feeding sync.Mutex                  // held while a parent feeds this node
+	fed     atomic.Pointer[ParentState] // the last state that the parent has reported; nil: no parent feeds this node
 
 	divergence divergence
 	voteFloor  atomic.Pointer[position] // set while the log is rebuilt, see mayVoteFor

@@ -43,7 +43,7 @@ func (s *Store) call(ctx context.Context, command any, in io.Reader) (any, error
 // entries, it only notes that the parent is alive, and what the parent reports.
 // It returns when the entries are in the log on disk. The same entries may come
 // again. One caller at a time feeds a Store, and others wait.
-func (s *Store) Take(ctx context.Context, told Told, prev, prevTerm uint64, entries []*raft.Log) error {
+func (s *Store) Take(ctx context.Context, told ParentState, prev, prevTerm uint64, entries []*raft.Log) error {
 	s.feeding.Lock()
 	defer s.feeding.Unlock()
 	if s.Silent() {
@@ -160,7 +160,7 @@ func (p *Spool) Write(b []byte) (int, error) {
 }
 
 // Install passes the snapshot to Raft. All of it must have arrived.
-func (p *Spool) Install(ctx context.Context, told Told) error {
+func (p *Spool) Install(ctx context.Context, told ParentState) error {
 	s := p.s
 	if p.have != p.meta.Size {
 		return fmt.Errorf("%d of %d bytes of a snapshot have come", p.have, p.meta.Size)

@@ -73,13 +73,13 @@ func (s *Store) markCommitted(ctx context.Context) {
 	tick := time.NewTicker(markEvery)
 	defer tick.Stop()
 	for noted := uint64(0); ; {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-s.closing:
 			return
 		case <-tick.C:
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if now := s.fsm.applied.Load(); now != noted && s.noteCommitted(now) == nil {
 			noted = now
 		}

@@ -245,7 +245,7 @@ func (s *snapshots) setAside(id string, why error) {
 // inspect reads every snapshot that is there and sets the damaged ones aside;
 // what a crash left of one is removed. It returns the index of the newest one that is left, and which were damaged.
 func (s *snapshots) inspect() (newest uint64, damaged []string, err error) {
-	half, err := vfs.Like(filepath.Join(s.dir, snapshotDir), "*"+tmpSuffix)
+	half, err := vfs.GlobDir(filepath.Join(s.dir, snapshotDir), "*"+tmpSuffix)
 	for _, dir := range half {
 		err = errors.Join(err, os.RemoveAll(dir))
 	}

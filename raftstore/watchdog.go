@@ -50,13 +50,13 @@ func (s *Store) watchdog(ctx context.Context) {
 	tick := time.NewTicker(min(s.cfg.Tuning.Stall/4, time.Second))
 	defer tick.Stop()
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-s.closing:
 			return
 		case <-tick.C:
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		s.lookAtDisk()
 		if err := s.room(); err != nil && time.Since(yielded) > yieldEvery && s.leadsOthers() {
 			yielded = time.Now()
@@ -124,7 +124,7 @@ func (s *Store) Trouble() string {
 // failure. It returns nil if ctx ends first. The node must then stop, because it
 // can neither vote nor lead.
 func (s *Store) Failed(ctx context.Context) error {
-	pulse.Rests(ctx)
+	pulse.Idle(ctx)
 	select {
 	case err := <-s.failed:
 		return err

@@ -132,9 +132,9 @@ func (c *closeWatch) run(ctx context.Context) {
 	stop := context.AfterFunc(ctx, func() { defer close(ended); _ = inotify.Close() })
 	buf := make([]byte, 64*unix.SizeofInotifyEvent)
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		n, err := inotify.Read(buf)
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if err != nil {
 			break
 		}

@@ -14,10 +14,10 @@ func (s *Syncer) watchLog(ctx context.Context) {
 	ch, stop := s.cfg.Log.Watch()
 	defer stop()
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		s.hasCaughtUp()
 		n := s.readLog()
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		s.flood.gather(ctx, n, s.readUpTo)
 		select {
 		case <-ctx.Done():

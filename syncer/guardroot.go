@@ -18,18 +18,18 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 	defer beat.Stop()
 	for {
 		if lost, _ := s.tree.Root().State(); lost == "" {
-			pulse.Rests(ctx)
+			pulse.Idle(ctx)
 			select {
 			case <-ctx.Done():
 				return
 			case <-s.tree.Root().Kick:
 			case <-beat.C:
-				pulse.Works(ctx, pulse.Short)
+				pulse.Busy(ctx, pulse.Short)
 				s.tree.Root().Beat()
 			}
 			continue
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		s.rootLooks.begin()
 		found, err := s.tree.FindRoot(ctx, s.newMarkerAllowed.Load())
 		if err == nil {
@@ -60,7 +60,7 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 		}
 		s.rootLooks.end()
 		timer.Reset(worktree.RootRetry)
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return

@@ -58,7 +58,7 @@ func (s *Syncer) runBigLane(ctx context.Context)   { s.runLane(ctx, s.lanes.big)
 
 func (s *Syncer) runLane(ctx context.Context, l *lane) {
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -70,7 +70,7 @@ func (s *Syncer) runLane(ctx context.Context, l *lane) {
 				break
 			}
 			for rest := a.Steps; len(rest) > 0 && ctx.Err() == nil; {
-				pulse.Works(ctx, pulse.Long)
+				pulse.Busy(ctx, pulse.Long)
 				n := worktree.GroupLen(rest)
 				if done := s.tree.Apply(ctx, rest[:n], a.Reached); len(done) > 0 {
 					s.inbox.post(loop.Applied{Results: done})

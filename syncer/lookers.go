@@ -117,7 +117,7 @@ func (l *lookers) part(ctx context.Context, tokens <-chan struct{}, big bool) {
 
 func (l *lookers) work(ctx context.Context, tokens <-chan struct{}, big bool) {
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -128,7 +128,7 @@ func (l *lookers) work(ctx context.Context, tokens <-chan struct{}, big bool) {
 			if len(paths) == 0 {
 				break
 			}
-			pulse.Works(ctx, pulse.Long)
+			pulse.Busy(ctx, pulse.Long)
 			l.chunk(ctx, paths, big)
 			l.finished(len(paths))
 		}

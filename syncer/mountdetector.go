@@ -329,12 +329,12 @@ func (p *mountDetector) run(ctx context.Context) {
 	for {
 		var again <-chan time.Time
 		if p.opened() {
-			pulse.Works(ctx, pulse.Short)
+			pulse.Busy(ctx, pulse.Short)
 			if d := p.step(ctx); d > 0 {
 				again = time.After(d)
 			}
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return

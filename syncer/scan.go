@@ -133,7 +133,7 @@ func (sc *scanner) run(ctx context.Context) {
 			next = sc.retryAt
 		}
 		timer.Reset(time.Until(next))
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
@@ -320,7 +320,7 @@ func (w *walk) list(dir manifest.Path) error {
 	if err := w.ctx.Err(); err != nil {
 		return err
 	}
-	pulse.Works(w.ctx, pulse.Short) // each directory is progress
+	pulse.Busy(w.ctx, pulse.Short) // each directory is progress
 	w.s.watcher.add(dir)
 	names, err := w.fs.ReadDir(dir)
 	switch {

@@ -199,7 +199,7 @@ func (s *Syncer) runLoop(ctx context.Context) {
 	defer sweep.Stop()
 	s.handle(ctx, loop.Tick{}, timer)
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -209,7 +209,7 @@ func (s *Syncer) runLoop(ctx context.Context) {
 			s.inbox.post(loop.Tick{})
 		case <-s.inbox.ready:
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		events, calls := s.inbox.take()
 		for _, ev := range events {
 			s.handle(ctx, ev, timer)

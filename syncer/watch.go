@@ -158,9 +158,9 @@ func (w *watcher) readAll(ctx context.Context) {
 			}
 			continue
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		batch, err := n.read()
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		w.take(n, batch)
 		switch {
 		case err == nil:

@@ -174,7 +174,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	s.spawn(func() { _ = s.members.Serve(s.toGRPC) })
 	s.spawn(func() { _ = s.joins.Serve(s.toJoin) })
-	pulse.Rests(ctx)
+	pulse.Idle(ctx)
 	<-s.stop
 	s.shut()
 	return <-accepted

@@ -169,12 +169,12 @@ const (
 // whether a file or directory is mounted there. Of a directory it leaves Volume at 0.
 func statAt(dirfd int, name string, flags int) (Stat, mounted, error) {
 	var st unix.Statx_t
-	err := Again(func() error {
+	err := RetryEINTR(func() error {
 		return unix.Statx(dirfd, name, flags|unix.AT_NO_AUTOMOUNT, unix.STATX_BASIC_STATS, &st)
 	})
 	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) {
 		var old unix.Stat_t
-		if err := Again(func() error { return unix.Fstatat(dirfd, name, &old, flags) }); err != nil {
+		if err := RetryEINTR(func() error { return unix.Fstatat(dirfd, name, &old, flags) }); err != nil {
 			return Stat{}, unknownMount, err
 		}
 		return statOf(&old), unknownMount, nil
@@ -195,8 +195,8 @@ func statAt(dirfd int, name string, flags int) (Stat, mounted, error) {
 	return out, mount, nil
 }
 
-// Again calls fn until no signal interrupts it.
-func Again(fn func() error) error {
+// RetryEINTR calls fn until no signal interrupts it.
+func RetryEINTR(fn func() error) error {
 	for {
 		if err := fn(); !errors.Is(err, unix.EINTR) {
 			return err
@@ -230,7 +230,7 @@ func volumeAt(dirfd int, name string, dev uint64) int64 {
 // fstat leaves Volume at 0.
 func fstat(fd int) (Stat, error) {
 	var st unix.Stat_t
-	if err := Again(func() error { return unix.Fstat(fd, &st) }); err != nil {
+	if err := RetryEINTR(func() error { return unix.Fstat(fd, &st) }); err != nil {
 		return Stat{}, err
 	}
 	return statOf(&st), nil

@@ -27,7 +27,7 @@ func (fd FD) ReadAt(b []byte, off int64) (n int, err error) {
 
 // readInto calls a function that reads into b, and again after a signal. It returns io.EOF at the end.
 func readInto(b []byte, call func() (int, error)) (n int, err error) {
-	switch err := Again(func() (err error) { n, err = call(); return err }); {
+	switch err := RetryEINTR(func() (err error) { n, err = call(); return err }); {
 	case err != nil:
 		return 0, err
 	case n == 0 && len(b) > 0:

@@ -99,7 +99,7 @@ func dirents(fd int) (list []dirent, err error) {
 	buf := make([]byte, 32<<10)
 	for {
 		var n int
-		if err := Again(func() (err error) { n, err = unix.Getdents(fd, buf); return err }); err != nil {
+		if err := RetryEINTR(func() (err error) { n, err = unix.Getdents(fd, buf); return err }); err != nil {
 			return nil, err
 		}
 		if n <= 0 {

@@ -34,7 +34,7 @@ const beside = ".new-*"
 // SweepReplaced removes the temporary files that a crash of ReplaceFile has left in
 // dir. No ReplaceFile may run in dir meanwhile. Files that cannot be removed do no harm.
 func SweepReplaced(dir string) {
-	left, _ := Like(dir, "*"+beside)
+	left, _ := GlobDir(dir, "*"+beside)
 	for _, file := range left {
 		_ = os.Remove(file)
 	}

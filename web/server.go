@@ -65,7 +65,7 @@ func (s *Server) Addr() string { return s.ln.Addr().String() }
 func (s *Server) Run(ctx context.Context) error {
 	failed := make(chan error, 1)
 	go func() { failed <- s.http.Serve(s.ln) }()
-	pulse.Rests(ctx)
+	pulse.Idle(ctx)
 	select {
 	case err := <-failed:
 		return err

@@ -51,7 +51,7 @@ const leftFor = time.Hour
 
 // sweep removes the remains of doctors that were killed.
 func sweep(inner string) {
-	left, _ := vfs.Like(inner, NoncePrefix+"*")
+	left, _ := vfs.GlobDir(inner, NoncePrefix+"*")
 	for _, dir := range left {
 		if fi, err := os.Lstat(dir); err == nil && time.Since(fi.ModTime()) > leftFor {
 			_ = os.RemoveAll(dir) // the next doctor tries again

@@ -143,7 +143,7 @@ func (s *Share) Run(ctx context.Context) error {
 	defer timer.Stop()
 	var upkeep time.Time
 	for tries := 0; ; tries++ {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			s.giveUp(errors.New("the node is shutting down"))
@@ -154,10 +154,10 @@ func (s *Share) Run(ctx context.Context) error {
 			timer.Reset(s.nextPause(s.limits.RetryEvery))
 			continue
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		err := s.check()
 		if err == nil && time.Since(upkeep) >= s.limits.CollectEvery {
-			pulse.Works(ctx, pulse.Long)
+			pulse.Busy(ctx, pulse.Long)
 			if err = s.collect(); err == nil {
 				upkeep = time.Now()
 			}

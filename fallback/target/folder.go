@@ -278,7 +278,7 @@ func (f *Folder) list(dir manifest.Path) ([]listed, error) {
 	fd := int(d.Fd())
 	var st unix.Stat_t
 	for i, base := range names {
-		err := vfs.Again(func() error { return unix.Fstatat(fd, base, &st, unix.AT_SYMLINK_NOFOLLOW) })
+		err := vfs.RetryEINTR(func() error { return unix.Fstatat(fd, base, &st, unix.AT_SYMLINK_NOFOLLOW) })
 		out[i] = listed{base, st.Mode, stampFrom(&st), err}
 	}
 	return out, err

@@ -24,7 +24,7 @@ var errWritten = errors.New("was written while it was read; push again")
 func openIn(dir *os.File, name string) (*folderFile, error) {
 	const flags = unix.O_RDONLY | unix.O_CLOEXEC | unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY
 	var fd int
-	err := vfs.Again(func() (err error) { fd, err = unix.Openat(int(dir.Fd()), name, flags, 0); return err })
+	err := vfs.RetryEINTR(func() (err error) { fd, err = unix.Openat(int(dir.Fd()), name, flags, 0); return err })
 	if err != nil {
 		return nil, err
 	}

@@ -84,7 +84,7 @@ func (k *targetPusher) run() {
 	loop, ended := pulse.Part(k.ctx, k.target.Name)
 	defer ended()
 	for k.ctx.Err() == nil {
-		pulse.Rests(loop)
+		pulse.Idle(loop)
 		if !k.mayHaveChanges() {
 			select {
 			case <-k.ctx.Done():
@@ -93,7 +93,7 @@ func (k *targetPusher) run() {
 			}
 			continue
 		}
-		pulse.Works(loop, pulse.Long)
+		pulse.Busy(loop, pulse.Long)
 		begun := time.Now()
 		rev, err := k.push(loop)
 		if k.ctx.Err() != nil {
@@ -107,7 +107,7 @@ func (k *targetPusher) run() {
 		} else {
 			k.succeeded(rev)
 		}
-		pulse.Rests(loop)
+		pulse.Idle(loop)
 		select {
 		case <-k.ctx.Done():
 		case <-time.After(rest):
@@ -240,7 +240,7 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 	var moving atomic.Bool
 	o.Progress = func(p Progress) {
 		stall.Reset(stalledAfter)
-		pulse.Works(loop, pulse.Long)
+		pulse.Busy(loop, pulse.Long)
 		if p.Phase != "look" && !moving.Swap(true) {
 			k.setState(StatePushing, nil)
 		}

@@ -13,7 +13,7 @@ func (n *node) post(ev loop.Event) {
 		n.do(e)
 	}
 	n.wakeHooks()
-	if strayed := n.loop.Strayed(); strayed != "" {
+	if strayed := n.loop.InvalidTransition(); strayed != "" {
 		n.w.fail("node %d: %s", n.index, strayed)
 	}
 	if wrong := n.loop.Miscounted(); wrong != "" {

@@ -74,21 +74,21 @@ func (r *Renewer) Run(ctx context.Context) error {
 	defer look.Stop()
 	for {
 		var err error
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-r.Reload:
-			pulse.Works(ctx, pulse.Short)
+			pulse.Busy(ctx, pulse.Short)
 			err = r.look(ctx)
 		case <-look.C:
-			pulse.Works(ctx, pulse.Short)
+			pulse.Busy(ctx, pulse.Short)
 			err = r.look(ctx)
 		case <-ch:
 			if r.failures > 0 {
 				continue // a change of the log must not shorten the pause
 			}
-			pulse.Works(ctx, pulse.Short)
+			pulse.Busy(ctx, pulse.Short)
 			now, read := r.Log.Authorities(), r.LogRead()
 			if reflect.DeepEqual(now, r.followed) && !r.due() {
 				continue // most changes of the log do not concern certificates

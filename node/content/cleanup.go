@@ -52,7 +52,7 @@ func (j *Cleanup) Run(ctx context.Context) error {
 	<-room.C
 	defer room.Stop()
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -64,7 +64,7 @@ func (j *Cleanup) Run(ctx context.Context) error {
 			continue
 		case <-tick.C:
 		}
-		pulse.Works(ctx, pulse.Long)
+		pulse.Busy(ctx, pulse.Long)
 		if err := j.trim(ctx); err != nil && ctx.Err() == nil {
 			j.Logger.Warn("cannot trim the history now", "err", err)
 		}

@@ -23,7 +23,7 @@ func (b *Store) CompressLater(ctx context.Context, log FormatLog) error {
 	ch, stop := log.Watch()
 	defer stop()
 	for log.Format() < compressFormat || b.Compress() != nil { // it fails if the disk is full
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -90,7 +90,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	for {
 		k.complete(ctx, all)
 		all = false
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -108,7 +108,7 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 	ctx, end := k.Work.Begin(ctx, Fetching, "")
 	defer end()
 	for ctx.Err() == nil {
-		pulse.Works(ctx, pulse.Long)
+		pulse.Busy(ctx, pulse.Long)
 		upTo := k.Log.Revision()
 		if !all && uint64(upTo) == k.whole.Load() {
 			return
@@ -211,7 +211,7 @@ func (k *Keeper) bring(ctx context.Context, refs []manifest.BlobRef) (got int, f
 		sizes[ref.Digest] = ref.Size
 	}
 	for len(refs) > 0 && ctx.Err() == nil {
-		pulse.Works(ctx, pulse.Long)
+		pulse.Busy(ctx, pulse.Long)
 		n, size := 0, int64(0)
 		for n < len(refs) && n < keepBatch && (n == 0 || size+refs[n].Size <= keepBytes) {
 			size += refs[n].Size

@@ -49,7 +49,7 @@ func (m *Repair) Run(ctx context.Context) error {
 	<-timer.C
 	defer timer.Stop()
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -63,7 +63,7 @@ func (m *Repair) Run(ctx context.Context) error {
 		if m.Current(ctx) != nil {
 			return nil
 		}
-		pulse.Works(ctx, pulse.Long)
+		pulse.Busy(ctx, pulse.Long)
 		left, err := m.mend(ctx)
 		if ctx.Err() != nil {
 			return nil

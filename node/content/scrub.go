@@ -29,7 +29,7 @@ type Scrubber struct {
 
 func (s *Scrubber) Run(ctx context.Context) error {
 	for {
-		pulse.Works(ctx, pulse.Long)
+		pulse.Busy(ctx, pulse.Long)
 		begun := time.Now()
 		if err := s.pass(ctx); err != nil && ctx.Err() == nil {
 			s.Logger.Warn("the scrub of the blob store ended early", "err", err)
@@ -38,7 +38,7 @@ func (s *Scrubber) Run(ctx context.Context) error {
 			return nil
 		}
 		s.passes.Add(1)
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		if wait.For(ctx, max(time.Minute, s.Every-time.Since(begun))) != nil {
 			return nil
 		}
@@ -52,8 +52,8 @@ func (s *Scrubber) pass(ctx context.Context) error {
 	rate := max(scrubFloor, float64(s.Blobs.Stats().Bytes)/s.Every.Seconds())
 	pace := func(n int) error {
 		s.bytes.Add(uint64(n))
-		pulse.Rests(ctx)
-		defer pulse.Works(ctx, pulse.Short)
+		pulse.Idle(ctx)
+		defer pulse.Busy(ctx, pulse.Short)
 		return wait.For(ctx, time.Duration(float64(n)/rate*float64(time.Second)))
 	}
 	return s.Blobs.Scrub(ctx, pace, func(ref manifest.BlobRef, err error) {

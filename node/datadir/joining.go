@@ -48,7 +48,7 @@ func (d Dir) RemoveJoining() error {
 
 // HasBeen reports whether this directory has, or had, the node with that id.
 func (d Dir) HasBeen(id cluster.NodeID) bool {
-	former, _ := vfs.Like(filepath.Dir(d.NodePath()), filepath.Base(d.NodePath())+oldMark+"*")
+	former, _ := vfs.GlobDir(filepath.Dir(d.NodePath()), filepath.Base(d.NodePath())+oldMark+"*")
 	for _, path := range append(former, d.NodePath()) {
 		var f NodeFile
 		if ReadJSON(path, &f) == nil && f.Node == id {

@@ -122,7 +122,7 @@ func (d Dir) wasUsed() bool {
 	if _, err := os.Stat(d.SeenPath()); err == nil {
 		return true
 	}
-	records, err := vfs.Like(d.Path("trees"), "*.db")
+	records, err := vfs.GlobDir(d.Path("trees"), "*.db")
 	return err == nil && len(records) > 0
 }
 

@@ -69,12 +69,12 @@ func (p *Presence) Run(ctx context.Context) error {
 	tick := time.NewTicker(presenceEvery)
 	defer tick.Stop()
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if gone := p.look(); gone != nil {
 			p.gone.Store(gone)
 			return gone
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -151,7 +151,7 @@ func (d *Divergence) Run(ctx context.Context) error {
 	defer tick.Stop()
 	agreed := time.Now() // when this node last had no reason to rebuild
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		v, why := d.judge(), d.Log.Diverged()
 		if !v.rebuild {
 			agreed = time.Now()
@@ -168,7 +168,7 @@ func (d *Divergence) Run(ctx context.Context) error {
 		case !v.diverged:
 			d.endRebuild(ctx)
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -1,6 +1,6 @@
 // Package halt decides when a node must stop, because it may not go on as it is.
 //
-//   - Life listens to members that refuse this node. The cluster may have been recovered
+//   - IncarnationGuard listens to members that refuse this node. The cluster may have been recovered
 //     without this node. Or the data directory is a copy, or an old one, and its node
 //     could vote twice. Not every member is believed: word.go has the rules.
 //   - Divergence compares the digest of the node's state with those of the voters. It stops a
@@ -8,7 +8,7 @@
 //   - Format stops the node when the cluster's log has a format that this version does
 //     not understand.
 //
-// The transport calls Life and Format as soon as the port is open, before the log is open. Package
+// The transport calls IncarnationGuard and Format as soon as the port is open, before the log is open. Package
 // node starts the Run of each, as one goroutine. All other methods are safe for
 // concurrent use.
 package halt

@@ -43,7 +43,7 @@ func (f *Format) Outdated(err error) {
 
 // Run ends with an error when this version does not understand the cluster's log.
 func (f *Format) Run(ctx context.Context) error {
-	pulse.Rests(ctx)
+	pulse.Idle(ctx)
 	select {
 	case <-ctx.Done():
 		return nil

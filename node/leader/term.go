@@ -40,9 +40,9 @@ func eachTerm(ctx context.Context, self cluster.NodeID, log leaderLog, now func(
 		case since.IsZero():
 			since = now()
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		duty(ctx, since)
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

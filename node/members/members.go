@@ -172,7 +172,7 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 	unread := look.C
 	var last []cluster.Member
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		all := m.log.Members()
 		if !slices.Equal(all, last) || m.known.Load() == nil || m.Uncertain() && len(all) > 0 && m.LogRead() {
 			last = all
@@ -181,7 +181,7 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 				unread = nil
 			}
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -38,7 +38,7 @@ const (
 // fedLog has the methods of the log that a Feeder uses.
 type fedLog interface {
 	Feed(raftstore.Place) (*raftstore.Feed, error)
-	Tell() raftstore.Told
+	Tell() raftstore.ParentState
 	Follows(cluster.NodeID) bool
 }
 

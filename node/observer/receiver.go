@@ -39,7 +39,7 @@ const (
 type followingLog interface {
 	Watch() (ch <-chan struct{}, stop func())
 	Place() (raftstore.Place, error)
-	Take(ctx context.Context, told raftstore.Told, prev, prevTerm uint64, entries []*raft.Log) error
+	Take(ctx context.Context, told raftstore.ParentState, prev, prevTerm uint64, entries []*raft.Log) error
 	Spool(raft.SnapshotMeta) (*raftstore.Spool, error)
 	AppliedIndex() uint64
 	Unfed()
@@ -84,7 +84,7 @@ func (f *Receiver) Run(ctx context.Context) error {
 	defer stop()
 	was := false
 	for ctx.Err() == nil {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if err := f.SaveRole(); err != nil {
 			f.Logger.Warn("cannot save whether this node is a follower; trying again", "err", err)
 		}
@@ -94,7 +94,7 @@ func (f *Receiver) Run(ctx context.Context) error {
 				f.Logger.Info("this node takes part in Raft now")
 			}
 			was = false
-			pulse.Rests(ctx)
+			pulse.Idle(ctx)
 			select {
 			case <-ctx.Done():
 			case <-ch:
@@ -117,7 +117,7 @@ func (f *Receiver) round(ctx context.Context) {
 	f.parents.keep(members)
 	id, pause := f.parents.next(time.Now(), members, rand.IntN)
 	if id == "" {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		_ = wait.For(ctx, min(pause, roleLook))
 		return
 	}
@@ -245,10 +245,10 @@ func (f *Receiver) attach(ctx context.Context, id cluster.NodeID) error {
 	in := &intake{f: f, id: id, stream: stream, alone: time.Now()}
 	defer in.close()
 	for {
-		pulse.Rests(ctx) // dog watches over the parent
+		pulse.Idle(ctx) // dog watches over the parent
 		select {
 		case m := <-messages:
-			pulse.Works(ctx, pulse.Short)
+			pulse.Busy(ctx, pulse.Short)
 			dog.Stop() // the time that this node's own disk needs is not the parent's fault
 			if err := in.take(ctx, m); err != nil {
 				return err
@@ -277,7 +277,7 @@ type intake struct {
 	f      *Receiver
 	id     cluster.NodeID
 	stream grpc.BidiStreamingClient[pb.FollowRequest, pb.FollowResponse]
-	told   raftstore.Told
+	told   raftstore.ParentState
 	spool  *raftstore.Spool
 	alone  time.Time // since when the parent hears of no leader
 	probed time.Time
@@ -381,7 +381,7 @@ func (in *intake) pulse(ctx context.Context, p *pb.FollowPulse) error {
 	if began {
 		f.Logger.Info("this follower has a parent", "parent", string(in.id), "depth", len(p.GetPath()))
 	}
-	in.told = raftstore.Told{Leader: cluster.NodeID(p.GetLeader()), Quorum: p.GetQuorum() && p.GetLeader() != "", CaughtUp: p.GetCaughtUp(), Applied: p.GetApplied()}
+	in.told = raftstore.ParentState{Leader: cluster.NodeID(p.GetLeader()), Quorum: p.GetQuorum() && p.GetLeader() != "", CaughtUp: p.GetCaughtUp(), Applied: p.GetApplied()}
 	if err := f.Log.Take(ctx, in.told, 0, 0, nil); err != nil {
 		return err
 	}

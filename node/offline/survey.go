@@ -209,7 +209,7 @@ func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m clus
 	out := doctor.Member{Name: m.Name, Address: m.Address, Voter: m.Role == cluster.Voter, Proxy: transport.ProxyName(m.Address)}
 	ctx, cancel := context.WithTimeout(ctx, meetWithin)
 	defer cancel()
-	met, conn, err := transport.Meet(ctx, m.Address, identity, s.file.Cluster, transport.Instance{Incarnation: s.file.CurrentIncarnation()})
+	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster, transport.Instance{Incarnation: s.file.CurrentIncarnation()})
 	var clocks *transport.ClockError
 	if errors.As(err, &clocks) && !clocks.There.IsZero() {
 		out.Clock, out.HasClock = clocks.There.Sub(clocks.Here), true

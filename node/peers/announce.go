@@ -44,7 +44,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 	refusals := 0
 	for {
 		news, again := ch, (<-chan time.Time)(nil)
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		m, ok := a.differs()
 		var err error
 		if ok {
@@ -61,7 +61,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 			a.Logger.Debug("cannot announce this node yet", "err", err)
 			news, again = nil, time.After(announceRetry)
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -33,7 +33,7 @@ func (s *Seeds) Run(ctx context.Context) error {
 	tick := time.NewTicker(seedEvery)
 	defer tick.Stop()
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if s.Peers.lonely() {
 			for _, addr := range s.Addresses {
 				if err := s.ask(ctx, addr); err != nil {
@@ -41,7 +41,7 @@ func (s *Seeds) Run(ctx context.Context) error {
 				}
 			}
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -60,13 +60,13 @@ func (s *Seen) Run(ctx context.Context, now func() (datadir.SeenFile, map[cluste
 	written := time.Time{}
 	var before map[cluster.NodeID]bool
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		f, alive := now()
 		if !maps.Equal(alive, before) || time.Since(written) >= seenEvery {
 			s.write(f)
 			before, written = alive, time.Now()
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			f, _ := now()

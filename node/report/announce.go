@@ -24,13 +24,13 @@ type announcedReadiness struct{ reason atomic.Pointer[string] }
 // AnnounceReadiness keeps the readiness in this node's hellos current until ctx ends.
 func (r *Report) AnnounceReadiness(ctx context.Context) error {
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		reason, interval := firstReason(r.Unready()), readyInterval
 		r.announced.reason.Store(&reason)
 		if reason != "" && time.Since(r.Started) < time.Minute {
 			interval = unreadyInterval
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -19,13 +19,13 @@ func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
 	defer tick.Stop()
 	log := findingLog{logger: logger}
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		asking, cancel := context.WithTimeout(ctx, statusWithin)
 		s := r.status(asking, false)
 		cancel()

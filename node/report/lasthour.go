@@ -105,7 +105,7 @@ func (r *Report) RecordLastHour(ctx context.Context) error {
 	tick := time.NewTicker(hourLook)
 	defer tick.Stop()
 	for logRead := false; ; {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		in, out := r.Traffic()
 		lag := time.Duration(0)
 		for _, t := range r.Trees.States() {
@@ -116,7 +116,7 @@ func (r *Report) RecordLastHour(ctx context.Context) error {
 			logRead = true
 			r.LastHour.beginCounting(r.Log.CommitTimes(time.Now().Add(-time.Hour)))
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -33,11 +33,11 @@ func (r *Report) FollowLeader(ctx context.Context) error {
 	tick := time.NewTicker(leaderLook)
 	defer tick.Stop()
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if revision, at, ok := r.leadersWord(); ok {
 			r.History.Told(revision, at)
 		}
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

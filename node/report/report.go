@@ -39,7 +39,7 @@ type Report struct {
 	Identity   *transport.Identity
 	Instances  *transport.Instances
 	Log        *raftstore.Store
-	Life       *halt.Life
+	Life       *halt.IncarnationGuard
 	Divergence *halt.Divergence
 	Members    *members.Members
 	Book       *peers.Book

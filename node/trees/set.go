@@ -249,9 +249,9 @@ func (s *Set) Track(ctx context.Context, log revisionLog) error {
 	ch, stop := log.Watch()
 	defer stop()
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		s.lag.see(log.Revision(), time.Now())
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -88,9 +88,9 @@ func (s *Set) Observe(ctx context.Context) error {
 	tick := time.NewTicker(statesEvery)
 	defer tick.Stop()
 	for {
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		s.Refresh(ctx)
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil

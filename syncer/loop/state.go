@@ -61,9 +61,14 @@ func (l *Loop) enter(w *work, s state) {
 	l.works.touch(w)
 }
 
-// Strayed tells of a path that changed its state in a way that the table of states
-// does not have; "": none did.
-func (l *Loop) Strayed() string { return l.strayed }
+// InvalidTransition describes a change of state that the table of states does not allow. It returns
+// "" if there was none.
+func (l *Loop) InvalidTransition() string { return l.strayed }
+
+// Strayed is the former name of InvalidTransition.
+//
+// Deprecated: Use InvalidTransition.
+func (l *Loop) Strayed() string { return l.InvalidTransition() }
 
 // assumed reports whether the disk is taken to be as the ancestor says, because
 // nobody has looked.

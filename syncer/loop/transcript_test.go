@@ -109,8 +109,8 @@ func play(t *testing.T, script string) string {
 			t.Errorf("after %q: %s", line, wrong)
 		}
 	}
-	if p.loop != nil && p.loop.Strayed() != "" {
-		t.Error(p.loop.Strayed())
+	if p.loop != nil && p.loop.InvalidTransition() != "" {
+		t.Error(p.loop.InvalidTransition())
 	}
 	return out.String()
 }

@@ -82,7 +82,7 @@ func (t *Tree) rebuild(fresh, damaged string) (kept int, err error) {
 
 // DamagedRecords lists the damaged record files that still exist.
 func (t *Tree) DamagedRecords() []string {
-	all, _ := vfs.Like(filepath.Dir(t.cfg.Records), filepath.Base(t.cfg.Records)+damagedMark+"*")
+	all, _ := vfs.GlobDir(filepath.Dir(t.cfg.Records), filepath.Base(t.cfg.Records)+damagedMark+"*")
 	return all
 }
 

@@ -72,13 +72,13 @@ func (p *persister) wake() {
 func (p *persister) run(ctx context.Context) {
 	defer p.slow.Wait()
 	for {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			p.round(ctx)
 			return
 		case <-p.ready:
-			pulse.Works(ctx, pulse.Long)
+			pulse.Busy(ctx, pulse.Long)
 			p.round(ctx)
 		}
 	}

@@ -85,7 +85,7 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 	for {
 		due, next := t.quarantine.due(time.Now())
 		for i, d := range due {
-			pulse.Works(ctx, pulse.Long)
+			pulse.Busy(ctx, pulse.Long)
 			if err := t.judge(ctx, d); err != nil {
 				if ctx.Err() != nil {
 					return
@@ -102,7 +102,7 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 			due[i] = displaced{}
 		}
 		timer.Reset(next)
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return

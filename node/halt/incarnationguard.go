@@ -29,9 +29,9 @@ func (e *YieldError) Error() string {
 	return fmt.Sprintf("the cluster was recovered without this node (incarnation %s, says %s): started again, it rejoins by itself, and what it alone holds goes aside", e.To, e.Addr)
 }
 
-// Life proves which incarnation of the cluster this node belongs to, and listens to members
-// that refuse it. NewLife makes one.
-type Life struct {
+// IncarnationGuard proves which incarnation of the cluster this node belongs to, and listens to members
+// that refuse it. NewIncarnationGuard makes one.
+type IncarnationGuard struct {
 	file    datadir.NodeFile
 	atStart raftstore.Peeked
 	members *members.Members
@@ -53,19 +53,19 @@ type claim struct {
 	text string
 }
 
-// NewLife returns the Life of a node. atStart is what its log on disk said when the daemon
+// NewIncarnationGuard returns the IncarnationGuard of a node. atStart is what its log on disk said when the daemon
 // started.
-func NewLife(file datadir.NodeFile, atStart raftstore.Peeked, m *members.Members, book *peers.Book) *Life {
-	return &Life{file: file, atStart: atStart, members: m, book: book, refused: make(chan error, 1)}
+func NewIncarnationGuard(file datadir.NodeFile, atStart raftstore.Peeked, m *members.Members, book *peers.Book) *IncarnationGuard {
+	return &IncarnationGuard{file: file, atStart: atStart, members: m, book: book, refused: make(chan error, 1)}
 }
 
 // SetLog adds the log once it is open.
-func (l *Life) SetLog(log *raftstore.Store) { l.log.Store(log) }
+func (l *IncarnationGuard) SetLog(log *raftstore.Store) { l.log.Store(log) }
 
 // Proof returns what this node shows in each handshake to prove its incarnation. It is
 // signed with the CA's key from the log. It is "" in the first incarnation, which needs no
 // proof, and where the log has no CA key.
-func (l *Life) Proof() string {
+func (l *IncarnationGuard) Proof() string {
 	in := l.file.CurrentIncarnation()
 	if in <= cluster.FirstIncarnation {
 		return ""
@@ -81,7 +81,7 @@ func (l *Life) Proof() string {
 }
 
 // proofBy signs once for each CA.
-func (l *Life) proofBy(a machine.Authorities, in cluster.Incarnation) string {
+func (l *IncarnationGuard) proofBy(a machine.Authorities, in cluster.Incarnation) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.provenBy != a.Signing.Fingerprint {
@@ -96,7 +96,7 @@ func (l *Life) proofBy(a machine.Authorities, in cluster.Incarnation) string {
 
 // Refused takes the error with which a member refused this node. The member repeats it with
 // each connection.
-func (l *Life) Refused(err error) {
+func (l *IncarnationGuard) Refused(err error) {
 	var other *transport.IncarnationError
 	if errors.As(err, &other) && !other.Yield() {
 		if other.Newer() {
@@ -111,11 +111,11 @@ func (l *Life) Refused(err error) {
 	}
 }
 
-// NoteIn makes Life list the members that it does not believe among the refusals of the
+// NoteIn makes IncarnationGuard list the members that it does not believe among the refusals of the
 // port.
-func (l *Life) NoteIn(r *transport.Refusals) { l.refusals.Store(r) }
+func (l *IncarnationGuard) NoteIn(r *transport.Refusals) { l.refusals.Store(r) }
 
-func (l *Life) note(id cluster.NodeID, what string, err error) {
+func (l *IncarnationGuard) note(id cluster.NodeID, what string, err error) {
 	if r := l.refusals.Load(); r != nil {
 		r.Note(string(id), what, err)
 	}
@@ -123,7 +123,7 @@ func (l *Life) note(id cluster.NodeID, what string, err error) {
 
 // Doubted returns what a member said in the last minute about a newer incarnation, if this
 // node did not believe it. Otherwise it returns "".
-func (l *Life) Doubted() string {
+func (l *IncarnationGuard) Doubted() string {
 	if c := l.doubted.Load(); c != nil && time.Since(c.at) < time.Minute {
 		return c.text
 	}
@@ -133,21 +133,21 @@ func (l *Life) Doubted() string {
 // Run ends with an error once a member that this node believes has said that the node may
 // not go on. From then on the node takes no part in Raft. If the cluster was recovered
 // without it, Run first writes that to node.json and then returns a *YieldError.
-func (l *Life) Run(ctx context.Context, record *datadir.Record) error {
+func (l *IncarnationGuard) Run(ctx context.Context, record *datadir.Record) error {
 	log := l.log.Load()
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	led := time.Now() // when this node last knew a leader, or started
 	var err error
 	for err == nil {
-		pulse.Rests(ctx)
+		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		case err = <-l.refused:
 		}
-		pulse.Works(ctx, pulse.Short)
+		pulse.Busy(ctx, pulse.Short)
 		if _, ok := log.Leader(); ok {
 			led = time.Now()
 		}
@@ -167,7 +167,7 @@ func (l *Life) Run(ctx context.Context, record *datadir.Record) error {
 }
 
 // believed returns err if this node believes the member that said it, and else nil.
-func (l *Life) believed(err error, alone time.Duration) error {
+func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 	from := speaker(err)
 	_, named := l.book.Address(from)
 	var life *transport.IncarnationError
@@ -184,4 +184,16 @@ func (l *Life) believed(err error, alone time.Duration) error {
 		l.doubted.Store(&claim{at: time.Now(), text: err.Error() + ". If it did happen there: " + cluster.JoinAgain})
 	}
 	return nil
+}
+
+// Life is the former name of IncarnationGuard.
+//
+// Deprecated: Use IncarnationGuard.
+type Life = IncarnationGuard
+
+// NewLife is the former name of NewIncarnationGuard.
+//
+// Deprecated: Use NewIncarnationGuard.
+func NewLife(file datadir.NodeFile, atStart raftstore.Peeked, m *members.Members, book *peers.Book) *IncarnationGuard {
+	return NewIncarnationGuard(file, atStart, m, book)
 }

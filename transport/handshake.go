@@ -17,8 +17,8 @@ type Met struct {
 	CertEnds time.Time
 }
 
-// Meet is DialAs, and returns what the handshake has shown.
-func Meet(ctx context.Context, addr string, id *Identity, clusterID string, self Instance) (Met, *grpc.ClientConn, error) {
+// Handshake is DialAs, and returns what the handshake has shown.
+func Handshake(ctx context.Context, addr string, id *Identity, clusterID string, self Instance) (Met, *grpc.ClientConn, error) {
 	d := dialer{clusterID: clusterID, identity: id, timeout: defaultHandshake, self: self}
 	var met Met
 	first := true
@@ -39,4 +39,11 @@ func Meet(ctx context.Context, addr string, id *Identity, clusterID string, self
 	}
 	cc, err := clientOver(ctx, c, dial)
 	return met, cc, err
+}
+
+// Meet is the former name of Handshake.
+//
+// Deprecated: Use Handshake.
+func Meet(ctx context.Context, addr string, id *Identity, clusterID string, self Instance) (Met, *grpc.ClientConn, error) {
+	return Handshake(ctx, addr, id, clusterID, self)
 }

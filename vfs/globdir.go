@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 )
 
-// Like lists the files in dir whose names match a pattern of filepath.Match. The list is
+// GlobDir lists the files in dir whose names match a pattern of filepath.Match. The list is
 // empty if there is no dir. Unlike filepath.Glob it does not interpret dir as a pattern, since
 // a directory can be called "gw[1]". dir must be one of the daemon's own directories.
-func Like(dir, pattern string) (paths []string, err error) {
+func GlobDir(dir, pattern string) (paths []string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
