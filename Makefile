@@ -12,6 +12,9 @@ PROGRAM     ?= bin/gatesync
 TOOLS       := $(CURDIR)/.tools
 # The commit of the last release. integration/release_test.go lists all releases.
 RELEASE     := 67e5da0caaa46e1c39a00c064fe0d926fa20147d
+# golangci-lint is installed by its own go.mod, so that its many dependencies stay out of tools/go.mod.
+GOLANGCI_VERSION := v2.15.0
+GOLANGCI    := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
 # The race detector needs a C compiler. Without one, the same tests run without it.
 RACETEST    := $(if $(shell command -v gcc cc),CGO_ENABLED=1 go test -race,go test) -json -vet=off
 # How many packages, or tests with real processes, run at once. They mostly wait, so this number keeps two cores busy.
@@ -37,7 +40,7 @@ IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integrat
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL))$$')
 
-.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways fuzz soak soak-steps soak-sim soak-fuzz soak-procs bench-nfs check tidy fmt vet staticcheck lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
+.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways fuzz soak soak-steps soak-sim soak-fuzz soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -129,7 +132,8 @@ bench-smoke: build ## the same with small trees in two minutes, compared with th
 bench-nfs: ## the figures of a shared mount, in a guest kernel; GATESYNC_LONG=1 for 20,000 files
 	GATESYNC_NFS_MUST=1 go test -v -count=1 -timeout 30m -run '^$$' -bench . $(TESTFLAGS) ./integration/nfs
 
-check: tidy fmt vet staticcheck lint apidiff proto-check reproducible vuln ## all checks of the source
+check: VULN_DATABASE = optional
+check: tidy fmt vet staticcheck golangci lint apidiff proto-check reproducible vuln ## all checks of the source
 
 tidy:
 	go mod tidy -diff
@@ -141,10 +145,18 @@ fmt:
 
 vet:
 	go vet ./...
+	go vet -tags gatesync_nextformat ./raftstore/...
 	go -C tools vet ./...
 
 staticcheck: tools
 	$(TOOLS)/staticcheck ./...
+	$(TOOLS)/staticcheck -tags gatesync_nextformat ./raftstore/...
+	cd tools && $(TOOLS)/staticcheck ./...
+
+golangci: $(GOLANGCI) ## dropped errors, error wrapping and long lines, in the code that is new since the last release
+	$(GOLANGCI) run ./...
+	$(GOLANGCI) run --build-tags gatesync_nextformat ./raftstore/...
+	cd tools && $(GOLANGCI) run ./...
 
 lint: ## the house rules: layers, doc.go, length of files
 	go -C tools run ./lint $(CURDIR)
@@ -174,16 +186,21 @@ reproducible: build
 	cmp bin/gatesync $$d/again || { echo "two builds of one source differ"; exit 1; }
 
 # govulncheck exits with 3 if the code reaches a known vulnerability, and with 1 if it could not work.
+# `make vuln` then fails. `make check` only says so, because it must also work offline.
 vuln: tools
 	@out=$$($(TOOLS)/govulncheck ./... 2>&1); rc=$$?; \
 	case $$rc in 0) echo "vuln: no known vulnerability is reached";; 3) echo "$$out"; exit 1;; \
-	*) echo "vuln: not checked, the database cannot be reached: $$(echo "$$out" | tail -1)";; esac
+	*) echo "vuln: not checked, the database cannot be reached: $$(echo "$$out" | tail -1)"; [ "$(VULN_DATABASE)" = optional ];; esac
 
 tools: $(TOOLS)/stamp
 $(TOOLS)/stamp: tools/go.mod tools/go.sum
 	@echo "building the tools of the checks, which takes some minutes the first time"
 	GOBIN=$(TOOLS) go -C tools install tool
 	@touch $@
+
+$(GOLANGCI):
+	GOBIN=$(TOOLS) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+	mv $(TOOLS)/golangci-lint $@
 
 clean:
 	rm -rf bin $(TOOLS)
