@@ -1,4 +1,4 @@
-# `make check` runs these linters on the lines that differ from the last release.
+# `make golangci` runs these linters on the lines that differ from the last release.
 version: "2"
 linters:
   default: none

@@ -62,7 +62,7 @@ groups:
         for: 5m
         labels: {severity: info}
         annotations:
-          summary: "{{ $value }} contents lost against other edits and are kept aside on {{ $labels.instance }}."
+          summary: "{{ $value }} edits lost against other edits and are saved as conflicts on {{ $labels.instance }}."
           command: gatesync conflicts
       - alert: GatesyncBehind
         # During a rollout some nodes wait.
