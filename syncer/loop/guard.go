@@ -54,7 +54,19 @@ func (l *Loop) isHeldBack(w *work, a Ancestor, d manifest.Entry, c manifest.Node
 		})
 		return true
 	}
+	if l.mayBeEmptied(d) {
+		why := "is empty after a restart of the machine, so a power cut may have damaged it"
+		l.note(w.path, Note{Guard: GuardJoiner, Why: why, Entry: d, Base: c.Revision})
+		return true
+	}
 	return false
+}
+
+// mayBeEmptied reports whether d is an empty file that no record can tell from the damage of a power
+// cut. That is so in an approved root. After a restart such a root has ancestors and no followed revision.
+func (l *Loop) mayBeEmptied(d manifest.Entry) bool {
+	approved := l.takenOver || l.state.Followed == 0 && l.floor > 0
+	return approved && !l.state.SameBoot && d.Kind == manifest.File && d.Size == 0
 }
 
 // holdUnseen applies the joiner's rule to a path that cannot be looked at now because

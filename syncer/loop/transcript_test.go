@@ -123,6 +123,9 @@ func (p *player) entry(text string) manifest.Entry {
 		return manifest.Entry{Kind: manifest.Dir, Mode: 0o755}
 	case "dir700":
 		return manifest.Entry{Kind: manifest.Dir, Mode: 0o700}
+	case "empty":
+		p.texts[manifest.DigestOf(nil)] = text
+		return manifest.Entry{Kind: manifest.File, Mode: 0o644, Digest: manifest.DigestOf(nil)}
 	}
 	if target, ok := strings.CutPrefix(text, "->"); ok {
 		return manifest.Entry{Kind: manifest.Symlink, Mode: 0o777, Size: int64(len(target)), Digest: manifest.DigestOf([]byte(target)), Target: target}
