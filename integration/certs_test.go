@@ -37,7 +37,7 @@ func (n *node) certs() (c certs) {
 // pids returns the processes of the running daemons.
 func (c *cluster) pids() (pids []int) {
 	for _, n := range c.nodes {
-		pids = append(pids, n.daemon.Process.Pid)
+		pids = append(pids, n.daemon.Pid())
 	}
 	return pids
 }
@@ -192,7 +192,7 @@ func TestPromise_Available_OwnPKIReplacedByChangingFiles(t *testing.T) {
 
 	hangup := func() {
 		for _, n := range c.nodes {
-			if err := n.daemon.Process.Signal(syscall.SIGHUP); err != nil {
+			if err := n.daemon.Signal(syscall.SIGHUP); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -29,8 +29,8 @@ func (n *node) snapshotDisks() diskSnapshot {
 	n.t.Helper()
 	s := diskSnapshot{node: n, dir: tempDir(n.t)}
 	if n.daemon != nil {
-		_ = n.daemon.Process.Signal(syscall.SIGSTOP)
-		defer func() { _ = n.daemon.Process.Signal(syscall.SIGCONT) }()
+		_ = n.daemon.Signal(syscall.SIGSTOP)
+		defer func() { _ = n.daemon.Signal(syscall.SIGCONT) }()
 	}
 	for name, dir := range n.disks() {
 		// A thread may finish a rename after the signal, and cp then misses a file.

@@ -12,6 +12,7 @@
 //   - GATESYNC_LONG=1 uses the full sizes of the scenarios.
 //   - GATESYNC_BIN names a program to test instead of building one.
 //   - GATESYNC_KEEP=1 keeps the directories of failed tests.
+//   - GATESYNC_REALDATA names the directory with recorded changes and replay.py, which applies them.
 //   - GATESYNC_SEED repeats the random choices of a run.
 //
 // The Makefile lists the scenarios that `make test` runs (FIRST). All others belong to

@@ -117,7 +117,7 @@ func TestPromise_Available_StoppedAndContinued(t *testing.T) {
 // test in any case.
 func signal(t testing.TB, n *node, s syscall.Signal) {
 	t.Helper()
-	daemon := n.daemon.Process
+	daemon := n.daemon
 	if err := daemon.Signal(s); err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func signal(t testing.TB, n *node, s syscall.Signal) {
 	t.Cleanup(func() { _ = daemon.Signal(syscall.SIGCONT) })
 	// While the thread that gets the signal waits for the disk, the others run on.
 	eventually(t, patience, n.name+" stands still", func() error {
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", daemon.Pid))
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", daemon.Pid()))
 		for _, thread := range threads {
 			if stat, _ := os.ReadFile(thread); !strings.Contains(string(stat), ") T ") {
 				return fmt.Errorf("a thread runs: %.40s", stat)

@@ -104,9 +104,9 @@ func trouble(ctx context.Context, c *cluster, h *hosts, rng *rand.Rand) {
 			_ = sleep(ctx, wait)
 			n.start()
 		case 1:
-			_ = n.daemon.Process.Signal(syscall.SIGSTOP)
+			_ = n.daemon.Signal(syscall.SIGSTOP)
 			_ = sleep(ctx, wait)
-			_ = n.daemon.Process.Signal(syscall.SIGCONT)
+			_ = n.daemon.Signal(syscall.SIGCONT)
 		case 2:
 			(&soak{c: c, h: h, rng: rng}).part(n)
 			_ = sleep(ctx, wait+time.Second) // longer than an election

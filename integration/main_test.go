@@ -2,11 +2,11 @@ package integration
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/daemontest"
 	"github.com/gatesync/gatesync/testkit/program"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -39,12 +39,7 @@ func size[T any](short, full T) T {
 // the last error of ask. It returns how long it took.
 func eventually(t testing.TB, limit time.Duration, what string, ask func() error) time.Duration {
 	t.Helper()
-	start := time.Now()
-	err := poll(t.Context(), limit, ask)
-	if err != nil {
-		t.Fatalf("%s: not within %v: %v", what, patient(limit), err)
-	}
-	return time.Since(start)
+	return poller().Eventually(t, patient(limit), what, ask)
 }
 
 // patience is the shortest limit of a wait. A shared disk once needed 22 s for a
@@ -63,20 +58,10 @@ func patient(limit time.Duration) time.Duration {
 
 // poll calls ask at growing intervals until it returns nil or the limit has passed.
 func poll(ctx context.Context, limit time.Duration, ask func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, patient(limit))
-	defer cancel()
-	pause := 5 * time.Millisecond
-	for {
-		err := ask()
-		if err == nil {
-			return nil
-		}
-		if err2 := sleep(ctx, pause); err2 != nil {
-			return fmt.Errorf("%w (%w)", err, err2)
-		}
-		pause = min(2*pause, 250*time.Millisecond)
-	}
+	return poller().Poll(ctx, patient(limit), ask)
 }
+
+func poller() daemontest.Poller { return daemontest.Poller{MaxInterval: 250 * time.Millisecond} }
 
 // sleep pauses a simulated gateway between two steps. Tests never wait for gatesync
 // with it.

@@ -213,7 +213,7 @@ func TestPromise_Converge_HugeFile(t *testing.T) {
 	took := c.waitTree(3*time.Minute, c.read(a))
 	t.Logf("%d MB stood everywhere after %v", mb, took.Round(time.Millisecond))
 	for _, n := range c.nodes {
-		if kb := memory(t, n.daemon.Process.Pid, "VmHWM"); kb > 300<<10 {
+		if kb := memory(t, n.daemon.Pid(), "VmHWM"); kb > 300<<10 {
 			t.Errorf("%s took %d MB of memory at its peak", n.name, kb>>10)
 		} else {
 			t.Logf("%s: at most %d MB of memory", n.name, kb>>10)

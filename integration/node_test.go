@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,10 +9,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // node is a gateway with its data directory, its tree and its daemon. Only ask and
@@ -32,8 +31,7 @@ type node struct {
 
 	enter []string // command that runs the binary on another host; empty for this host
 
-	daemon *exec.Cmd     // nil while no daemon runs
-	exited chan struct{} // closed when the daemon has ended and daemon.ProcessState is set
+	daemon *daemontest.Process // nil while no daemon runs
 }
 
 // answer is the output and the exit code of a command.
@@ -44,16 +42,12 @@ type answer struct {
 
 // ask runs a command of the program with this node's data directory.
 func (n *node) ask(verb string, args ...string) answer {
-	cmd := n.command(append([]string{verb, "--data-dir", n.data}, args...)...)
-	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	err := cmd.Run()
-	a := answer{stdout.String(), stderr.String(), 0}
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		a.code = exit.ExitCode()
-	} else if err != nil {
-		a.code, a.stderr = -1, err.Error()
-	}
+	return runCommand(n.command(append([]string{verb, "--data-dir", n.data}, args...)...))
+}
+
+// runCommand runs a command to its end.
+func runCommand(cmd *exec.Cmd) (a answer) {
+	a.stdout, a.stderr, a.code = daemontest.Run(cmd)
 	return a
 }
 
@@ -105,31 +99,15 @@ func (n *node) launch() {
 	if n.daemon != nil {
 		n.t.Fatalf("%s runs already", n.name)
 	}
-	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer log.Close()
-	n.daemon = n.command(append([]string{"run", "--data-dir", n.data}, n.args...)...)
-	n.daemon.Stdout, n.daemon.Stderr = log, log
-	n.daemon.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := n.daemon.Start(); err != nil {
-		n.t.Fatal(err)
-	}
-	exited, daemon := make(chan struct{}), n.daemon
-	n.exited = exited
-	go func() { _ = daemon.Wait(); close(exited) }()
+	n.daemon = daemontest.Start(n.t, n.command(append([]string{"run", "--data-dir", n.data}, n.args...)...), n.logFile())
 }
 
 // answers waits until the launched daemon answers.
 func (n *node) answers() {
 	n.t.Helper()
-	exited, daemon := n.exited, n.daemon
 	eventually(n.t, 30*time.Second, n.name+" answers", func() error {
-		select {
-		case <-exited:
-			n.t.Fatalf("%s ended at its start: %v", n.name, daemon.ProcessState)
-		default:
+		if state := n.daemon.State(); state != nil {
+			n.t.Fatalf("%s ended at its start: %v", n.name, state)
 		}
 		_, err := n.status()
 		return err
@@ -143,8 +121,7 @@ func (n *node) kill() {
 	if n.daemon == nil {
 		n.t.Fatalf("%s does not run", n.name)
 	}
-	_ = n.daemon.Process.Kill()
-	<-n.exited
+	n.daemon.Kill()
 	n.daemon = nil
 }
 
@@ -156,16 +133,12 @@ func (n *node) term() time.Duration {
 		n.t.Fatalf("%s does not run", n.name)
 	}
 	start := time.Now()
-	slowest := flushing(filepath.Dir(n.data), n.exited)
-	_ = n.daemon.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-n.exited:
-	case <-time.After(patience):
-		_ = n.daemon.Process.Signal(syscall.SIGQUIT) // writes its goroutines to the log
-		<-n.exited
+	slowest := flushing(filepath.Dir(n.data), n.daemon.Exited())
+	if !n.daemon.Stop(patience) {
+		n.daemon.Abort()
 		n.t.Errorf("%s did not end within %v of SIGTERM", n.name, patience)
 	}
-	took, state := time.Since(start), n.daemon.ProcessState
+	took, state := time.Since(start), n.daemon.State()
 	n.daemon = nil
 	// Each part of the daemon has a second to end, and five more for a flush.
 	if flush := <-slowest; flush > 700*time.Millisecond && state.ExitCode() == 1 {
@@ -212,12 +185,8 @@ func (n *node) stop() {
 	if n.daemon == nil {
 		return
 	}
-	_ = n.daemon.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-n.exited:
-	case <-time.After(patience): // a busy disk needs seconds, as in term
-		_ = n.daemon.Process.Kill()
-		<-n.exited
+	if !n.daemon.Stop(patience) {
+		n.daemon.Abort()
 		n.t.Errorf("%s had to be killed at the end of the test", n.name)
 	}
 	n.daemon = nil
@@ -337,8 +306,4 @@ func (n *node) conflicts() map[string]string {
 func (n *node) logFile() string { return filepath.Join(filepath.Dir(n.data), n.name+".log") }
 
 // logTail returns the last lines of the daemon's log.
-func (n *node) logTail(lines int) string {
-	b, _ := os.ReadFile(n.logFile())
-	all := strings.Split(strings.TrimSpace(string(b)), "\n")
-	return strings.Join(all[max(0, len(all)-lines):], "\n")
-}
+func (n *node) logTail(lines int) string { return daemontest.Tail(n.logFile(), lines) }

@@ -1,9 +1,7 @@
 package integration
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -100,19 +98,13 @@ func (b *pushBed) command(args ...string) *exec.Cmd {
 // push runs `gatesync push` and returns its report and its exit code.
 func (b *pushBed) push(args ...string) (pushed, answer) {
 	b.t.Helper()
-	cmd := b.command(append([]string{"--json"}, args...)...)
-	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	err := cmd.Run()
-	a := answer{stdout.String(), stderr.String(), 0}
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		a.code = exit.ExitCode()
-	} else if err != nil {
-		b.t.Fatal(err)
+	a := runCommand(b.command(append([]string{"--json"}, args...)...))
+	if a.code < 0 {
+		b.t.Fatalf("push did not exit by itself: %s", a.stderr)
 	}
 	var all []pushed
 	if strings.HasPrefix(a.stdout, "[") {
-		if err := json.Unmarshal(stdout.Bytes(), &all); err != nil {
+		if err := json.Unmarshal([]byte(a.stdout), &all); err != nil {
 			b.t.Fatalf("%v in %s", err, a.stdout)
 		}
 	}

@@ -138,11 +138,11 @@ func TestPromise_Truth_DataDirectoryDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	select {
-	case <-victim.exited:
+	case <-victim.daemon.Exited():
 	case <-time.After(patience):
 		t.Fatal("the daemon still runs")
 	}
-	code := victim.daemon.ProcessState.ExitCode()
+	code := victim.daemon.State().ExitCode()
 	victim.daemon = nil
 	if log := victim.logTail(3); code != 1 || !strings.Contains(log, "was deleted, moved or unmounted while the daemon ran") {
 		t.Errorf("exit code %d, and the log ends with\n%s", code, log)

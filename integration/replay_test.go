@@ -21,14 +21,19 @@ import (
 // runs after each step.
 const confirmSocket = "GATESYNC_CONFIRM_SOCKET"
 
-// script applies the streams of real changes. It is next to the project.
-const script = "../../shared/realdata/replay.py"
-
-// needRealChanges skips the test if the streams are not there.
-func needRealChanges(t *testing.T) {
-	if _, err := os.Stat(script); err != nil {
-		t.Skipf("the streams of real changes are not there (%v): put the folder shared/realdata beside the project", err)
+// replayScript returns the path of the script that applies the streams of real changes.
+// It skips the test if GATESYNC_REALDATA is not set.
+func replayScript(t *testing.T) string {
+	t.Helper()
+	dir := os.Getenv("GATESYNC_REALDATA")
+	if dir == "" {
+		t.Skip("needs recorded changes: set GATESYNC_REALDATA to the absolute path of the directory with replay.py")
 	}
+	script := filepath.Join(dir, "replay.py")
+	if _, err := os.Stat(script); err != nil {
+		t.Fatalf("GATESYNC_REALDATA: %v", err)
+	}
+	return script
 }
 
 // stream is a part of a stream of real changes, and how it is applied.
@@ -42,7 +47,7 @@ type stream struct {
 // all three trees must have the digest in the stream.
 func TestPromise_Order_ReplayOfRealChanges(t *testing.T) {
 	t.Parallel()
-	needRealChanges(t)
+	script := replayScript(t)
 	for _, s := range []stream{
 		{"nginx-h5bp", "atomic", 1, size(150, 0), "0"},
 		{"nginx-h5bp", "slow", 1, size(40, 0), "0.01"},
@@ -52,7 +57,7 @@ func TestPromise_Order_ReplayOfRealChanges(t *testing.T) {
 	} {
 		t.Run(s.name+"_"+s.how, func(t *testing.T) {
 			t.Parallel()
-			s.replay(t)
+			s.replay(t, script)
 		})
 	}
 }
@@ -60,12 +65,12 @@ func TestPromise_Order_ReplayOfRealChanges(t *testing.T) {
 // The same with a large repository. Other tests do not run beside it, because each of their flushes
 // would take seconds.
 func TestPromise_Order_ReplayOfRealChanges_Large(t *testing.T) {
-	needRealChanges(t)
+	script := replayScript(t)
 	for _, s := range []stream{
 		{"ei-artifacts", "atomic", 1, size(60, 0), "0"},
 		{"ei-artifacts", "slow", size(205, 100), size(214, 0), "0.002"},
 	} {
-		t.Run(s.how, s.replay)
+		t.Run(s.how, func(t *testing.T) { s.replay(t, script) })
 	}
 }
 
@@ -75,7 +80,7 @@ func TestPromise_Order_ReplayOfRealChanges_Large(t *testing.T) {
 // The script then writes that tree again on each node, through the same temporary names and without
 // waiting in between. These are ignored. Otherwise one node could delete the name that the script
 // uses on the next.
-func (s stream) cluster(t *testing.T) *cluster {
+func (s stream) cluster(t *testing.T, script string) *cluster {
 	if s.from == 1 {
 		return newCluster(t, 3)
 	}
@@ -91,8 +96,8 @@ func (s stream) cluster(t *testing.T) *cluster {
 }
 
 // replay applies the steps of a stream.
-func (s stream) replay(t *testing.T) {
-	c := s.cluster(t)
+func (s stream) replay(t *testing.T, script string) {
+	c := s.cluster(t, script)
 	sock := filepath.Join(c.dir, "confirm.sock")
 	l, err := net.Listen("unix", sock)
 	if err != nil {

@@ -63,7 +63,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs --boundin
 	boxed, deaf := c.nodes[1], c.nodes[2]
 
 	// The daemon runs as nobody, without capabilities, and cannot write elsewhere.
-	out, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", boxed.daemon.Process.Pid))
+	out, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", boxed.daemon.Pid()))
 	if err != nil || !regexp.MustCompile(`(?m)^Uid:\s+65534\s+65534`).Match(out) || !regexp.MustCompile(`(?m)^CapBnd:\s+0+$`).Match(out) {
 		t.Errorf("the daemon is not as an ordinary user: %v\n%s", err, out)
 	}
@@ -106,7 +106,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs --boundin
 		t.Errorf("without inotify %d directories are watched, and it is said: %q", tree.Watched, tree.Notices)
 	}
 	// The node watches its tree as soon as it may use inotify, without a restart.
-	if out, err := sh("nsenter", "--user", "--target", fmt.Sprint(deaf.daemon.Process.Pid), "sh", "-c", "echo 128 > /proc/sys/user/max_inotify_instances"); err != nil {
+	if out, err := sh("nsenter", "--user", "--target", fmt.Sprint(deaf.daemon.Pid()), "sh", "-c", "echo 128 > /proc/sys/user/max_inotify_instances"); err != nil {
 		t.Fatal(out)
 	}
 	eventually(t, time.Minute, "it watches", func() error {

@@ -291,7 +291,7 @@ func pusherStopped(t *testing.T, c *cluster, k *kept) time.Duration {
 	})
 	author.waits() // so that only the push is slow
 	stop := func(sig syscall.Signal) {
-		if err := victim.daemon.Process.Signal(sig); err != nil {
+		if err := victim.daemon.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
 	}

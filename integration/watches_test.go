@@ -133,7 +133,7 @@ func TestPromise_Converge_AllTouchedAtOnce(t *testing.T) {
 // peakMemory returns the highest resident memory of a node's daemon in bytes.
 func peakMemory(t *testing.T, n *node) int64 {
 	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.daemon.Process.Pid))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.daemon.Pid()))
 	if err != nil {
 		t.Fatal(err)
 	}

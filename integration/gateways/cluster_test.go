@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // node is one gatesync daemon with its tree.
@@ -65,12 +67,9 @@ func (n *node) start() {
 // must runs a command on the node and returns its standard output.
 func (n *node) must(verb string, args ...string) string {
 	n.t.Helper()
-	cmd := exec.Command(gatesync, append([]string{verb, "--data-dir", n.data}, args...)...)
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		n.t.Fatalf("%s: gatesync %s: %v\n%s%s", n.name, verb, err, out, stderr.String())
+	stdout, stderr, code := daemontest.Run(exec.Command(gatesync, append([]string{verb, "--data-dir", n.data}, args...)...))
+	if code != 0 {
+		n.t.Fatalf("%s: gatesync %s: exit code %d\n%s%s", n.name, verb, code, stdout, stderr)
 	}
-	return string(out)
+	return stdout
 }

@@ -87,7 +87,7 @@ func (g *gateway) reloadHAProxy() {
 		g.signal(syscall.SIGUSR2)
 		for until := time.Now().Add(2 * time.Second); g.loads() == before && time.Now().Before(until); {
 			select {
-			case <-g.exited:
+			case <-g.Exited():
 				return
 			case <-time.After(5 * time.Millisecond):
 			}
@@ -108,7 +108,7 @@ func haproxySite(t *testing.T) site {
 			home, port := filepath.Dir(n.tree), freePort(t)
 			n.write("local.cfg", fmt.Sprintf(haproxyConfig, home, port)+haproxyBackends)
 			g := &gateway{process: launch(t, "haproxy of "+n.name, home+"/haproxy.log", home, haproxy, "-W", "-db", "-f", n.tree), dir: n.tree, base: "http://" + loopback(port)}
-			return g, fmt.Sprintf(`check: "%s -c -f {dir}", apply: "sh -c 'kill -USR2 %d'"`, haproxy, g.cmd.Process.Pid)
+			return g, fmt.Sprintf(`check: "%s -c -f {dir}", apply: "sh -c 'kill -USR2 %d'"`, haproxy, g.Pid())
 		},
 	}
 }

@@ -1,17 +1,14 @@
 package gateways
 
 import (
-	"context"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // patience ends a wait that would otherwise hang.
@@ -23,8 +20,8 @@ type process struct {
 	name, log string // log is the file with the output
 	dir       string
 	line      []string
-	cmd       *exec.Cmd
-	exited    chan struct{}
+
+	*daemontest.Process // the latest run
 }
 
 // launch starts a program that ends with the test at the latest.
@@ -44,66 +41,33 @@ func launch(t testing.TB, name, log, dir string, line ...string) *process {
 // start starts the program, for the first time or again.
 func (p *process) start() {
 	p.t.Helper()
-	out, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	defer out.Close()
 	cmd := exec.Command(p.line[0], p.line[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, out, out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		p.t.Fatalf("start %s: %v", p.name, err)
-	}
-	exited := make(chan struct{})
-	p.cmd, p.exited = cmd, exited
-	go func() { _ = cmd.Wait(); close(exited) }()
+	cmd.Dir = p.dir
+	p.Process = daemontest.Start(p.t, cmd, p.log)
 }
 
 // stop asks the program to end and waits for it. A program that has ended already is left alone.
 // HAProxy loses a signal that arrives while it starts, so it is asked more than once.
 func (p *process) stop() {
 	for range 4 {
-		p.signal(syscall.SIGTERM)
-		select {
-		case <-p.exited:
+		if p.Stop(5 * time.Second) {
 			return
-		case <-time.After(5 * time.Second):
 		}
 	}
 	p.t.Errorf("%s did not end within 20 s of SIGTERM", p.name)
-	_ = p.cmd.Process.Kill()
-	<-p.exited
+	p.Kill()
 }
 
-func (p *process) signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) }
+func (p *process) signal(s syscall.Signal) { _ = p.Signal(s) }
 
 // tail returns the last lines of the output.
-func (p *process) tail(lines int) string {
-	text, err := os.ReadFile(p.log)
-	if err != nil {
-		return err.Error()
-	}
-	all := strings.Split(strings.TrimSpace(string(text)), "\n")
-	return strings.Join(all[max(0, len(all)-lines):], "\n")
-}
+func (p *process) tail(lines int) string { return daemontest.Tail(p.log, lines) }
 
 // eventually calls ask until it returns nil, and returns how long that took. It fails the test
 // with the last error once the limit has passed.
 func eventually(t testing.TB, limit time.Duration, what string, ask func() error) time.Duration {
 	t.Helper()
-	start := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	defer cancel()
-	for {
-		err := ask()
-		if err == nil {
-			return time.Since(start)
-		}
-		if wait.For(ctx, 20*time.Millisecond) != nil {
-			t.Fatalf("%s: not within %v: %v", what, limit, err)
-		}
-	}
+	return daemontest.Poller{MaxInterval: 20 * time.Millisecond}.Eventually(t, limit, what, ask)
 }
 
 // freePort returns a port of loopback that no program uses.

@@ -71,7 +71,7 @@ func (g *gateway) answers() {
 	g.t.Helper()
 	eventually(g.t, patience, g.name+" answers", func() error {
 		select {
-		case <-g.exited:
+		case <-g.Exited():
 			return errors.New("it has ended")
 		default:
 		}

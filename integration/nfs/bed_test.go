@@ -1,7 +1,6 @@
 package nfs
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // bed is the network inside the guest. It has a file server and three hosts, each with its
@@ -116,22 +117,5 @@ const slack = 4
 // It returns how long it took. It leaves most of the guest's only processor to the nodes.
 func eventually(t testing.TB, limit time.Duration, what string, ask func() error) time.Duration {
 	t.Helper()
-	limit *= slack
-	start := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	defer cancel()
-	pause := 10 * time.Millisecond
-	for {
-		asked := time.Now()
-		err := ask()
-		if err == nil {
-			return time.Since(start)
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: not within %v: %v", what, limit, err)
-		case <-time.After(max(pause, 3*time.Since(asked))):
-		}
-		pause = min(2*pause, 250*time.Millisecond)
-	}
+	return daemontest.Poller{MaxInterval: 250 * time.Millisecond, IdleFactor: 3}.Eventually(t, limit*slack, what, ask)
 }

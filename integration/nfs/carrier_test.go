@@ -184,7 +184,7 @@ func (s *shared) answers() {
 // threads returns the number of a daemon's threads. Each hanging call needs one.
 func (n *node) threads() int {
 	n.host.b.t.Helper()
-	tasks, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", n.daemon.Process.Pid))
+	tasks, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", n.daemon.Pid()))
 	n.host.b.check(err)
 	return len(tasks)
 }
@@ -245,7 +245,7 @@ func (h *host) bytes(counter string) (n int64) {
 // worked returns the processor time of a daemon.
 func (n *node) worked() time.Duration {
 	n.host.b.t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.daemon.Process.Pid))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.daemon.Pid()))
 	n.host.b.check(err)
 	_, after, _ := strings.Cut(string(b), ") ")
 	f := strings.Fields(after)

@@ -272,8 +272,11 @@ func TestPromise_Converge_StewardsOnNFS(t *testing.T) {
 					}
 					return nil
 				})
+				missed := next.revision()
 				old.signal(syscall.SIGCONT)
-				time.Sleep(3 * time.Second) // the old steward ends its step
+				// The old steward has ended its step when it has caught up and agrees on the steward.
+				d.follow(missed, 60*time.Second)
+				d.steward()
 				d.follow(d.leader().revision(), 60*time.Second)
 				want := d.waitEqual(60 * time.Second)
 				for i := range 40 {

@@ -62,7 +62,7 @@
 //   - host_test.go: mount (with additional options), unmount, detach (lazily),
 //     again (also at another path), rpcs; pull and plug a cable, netem.
 //   - node_test.go: cluster; start, kill, term, signal (SIGSTOP); ask, status, says.
-//   - tree_test.go: write, stands, passes, waitEqual.
+//   - tree_test.go: write, checkFile, requireReplicates, waitEqual.
 //   - load_test.go: gateways that write and read meanwhile, and the check of the result.
 //   - watch_test.go: a check that status always answers in time; goroutines.
 //   - owntree_test.go: mountsGo, which causes every fault in turn.

@@ -1,7 +1,6 @@
 package nfs
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/daemontest"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -30,8 +30,7 @@ type node struct {
 	data string
 	tree string // root of the tree `server`
 
-	daemon *exec.Cmd     // nil while it does not run
-	exited chan struct{} // closed when it has ended
+	daemon *daemontest.Process // nil while it does not run
 }
 
 const nodePort, httpPort = ":7946", "127.0.0.1:7947"
@@ -45,18 +44,9 @@ type answer struct {
 
 // ask runs a gatesync command with this node's data directory. It may be called from any goroutine.
 func (n *node) ask(verb string, args ...string) answer {
-	cmd := n.command(append([]string{verb, "--data-dir", n.data}, args...)...)
-	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	start := time.Now()
-	err := cmd.Run()
-	a := answer{stdout.String(), stderr.String(), 0, time.Since(start)}
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		a.code = exit.ExitCode()
-	} else if err != nil {
-		a.code, a.stderr = -1, err.Error()
-	}
-	return a
+	stdout, stderr, code := daemontest.Run(n.command(append([]string{verb, "--data-dir", n.data}, args...)...))
+	return answer{stdout, stderr, code, time.Since(start)}
 }
 
 // must runs a command like ask, and fails the test if the command fails.
@@ -82,24 +72,10 @@ func (n *node) start() {
 	if n.daemon != nil {
 		t.Fatalf("%s runs already", n.name)
 	}
-	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	n.daemon = n.command("run", "--data-dir", n.data)
-	n.daemon.Stdout, n.daemon.Stderr = log, log
-	if err := n.daemon.Start(); err != nil {
-		t.Fatal(err)
-	}
-	exited, daemon := make(chan struct{}), n.daemon
-	n.exited = exited
-	go func() { _ = daemon.Wait(); close(exited) }()
+	n.daemon = daemontest.Start(t, n.command("run", "--data-dir", n.data), n.logFile())
 	eventually(t, 60*time.Second, n.name+" answers", func() error {
-		select {
-		case <-exited:
-			t.Fatalf("%s ended at its start: %v\n%s", n.name, daemon.ProcessState, n.logTail(20))
-		default:
+		if state := n.daemon.State(); state != nil {
+			t.Fatalf("%s ended at its start: %v\n%s", n.name, state, n.logTail(20))
 		}
 		_, err := n.status()
 		return err
@@ -109,7 +85,7 @@ func (n *node) start() {
 // signal sends a signal to the daemon. SIGQUIT makes it write its goroutines to its log.
 func (n *node) signal(s syscall.Signal) {
 	n.host.b.t.Helper()
-	if err := n.daemon.Process.Signal(s); err != nil {
+	if err := n.daemon.Signal(s); err != nil {
 		n.host.b.t.Fatalf("%v for %s: %v", s, n.name, err)
 	}
 }
@@ -117,8 +93,8 @@ func (n *node) signal(s syscall.Signal) {
 // kill ends the daemon with SIGKILL.
 func (n *node) kill() {
 	n.host.b.t.Helper()
-	n.signal(syscall.SIGKILL)
-	<-n.exited
+	n.signal(syscall.SIGKILL) // fails if the daemon has crashed
+	<-n.daemon.Exited()
 	n.daemon = nil
 }
 
@@ -129,20 +105,14 @@ func (n *node) term(limit time.Duration) time.Duration {
 	t.Helper()
 	limit *= slack
 	start := time.Now()
-	n.signal(syscall.SIGTERM)
-	select {
-	case <-n.exited:
-	case <-time.After(limit):
-		n.signal(syscall.SIGQUIT)
-		select {
-		case <-n.exited:
-		case <-time.After(10 * time.Second):
-			n.signal(syscall.SIGKILL)
-			<-n.exited
-		}
+	if state := n.daemon.State(); state != nil {
+		t.Fatalf("%s ended before SIGTERM: %v\n%s", n.name, state, n.logTail(20))
+	}
+	if !n.daemon.Stop(limit) {
+		n.daemon.Abort()
 		t.Errorf("%s did not end within %v of SIGTERM\n%s", n.name, limit, n.logTail(200))
 	}
-	took, code := time.Since(start), n.daemon.ProcessState.ExitCode()
+	took, code := time.Since(start), n.daemon.State().ExitCode()
 	n.daemon = nil
 	if took <= limit && code != 0 {
 		t.Errorf("%s ended with exit code %d after SIGTERM\n%s", n.name, code, n.logTail(20))
@@ -242,11 +212,7 @@ func (n *node) revision() uint64 {
 
 func (n *node) logFile() string { return n.data + ".log" }
 
-func (n *node) logTail(lines int) string {
-	b, _ := os.ReadFile(n.logFile())
-	all := strings.Split(strings.TrimSpace(string(b)), "\n")
-	return strings.Join(all[max(0, len(all)-lines):], "\n")
-}
+func (n *node) logTail(lines int) string { return daemontest.Tail(n.logFile(), lines) }
 
 // cluster has one node on each host.
 type cluster struct {
