@@ -102,7 +102,7 @@ var alertFaults = []fault{
 	{"file refused by its gateway", "GatesyncRejected gw3", func(t *testing.T, c *cluster) func() {
 		for version := range 2 {
 			write(t, c.nodes[0].tree, ordersXML, api(version))
-			eventually(t, time.Minute, "gw3 has the file", func() error { return stands(c.nodes[2].tree, ordersXML, api(version)) })
+			eventually(t, time.Minute, "gw3 has the file", func() error { return checkFile(c.nodes[2].tree, ordersXML, api(version)) })
 		}
 		c.nodes[2].refuses(ordersXML, printed(0))
 		return func() { c.nodes[2].must("retry", ordersXML) }
@@ -112,7 +112,7 @@ var alertFaults = []fault{
 		n.term()
 		write(t, n.tree, "conf/1.xml", "edited on gw1\n")
 		write(t, c.nodes[1].tree, "conf/1.xml", "edited on gw2\n")
-		eventually(t, time.Minute, "gw3 has the file", func() error { return stands(c.nodes[2].tree, "conf/1.xml", "edited on gw2\n") })
+		eventually(t, time.Minute, "gw3 has the file", func() error { return checkFile(c.nodes[2].tree, "conf/1.xml", "edited on gw2\n") })
 		n.start()
 		return func() { n.must("conflicts", "drop", "--all") }
 	}},

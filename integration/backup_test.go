@@ -92,7 +92,7 @@ func TestPromise_NoLoss_BackupAndRestoreCluster(t *testing.T) {
 		if strings.HasPrefix(path, "load-") {
 			load++
 			want := fmt.Sprintf("written under load %s\n", strings.TrimSuffix(strings.TrimPrefix(path, "load-"), ".xml"))
-			if err := stands(first.tree, path, want); err != nil {
+			if err := checkFile(first.tree, path, want); err != nil {
 				t.Error(err)
 			}
 		}

@@ -167,7 +167,7 @@ func otherFiles(ctx context.Context, t *testing.T, c *cluster) (slowest time.Dur
 			return slowest
 		}
 		for _, n := range []*node{to, c.nodes[(i+2)%3]} {
-			err := poll(ctx, time.Minute, func() error { return stands(n.tree, "small.xml", text) })
+			err := poll(ctx, time.Minute, func() error { return checkFile(n.tree, "small.xml", text) })
 			if ctx.Err() != nil {
 				return slowest
 			}

@@ -151,11 +151,11 @@ func TestPromise_Available_ClockSteps(t *testing.T) {
 			// A busy machine causes the same signs, but not at each step. So the test tries again.
 			for try := 0; try < 10 && (made > 0 || slow); try++ {
 				mark := fmt.Sprintf("step %d of node %d, %d\n", i, j, try)
-				passes := func(when string) (slowest time.Duration) {
+				requireReplicates := func(when string) (slowest time.Duration) {
 					for _, m := range []*node{n, other} {
 						write(t, other.tree, "mark.xml", mark+when+m.name)
 						slowest = max(slowest, eventually(t, 15*time.Second, "a write passes "+when+" a step", func() error {
-							return stands(n.tree, "mark.xml", mark+when+m.name)
+							return checkFile(n.tree, "mark.xml", mark+when+m.name)
 						}))
 					}
 					return slowest
@@ -164,10 +164,10 @@ func TestPromise_Available_ClockSteps(t *testing.T) {
 					step(n, d+time.Hour)
 					_ = sleep(t.Context(), 100*time.Millisecond)
 				}
-				usual = passes("before")
+				usual = requireReplicates("before")
 				before, was := troubles(), mtimeOf(t, n, "mark.xml")
 				step(n, d)
-				took = passes("after")
+				took = requireReplicates("after")
 				if now := mtimeOf(t, n, "mark.xml"); !now.After(was) {
 					t.Errorf("the file's mtime went from %v to %v: a deployer would not see the change", was, now)
 				}
@@ -200,10 +200,10 @@ func TestPromise_Available_ClockSteps(t *testing.T) {
 			return nil
 		})
 		write(t, other.tree, "mark.xml", "years "+d.String())
-		eventually(t, 15*time.Second, "the others go on", func() error { return stands(lead.tree, "mark.xml", "years "+d.String()) })
+		eventually(t, 15*time.Second, "the others go on", func() error { return checkFile(lead.tree, "mark.xml", "years "+d.String()) })
 		step(follower, 0)
 		took := eventually(t, 30*time.Second, "the node is back once its clock is right", func() error {
-			return stands(follower.tree, "mark.xml", "years "+d.String())
+			return checkFile(follower.tree, "mark.xml", "years "+d.String())
 		})
 		t.Logf("stepped by %v; back %v after the clock was right", d, took.Round(time.Millisecond))
 	}

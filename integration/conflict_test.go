@@ -49,7 +49,7 @@ func TestPromise_NoLoss_SameFileOnTwoNodes(t *testing.T) {
 				return fmt.Errorf("%s holds %q", a.name, winner)
 			}
 			for _, n := range c.nodes[1:] {
-				if err := stands(n.tree, path, winner); err != nil {
+				if err := checkFile(n.tree, path, winner); err != nil {
 					return err
 				}
 			}
@@ -101,7 +101,7 @@ func restoreAndDrop(t *testing.T, c *cluster) {
 			n.must("conflicts", "restore", id)
 			eventually(t, 30*time.Second, "the restored text exists on all nodes", func() error {
 				for _, n := range c.nodes {
-					if err := stands(n.tree, path, text); err != nil {
+					if err := checkFile(n.tree, path, text); err != nil {
 						return err
 					}
 				}

@@ -68,7 +68,7 @@ func TestPromise_NoLoss_WritersOnAllNodes(t *testing.T) {
 	for i, n := range c.nodes {
 		total += len(wants[i])
 		for path, want := range wants[i] {
-			if err := stands(n.tree, path, want); err != nil {
+			if err := checkFile(n.tree, path, want); err != nil {
 				t.Errorf("on its own node: %v", err)
 			}
 		}
@@ -77,7 +77,7 @@ func TestPromise_NoLoss_WritersOnAllNodes(t *testing.T) {
 	for _, n := range c.nodes {
 		for _, want := range wants {
 			for path, text := range want {
-				if err := stands(n.tree, path, text); err != nil {
+				if err := checkFile(n.tree, path, text); err != nil {
 					t.Error(err)
 				}
 			}

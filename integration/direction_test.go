@@ -35,7 +35,7 @@ func TestPromise_NoLoss_ManagerAndWorkers(t *testing.T) {
 	// A file that differs on a worker is kept aside. A file that only the worker has is held.
 	have := func(n *node, path, want string) {
 		t.Helper()
-		eventually(t, time.Minute, fmt.Sprintf("%s of %s is %q", path, n.name, want), func() error { return stands(n.tree, path, want) })
+		eventually(t, time.Minute, fmt.Sprintf("%s of %s is %q", path, n.name, want), func() error { return checkFile(n.tree, path, want) })
 	}
 	have(repairs, "seq.xml", "the manager's")
 	repairs.waitHeld(30 * time.Second)

@@ -26,8 +26,8 @@ func disks(c *cluster) {
 // diskOf returns the mount point with a node's tree.
 func diskOf(n *node) string { return filepath.Dir(n.tree) }
 
-// says waits until the output of `status` contains a text.
-func (n *node) says(limit time.Duration, want string) {
+// waitForStatus waits until the output of `status` contains a text.
+func (n *node) waitForStatus(limit time.Duration, want string) {
 	n.t.Helper()
 	var a answer
 	eventually(n.t, limit, n.name+"'s status tells: "+want, func() error {
@@ -54,12 +54,12 @@ func (n *node) quiet(limit time.Duration) {
 	})
 }
 
-// passes checks that another node gets a new file in time.
-func passes(t *testing.T, from, to *node, what string) {
+// requireReplicates checks that another node gets a new file in time.
+func requireReplicates(t *testing.T, from, to *node, what string) {
 	t.Helper()
 	path, text := "pass-"+strings.ReplaceAll(what, " ", "-")+".xml", what+"\n"
 	write(t, from.tree, path, text)
-	took := eventually(t, 20*time.Second, "a write passes "+what, func() error { return stands(to.tree, path, text) })
+	took := eventually(t, 20*time.Second, "a write passes "+what, func() error { return checkFile(to.tree, path, text) })
 	t.Logf("a write %s took %v", what, took.Round(time.Millisecond))
 }
 
@@ -95,16 +95,16 @@ func TestPromise_Available_Disks(t *testing.T) {
 	}
 	fullData := func(t *testing.T, n, a, b *node) {
 		empty := fill(t, n.data, 0)
-		passes(t, a, b, t.Name()[strings.LastIndexByte(t.Name(), '/')+1:]+" beside a full data directory")
+		requireReplicates(t, a, b, t.Name()[strings.LastIndexByte(t.Name(), '/')+1:]+" beside a full data directory")
 		write(t, n.tree, "own-"+filepath.Base(t.Name())+".xml", text)
-		n.says(15*time.Second, "data directory")
-		n.says(15*time.Second, "some space")
+		n.waitForStatus(15*time.Second, "data directory")
+		n.waitForStatus(15*time.Second, "some space")
 		n.kill() // the daemon can also start with a full disk
 		n.start()
-		passes(t, a, b, t.Name()[strings.LastIndexByte(t.Name(), '/')+1:]+" after the restart of a full node")
+		requireReplicates(t, a, b, t.Name()[strings.LastIndexByte(t.Name(), '/')+1:]+" after the restart of a full node")
 		empty()
 		eventually(t, 30*time.Second, "what was written on the full node stands on the others", func() error {
-			return stands(a.tree, "own-"+filepath.Base(t.Name())+".xml", text)
+			return checkFile(a.tree, "own-"+filepath.Base(t.Name())+".xml", text)
 		})
 	}
 	run("DataFull", false, fullData)
@@ -112,43 +112,43 @@ func TestPromise_Available_Disks(t *testing.T) {
 	run("TreeFull", false, func(t *testing.T, n, a, b *node) {
 		empty := fill(t, diskOf(n), 0)
 		write(t, a.tree, "large.xml", text)
-		passes(t, a, b, "beside a full tree")
-		n.says(15*time.Second, "no space")
+		requireReplicates(t, a, b, "beside a full tree")
+		n.waitForStatus(15*time.Second, "no space")
 		remove(t, a.tree, "d0/0.xml") // a deletion needs no space
-		eventually(t, 15*time.Second, "a deletion is applied to a full tree", func() error { return stands(n.tree, "d0/0.xml", "") })
+		eventually(t, 15*time.Second, "a deletion is applied to a full tree", func() error { return checkFile(n.tree, "d0/0.xml", "") })
 		empty()
-		eventually(t, 30*time.Second, "the file comes by itself", func() error { return stands(n.tree, "large.xml", text) })
+		eventually(t, 30*time.Second, "the file comes by itself", func() error { return checkFile(n.tree, "large.xml", text) })
 	})
 	run("TreeReadOnly", false, func(t *testing.T, n, a, b *node) {
 		was := revision(t, a)
 		remount(t, diskOf(n), unix.MS_RDONLY)
 		t.Cleanup(func() { remount(t, diskOf(n), 0) })
-		passes(t, a, b, "beside a read-only tree")
+		requireReplicates(t, a, b, "beside a read-only tree")
 		remove(t, a.tree, "d1/1.xml")
-		n.says(15*time.Second, "is read-only")
+		n.waitForStatus(15*time.Second, "is read-only")
 		if now := revision(t, a); now > was+4 {
 			t.Errorf("the log went from revision %d to %d: the read-only node proposes something", was, now)
 		}
 		remount(t, diskOf(n), 0)
-		eventually(t, 30*time.Second, "the change comes by itself", func() error { return stands(n.tree, "d1/1.xml", "") })
+		eventually(t, 30*time.Second, "the change comes by itself", func() error { return checkFile(n.tree, "d1/1.xml", "") })
 	})
 	run("DataFrozenOfLeader", true, func(t *testing.T, n, a, b *node) {
 		thaw := freeze(t, n.data)
-		passes(t, a, b, "beside a leader whose disk hangs")
-		n.says(15*time.Second, "hangs")
+		requireReplicates(t, a, b, "beside a leader whose disk hangs")
+		n.waitForStatus(15*time.Second, "hangs")
 		write(t, n.tree, "own-frozen.xml", text)
 		if lead := mustLead(t, a); lead == n.name {
 			t.Errorf("%s still leads", lead)
 		}
 		thaw()
 		eventually(t, 30*time.Second, "what was written on the frozen node stands on the others", func() error {
-			return stands(a.tree, "own-frozen.xml", text)
+			return checkFile(a.tree, "own-frozen.xml", text)
 		})
 	})
 	run("DataFrozenOfFollower", false, func(t *testing.T, n, a, b *node) {
 		thaw := freeze(t, n.data)
-		passes(t, a, b, "beside a follower whose disk hangs")
-		passes(t, b, a, "back, beside a follower whose disk hangs")
+		requireReplicates(t, a, b, "beside a follower whose disk hangs")
+		requireReplicates(t, b, a, "back, beside a follower whose disk hangs")
 		thaw()
 	})
 }
@@ -189,9 +189,9 @@ func TestPromise_NoLoss_DataFileSystemFails(t *testing.T) {
 	if err := os.WriteFile(fail, []byte("1"), 0o200); err != nil {
 		t.Fatal(err)
 	}
-	passes(t, rest[0], rest[1], "beside a leader whose file system has failed")
+	requireReplicates(t, rest[0], rest[1], "beside a leader whose file system has failed")
 	write(t, n.tree, "own.xml", "written while it could not be taken\n")
-	n.says(15*time.Second, "read-only file system")
+	n.waitForStatus(15*time.Second, "read-only file system")
 	eventually(t, 30*time.Second, "the failed node says that it can commit nothing", func() error {
 		if a := n.ask("status"); a.code != 5 {
 			return fmt.Errorf("status: exit code %d:\n%s%s", a.code, a.stdout, a.stderr)
@@ -216,7 +216,7 @@ func TestPromise_NoLoss_DataFileSystemFails(t *testing.T) {
 	}
 	n.start()
 	eventually(t, 30*time.Second, "what was written meanwhile stands on the others", func() error {
-		return stands(rest[0].tree, "own.xml", "written while it could not be taken\n")
+		return checkFile(rest[0].tree, "own.xml", "written while it could not be taken\n")
 	})
 	c.waitEqual(30 * time.Second)
 }

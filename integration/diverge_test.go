@@ -41,7 +41,7 @@ func (c *cluster) allHave(path, want string) {
 			}
 		}
 		for _, n := range c.gateways() {
-			if err := stands(n.tree, path, want); err != nil {
+			if err := checkFile(n.tree, path, want); err != nil {
 				return fmt.Errorf("%s: %w", n.name, err)
 			}
 		}

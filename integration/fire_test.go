@@ -118,7 +118,7 @@ func TestPromise_NoLoss_MembershipUnderFire(t *testing.T) {
 				t.Errorf("file %d of writer %d is lost", i, w)
 			}
 		}
-		if err := stands(a.tree, fmt.Sprintf("by-%d/counter.xml", w), fmt.Sprintf("%d\n", written[w]-1)); err != nil {
+		if err := checkFile(a.tree, fmt.Sprintf("by-%d/counter.xml", w), fmt.Sprintf("%d\n", written[w]-1)); err != nil {
 			t.Error(err)
 		}
 	}

@@ -22,7 +22,7 @@ func TestPromise_Available_FollowerBehindAFirewall(t *testing.T) {
 		t.Helper()
 		eventually(t, time.Minute, name+" exists on all nodes", func() error {
 			for _, n := range nodes {
-				if err := stands(n.tree, name, text); err != nil {
+				if err := checkFile(n.tree, name, text); err != nil {
 					return fmt.Errorf("%s: %w", n.name, err)
 				}
 			}

@@ -23,7 +23,8 @@ func (n *node) attachGateway(more string) {
 sleep 0.2 # a reload takes time, and dies with the daemon
 kill -0 $PPID && test ! -e %[1]s.broken && cat ./*.conf >%[1]s.$$ && mv %[1]s.$$ %[1]s
 `, n.gatewayFile()))
-	n.hooks(fmt.Sprintf(`{check: "sh -c '! grep -r TYPO {dir}'", apply: %s, health: "sh -c '! grep SICK %s'", health_within: 2s, timeout: 1m}%s`,
+	n.hooks(fmt.Sprintf(`{check: "sh -c '! grep -r TYPO {dir}'", apply: %s, `+
+		`health: "sh -c '! grep SICK %s'", health_within: 2s, timeout: 1m}%s`,
 		reload, n.gatewayFile(), more))
 }
 

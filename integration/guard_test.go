@@ -215,7 +215,7 @@ func surpriseSince(t *testing.T, c *cluster, want snapshot, was uint64, terrible
 	// Edits on the node are replicated again.
 	write(t, victim.tree, "afterwards.xml", t.Name())
 	eventually(t, 30*time.Second, "an edit after restore reaches the others", func() error {
-		return stands(c.nodes[0].tree, "afterwards.xml", t.Name())
+		return checkFile(c.nodes[0].tree, "afterwards.xml", t.Name())
 	})
 	remove(t, victim.tree, "afterwards.xml")
 	c.waitTree(30*time.Second, want)

@@ -21,7 +21,7 @@ func (c *cluster) revised(n *node, path, content string) uint64 {
 	write(c.t, n.tree, path, content)
 	eventually(c.t, 30*time.Second, path+" is everywhere", func() error {
 		for _, m := range c.nodes {
-			if err := stands(m.tree, path, content); err != nil {
+			if err := checkFile(m.tree, path, content); err != nil {
 				return err
 			}
 		}
@@ -51,7 +51,7 @@ func TestHistoryAnswersQuestions(t *testing.T) {
 
 	late := c.join()
 	eventually(t, 30*time.Second, "the new node has the tree", func() error {
-		return stands(late.tree, "conf/routes.xml", "a\nB\nc\n")
+		return checkFile(late.tree, "conf/routes.xml", "a\nB\nc\n")
 	})
 	const hunk = "--- a/conf/routes.xml\n+++ b/conf/routes.xml\n@@ -1,3 +1,3 @@\n a\n-b\n+B\n c\n"
 	for _, n := range []*node{c.nodes[0], late} {
@@ -180,7 +180,7 @@ func TestRollbackWithoutTheContent(t *testing.T) {
 			t.Errorf("%v: %+v, want %q", ask, a, want)
 		}
 	}
-	if err := stands(c.nodes[1].tree, "big", big("3")); err != nil {
+	if err := checkFile(c.nodes[1].tree, "big", big("3")); err != nil {
 		t.Error(err)
 	}
 }
@@ -232,7 +232,7 @@ func TestPublish(t *testing.T) {
 	if stale.code != 1 || !strings.Contains(stale.stderr, "conf/routes.xml has changed after revision") {
 		t.Errorf("over a newer edit: %+v", stale)
 	}
-	if err := stands(n.tree, "conf/routes.xml", "edited\n"); err != nil {
+	if err := checkFile(n.tree, "conf/routes.xml", "edited\n"); err != nil {
 		t.Error(err)
 	}
 	if did := publish("conf", "--expect", fmt.Sprint(edit)); did.Revision <= edit || len(did.Changes) != 1 {
@@ -264,7 +264,7 @@ func TestPublish(t *testing.T) {
 	}
 	away.start()
 	n.must("publish", "--from", from, "conf", "--wait", "all", "--timeout", "1m")
-	if err := stands(away.tree, "conf/routes.xml", "more routes\n"); err != nil {
+	if err := checkFile(away.tree, "conf/routes.xml", "more routes\n"); err != nil {
 		t.Error(err)
 	}
 }
@@ -296,12 +296,12 @@ func TestPublishWhatACheckRefuses(t *testing.T) {
 	if a.code != 1 || !strings.Contains(a.stdout, late) || !strings.Contains(a.stderr, "is committed, but "+checked.name) {
 		t.Errorf("elsewhere: %+v, want %q", a, late)
 	}
-	if err := stands(checked.tree, "conf/routes.xml", "good\n"); err != nil {
+	if err := checkFile(checked.tree, "conf/routes.xml", "good\n"); err != nil {
 		t.Error(err)
 	}
 	c.nodes[2].must("rollback", fmt.Sprint(good))
 	for _, n := range c.nodes {
-		if err := stands(n.tree, "conf/routes.xml", "good\n"); err != nil {
+		if err := checkFile(n.tree, "conf/routes.xml", "good\n"); err != nil {
 			t.Errorf("after the rollback: %s: %v", n.name, err)
 		}
 	}

@@ -48,7 +48,7 @@ func TestHold(t *testing.T) {
 	if out := first.ask("wait", "--timeout", "3s"); out.code != 1 || !strings.Contains(out.stderr, held.name+": tree server: it is held at revision") {
 		t.Errorf("a wait for a node that is held at a later revision: %+v", out)
 	}
-	if err := stands(held.tree, "a.xml", "the last one"); err != nil {
+	if err := checkFile(held.tree, "a.xml", "the last one"); err != nil {
 		t.Error(err)
 	}
 }

@@ -83,7 +83,7 @@ func TestPromise_Order_CopiedDataDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, a.tree, "c.xml", "meanwhile\n")
-	eventually(t, 30*time.Second, "the others go on", func() error { return stands(c.nodes[2].tree, "c.xml", "meanwhile\n") })
+	eventually(t, 30*time.Second, "the others go on", func() error { return checkFile(c.nodes[2].tree, "c.xml", "meanwhile\n") })
 	b.wantRefused("older state")
 
 	// The remedy in the error works.
@@ -161,8 +161,8 @@ func TestPromise_NoLoss_WipedParts(t *testing.T) {
 	write(t, b.tree, "unknown.xml", "who knows\n")
 	b.start()
 	b.waitHeld(30 * time.Second)
-	eventually(t, 30*time.Second, "what was missing is there again", func() error { return stands(b.tree, "a.xml", "one\n") })
-	if err := stands(a.tree, "unknown.xml", ""); err != nil {
+	eventually(t, 30*time.Second, "what was missing is there again", func() error { return checkFile(b.tree, "a.xml", "one\n") })
+	if err := checkFile(a.tree, "unknown.xml", ""); err != nil {
 		t.Errorf("a file whose history is unknown was spread: %v", err)
 	}
 	b.must("approve")

@@ -45,7 +45,7 @@ func TestImage(t *testing.T) {
 		path, text := from.name+".conf", "written beside "+from.name+"\n"
 		write(t, from.tree, path, text)
 		to := nodes[1-i]
-		eventually(t, time.Minute, to.name+" has "+path, func() error { return stands(to.tree, path, text) })
+		eventually(t, time.Minute, to.name+" has "+path, func() error { return checkFile(to.tree, path, text) })
 	}
 	for i, end := range stop {
 		if err := end(); err != nil {

@@ -54,12 +54,12 @@ func TestPromise_NoLoss_FourthNodeJoins(t *testing.T) {
 	})
 	t.Logf("the fourth node was filled after %v", time.Since(start).Round(time.Millisecond))
 	fourth.waitHeld(10 * time.Second)
-	if err := stands(c.nodes[0].tree, differs.Path, string(differs.Data)); err != nil {
+	if err := checkFile(c.nodes[0].tree, differs.Path, string(differs.Data)); err != nil {
 		t.Errorf("a joiner's file went over the cluster's: %v", err)
 	}
 	fourth.must("approve", "own/local.xml")
 	eventually(t, 30*time.Second, "the approved file exists on all nodes", func() error {
-		return stands(c.nodes[2].tree, "own/local.xml", "only here\n")
+		return checkFile(c.nodes[2].tree, "own/local.xml", "only here\n")
 	})
 
 	fifth := c.add()
@@ -67,7 +67,7 @@ func TestPromise_NoLoss_FourthNodeJoins(t *testing.T) {
 	c.admit(fifth, "--adopt")
 	eventually(t, 2*time.Minute, "the adopted file exists on all nodes", func() error {
 		for _, n := range c.nodes {
-			if err := stands(n.tree, "own5/adopted.xml", "adopted\n"); err != nil {
+			if err := checkFile(n.tree, "own5/adopted.xml", "adopted\n"); err != nil {
 				return err
 			}
 		}
@@ -96,13 +96,13 @@ func TestPromise_NoLoss_FourthNodeJoins(t *testing.T) {
 		fourth.must("restore")
 	}
 	eventually(t, 30*time.Second, "writes go on", func() error {
-		return stands(fifth.tree, "last.xml", "after the removal\n")
+		return checkFile(fifth.tree, "last.xml", "after the removal\n")
 	})
 	final := c.waitEqual(2 * time.Minute)
 	if got, want := fileCount(final), count+3; got != want {
 		t.Errorf("%d files, want %d", got, want)
 	}
-	if err := stands(fourth.tree, differs.Path, string(differs.Data)); err != nil {
+	if err := checkFile(fourth.tree, differs.Path, string(differs.Data)); err != nil {
 		t.Errorf("after restore: %v", err)
 	}
 }

@@ -102,11 +102,11 @@ func TestPromise_Available_StoppedAndContinued(t *testing.T) {
 		mark := "round " + strconv.Itoa(round)
 		write(t, rest[0].tree, "mark.xml", mark)
 		took := eventually(t, 15*time.Second, "a write passes while a node stands still", func() error {
-			return stands(rest[1].tree, "mark.xml", mark)
+			return checkFile(rest[1].tree, "mark.xml", mark)
 		})
 		_ = sleep(t.Context(), max(0, 4*time.Second-took)) // longer than any time-out of Raft
 		signal(t, n, syscall.SIGCONT)
-		back := eventually(t, 15*time.Second, "the node catches up", func() error { return stands(n.tree, "mark.xml", mark) })
+		back := eventually(t, 15*time.Second, "the node catches up", func() error { return checkFile(n.tree, "mark.xml", mark) })
 		t.Logf("%s: a write took %v while it stood still; it had caught up %v after going on", mark,
 			took.Round(time.Millisecond), back.Round(time.Millisecond))
 	}

@@ -43,7 +43,7 @@ func TestPromise_Available_TwoGatewaysAndAWitness(t *testing.T) {
 	b.start()
 	took := eventually(t, 30*time.Second, "the witness brings it all to the other gateway", func() error {
 		for i := range 20 {
-			if err := stands(b.tree, fmt.Sprintf("alone/%d.xml", i), fmt.Sprintf("without %s, %d\n", b.name, i)); err != nil {
+			if err := checkFile(b.tree, fmt.Sprintf("alone/%d.xml", i), fmt.Sprintf("without %s, %d\n", b.name, i)); err != nil {
 				return err
 			}
 		}
@@ -59,7 +59,7 @@ func TestPromise_Available_TwoGatewaysAndAWitness(t *testing.T) {
 	witness.kill()
 	write(t, a.tree, "old.xml", "without the witness\n")
 	eventually(t, 30*time.Second, "writes without the witness", func() error {
-		return stands(b.tree, "old.xml", "without the witness\n")
+		return checkFile(b.tree, "old.xml", "without the witness\n")
 	})
 	witness.start()
 	c.waitEqual(30 * time.Second)
@@ -293,7 +293,7 @@ func TestPromise_Available_DeadVoterIsReplaced(t *testing.T) {
 	c.nodes[1].kill()
 	write(t, c.nodes[2].tree, "a.xml", "two\n")
 	eventually(t, 30*time.Second, "writes after the second death", func() error {
-		return stands(spare.tree, "a.xml", "two\n")
+		return checkFile(spare.tree, "a.xml", "two\n")
 	})
 	dead.start()
 	c.nodes[1].start()

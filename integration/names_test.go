@@ -108,7 +108,7 @@ func TestPromise_OwnTree_UnfitEntries(t *testing.T) {
 
 	// On one node, a link out of the root replaces a directory. Nothing is written through it.
 	write(t, a.tree, "dir/file.xml", "inside\n")
-	eventually(t, 30*time.Second, "the file in the directory", func() error { return stands(c.nodes[2].tree, "dir/file.xml", "inside\n") })
+	eventually(t, 30*time.Second, "the file in the directory", func() error { return checkFile(c.nodes[2].tree, "dir/file.xml", "inside\n") })
 	outside := filepath.Join(c.dir, "outside")
 	if err := os.Mkdir(outside, 0o755); err != nil {
 		t.Fatal(err)
@@ -119,7 +119,9 @@ func TestPromise_OwnTree_UnfitEntries(t *testing.T) {
 	}
 	write(t, a.tree, "dir/file.xml", "edited\n")
 	write(t, a.tree, "dir/second.xml", "second\n")
-	eventually(t, 30*time.Second, "the edit on the sound peer", func() error { return stands(c.nodes[1].tree, "dir/second.xml", "second\n") })
+	eventually(t, 30*time.Second, "the edit on the sound peer", func() error {
+		return checkFile(c.nodes[1].tree, "dir/second.xml", "second\n")
+	})
 	c.nodes[2].ask("wait", "--timeout", "2s")
 	if names := top(t, outside); len(names) > 0 {
 		t.Errorf("written through a link to outside of the root: %v", names)
@@ -130,7 +132,7 @@ func TestPromise_OwnTree_UnfitEntries(t *testing.T) {
 	if err := syscall.Chmod(filepath.Join(a.tree, "setuid.sh"), 0o6777); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 30*time.Second, "the script on a peer", func() error { return stands(c.nodes[1].tree, "setuid.sh", "#!/bin/sh\n") })
+	eventually(t, 30*time.Second, "the script on a peer", func() error { return checkFile(c.nodes[1].tree, "setuid.sh", "#!/bin/sh\n") })
 	eventually(t, 30*time.Second, "the mode within the policy", func() error {
 		info, err := os.Stat(filepath.Join(c.nodes[1].tree, "setuid.sh"))
 		if err != nil {
@@ -181,7 +183,7 @@ func TestPromise_Converge_DirectoriesFullOfFiles(t *testing.T) {
 		text := fmt.Sprintf("after the move, %d\n", i)
 		write(t, c.nodes[0].tree, "moved-again/d7/e3/f.xml", text)
 		took = eventually(t, 30*time.Second, "an edit in the moved directory", func() error {
-			return stands(c.nodes[2].tree, "moved-again/d7/e3/f.xml", text)
+			return checkFile(c.nodes[2].tree, "moved-again/d7/e3/f.xml", text)
 		})
 	}
 	if took > 10*time.Second {

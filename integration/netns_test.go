@@ -54,7 +54,7 @@ func TestPromise_Available_OnePortProxyAndNAT(t *testing.T) {
 		f.vars = append(f.vars, "HTTPS_PROXY=http://gw:s3cret@"+addr)
 		f.must("join", join...)
 		f.start()
-		c.passes(f, "proxy")
+		c.requireReplicates(f, "proxy")
 		out := f.must("status")
 		if !strings.Contains(out, "through the proxy http://"+addr) || strings.Contains(out, "s3cret") {
 			t.Errorf("status says\n%s", out)
@@ -81,7 +81,7 @@ func TestPromise_Available_OnePortProxyAndNAT(t *testing.T) {
 		})
 		p.refuses.Store(false)
 		f.answers()
-		eventually(t, time.Minute, "it goes on", func() error { return stands(f.tree, "while-refused.xml", "later") })
+		eventually(t, time.Minute, "it goes on", func() error { return checkFile(f.tree, "while-refused.xml", "later") })
 	})
 
 	// A link-local address works only with its zone.
@@ -101,24 +101,24 @@ func TestPromise_Available_OnePortProxyAndNAT(t *testing.T) {
 		f := c.add()
 		h.behindNAT(c.host(f), f)
 		c.admit(f, "--observer")
-		c.passes(f, "NAT")
+		c.requireReplicates(f, "NAT")
 		c.pushFrom(f)
 		noOddSockets(t, f)
 	})
 }
 
-// passes writes a file on an observer and one on a member, and waits until both have both.
-func (c *cluster) passes(f *node, what string) {
+// requireReplicates writes a file on an observer and one on a member, and waits until both have both.
+func (c *cluster) requireReplicates(f *node, what string) {
 	c.t.Helper()
-	eventually(c.t, time.Minute, "what was there comes", func() error { return stands(f.tree, "begin.xml", "begin\n") })
+	eventually(c.t, time.Minute, "what was there comes", func() error { return checkFile(f.tree, "begin.xml", "begin\n") })
 	write(c.t, f.tree, "from-"+what+".xml", "from behind")
 	write(c.t, c.nodes[1].tree, "to-"+what+".xml", "from outside")
 	for _, n := range append(c.nodes[:3:3], f) {
 		eventually(c.t, time.Minute, "both stand on "+n.name, func() error {
-			if err := stands(n.tree, "from-"+what+".xml", "from behind"); err != nil {
+			if err := checkFile(n.tree, "from-"+what+".xml", "from behind"); err != nil {
 				return err
 			}
-			return stands(n.tree, "to-"+what+".xml", "from outside")
+			return checkFile(n.tree, "to-"+what+".xml", "from outside")
 		})
 	}
 	f.waits()
@@ -148,7 +148,7 @@ func (c *cluster) push(f, there *node, listen, to string) {
 		c.t.Fatal(err)
 	}
 	f.must("push", to, "--token-file", token)
-	if err := stands(b.dst, "begin.xml", "begin\n"); err != nil {
+	if err := checkFile(b.dst, "begin.xml", "begin\n"); err != nil {
 		c.t.Error(err)
 	}
 }

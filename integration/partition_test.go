@@ -57,7 +57,7 @@ func TestPromise_Available_Partitions(t *testing.T) {
 		h.deafen(c.host(f), c.host(lead))
 		write(t, third.tree, "apart.xml", "written on the third\n")
 		took := eventually(t, 15*time.Second, "a write passes between the leader and the third", func() error {
-			return stands(lead.tree, "apart.xml", "written on the third\n")
+			return checkFile(lead.tree, "apart.xml", "written on the third\n")
 		})
 		write(t, f.tree, "apart-own.xml", "written apart\n")
 		h.mendAll()
@@ -77,7 +77,7 @@ func TestPromise_Available_Partitions(t *testing.T) {
 			write(t, rest[0].tree, path, text)
 			write(t, n.tree, "own-"+path, text)
 			slowest = max(slowest, eventually(t, 20*time.Second, "a write passes beside a node that comes and goes", func() error {
-				return stands(rest[1].tree, path, text)
+				return checkFile(rest[1].tree, path, text)
 			}))
 			h.mend(c.host(n))
 			_ = sleep(t.Context(), time.Duration(100+150*i%700)*time.Millisecond)
@@ -102,10 +102,10 @@ func partition(t *testing.T, c *cluster, n *node, part func(*node), mend func())
 	write(t, rest[0].tree, theirs, "theirs\n")
 	write(t, rest[0].tree, both, "theirs\n")
 	took := eventually(t, 15*time.Second, "a write passes on the side of the majority", func() error {
-		if err := stands(rest[1].tree, both, "theirs\n"); err != nil {
+		if err := checkFile(rest[1].tree, both, "theirs\n"); err != nil {
 			return err
 		}
-		return stands(rest[1].tree, theirs, "theirs\n")
+		return checkFile(rest[1].tree, theirs, "theirs\n")
 	})
 	eventually(t, 15*time.Second, "the node that is cut off says that it has no quorum", func() error {
 		if a := n.ask("status"); a.code != 5 || !strings.Contains(a.stdout, "no quorum") {
@@ -116,17 +116,17 @@ func partition(t *testing.T, c *cluster, n *node, part func(*node), mend func())
 	// A node that only cannot send may have received the other write. Then its own write is an edit
 	// of that one, and wins.
 	winner, lost := "theirs\n", 1
-	if stands(n.tree, both, "theirs\n") == nil {
+	if checkFile(n.tree, both, "theirs\n") == nil {
 		winner, lost = "own\n", 0
 		t.Logf("%s has heard of theirs", n.name)
 	}
 	write(t, n.tree, own, "own\n")
 	write(t, n.tree, both, "own\n")
 	_ = sleep(t.Context(), size(300*time.Millisecond, 10*time.Second))
-	if err := stands(rest[0].tree, own, ""); err != nil {
+	if err := checkFile(rest[0].tree, own, ""); err != nil {
 		t.Errorf("a write of the minority was committed: %v", err)
 	}
-	if err := stands(n.tree, both, "own\n"); err != nil {
+	if err := checkFile(n.tree, both, "own\n"); err != nil {
 		t.Errorf("a write of the minority did not wait: %v", err)
 	}
 	close(over)
@@ -157,7 +157,7 @@ func heal(t *testing.T, c *cluster, want map[string]string) time.Duration {
 	eventually(t, 60*time.Second, "all writes stand everywhere", func() error {
 		for _, n := range c.nodes {
 			for path, text := range want {
-				if err := stands(n.tree, path, text); err != nil {
+				if err := checkFile(n.tree, path, text); err != nil {
 					return err
 				}
 			}

@@ -27,7 +27,7 @@ func TestPromise_OwnTree_OwnCertificates(t *testing.T) {
 	second.waits() // an edit before its first scan would be held
 	write(t, second.tree, "from-gw2.xml", "under certificates of one's own\n")
 	eventually(t, 30*time.Second, "gw1 has what gw2 wrote", func() error {
-		return stands(first.tree, "from-gw2.xml", "under certificates of one's own\n")
+		return checkFile(first.tree, "from-gw2.xml", "under certificates of one's own\n")
 	})
 
 	stranger := c.add()

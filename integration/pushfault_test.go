@@ -192,7 +192,7 @@ func TestPushWithoutPermission(t *testing.T) {
 		t.Fatalf("exit code %d: %+v\n%s", a.code, p, a.stderr)
 	}
 	for p, text := range map[string]string{"d0/f0.xml": "<changed/>", "d3/new.xml": "<new/>", "d1/f1.xml": some(2)["d1/f1.xml"]} {
-		if err := stands(b.dst, p, text); err != nil {
+		if err := checkFile(b.dst, p, text); err != nil {
 			t.Error(err)
 		}
 	}
@@ -305,7 +305,7 @@ func TestPushLeavesIgnoredPaths(t *testing.T) {
 		t.Fatalf("exit code %d: %+v %s", a.code, p, a.stderr)
 	}
 	for p, text := range map[string]string{"webapps/product.war": "shipped", "api/y.xml.back": "refused", "gone/deep/z.tmp": "z", "api/x.xml": "<x/>"} {
-		if err := stands(b.dst, p, text); err != nil {
+		if err := checkFile(b.dst, p, text); err != nil {
 			t.Error(err)
 		}
 	}

@@ -131,7 +131,7 @@ func TestPromise_NoLoss_PushMeetsWhatWasMadeThere(t *testing.T) {
 	if a.code != 4 || p.Deleted != 1 || !slices.Equal(p.what("held"), []string{"d1/made-there.xml"}) {
 		t.Fatalf("exit code %d: %+v", a.code, p)
 	}
-	if err := stands(b.dst, "d1/made-there.xml", "precious"); err != nil {
+	if err := checkFile(b.dst, "d1/made-there.xml", "precious"); err != nil {
 		t.Fatal(err)
 	}
 	if p := b.must("--delete=yes"); !slices.Equal(p.what("kept"), []string{"d1/made-there.xml"}) {

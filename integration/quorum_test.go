@@ -19,12 +19,12 @@ func TestPromise_Available_LeaderKilled(t *testing.T) {
 		text := fmt.Sprintf("after kill %d\n", round)
 		write(t, rest[0].tree, "a.xml", text)
 		took := eventually(t, 15*time.Second, "a write passes without the old leader", func() error {
-			return stands(rest[1].tree, "a.xml", text)
+			return checkFile(rest[1].tree, "a.xml", text)
 		})
 		t.Logf("kill %d: the next write stood on the other node after %v", round, took.Round(time.Millisecond))
 		old.start()
 		eventually(t, 30*time.Second, "the old leader catches up", func() error {
-			return stands(old.tree, "a.xml", text)
+			return checkFile(old.tree, "a.xml", text)
 		})
 	}
 	c.waitEqual(30 * time.Second)
@@ -54,16 +54,16 @@ func TestPromise_Available_QuorumLost(t *testing.T) {
 	if got := a.ask("wait", "--timeout", "5s"); got.code != 5 {
 		t.Errorf("wait without a quorum: exit code %d, want 5: %s%s", got.code, got.stdout, got.stderr)
 	}
-	if err := stands(a.tree, "kept.xml", "edited alone\n"); err != nil {
+	if err := checkFile(a.tree, "kept.xml", "edited alone\n"); err != nil {
 		t.Errorf("an edit without a quorum was thrown away: %v", err)
 	}
-	if err := stands(b.tree, "kept.xml", "before\n"); err != nil {
+	if err := checkFile(b.tree, "kept.xml", "before\n"); err != nil {
 		t.Error(err)
 	}
 	b.start()
 	took := eventually(t, 30*time.Second, "the edits are committed", func() error {
 		for path, want := range map[string]string{"kept.xml": "edited alone\n", "sub/new.xml": "new alone\n", "gone.xml": ""} {
-			if err := stands(b.tree, path, want); err != nil {
+			if err := checkFile(b.tree, path, want); err != nil {
 				return err
 			}
 		}

@@ -116,7 +116,7 @@ func TestPromise_Truth_CutOffIsNotReady(t *testing.T) {
 	h.cut(c.host(victim))
 	victim.unready("a majority may be working without this node")
 	write(t, rest[0].tree, "a.xml", "new")
-	eventually(t, 30*time.Second, "the others have the new file", func() error { return stands(rest[1].tree, "a.xml", "new") })
+	eventually(t, 30*time.Second, "the others have the new file", func() error { return checkFile(rest[1].tree, "a.xml", "new") })
 	for _, n := range rest {
 		n.staysReady(time.Second)
 	}
@@ -167,7 +167,7 @@ func TestPromise_Truth_WaitNamesWhatIsHeld(t *testing.T) {
 	write(t, first.tree, "late.xml", "late")
 	victim.launch()
 	first.waits()
-	if err := stands(victim.tree, "late.xml", "late"); err != nil {
+	if err := checkFile(victim.tree, "late.xml", "late"); err != nil {
 		t.Errorf("wait did not wait for a node that had just started: %v", err)
 	}
 

@@ -69,7 +69,7 @@ func TestPromise_NoLoss_RecoverAfterALostMajority(t *testing.T) {
 	remove(t, b.tree, "kept/a.xml")
 	b.start()
 	took := eventually(t, 60*time.Second, "the first to return holds the recovered tree", func() error {
-		return stands(b.tree, "new.xml", "new\n")
+		return checkFile(b.tree, "new.xml", "new\n")
 	})
 	t.Logf("the first returner had caught up after %v", took.Round(time.Millisecond))
 	d.start()
@@ -78,7 +78,7 @@ func TestPromise_NoLoss_RecoverAfterALostMajority(t *testing.T) {
 	for path, text := range map[string]string{
 		"both.xml": "of the recovered life\n", "new.xml": "new\n", "kept/a.xml": "a\n", "never-seen.xml": "", "edited-away.xml": "",
 	} {
-		if err := stands(a.tree, path, text); err != nil {
+		if err := checkFile(a.tree, path, text); err != nil {
 			t.Error(err)
 		}
 	}
@@ -93,7 +93,7 @@ func TestPromise_NoLoss_RecoverAfterALostMajority(t *testing.T) {
 	// The recovered node may fail, as in any cluster.
 	a.kill()
 	write(t, d.tree, "without-it.xml", "x\n")
-	eventually(t, 30*time.Second, "a write without the recovered node", func() error { return stands(b.tree, "without-it.xml", "x\n") })
+	eventually(t, 30*time.Second, "a write without the recovered node", func() error { return checkFile(b.tree, "without-it.xml", "x\n") })
 	a.start()
 	c.waitEqual(30 * time.Second)
 	if len(want) == 0 {
@@ -129,7 +129,7 @@ func TestPromise_NoLoss_RecoverTwoOfFive(t *testing.T) {
 	ahead.must("recover", "--yes")
 	ahead.start()
 	eventually(t, 60*time.Second, "the other survivor holds what it missed", func() error {
-		return stands(behind.tree, "missed.xml", "seen by four\n")
+		return checkFile(behind.tree, "missed.xml", "seen by four\n")
 	})
 	write(t, ahead.tree, "after.xml", "of the recovered life\n")
 	c.waitEqual(60 * time.Second)
@@ -142,7 +142,7 @@ func TestPromise_NoLoss_RecoverTwoOfFive(t *testing.T) {
 		"all.xml": "seen by all\n", "missed.xml": "seen by four\n", "waits.xml": "edited without a quorum\n", "after.xml": "of the recovered life\n", "edited-away.xml": "",
 	} {
 		for _, n := range c.running() {
-			if err := stands(n.tree, path, text); err != nil {
+			if err := checkFile(n.tree, path, text); err != nil {
 				t.Errorf("%s: %v", n.name, err)
 			}
 		}
@@ -153,7 +153,9 @@ func TestPromise_NoLoss_RecoverTwoOfFive(t *testing.T) {
 	// Three nodes vote, so one of them may fail.
 	ahead.kill()
 	write(t, lost[0].tree, "without-it.xml", "x\n")
-	eventually(t, 30*time.Second, "a write without the recovered node", func() error { return stands(behind.tree, "without-it.xml", "x\n") })
+	eventually(t, 30*time.Second, "a write without the recovered node", func() error {
+		return checkFile(behind.tree, "without-it.xml", "x\n")
+	})
 }
 
 // wantAside checks the content that a node has kept aside.

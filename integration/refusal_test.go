@@ -77,7 +77,7 @@ func TestPromise_Gateway_RefusedArtifacts(t *testing.T) {
 	has := func(path, text string, nodes ...*node) {
 		t.Helper()
 		for _, n := range nodes {
-			eventually(t, 20*time.Second, n.name+" has "+path, func() error { return stands(n.tree, path, text) })
+			eventually(t, 20*time.Second, n.name+" has "+path, func() error { return checkFile(n.tree, path, text) })
 		}
 	}
 	publish := func(version int) {

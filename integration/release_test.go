@@ -218,7 +218,7 @@ func restoresWithTheRelease(t *testing.T, upgraded *node, released string) {
 	n.start()
 	n.waits()
 	for path, text := range some(60) {
-		if err := stands(n.tree, path, text); err != nil {
+		if err := checkFile(n.tree, path, text); err != nil {
 			t.Errorf("restored by the release: %v", err)
 		}
 	}
@@ -257,7 +257,7 @@ func publishBesideOldMembers(t *testing.T, c *cluster, upgraded *node) {
 	before := upgraded.revision()
 	upgraded.must("publish", "--from", from, "--timeout", patience.String(), ".")
 	for _, n := range c.nodes {
-		if err := stands(n.tree, "published/a.xml", "new\n"); err != nil {
+		if err := checkFile(n.tree, "published/a.xml", "new\n"); err != nil {
 			t.Errorf("after publish: %v", err)
 		}
 	}

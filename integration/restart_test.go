@@ -56,7 +56,7 @@ func TestPromise_Converge_KilledNodeReturns(t *testing.T) {
 		"gone-there.xml": "", "gone-here.xml": "", "moved/deep/7.xml": "file 7\n", "moving/deep/7.xml": "",
 	} {
 		for _, n := range c.nodes {
-			if err := stands(n.tree, path, want); err != nil {
+			if err := checkFile(n.tree, path, want); err != nil {
 				t.Error(err)
 			}
 		}

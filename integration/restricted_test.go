@@ -95,7 +95,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs --boundin
 				t.Fatal(err)
 			}
 		}
-		eventually(t, time.Minute, "it stands where it came from", func() error { return stands(from.tree, dir+"/more.xml", n.name) })
+		eventually(t, time.Minute, "it stands where it came from", func() error { return checkFile(from.tree, dir+"/more.xml", n.name) })
 	}
 	c.waitEqual(time.Minute)
 	s, err := deaf.status()
@@ -106,7 +106,8 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs --boundin
 		t.Errorf("without inotify %d directories are watched, and it is said: %q", tree.Watched, tree.Notices)
 	}
 	// The node watches its tree as soon as it may use inotify, without a restart.
-	if out, err := sh("nsenter", "--user", "--target", fmt.Sprint(deaf.daemon.Pid()), "sh", "-c", "echo 128 > /proc/sys/user/max_inotify_instances"); err != nil {
+	if out, err := sh("nsenter", "--user", "--target", fmt.Sprint(deaf.daemon.Pid()),
+		"sh", "-c", "echo 128 > /proc/sys/user/max_inotify_instances"); err != nil {
 		t.Fatal(out)
 	}
 	eventually(t, time.Minute, "it watches", func() error {
@@ -156,7 +157,7 @@ func TestPromise_Converge_IPv6(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.nodes[0].must("push", r.addr, "--token-file", token)
-	if err := stands(b.dst, "gw2.xml", "of gw2"); err != nil {
+	if err := checkFile(b.dst, "gw2.xml", "of gw2"); err != nil {
 		t.Error(err)
 	}
 	// ssh gets the address without its brackets.
@@ -186,7 +187,7 @@ func TestLimit(t *testing.T) {
 	begin := time.Now()
 	second := c.join()
 	write(t, first.tree, "small.xml", "small")
-	eventually(t, time.Minute, "the small file comes", func() error { return stands(second.tree, "small.xml", "small") })
+	eventually(t, time.Minute, "the small file comes", func() error { return checkFile(second.tree, "small.xml", "small") })
 	eventually(t, 2*time.Minute, "the large file comes", func() error {
 		if content(second.tree, "big.war") != big {
 			return fmt.Errorf("not yet")

@@ -55,7 +55,7 @@ func TestRevertKeepsLaterWork(t *testing.T) {
 	delete(want, "new/a.xml")
 	want["api/old.xml"] = got["api/old.xml"]
 	c.waitTree(time.Minute, want, c.nodes...)
-	if err := stands(other.tree, "api/old.xml", "1\n"); err != nil {
+	if err := checkFile(other.tree, "api/old.xml", "1\n"); err != nil {
 		t.Error(err)
 	}
 	if said := n.must("revert", undo[1]); !strings.HasPrefix(said, "nothing is left to undo") {

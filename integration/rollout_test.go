@@ -76,7 +76,7 @@ func (c *cluster) rolledOut(file, text string) {
 	c.t.Helper()
 	eventually(c.t, time.Minute, "the rollout ends with the file as "+text, func() error {
 		for _, n := range c.running() {
-			if err := stands(n.tree, file, text); err != nil {
+			if err := checkFile(n.tree, file, text); err != nil {
 				return err
 			}
 			if s := n.ask("rollout", "status"); !strings.Contains(s.stdout, "no rollout is under way") {
@@ -138,7 +138,7 @@ func TestPromise_Gateway_ACanaryThatDies(t *testing.T) {
 	author.start()
 	c.rolledOut("routes.xml", "good")
 	check()
-	if err := stands(author.tree, "routes.xml", "good"); err != nil {
+	if err := checkFile(author.tree, "routes.xml", "good"); err != nil {
 		t.Error(err)
 	}
 }
@@ -198,7 +198,7 @@ func TestRolloutCommands(t *testing.T) {
 	if s := author.must("status"); !strings.Contains(s, "let me look") {
 		t.Errorf("the status does not say why: %s", s)
 	}
-	if err := stands(other.tree, "routes.xml", "good"); err != nil {
+	if err := checkFile(other.tree, "routes.xml", "good"); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Stat(filepath.Join(author.tree, "own.xml")); !os.IsNotExist(err) {
@@ -208,7 +208,7 @@ func TestRolloutCommands(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	c.rolledOut("routes.xml", "good")
-	eventually(t, time.Minute, "the edit that has waited spreads", func() error { return stands(author.tree, "own.xml", "an edit") })
+	eventually(t, time.Minute, "the edit that has waited spreads", func() error { return checkFile(author.tree, "own.xml", "an edit") })
 	if a := author.ask("rollout", "abort", "--tree", "none"); a.code != 1 || !strings.Contains(a.stderr, "no rollout is under way") {
 		t.Errorf("%+v", a)
 	}
@@ -232,14 +232,14 @@ func TestRolloutThatIsFinishedByAPerson(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := stands(other.tree, "routes.xml", "good"); err != nil {
+	if err := checkFile(other.tree, "routes.xml", "good"); err != nil {
 		t.Errorf("a change has spread without a time of health: %v", err)
 	}
 	if a := other.ask("rollout", "finish", "-m", "it changes all the time"); a.code != 0 || !strings.Contains(a.stdout, "all nodes get revisions") {
 		t.Errorf("%+v", a)
 	}
 	eventually(t, time.Minute, "all nodes have the change", func() error {
-		return errors.Join(change(), stands(other.tree, "routes.xml", "urgent"), stands(c.nodes[1].tree, "routes.xml", "urgent"))
+		return errors.Join(change(), checkFile(other.tree, "routes.xml", "urgent"), checkFile(c.nodes[1].tree, "routes.xml", "urgent"))
 	})
 }
 
@@ -262,13 +262,13 @@ func TestRolloutToAllKindsOfNodes(t *testing.T) {
 	outside := keptAt(c, "outside", "tls")
 	outside.add()
 	target := &node{name: "the target", tree: outside.dst}
-	eventually(t, time.Minute, "the target is current", func() error { return stands(target.tree, "routes.xml", "good") })
+	eventually(t, time.Minute, "the target is current", func() error { return checkFile(target.tree, "routes.xml", "good") })
 	c.rollOut(3)
 
 	write(t, first.tree, "routes.xml", "better")
 	together := false
 	eventually(t, time.Minute, "the target has the change", func() error {
-		err := stands(target.tree, "routes.xml", "better")
+		err := checkFile(target.tree, "routes.xml", "better")
 		s := first.ask("rollout", "status").stdout
 		if err == nil && strings.Contains(s, "running") {
 			t.Errorf("the target has a change that is still tried: %s", s)

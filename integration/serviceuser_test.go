@@ -54,7 +54,7 @@ func TestDaemonWithAUserOfItsOwn(t *testing.T) {
 	arrives := func(n *node, name, content string, mode os.FileMode) {
 		t.Helper()
 		path := filepath.Join(n.tree, name)
-		eventually(t, 30*time.Second, n.name+" has "+name, func() error { return stands(n.tree, name, content) })
+		eventually(t, 30*time.Second, n.name+" has "+name, func() error { return checkFile(n.tree, name, content) })
 		info, err := os.Stat(path)
 		if err != nil {
 			t.Fatal(err)

@@ -167,8 +167,8 @@ func content(root, path string) string {
 	return string(b)
 }
 
-// stands returns an error unless the file at a path has exactly this content.
-func stands(root, path, want string) error {
+// checkFile returns an error unless the file at a path has exactly this content.
+func checkFile(root, path, want string) error {
 	if got := content(root, path); got != want {
 		return fmt.Errorf("%s holds %.60q, want %.60q", filepath.Join(root, path), got, want)
 	}

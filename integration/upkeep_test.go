@@ -72,7 +72,7 @@ func (l *load) settle(c *cluster) {
 	c.waitEqual(time.Minute)
 	for _, n := range c.running() {
 		for path, want := range l.wants {
-			if err := stands(n.tree, path, want); err != nil {
+			if err := checkFile(n.tree, path, want); err != nil {
 				l.t.Errorf("%s: %v", n.name, err)
 			}
 		}
@@ -125,7 +125,7 @@ func (c *cluster) spreads(from *node, name string) {
 	path, text := "spread/"+name+".xml", "written by "+from.name+" at "+name+"\n"
 	write(c.t, from.tree, path, text)
 	for _, n := range c.running() {
-		eventually(c.t, 20*time.Second, n.name+" has "+path, func() error { return stands(n.tree, path, text) })
+		eventually(c.t, 20*time.Second, n.name+" has "+path, func() error { return checkFile(n.tree, path, text) })
 	}
 }
 

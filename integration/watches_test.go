@@ -45,14 +45,14 @@ func TestPromise_Converge_FewWatches(t *testing.T) {
 	if tree := s.Trees[0]; tree.Watched > 64 {
 		t.Errorf("%d directories are watched, notices %q", tree.Watched, tree.Notices)
 	}
-	few.says(30*time.Second, "fs.inotify.max_user_watches")
+	few.waitForStatus(30*time.Second, "fs.inotify.max_user_watches")
 	for path, text := range want {
 		write(t, few.tree, path, text)
 	}
 	start := time.Now()
 	eventually(t, 30*time.Second, "all edits in directories that are not watched reach the others", func() error {
 		for path, text := range want {
-			if err := stands(a.tree, path, text); err != nil {
+			if err := checkFile(a.tree, path, text); err != nil {
 				return err
 			}
 		}
@@ -98,7 +98,7 @@ func TestPromise_Converge_AllTouchedAtOnce(t *testing.T) {
 	start = time.Now()
 	eventually(t, patience, "the edits among the touched files reach the others", func() error {
 		for i := range edits {
-			if err := stands(b.tree, path(i*perDir), fmt.Sprintf("edited %d\n", i)); err != nil {
+			if err := checkFile(b.tree, path(i*perDir), fmt.Sprintf("edited %d\n", i)); err != nil {
 				return err
 			}
 		}

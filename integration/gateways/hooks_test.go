@@ -25,8 +25,8 @@ func breakAndMend(t *testing.T, nodes []checked) {
 
 	// A broken edit is not proposed. Other edits of the same node are.
 	two.write("pages/shop", broken)
-	two.says("the check refuses 1 local edit")
-	two.says(two.site.complaint)
+	two.waitForStatus("the check refuses 1 local edit")
+	two.waitForStatus(two.site.complaint)
 	two.write("pages/news", "location = /news { return 204; }\n")
 	for _, n := range []checked{one, three} {
 		eventually(t, patience, n.name+" has the good edit", func() error {
@@ -55,7 +55,7 @@ func breakAndMend(t *testing.T, nodes []checked) {
 	one.hooks("{}")
 	one.write("pages/shop", broken)
 	for _, n := range []checked{two, three} {
-		n.says("so this gateway keeps its own")
+		n.waitForStatus("so this gateway keeps its own")
 		n.has(page(3))
 		if status, body, err := get("http://" + n.http + "/readyz"); err != nil || status != 200 {
 			t.Errorf("%s is not ready, although its files are good: %d %s %v", n.name, status, body, err)

@@ -62,7 +62,7 @@ func TestBadConfiguration(t *testing.T) {
 			}
 			underLoad(t, nodes, "broken by hand, refused by the check", func() {
 				two.write(s.page, s.broken)
-				two.says(s.complaint)
+				two.waitForStatus(s.complaint)
 			}, mayFail...)
 			for _, end := range ends {
 				end()

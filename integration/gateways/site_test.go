@@ -112,8 +112,8 @@ func (c checked) serves(version int) {
 	})
 }
 
-// says waits until the status of the node contains a text.
-func (c checked) says(text string) {
+// waitForStatus waits until the status of the node contains a text.
+func (c checked) waitForStatus(text string) {
 	c.t.Helper()
 	eventually(c.t, patience, c.name+" says: "+text, func() error {
 		if status := c.must("status"); !strings.Contains(status, text) {

@@ -88,7 +88,7 @@ func (s *shared) arrives(n *node, name, text string, limit time.Duration) time.D
 	s.b.t.Helper()
 	return eventually(s.b.t, limit, name+" from "+n.name+" is everywhere", func() error {
 		for _, o := range s.others(n) {
-			if err := stands(o.tree, name, text); err != nil {
+			if err := checkFile(o.tree, name, text); err != nil {
 				return fmt.Errorf("%s: %w", o.name, err)
 			}
 		}
@@ -142,7 +142,7 @@ func (s *shared) writing() (stop func() time.Duration) {
 				begun := time.Now()
 				err := write(n.tree, name, want)
 				for err == nil && ctx.Err() == nil {
-					missing := slices.ContainsFunc(s.nodes, func(o *node) bool { return stands(o.tree, name, want) != nil })
+					missing := slices.ContainsFunc(s.nodes, func(o *node) bool { return checkFile(o.tree, name, want) != nil })
 					if !missing {
 						longest[i] = max(longest[i], time.Since(begun))
 						break

@@ -149,7 +149,7 @@ func TestPromise_Order_OneDirectoryOnNFS(t *testing.T) {
 			for i, n := range d.nodes {
 				before := d.leader().revision()
 				path, text := "f-"+n.name, "written on "+n.name+"\n"
-				took := d.passes(60*time.Second, n, path, text, d.others(n)...)
+				took := d.requireReplicates(60*time.Second, n, path, text, d.others(n)...)
 				all := d.follow(before+1, 30*time.Second)
 				t.Logf("%s → read by the others %v, verified by all %v later", n.name, took, all)
 				if i == 2 {
@@ -212,7 +212,7 @@ func (d *direct) sameInstant() {
 			return err
 		}
 		for _, n := range d.nodes {
-			if err := stands(n.tree, "contended", string(want)); err != nil {
+			if err := checkFile(n.tree, "contended", string(want)); err != nil {
 				return err
 			}
 		}
@@ -241,9 +241,9 @@ func TestPromise_Converge_StewardsOnNFS(t *testing.T) {
 				old, next := d.steward()
 				old.kill()
 				t.Logf("takeover after a kill: %v", d.takesOver(next))
-				d.passes(30*time.Second, third, "after-kill", "one\n", next)
+				d.requireReplicates(30*time.Second, third, "after-kill", "one\n", next)
 				old.start()
-				d.passes(30*time.Second, third, "after-return", "two\n", d.nodes[:2]...)
+				d.requireReplicates(30*time.Second, third, "after-return", "two\n", d.nodes[:2]...)
 				d.waitEqual(30 * time.Second)
 			}) {
 				return
@@ -266,7 +266,7 @@ func TestPromise_Converge_StewardsOnNFS(t *testing.T) {
 				}
 				eventually(t, 60*time.Second, "the next one has written", func() error {
 					for i := range 40 {
-						if err := stands(d.b.server.path(d.name), fmt.Sprintf("many/%d", i), fmt.Sprintf("second %d\n", i)); err != nil {
+						if err := checkFile(d.b.server.path(d.name), fmt.Sprintf("many/%d", i), fmt.Sprintf("second %d\n", i)); err != nil {
 							return err
 						}
 					}
@@ -280,7 +280,7 @@ func TestPromise_Converge_StewardsOnNFS(t *testing.T) {
 				d.follow(d.leader().revision(), 60*time.Second)
 				want := d.waitEqual(60 * time.Second)
 				for i := range 40 {
-					if err := stands(third.tree, fmt.Sprintf("many/%d", i), fmt.Sprintf("second %d\n", i)); err != nil {
+					if err := checkFile(third.tree, fmt.Sprintf("many/%d", i), fmt.Sprintf("second %d\n", i)); err != nil {
 						t.Fatalf("%v (%d files)", err, len(want))
 					}
 				}
@@ -292,7 +292,7 @@ func TestPromise_Converge_StewardsOnNFS(t *testing.T) {
 				old, next := d.steward()
 				old.host.pull()
 				t.Logf("takeover after a cut: %v", d.takesOver(next))
-				d.passes(30*time.Second, third, "while-cut", "three\n", next)
+				d.requireReplicates(30*time.Second, third, "while-cut", "three\n", next)
 				old.host.plug()
 				d.follow(d.leader().revision(), 90*time.Second)
 				d.waitEqual(60 * time.Second)

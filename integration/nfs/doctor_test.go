@@ -67,7 +67,7 @@ func TestDoctorOnAMount(t *testing.T) {
 			b.check(within(60*time.Second, func() error { return lockOnce(m.path) }))
 			c := b.cluster([]string{m.path, "", ""})
 			n := c.nodes[0]
-			c.passes(30*time.Second, c.nodes[1], "apis/a.xml", "a\n", n)
+			c.requireReplicates(30*time.Second, c.nodes[1], "apis/a.xml", "a\n", n)
 			// If a slow guest delays a member, doctor reports that, too, while it lasts.
 			eventually(t, 60*time.Second, "the doctor finds what there is, and nothing else", func() (err error) {
 				got := n.findings()
@@ -136,7 +136,7 @@ func TestPromise_NoLoss_MaterializeWhileTheMountHangs(t *testing.T) {
 	for i := range 20 {
 		b.check(write(n.tree, fmt.Sprintf("apis/%d.xml", i), fmt.Sprintf("%d\n", i)))
 	}
-	c.passes(60*time.Second, c.nodes[1], "last.xml", "last\n", c.nodes...)
+	c.requireReplicates(60*time.Second, c.nodes[1], "last.xml", "last\n", c.nodes...)
 	n.must("wait", "--timeout", "60s")
 	want := c.waitEqual(60 * time.Second)
 	b.server.stop()

@@ -40,7 +40,7 @@ func BenchmarkPropagation(tb *testing.B) {
 				start := time.Now()
 				b.check(write(mounts[0].path, name, text))
 				read = append(read, eventually(tb, 60*time.Second, "the others read it", func() error {
-					return errors.Join(stands(mounts[1].path, name, text), stands(mounts[2].path, name, text))
+					return errors.Join(checkFile(mounts[1].path, name, text), checkFile(mounts[2].path, name, text))
 				}))
 				eventually(tb, 60*time.Second, "the others have verified it", func() error {
 					for _, n := range c.nodes[1:] {

@@ -33,8 +33,8 @@ func hungMount(t *testing.T, f flavour) {
 		b.check(write(two.tree, fmt.Sprintf("d%d/%d.xml", i%3, i), sealed("while it hangs")))
 	}
 	go func() { _ = write(n.tree, "mine.xml", mine) }()
-	c.passes(20*time.Second, two, "pass.xml", beside, three)
-	n.says(30*time.Second, "does not answer")
+	c.requireReplicates(20*time.Second, two, "pass.xml", beside, three)
+	n.waitForStatus(30*time.Second, "does not answer")
 	time.Sleep(size(5*time.Second, 3*time.Minute)) // the mount hangs for this long
 	t.Logf("goroutines: %d before, %d while it hangs", before, eventuallyFew(n, before+10))
 	watching.end()
@@ -44,7 +44,7 @@ func hungMount(t *testing.T, f flavour) {
 	n.start()
 	t.Logf("answers %v after its start on a mount that hangs", time.Since(start))
 	watching = n.watch()
-	c.passes(20*time.Second, two, "again.xml", started, three)
+	c.requireReplicates(20*time.Second, two, "again.xml", started, three)
 	eventually(t, 30*time.Second, "the node has the log", func() error {
 		s, err := n.status()
 		if err == nil && s.Revision < two.revision() {
@@ -69,12 +69,12 @@ func hungMount(t *testing.T, f flavour) {
 	back := time.Now()
 	if f.version != "3" { // over NFSv3, the write hangs in the old mount for ever
 		// NFSv4 repeats hanging calls after pauses of up to 15 s.
-		eventually(t, 90*time.Second, "what hung is written, and passes", func() error { return stands(three.tree, "mine.xml", mine) })
+		eventually(t, 90*time.Second, "what hung is written, and passes", func() error { return checkFile(three.tree, "mine.xml", mine) })
 	}
 	c.waitEqual(45 * time.Second) // opening a root may take up to a minute
 	t.Logf("equal %v after the mount is back", time.Since(back).Round(time.Millisecond))
 	c.content(30 * time.Second)
 	eventuallyFew(n, before+10)
-	b.check(errors.Join(stands(three.tree, "pass.xml", beside), stands(three.tree, "again.xml", started)))
+	b.check(errors.Join(checkFile(three.tree, "pass.xml", beside), checkFile(three.tree, "again.xml", started)))
 	t.Logf("ended at last %v after SIGTERM", n.term(5*time.Second))
 }

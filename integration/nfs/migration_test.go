@@ -38,7 +38,7 @@ func (g *gateway) run() error {
 			return err
 		}
 		g.written++
-		if err := stands(g.root, "always.xml", "always\n"); err != nil {
+		if err := checkFile(g.root, "always.xml", "always\n"); err != nil {
 			return err
 		}
 	}
@@ -107,7 +107,7 @@ func migrate(b *bed, f flavour) {
 	}
 	old := func(i int) string { return filepath.Join(mounts[i].path, "server") }
 	b.check(write(old(0), "always.xml", "always\n"))
-	eventually(t, 60*time.Second, "all see the share", func() error { return stands(old(2), "always.xml", "always\n") })
+	eventually(t, 60*time.Second, "all see the share", func() error { return checkFile(old(2), "always.xml", "always\n") })
 	for i, h := range b.hosts {
 		gateways = append(gateways, &gateway{name: h.name})
 		gateways[i].serve(old(i))
@@ -138,7 +138,7 @@ func migrate(b *bed, f flavour) {
 	}
 	b.server.stop()
 	for i := range mounts {
-		c.passes(60*time.Second, c.nodes[i], fmt.Sprintf("local-%d.xml", i), "without a file server\n", c.nodes...)
+		c.requireReplicates(60*time.Second, c.nodes[i], fmt.Sprintf("local-%d.xml", i), "without a file server\n", c.nodes...)
 	}
 
 	// All gateways return to the mount.
@@ -171,7 +171,7 @@ func (c *cluster) migrated(way string, last *node, gateways []*gateway) {
 	for _, n := range c.nodes {
 		for _, g := range gateways {
 			for i := range g.written {
-				if err := stands(n.tree, fmt.Sprintf("by-%s/%04d.xml", g.name, i), fmt.Sprintf("%s wrote %d\n", g.name, i)); err != nil {
+				if err := checkFile(n.tree, fmt.Sprintf("by-%s/%04d.xml", g.name, i), fmt.Sprintf("%s wrote %d\n", g.name, i)); err != nil {
 					t.Errorf("%s: %v", n.name, err)
 				}
 			}
@@ -201,7 +201,7 @@ func migrateDirect(b *bed, f flavour) {
 	d.nodes[0].must("wait", "--timeout", "3m")
 	var gateways []*gateway
 	for i, n := range d.nodes {
-		eventually(t, 60*time.Second, "all see the share", func() error { return stands(n.tree, "always.xml", "always\n") })
+		eventually(t, 60*time.Second, "all see the share", func() error { return checkFile(n.tree, "always.xml", "always\n") })
 		gateways = append(gateways, &gateway{name: n.name})
 		gateways[i].serve(n.tree)
 	}
@@ -222,7 +222,7 @@ func migrateDirect(b *bed, f flavour) {
 	}
 	b.server.stop()
 	for i, n := range d.nodes {
-		d.passes(60*time.Second, n, fmt.Sprintf("local-%d.xml", i), "without a file server\n", d.nodes...)
+		d.requireReplicates(60*time.Second, n, fmt.Sprintf("local-%d.xml", i), "without a file server\n", d.nodes...)
 	}
 	b.server.start()
 

@@ -35,7 +35,7 @@ func sharedMountGoes(t *testing.T, f flavour, faults string) {
 	c.waitEqual(3 * time.Minute)
 	b.server.powerOff()
 	last := sealed("written when the file server was gone for good")
-	c.passes(10*time.Second, c.nodes[2], "last.xml", last, c.nodes[3])
+	c.requireReplicates(10*time.Second, c.nodes[2], "last.xml", last, c.nodes[3])
 	var want snapshot
 	// The last change of a gateway, such as a rename, may still be on its way.
 	eventually(t, 30*time.Second, "the local trees are equal", func() error {

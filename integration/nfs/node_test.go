@@ -187,8 +187,8 @@ func (n *node) askStatus(ctx context.Context) (text []byte, took time.Duration, 
 	return res.GetJson(), time.Since(start), err
 }
 
-// says waits until the output of `status` contains a text.
-func (n *node) says(limit time.Duration, want string) {
+// waitForStatus waits until the output of `status` contains a text.
+func (n *node) waitForStatus(limit time.Duration, want string) {
 	t := n.host.b.t
 	t.Helper()
 	var a answer

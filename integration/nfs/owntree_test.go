@@ -117,7 +117,7 @@ func (c *cluster) mountsGo(outer *testing.T, only string, two, three *node, moun
 				if i%2 == 1 {
 					from, to = three, two
 				}
-				slowest = max(slowest, c.passes(10*time.Second, from, fmt.Sprintf("pass/%s-%d", fault.name, i), sealed("pass"), to))
+				slowest = max(slowest, c.requireReplicates(10*time.Second, from, fmt.Sprintf("pass/%s-%d", fault.name, i), sealed("pass"), to))
 				time.Sleep(500 * time.Millisecond) // so that the fault lasts for some seconds
 			}
 			lasted, during := time.Since(begun), n.goroutines()

@@ -27,7 +27,7 @@ func editsOnMounts(b *bed) {
 	c := b.cluster([]string{"", m4.path + ",write=never", m3.path + ",write=never,edits=report"})
 	manager, repairs, reports := c.nodes[0], c.nodes[1], c.nodes[2]
 	for _, p := range []string{"api.xml", "far.xml", "seq.xml"} {
-		c.passes(30*time.Second, manager, p, "the manager's\n", repairs, reports)
+		c.requireReplicates(30*time.Second, manager, p, "the manager's\n", repairs, reports)
 	}
 	manager.must("wait", "--timeout", "60s")
 	revision := manager.revision()
@@ -42,9 +42,9 @@ func editsOnMounts(b *bed) {
 		n.must("wait", "--timeout", "60s")
 	}
 	eventually(t, 90*time.Second, "the edits are undone and kept aside", func() error {
-		err := errors.Join(stands(repairs.tree, "new/own.xml", ""), repairs.keeps("api.xml", "far.xml", "new/own.xml"))
+		err := errors.Join(checkFile(repairs.tree, "new/own.xml", ""), repairs.keeps("api.xml", "far.xml", "new/own.xml"))
 		for _, p := range []string{"api.xml", "far.xml", "seq.xml"} {
-			err = errors.Join(err, stands(repairs.tree, p, "the manager's\n"))
+			err = errors.Join(err, checkFile(repairs.tree, p, "the manager's\n"))
 		}
 		return err
 	})
@@ -52,20 +52,21 @@ func editsOnMounts(b *bed) {
 	if now := manager.revision(); now != revision {
 		t.Errorf("%d revisions were made of edits", now-revision)
 	}
-	b.check(stands(reports.tree, "far.xml", "on the server\n"))
+	b.check(checkFile(reports.tree, "far.xml", "on the server\n"))
 
 	// A new revision is committed while the server is off. Later it replaces the files on both
 	// mounts, and the reported edit is kept aside.
 	b.server.stop()
 	b.check(write(manager.tree, "api.xml", "the manager's second\n"))
-	repairs.says(30*time.Second, "does not answer")
+	repairs.waitForStatus(30*time.Second, "does not answer")
 	b.server.start()
 	eventually(t, 90*time.Second, "the next revision stands", func() error {
-		return errors.Join(stands(repairs.tree, "api.xml", "the manager's second\n"), stands(reports.tree, "api.xml", "the manager's second\n"), reports.keeps("api.xml"))
+		return errors.Join(checkFile(repairs.tree, "api.xml", "the manager's second\n"),
+			checkFile(reports.tree, "api.xml", "the manager's second\n"), reports.keeps("api.xml"))
 	})
 	reports.must("restore")
 	c.waitEqual(60 * time.Second)
-	b.check(stands(reports.tree, "far.xml", "the manager's\n"))
+	b.check(checkFile(reports.tree, "far.xml", "the manager's\n"))
 	if now := manager.revision(); now != revision+1 {
 		t.Errorf("%d revisions, want the manager's", now-revision)
 	}
@@ -77,12 +78,12 @@ func editsOfAShared(b *bed) {
 	m1, m2 := b.hosts[0].mount(name, v4hard), b.hosts[1].mount(name, v4hard)
 	c := b.cluster([]string{m1.path, m2.path + ",write=never", ""})
 	takes, never, third := c.nodes[0], c.nodes[1], c.nodes[2]
-	never.says(60*time.Second, "write: never does not work in a directory that other nodes also use")
-	c.passes(60*time.Second, never, "f.xml", "edited beside the node that takes none\n", takes)
+	never.waitForStatus(60*time.Second, "write: never does not work in a directory that other nodes also use")
+	c.requireReplicates(60*time.Second, never, "f.xml", "edited beside the node that takes none\n", takes)
 	eventually(b.t, 2*time.Minute, "the other node proposes it", func() error {
-		return stands(third.tree, "f.xml", "edited beside the node that takes none\n")
+		return checkFile(third.tree, "f.xml", "edited beside the node that takes none\n")
 	})
-	c.passes(60*time.Second, third, "f.xml", "from elsewhere\n", takes, never)
+	c.requireReplicates(60*time.Second, third, "f.xml", "from elsewhere\n", takes, never)
 }
 
 // keeps returns an error unless a node has kept aside exactly one content of each of these paths.

@@ -24,7 +24,8 @@ func TestSmoke(t *testing.T) {
 		}
 		c := b.cluster(trees)
 		for _, n := range c.nodes {
-			t.Logf("%s → the others: %v", n.name, c.passes(20*time.Second, n, "d/"+n.name+".xml", "written on "+n.name+"\n", c.others(n)...))
+			t.Logf("%s → the others: %v", n.name,
+				c.requireReplicates(20*time.Second, n, "d/"+n.name+".xml", "written on "+n.name+"\n", c.others(n)...))
 		}
 		c.waitEqual(10 * time.Second)
 		if r := c.leader().revision(); r < 4 {
@@ -46,7 +47,7 @@ func smoke(b *bed, f flavour) {
 			if err := write(one.path, path, text); err != nil {
 				return err
 			}
-			return stands(two.path, path, text)
+			return checkFile(two.path, path, text)
 		})
 	}
 	put("a", "one\n")
@@ -112,17 +113,19 @@ func smoke(b *bed, f flavour) {
 	b.must("sh", "-c", "echo flushed >"+flushed+" && sync "+flushed+" && sync "+filepath.Dir(flushed)+" && echo unflushed >"+unflushed)
 	put("before the cut", "eight\n")
 	b.server.cutPower()
-	if err := stands(b.server.path(name), "flushed", "flushed\n"); err != nil {
+	if err := checkFile(b.server.path(name), "flushed", "flushed\n"); err != nil {
 		t.Errorf("after the power cut: %v", err)
 	}
 	if b, _ := os.ReadFile(unflushed); len(b) > 0 {
 		t.Errorf("after the power cut there is what was not flushed: %q", b)
 	}
-	eventually(t, 30*time.Second, "what was written before the power cut", func() error { return stands(two.path, "before the cut", "eight\n") })
+	eventually(t, 30*time.Second, "what was written before the power cut", func() error {
+		return checkFile(two.path, "before the cut", "eight\n")
+	})
 	put("after the cut", "nine\n")
 
 	b.check(one.detach())
-	if err := stands(one.path, "after the cut", ""); err != nil {
+	if err := checkFile(one.path, "after the cut", ""); err != nil {
 		t.Errorf("after the unmount: %v", err)
 	}
 	one.again()

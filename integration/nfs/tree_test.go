@@ -90,8 +90,8 @@ func write(root, path, text string) error {
 	return os.WriteFile(p, []byte(text), 0o644)
 }
 
-// stands returns an error unless a file has exactly this content. With "" the file must not exist.
-func stands(root, path, want string) error {
+// checkFile returns an error unless a file has exactly this content. With "" the file must not exist.
+func checkFile(root, path, want string) error {
 	b, err := os.ReadFile(filepath.Join(root, path))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -102,14 +102,14 @@ func stands(root, path, want string) error {
 	return nil
 }
 
-// passes writes a file on one node and waits until the others have it. It returns how long
+// requireReplicates writes a file on one node and waits until the others have it. It returns how long
 // that took.
-func (c *cluster) passes(limit time.Duration, from *node, path, text string, to ...*node) time.Duration {
+func (c *cluster) requireReplicates(limit time.Duration, from *node, path, text string, to ...*node) time.Duration {
 	c.b.t.Helper()
 	c.b.check(write(from.tree, path, text))
 	return eventually(c.b.t, limit, from.name+"'s write of "+path+" passes", func() error {
 		for _, n := range to {
-			if err := stands(n.tree, path, text); err != nil {
+			if err := checkFile(n.tree, path, text); err != nil {
 				return err
 			}
 		}
