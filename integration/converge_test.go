@@ -42,7 +42,7 @@ func TestPromise_Converge_ThreeEmptyNodes(t *testing.T) {
 		t.Errorf("status says %+v at revision %d, want %d files and nothing open", tr, s.Revision, files)
 	}
 	for _, n := range c.nodes {
-		n.must("verify")
+		n.mustWithLeader("verify")
 	}
 }
 

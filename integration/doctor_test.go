@@ -73,7 +73,7 @@ func TestDoctor(t *testing.T) {
 	if left, err := filepath.Glob(filepath.Join(n.tree, ".gatesync", "doctor-*")); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %q, %v", left, err)
 	}
-	out := n.must("doctor")
+	out := n.mustWithLeader("doctor")
 	for _, want := range []string{"data directory", "members", "shared directories", "0 problems"} {
 		if !strings.Contains(out, want) && !strings.Contains(out, "all is well") {
 			t.Errorf("no %q in\n%s", want, out)

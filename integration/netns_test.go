@@ -62,7 +62,7 @@ func TestPromise_Available_OnePortProxyAndNAT(t *testing.T) {
 		if log := f.logTail(1000); strings.Count(log, "through the HTTP proxy") != 1 || strings.Contains(log, "s3cret") {
 			t.Errorf("the log says %d times that there is a proxy, or shows its password", strings.Count(log, "through the HTTP proxy"))
 		}
-		if out := f.must("doctor"); !strings.Contains(out, "proxy http://"+addr) {
+		if out := f.mustWithLeader("doctor"); !strings.Contains(out, "proxy http://"+addr) {
 			t.Errorf("doctor does not name the proxy:\n%s", out)
 		}
 		c.pushFrom(f)

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,6 +58,24 @@ func (n *node) must(verb string, args ...string) string {
 	a := n.ask(verb, args...)
 	if a.code != 0 {
 		n.t.Fatalf("%s: gatesync %s %q: exit code %d\n%s%s", n.name, verb, args, a.code, a.stdout, a.stderr)
+	}
+	return a.stdout
+}
+
+// mustWithLeader is like must, for `verify` and `doctor`, which rightly fail during an election.
+// A busy machine can cause an election at any time, so it repeats a command that says so.
+func (n *node) mustWithLeader(verb string) string {
+	n.t.Helper()
+	var a answer
+	eventually(n.t, patience, n.name+" has a leader during "+verb, func() error {
+		a = n.ask(verb)
+		if a.code == 5 || a.code == 1 && strings.Contains(a.stdout, "no leader") {
+			return errors.New(a.stdout + a.stderr)
+		}
+		return nil
+	})
+	if a.code != 0 {
+		n.t.Fatalf("%s: gatesync %s: exit code %d\n%s%s", n.name, verb, a.code, a.stdout, a.stderr)
 	}
 	return a.stdout
 }

@@ -66,6 +66,6 @@ func TestLargeFilesShareBlocks(t *testing.T) {
 	}
 	c.waitEqual(time.Minute)
 	for _, n := range c.nodes {
-		n.must("verify")
+		n.mustWithLeader("verify")
 	}
 }

@@ -117,8 +117,8 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs --boundin
 		}
 		return err
 	})
-	boxed.must("verify")
-	boxed.must("doctor")
+	boxed.mustWithLeader("verify")
+	boxed.mustWithLeader("doctor")
 }
 
 // All addresses are IPv6 addresses, for init, join, status, a target and a push.
@@ -145,7 +145,7 @@ func TestPromise_Converge_IPv6(t *testing.T) {
 	if out := c.nodes[0].must("status"); !strings.Contains(out, "[::1]:") {
 		t.Errorf("status shows no address:\n%s", out)
 	}
-	c.nodes[2].must("doctor")
+	c.nodes[2].mustWithLeader("doctor")
 
 	b := newPushBed(t)
 	r := b.listenOn("[::1]:0", "--tree", "server="+b.dst)
