@@ -68,6 +68,8 @@ var level = map[string]int{
 	"cmd":                13,
 	"integration":        14,
 	"internal/gateway":   3,
+
+	"internal/daemontest": 1,
 }
 
 // layerBreaches reports each import that does not point strictly down. Packages of one
