@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
@@ -63,7 +64,7 @@ type Share struct {
 // offered another one.
 type readFailure struct {
 	until time.Time
-	pause time.Duration
+	count int // consecutive failures
 	why   string
 }
 
@@ -179,7 +180,7 @@ func (s *Share) nextPause(pause time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.unusable != "" && s.failures > 1 {
-		pause = max(pause, min(s.limits.ReadRetry<<min(s.failures-2, 8), maxPause))
+		pause = max(pause, backoff.Delay(s.limits.ReadRetry, maxPause, s.failures-2))
 	}
 	return pause
 }
@@ -297,8 +298,8 @@ func (s *Share) ReadFailed(id cluster.NodeID, why string) {
 	s.mu.Lock()
 	d := s.readFailures[id]
 	fresh := d.why == ""
-	d.pause = min(max(2*d.pause, s.limits.ReadRetry), maxPause)
-	d.until, d.why = time.Now().Add(d.pause), why
+	d.until, d.why = time.Now().Add(backoff.Delay(s.limits.ReadRetry, maxPause, d.count)), why
+	d.count++
 	s.readFailures[id] = d
 	s.mu.Unlock()
 	if fresh {

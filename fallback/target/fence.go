@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -169,21 +170,13 @@ func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(fenceCheckEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
+		periodic.Every(ctx, fenceCheckEvery, func() {
+			var stale *RefusedError
+			if err := f.isNewest(cluster, m); errors.As(err, &stale) {
+				cancel(stale)
+				l.evict(stale)
 			}
-			var gone *RefusedError
-			if err := f.isNewest(cluster, m); errors.As(err, &gone) {
-				cancel(gone)
-				l.evict(gone)
-				return
-			}
-		}
+		})
 	}()
 	return ctx, func() {
 		cancel(nil)

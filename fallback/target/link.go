@@ -3,15 +3,18 @@ package target
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -72,32 +75,34 @@ type link struct {
 	note       atomic.Pointer[[]byte] // the last one of the other end
 	in, out    atomic.Int64           // bytes
 	cause      atomic.Pointer[error]  // why this end has closed the link
-	stop       chan struct{}
+	cancel     context.CancelFunc     // ends the heartbeats, and a wait for the rate limit
 	heartbeats sync.WaitGroup
 }
 
 func newLink(conn io.ReadWriteCloser, limit int64) *link {
-	l := &link{conn: conn, stop: make(chan struct{})}
+	ctx, cancel := context.WithCancel(context.Background())
+	l := &link{conn: conn, cancel: cancel}
 	l.inbox = newInbox(conn, func(n int) { l.in.Add(int64(n)) }, func() { l.abort(errSilent) })
 	l.r = bufio.NewReader(l.inbox)
 	var w io.Writer = countedWriter{conn, &l.out}
 	if limit > 0 {
-		w = newLimiter(w, limit)
+		w = newLimitedWriter(ctx, w, limit)
 	}
 	l.w = bufio.NewWriterSize(w, 64<<10)
-	l.heartbeats.Go(l.sendHeartbeats)
+	l.heartbeats.Go(func() { l.sendHeartbeats(ctx) })
 	return l
 }
 
 // abort closes the stream. Reads and writes fail with err.
 func (l *link) abort(err error) {
 	l.cause.CompareAndSwap(nil, &err)
+	l.cancel()
 	_ = l.conn.Close()
 }
 
 // close ends the link and waits for its goroutines.
 func (l *link) close() {
-	close(l.stop)
+	l.cancel()
 	_ = l.conn.Close()
 	l.inbox.close()
 	l.heartbeats.Wait()
@@ -115,12 +120,12 @@ func (l *link) explain(err error) error {
 }
 
 // sendHeartbeats tells the other end regularly that this one is alive.
-func (l *link) sendHeartbeats() {
+func (l *link) sendHeartbeats(ctx context.Context) {
 	t := time.NewTicker(heartbeatEvery)
 	defer t.Stop()
 	for {
 		select {
-		case <-l.stop:
+		case <-ctx.Done():
 			return
 		case <-t.C:
 		}
@@ -240,30 +245,29 @@ func (c countedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// limiter limits the bytes in a second, spread evenly over tenths of seconds.
-type limiter struct {
-	w    io.Writer
-	rate int64
-	next time.Time // when the next byte may be sent
+// limitedWriter limits the bytes that are written in a second. It writes at most a tenth of
+// a second's bytes at once, also after a pause. A wait ends with an error when ctx ends.
+type limitedWriter struct {
+	ctx   context.Context
+	w     io.Writer
+	bytes *rate.Limiter
 }
 
-func newLimiter(w io.Writer, rate int64) *limiter {
-	return &limiter{w: w, rate: max(rate, 1024)}
+func newLimitedWriter(ctx context.Context, w io.Writer, perSecond int64) limitedWriter {
+	perSecond = max(perSecond, 1024)
+	burst := min(max(perSecond/10, 512), math.MaxInt32)
+	return limitedWriter{ctx, w, rate.NewLimiter(rate.Limit(perSecond), int(burst))}
 }
 
-func (l *limiter) Write(b []byte) (n int, err error) {
-	for len(b) > 0 && err == nil {
-		piece := b[:min(int64(len(b)), max(l.rate/10, 512))]
-		now := time.Now()
-		if wait := l.next.Sub(now); wait > 0 {
-			time.Sleep(wait)
-		} else {
-			l.next = now
+func (l limitedWriter) Write(b []byte) (n int, err error) {
+	for piece := range slices.Chunk(b, l.bytes.Burst()) {
+		if err := l.bytes.WaitN(l.ctx, len(piece)); err != nil {
+			return n, err
 		}
-		l.next = l.next.Add(time.Duration(int64(len(piece)) * int64(time.Second) / l.rate))
-		var m int
-		m, err = l.w.Write(piece)
-		n, b = n+m, b[m:]
+		written, err := l.w.Write(piece)
+		if n += written; err != nil {
+			return n, err
+		}
 	}
-	return n, err
+	return n, nil
 }

@@ -19,10 +19,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-func TestLimiter(t *testing.T) {
+func TestLimitedWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		l := newLimiter(&out, 100_000)
+		l := newLimitedWriter(t.Context(), &out, 100_000)
 		start := time.Now()
 		for range 10 {
 			if n, err := l.Write(make([]byte, 50_000)); n != 50_000 || err != nil {
@@ -37,6 +37,24 @@ func TestLimiter(t *testing.T) {
 		_, _ = l.Write(make([]byte, 100_000))
 		if took := time.Since(start); took < 800*time.Millisecond {
 			t.Errorf("after a pause: %s", took)
+		}
+	})
+}
+
+// A sender that waits for the rate limit returns as soon as the link is aborted.
+func TestAbortEndsTheWaitForTheRateLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		here, there := net.Pipe()
+		l := newLink(here, 1024)
+		defer l.close()
+		go func() { _, _ = io.Copy(io.Discard, there) }()
+		written := make(chan error, 1)
+		go func() { written <- l.write(frameData, make([]byte, pieceSize)) }()
+		synctest.Wait()
+		start, cause := time.Now(), errors.New("interrupted")
+		l.abort(cause)
+		if err := <-written; !errors.Is(err, cause) || time.Since(start) != 0 {
+			t.Errorf("%v after %s", err, time.Since(start))
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/transport"
@@ -181,10 +182,7 @@ func (k *targetPusher) failed(err error) time.Duration {
 			s.Failing = time.Now()
 		}
 	})
-	rest := retryLongest
-	if k.failures < 8 {
-		rest = min(rest, retryShortest<<(k.failures-1))
-	}
+	rest := backoff.Delay(retryShortest, retryLongest, k.failures-1)
 	return rest*3/4 + rand.N(rest/2) // random, so that many targets are not tried at the same moment
 }
 
