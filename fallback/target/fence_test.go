@@ -192,3 +192,29 @@ func TestOneReceiverUnderTwoNames(t *testing.T) {
 		t.Errorf("a pusher that has not heard of it: %v", err)
 	}
 }
+
+// A target accepts the pusher of a cluster that has the newest epoch. A node that is behind
+// cannot bring back an older state.
+func TestPushStale(t *testing.T) {
+	b := newBed(t)
+	write(t, b.src, someFiles(3))
+	b.opts.Cluster = "c-1"
+	push := func(epoch, revision uint64, ok bool) {
+		t.Helper()
+		b.opts.Epoch, b.opts.Revision = epoch, revision
+		_, err := b.push()
+		var no *target.RefusedError
+		if ok && err != nil || !ok && (!errors.As(err, &no) || no.Code != target.CodeStale) {
+			t.Fatalf("epoch %d, revision %d: %v", epoch, revision, err)
+		}
+	}
+	push(2, 10, true)
+	push(1, 11, false)
+	push(2, 9, false)
+	push(3, 10, true)
+	push(2, 12, false)
+	b.opts.DryRun = true
+	push(4, 20, true) // a dry run leaves no mark
+	b.opts.DryRun = false
+	push(3, 11, true)
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -153,4 +154,48 @@ func TestGreetingHasADeadline(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The key of a listening target survives a restart, and the token of another target is
+// refused.
+func TestListenTokens(t *testing.T) {
+	dir := t.TempDir()
+	key, err := target.LoadKey(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, err := target.LoadKey(dir)
+	if err != nil || again.Token.String() != key.Token.String() {
+		t.Fatal("another token after a restart", err)
+	}
+	if st, err := os.Stat(filepath.Join(dir, "token")); err != nil || st.Mode().Perm() != 0o600 {
+		t.Fatalf("the token's file: %v %v", st, err)
+	}
+	r, err := target.OpenReceiver(target.ReceiverConfig{
+		DataDir: dir, Trees: []config.Tree{{Name: "t", Path: filepath.Join(t.TempDir(), "t")}},
+		Secret: func(s []byte) []byte { return s }, Want: key.Token.Secret,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	src, err := target.OpenFolder(t.TempDir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer src.Close()
+	for _, c := range []struct {
+		secret []byte
+		ok     bool
+	}{{key.Token.Secret, true}, {nil, false}, {[]byte("another"), false}, {key.Token.Secret[:19], false}} {
+		here, there := net.Pipe()
+		served := make(chan error, 1)
+		go func() { served <- r.Serve(context.Background(), there) }()
+		_, err := target.Push(context.Background(), here, src, target.Options{Trees: []string{""}, Delete: target.DeleteHeld, Secret: c.secret})
+		<-served
+		var no *target.RefusedError
+		if c.ok && err != nil || !c.ok && (!errors.As(err, &no) || no.Code != target.CodeToken) {
+			t.Errorf("secret %x: %v", c.secret, err)
+		}
+	}
 }

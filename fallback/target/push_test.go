@@ -172,3 +172,23 @@ func TestPromise_NoLoss_PushOverWhatWasMadeThere(t *testing.T) {
 		t.Fatalf("%v", contents)
 	}
 }
+
+// Many small deletions within a minute count as one mass deletion.
+func TestPromise_NoSurpriseDelete_PushAfterPush(t *testing.T) {
+	b := newBed(t)
+	write(t, b.src, someFiles(60))
+	b.must()
+	gone := func(from, to int) {
+		for i := from; i < to; i++ {
+			write(t, b.src, map[string]string{fmt.Sprintf("d%d/f%d.xml", i%7, i): ""})
+		}
+	}
+	gone(0, 15)
+	if s := b.must(); s.Deleted != 15 {
+		t.Fatalf("%+v", s)
+	}
+	gone(15, 30)
+	if s, err := b.push(); err != nil || s.Held() != 15 || s.Deleted != 0 {
+		t.Fatalf("%v: %d held, %d deleted", err, s.Held(), s.Deleted)
+	}
+}

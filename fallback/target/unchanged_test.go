@@ -20,6 +20,23 @@ func keepingBed(t *testing.T) *bed {
 	return b
 }
 
+// waitForFileClock waits until the clock of the file system is well past all earlier writes. A push
+// does not trust the times of a file that has just been written, and reads it again the next time.
+func waitForFileClock(t *testing.T) {
+	t.Helper()
+	dir := t.TempDir()
+	now := func() time.Time {
+		write(t, dir, map[string]string{"probe": "x"})
+		st, err := os.Stat(filepath.Join(dir, "probe"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return st.ModTime()
+	}
+	start := now()
+	poll.Until(t, "the clock of the file system has advanced", func() bool { return now().Sub(start) > 30*time.Millisecond })
+}
+
 // A push that changes nothing needs neither the digests of the folder nor the records of the
 // target.
 func TestPushOfNothing(t *testing.T) {
@@ -28,7 +45,7 @@ func TestPushOfNothing(t *testing.T) {
 	if err := os.Symlink("d1/f1.xml", filepath.Join(b.src, "link")); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(30 * time.Millisecond) // what was just written is read again
+	waitForFileClock(t)
 	first := b.must()
 	records := filepath.Join(b.data, "trees", "server", "records")
 	for _, f := range []string{records, b.digests} {
