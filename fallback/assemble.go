@@ -26,8 +26,8 @@ type blobReader struct {
 	fatal  error  // the stream cannot be continued
 }
 
-// taker receives one blob and stores it. It is used for that blob only.
-type taker struct {
+// blobReceiver receives one blob and stores it. It is used for that blob only.
+type blobReceiver struct {
 	push      *Push
 	ref       manifest.BlobRef
 	partial   int64                     // bytes that are here; a sender that knows this continues after them
@@ -39,7 +39,7 @@ type taker struct {
 // take receives the blob that begins with first, and stores it unless it is here.
 // blobErr concerns this blob alone: the stream is at the next blob and can go on, and
 // after a *wholeNeededError the blob can be sent whole. streamErr ends the stream.
-func (t *taker) take(first *pb.Piece) (blobErr, streamErr error) {
+func (t *blobReceiver) take(first *pb.Piece) (blobErr, streamErr error) {
 	if first.GetForm() != formWhole {
 		return t.takeDelta(first)
 	}

@@ -45,13 +45,13 @@ func (c *cable) send(n int) {
 	}
 }
 
-// cabled is a connection whose writes go through a cable.
-type cabled struct {
+// cableConn is a connection whose writes go through a cable.
+type cableConn struct {
 	net.Conn
 	out *cable
 }
 
-func (c cabled) Write(b []byte) (int, error) {
+func (c cableConn) Write(b []byte) (int, error) {
 	c.out.send(len(b))
 	return c.Conn.Write(b)
 }
@@ -177,7 +177,7 @@ func (n *benchNet) Conn(ctx context.Context, id cluster.NodeID) (grpc.ClientConn
 	c, err := grpc.NewClient(n.conns[id].Target(), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := dial(ctx, addr)
-			return cabled{conn, n.out}, err
+			return cableConn{conn, n.out}, err
 		}))
 	if err != nil {
 		return nil, err

@@ -9,16 +9,16 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// outgoing is a blob that is to be sent.
-type outgoing struct {
+// outgoingBlob is a blob that is to be sent.
+type outgoingBlob struct {
 	ref     manifest.BlobRef
 	base    manifest.Digest // the receiver has it, so a delta can be sent; zero: send the content
 	partial int64           // bytes of the content that the receiver already has
 }
 
-// outgoings returns blobs that are sent whole.
-func outgoings(refs []manifest.BlobRef) []outgoing {
-	out := make([]outgoing, len(refs))
+// wholeBlobs returns blobs that are sent whole.
+func wholeBlobs(refs []manifest.BlobRef) []outgoingBlob {
+	out := make([]outgoingBlob, len(refs))
 	for i, ref := range refs {
 		out[i].ref = ref
 	}
@@ -28,14 +28,14 @@ func outgoings(refs []manifest.BlobRef) []outgoing {
 // cutter cuts blobs into pieces: several small blobs for one message, or many messages
 // for a large blob. It is for one goroutine.
 type cutter struct {
-	ctx    context.Context
-	store  Store
-	deltas *deltas
-	pace   pace
-	packs  bool     // the receiver unpacks, so messages are compressed
-	buf    []byte   // for the data of one message; allocated at first use
-	packed []byte   // the same, compressed
-	sent   *traffic // counts what was sent
+	ctx     context.Context
+	store   Store
+	deltas  *deltaCache
+	limiter sendLimiter
+	packs   bool     // the receiver unpacks, so messages are compressed
+	buf     []byte   // for the data of one message; allocated at first use
+	packed  []byte   // the same, compressed
+	sent    *traffic // counts what was sent
 
 	// The current blob. cur is nil between blobs.
 	cur    io.Reader
@@ -47,9 +47,9 @@ type cutter struct {
 
 // fill takes blobs from the queue until a message is full. The pieces and their packed
 // data are valid until the next call. A blob leaves the queue with its last piece.
-func (c *cutter) fill(queue *[]outgoing) (pieces []*pb.Piece, packed []byte) {
+func (c *cutter) fill(queue *[]outgoingBlob) (pieces []*pb.Piece, packed []byte) {
 	if c.buf == nil {
-		c.buf = make([]byte, c.pace.piece())
+		c.buf = make([]byte, c.limiter.piece())
 	}
 	used := 0
 	for len(*queue) > 0 && used < len(c.buf) {
@@ -93,7 +93,7 @@ func (c *cutter) fill(queue *[]outgoing) (pieces []*pb.Piece, packed []byte) {
 }
 
 // begin opens a blob, unless one is open.
-func (c *cutter) begin(o outgoing) (err error) {
+func (c *cutter) begin(o outgoingBlob) (err error) {
 	if c.cur != nil {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (c *cutter) read(b []byte) (last bool, err error) {
 }
 
 // abort gives up the current blob and tells the receiver.
-func (c *cutter) abort(o outgoing) []*pb.Piece {
+func (c *cutter) abort(o outgoingBlob) []*pb.Piece {
 	if c.cur == nil {
 		return nil
 	}

@@ -43,16 +43,16 @@ func (c cuttingStream) SendMsg(m any) error {
 	return c.ServerStream.SendMsg(m)
 }
 
-type cutting struct {
+type cuttingServer struct {
 	*server
 	left *atomic.Int64
 }
 
-func (c cutting) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
+func (c cuttingServer) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
 	return c.server.Push(&grpc.GenericServerStream[pb.PushRequest, pb.PushResponse]{ServerStream: cuttingStream{s, c.left}})
 }
 
-func (c cutting) Fetch(s grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
+func (c cuttingServer) Fetch(s grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
 	return c.server.Fetch(&grpc.GenericServerStream[pb.FetchRequest, pb.FetchResponse]{ServerStream: cuttingStream{s, c.left}})
 }
 
@@ -66,7 +66,7 @@ func TestInterruptedTransferContinues(t *testing.T) {
 		b := NewPush("n-b", newMemStore("s-b"), net, nil)
 		defer b.Close()
 		left := new(atomic.Int64)
-		net.serve("n-b", cutting{&server{push: b}, left})
+		net.serve("n-b", cuttingServer{&server{push: b}, left})
 		refs := a.store.addAll(content(1, size, 5))
 
 		left.Store(cut)

@@ -26,11 +26,11 @@ const (
 	maxDelta        = 64 << 20 // size of one delta; content that differs by more is sent whole, which can be resumed
 	maxSizeRatio    = 8        // no delta is made between two sizes that differ by more than this factor
 
-	cacheMemory    = 16 << 20        // for deltas that are kept, because other nodes need the same ones
-	cacheDisk      = 256 << 20       // the same for those in files
-	cacheFor       = 1 * time.Minute // after the last use
-	cacheEntryCost = 512             // memory for an entry, beside its delta
-	maxMakers      = 2               // large deltas that are made or applied at a time
+	cacheMemory     = 16 << 20        // for deltas that are kept, because other nodes need the same ones
+	cacheDisk       = 256 << 20       // the same for those in files
+	cacheTTL        = 1 * time.Minute // after the last use
+	cacheEntryCost  = 512             // memory for an entry, beside its delta
+	maxDeltaWorkers = 2               // large deltas that are made or applied at a time
 )
 
 // formOf returns the form of a delta between two sizes, or formWhole if none is made.
@@ -51,9 +51,9 @@ func maxUsefulDelta(size int64) int64 { return min(maxDelta, size-size/4) }
 // deltaKey is a blob and the older version that it replaces.
 type deltaKey struct{ digest, base manifest.Digest }
 
-// deltas makes deltas and keeps them for a while, because several nodes need the same
+// deltaCache makes deltas and keeps them for a while, because several nodes need the same
 // ones. Safe for concurrent use.
-type deltas struct {
+type deltaCache struct {
 	codec *delta.Codec
 	store Store
 	dir   string
@@ -81,15 +81,18 @@ type cachedDelta struct {
 	dropped     bool   // removed from the cache; guarded by deltas.mu
 }
 
-func newDeltas(store Store) *deltas {
-	d := &deltas{codec: delta.NewCodec(), store: store, slots: make(chan struct{}, maxMakers), cache: map[deltaKey]*cachedDelta{}, recent: linked.New()}
+func newDeltaCache(store Store) *deltaCache {
+	d := &deltaCache{
+		codec: delta.NewCodec(), store: store, slots: make(chan struct{}, maxDeltaWorkers),
+		cache: map[deltaKey]*cachedDelta{}, recent: linked.New(),
+	}
 	d.most.memory, d.most.disk = cacheMemory, cacheDisk
 	return d
 }
 
 // possible reports whether a delta between a blob and a base may be made here. It reads
 // no content.
-func (d *deltas) possible(ref manifest.BlobRef, base manifest.Digest) bool {
+func (d *deltaCache) possible(ref manifest.BlobRef, base manifest.Digest) bool {
 	if base.IsZero() || base == ref.Digest {
 		return false
 	}
@@ -98,7 +101,7 @@ func (d *deltas) possible(ref manifest.BlobRef, base manifest.Digest) bool {
 }
 
 // slowToMake reports whether making the delta takes time.
-func (d *deltas) slowToMake(ref manifest.BlobRef, base manifest.Digest) bool {
+func (d *deltaCache) slowToMake(ref manifest.BlobRef, base manifest.Digest) bool {
 	if !d.possible(ref, base) {
 		return false
 	}
@@ -108,7 +111,7 @@ func (d *deltas) slowToMake(ref manifest.BlobRef, base manifest.Digest) bool {
 
 // get returns the delta for a blob, and makes it if necessary. It returns nil if the
 // content is to be sent whole. The caller has to release the delta.
-func (d *deltas) get(ctx context.Context, ref manifest.BlobRef, base manifest.Digest) *cachedDelta {
+func (d *deltaCache) get(ctx context.Context, ref manifest.BlobRef, base manifest.Digest) *cachedDelta {
 	if !d.possible(ref, base) {
 		return nil
 	}
@@ -141,7 +144,7 @@ func (d *deltas) get(ctx context.Context, ref manifest.BlobRef, base manifest.Di
 }
 
 // ready is get for deltas that are already made, or quickly made.
-func (d *deltas) ready(ctx context.Context, ref manifest.BlobRef, base manifest.Digest) *cachedDelta {
+func (d *deltaCache) ready(ctx context.Context, ref manifest.BlobRef, base manifest.Digest) *cachedDelta {
 	if !d.slowToMake(ref, base) {
 		return d.get(ctx, ref, base)
 	}
@@ -167,7 +170,7 @@ func (d *deltas) ready(ctx context.Context, ref manifest.BlobRef, base manifest.
 
 // begin returns the entry of a delta and counts a user. With mine, the caller has to
 // make the delta.
-func (d *deltas) begin(k deltaKey) (m *cachedDelta, mine bool) {
+func (d *deltaCache) begin(k deltaKey) (m *cachedDelta, mine bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
@@ -182,15 +185,15 @@ func (d *deltas) begin(k deltaKey) (m *cachedDelta, mine bool) {
 	m.users++
 	d.recent.MoveToBack(m.recentEntry)
 	if d.expire == nil {
-		d.expire = time.AfterFunc(cacheFor, d.forgetAll)
+		d.expire = time.AfterFunc(cacheTTL, d.forgetAll)
 	} else {
-		d.expire.Reset(cacheFor)
+		d.expire.Reset(cacheTTL)
 	}
 	return m, mine
 }
 
 // make makes a delta. After an error it is not known whether there is one.
-func (d *deltas) make(ctx context.Context, m *cachedDelta, ref manifest.BlobRef, base manifest.Digest) error {
+func (d *deltaCache) make(ctx context.Context, m *cachedDelta, ref manifest.BlobRef, base manifest.Digest) error {
 	old, err := d.store.Open(base)
 	if err != nil {
 		return err
@@ -213,7 +216,7 @@ func (d *deltas) make(ctx context.Context, m *cachedDelta, ref manifest.BlobRef,
 			m.form = formWhole
 			return ctx.Err()
 		}
-		err = d.encodeCopies(out, stoppable{ctx, old}, size, stoppable{ctx, content}, ref.Size)
+		err = d.encodeCopies(out, contextReaderAt{ctx, old}, size, contextReaderAt{ctx, content}, ref.Size)
 		<-d.slots
 	}
 	switch {
@@ -233,7 +236,7 @@ func readWhole(r io.Reader, size int64) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-func (d *deltas) encodeWithDictionary(out io.Writer, old io.Reader, oldSize int64, content io.Reader, size int64) error {
+func (d *deltaCache) encodeWithDictionary(out io.Writer, old io.Reader, oldSize int64, content io.Reader, size int64) error {
 	base, err := readWhole(old, oldSize)
 	if err != nil {
 		return err
@@ -249,7 +252,7 @@ func (d *deltas) encodeWithDictionary(out io.Writer, old io.Reader, oldSize int6
 	return err
 }
 
-func (d *deltas) encodeCopies(out io.Writer, old stoppable, oldSize int64, content stoppable, size int64) error {
+func (d *deltaCache) encodeCopies(out io.Writer, old contextReaderAt, oldSize int64, content contextReaderAt, size int64) error {
 	copies, found, err := blocks.Between(old, oldSize, content, size)
 	if err != nil {
 		return err
@@ -262,7 +265,7 @@ func (d *deltas) encodeCopies(out io.Writer, old stoppable, oldSize int64, conte
 
 // finish wakes the waiting goroutines and frees space for the new delta. The cache
 // remembers that a delta would be too long, but no other error.
-func (d *deltas) finish(m *cachedDelta, err error) {
+func (d *deltaCache) finish(m *cachedDelta, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	close(m.done)
@@ -279,7 +282,7 @@ func (d *deltas) finish(m *cachedDelta, err error) {
 }
 
 // count adds or subtracts the size of a delta. mu is held.
-func (d *deltas) count(m *cachedDelta, sign int64) {
+func (d *deltaCache) count(m *cachedDelta, sign int64) {
 	d.memory += sign * cacheEntryCost
 	if m.data == nil {
 		return
@@ -293,7 +296,7 @@ func (d *deltas) count(m *cachedDelta, sign int64) {
 
 // forget removes a finished delta from the cache. Its current users can still read it.
 // mu is held.
-func (d *deltas) forget(m *cachedDelta) {
+func (d *deltaCache) forget(m *cachedDelta) {
 	select {
 	case <-m.done:
 	default:
@@ -307,14 +310,14 @@ func (d *deltas) forget(m *cachedDelta) {
 }
 
 // closeUnused closes a delta that is removed and has no users. mu is held.
-func (d *deltas) closeUnused(m *cachedDelta) {
+func (d *deltaCache) closeUnused(m *cachedDelta) {
 	if m.dropped && m.users == 0 && m.data != nil {
 		_ = m.data.Close()
 	}
 }
 
 // release ends the use of a delta, which may be nil.
-func (d *deltas) release(m *cachedDelta) {
+func (d *deltaCache) release(m *cachedDelta) {
 	if m == nil {
 		return
 	}
@@ -325,23 +328,23 @@ func (d *deltas) release(m *cachedDelta) {
 }
 
 // retain keeps finished deltas in the cache, as far as there is room, until endRetain.
-func (d *deltas) retain() {
+func (d *deltaCache) retain() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.retainers++
 }
 
-func (d *deltas) endRetain() {
+func (d *deltaCache) endRetain() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.retainers--
 }
 
-func (d *deltas) forgetAll() {
+func (d *deltaCache) forgetAll() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.retainers > 0 && !d.closed {
-		d.expire.Reset(cacheFor)
+		d.expire.Reset(cacheTTL)
 		return
 	}
 	for e := d.recent.Front(); e != nil; {
@@ -350,12 +353,12 @@ func (d *deltas) forgetAll() {
 		d.forget(m)
 	}
 	if len(d.cache) > 0 && !d.closed {
-		d.expire.Reset(cacheFor)
+		d.expire.Reset(cacheTTL)
 	}
 }
 
 // shutdown removes all deltas for good. No goroutine makes one any more.
-func (d *deltas) shutdown() {
+func (d *deltaCache) shutdown() {
 	d.mu.Lock()
 	d.closed = true
 	if d.expire != nil {
@@ -365,13 +368,13 @@ func (d *deltas) shutdown() {
 	d.forgetAll()
 }
 
-// stoppable is a reader that fails when ctx has ended.
-type stoppable struct {
+// contextReaderAt is a reader that fails when ctx has ended.
+type contextReaderAt struct {
 	ctx context.Context
 	r   Reader
 }
 
-func (s stoppable) ReadAt(b []byte, off int64) (int, error) {
+func (s contextReaderAt) ReadAt(b []byte, off int64) (int, error) {
 	if err := s.ctx.Err(); err != nil {
 		return 0, err
 	}

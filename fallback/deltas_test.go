@@ -21,15 +21,15 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// edited is an old version and a new one that differs in some bytes.
-type edited struct {
+// editedBlob is an old version and a new one that differs in some bytes.
+type editedBlob struct {
 	old, content []byte
 	bases        manifest.Bases
 	ref          manifest.BlobRef
 }
 
-func edit(size int, seed uint64) edited {
-	e := edited{old: content(1, size, seed)[0]}
+func edit(size int, seed uint64) editedBlob {
+	e := editedBlob{old: content(1, size, seed)[0]}
 	e.content = bytes.Clone(e.old)
 	copy(e.content[size/2:], "edited")
 	e.ref = manifest.BlobRef{Digest: manifest.DigestOf(e.content), Size: int64(size)}
@@ -37,8 +37,8 @@ func edit(size int, seed uint64) edited {
 	return e
 }
 
-// meet lets a node learn that its peers accept deltas.
-func meet(t *testing.T, a *testNode, ids ...string) {
+// learnCapabilities lets a node learn that its peers accept deltas.
+func learnCapabilities(t *testing.T, a *testNode, ids ...string) {
 	t.Helper()
 	if _, err := a.Spread(testContext(t), a.store.addAll(content(1, 10, 99)), nil, nodes(ids...), all(len(ids)+1)); err != nil {
 		t.Fatal(err)
@@ -51,10 +51,10 @@ var deltaSizes = map[string]int{"eager": 8 << 10, "small": 200 << 10, "large": 5
 // content.
 func TestSpreadSendsDifferences(t *testing.T) {
 	for name, size := range deltaSizes {
-		t.Run(name, timeless(func(t *testing.T) {
+		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, b, c := net.node("n-a"), net.node("n-b"), net.node("n-c")
-			meet(t, a, "n-b", "n-c")
+			learnCapabilities(t, a, "n-b", "n-c")
 			before := a.Stats().Sent
 			e := edit(size, 1)
 			for _, n := range []*testNode{a, b} {
@@ -111,7 +111,7 @@ func TestSpreadMixesDeltasAndContent(t *testing.T) {
 
 func TestFetchBringsWhatDiffers(t *testing.T) {
 	for name, size := range deltaSizes {
-		t.Run(name, timeless(func(t *testing.T) {
+		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, b, c := net.node("n-a"), net.node("n-b"), net.node("n-c")
 			e := edit(size, 2)
@@ -151,11 +151,11 @@ func TestFetchBringsWhatDiffers(t *testing.T) {
 // receipt is given, and the whole content is sent.
 func TestPromise_NoLoss_ADeltaAgainstAnotherBase(t *testing.T) {
 	for name, size := range deltaSizes {
-		t.Run(name, timeless(func(t *testing.T) {
+		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, b := net.node("n-a"), net.node("n-b")
-			meet(t, a, "n-b")
-			meet(t, b, "n-a")
+			learnCapabilities(t, a, "n-b")
+			learnCapabilities(t, b, "n-a")
 			e := edit(size, 3)
 			a.store.add(e.old)
 			a.store.add(e.content)
@@ -192,20 +192,20 @@ type oldPeer struct {
 	t *testing.T
 }
 
-type vintageStream struct {
+type legacyStream struct {
 	grpc.ServerStream
 	t *testing.T
 }
 
 func (v oldPeer) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
-	return v.server.Push(&grpc.GenericServerStream[pb.PushRequest, pb.PushResponse]{ServerStream: vintageStream{s, v.t}})
+	return v.server.Push(&grpc.GenericServerStream[pb.PushRequest, pb.PushResponse]{ServerStream: legacyStream{s, v.t}})
 }
 
 func (v oldPeer) Fetch(s grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
-	return v.server.Fetch(&grpc.GenericServerStream[pb.FetchRequest, pb.FetchResponse]{ServerStream: vintageStream{s, v.t}})
+	return v.server.Fetch(&grpc.GenericServerStream[pb.FetchRequest, pb.FetchResponse]{ServerStream: legacyStream{s, v.t}})
 }
 
-func (s vintageStream) RecvMsg(m any) error {
+func (s legacyStream) RecvMsg(m any) error {
 	err := s.ServerStream.RecvMsg(m)
 	switch m := m.(type) {
 	case *pb.PushRequest:
@@ -229,7 +229,7 @@ func (s vintageStream) RecvMsg(m any) error {
 	return err
 }
 
-func (s vintageStream) SendMsg(m any) error {
+func (s legacyStream) SendMsg(m any) error {
 	if r, ok := m.(*pb.PushResponse); ok {
 		r = proto.Clone(r).(*pb.PushResponse)
 		r.Deltas, r.Unpacks = false, false
@@ -243,14 +243,14 @@ func (s vintageStream) SendMsg(m any) error {
 
 func TestAPeerThatKnowsNoDeltas(t *testing.T) {
 	for name, size := range deltaSizes {
-		t.Run(name, timeless(func(t *testing.T) {
+		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a := net.node("n-a")
 			s := newMemStore("s-old")
 			old := NewPush("n-old", s, net, nil)
 			defer old.Close()
 			net.serve("n-old", oldPeer{&server{push: old}, t})
-			meet(t, a, "n-old")
+			learnCapabilities(t, a, "n-old")
 			e := edit(size, 4)
 			a.store.add(e.old)
 			s.add(e.old)
@@ -270,14 +270,14 @@ func TestAPeerThatKnowsNoDeltas(t *testing.T) {
 	}
 }
 
-// slowAt reads an old version slowly.
-type slowAt struct {
+// slowReaderAt reads an old version slowly.
+type slowReaderAt struct {
 	Reader
 	left *atomic.Int64
 	wait time.Duration
 }
 
-func (s slowAt) ReadAt(b []byte, off int64) (int, error) {
+func (s slowReaderAt) ReadAt(b []byte, off int64) (int, error) {
 	if s.left.Add(-1) >= 0 {
 		<-time.After(s.wait)
 	}
@@ -287,9 +287,9 @@ func (s slowAt) ReadAt(b []byte, off int64) (int, error) {
 // Making or applying a delta may take longer than a silent peer is waited for.
 func TestSlowDeltaIsNoStall(t *testing.T) {
 	for _, where := range []cluster.NodeID{"n-a", "n-b"} {
-		t.Run(string(where), timeless(func(t *testing.T) {
+		t.Run(string(where), inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
-			a, b := net.node("n-a", withLimits(short())), net.node("n-b", withLimits(short()))
+			a, b := net.node("n-a", withLimits(shortLimits())), net.node("n-b", withLimits(shortLimits()))
 			e := edit(5<<20, 7)
 			a.store.add(e.old)
 			a.store.add(e.content)
@@ -300,7 +300,7 @@ func TestSlowDeltaIsNoStall(t *testing.T) {
 					return r
 				}
 				slow.Store(4)
-				return slowAt{r, slow, short().stalledAfter / 3}
+				return slowReaderAt{r, slow, shortLimits().stallTimeout / 3}
 			}
 			refs := []manifest.BlobRef{e.ref}
 			if _, err := a.Spread(testContext(t), refs, e.bases, nodes("n-b"), all(2)); err != nil {
@@ -320,7 +320,7 @@ func TestSlowDeltaIsNoStall(t *testing.T) {
 
 func TestDeltasAreMadeOnceAndForgotten(t *testing.T) {
 	s := newMemStore("s-a")
-	d := newDeltas(s)
+	d := newDeltaCache(s)
 	d.dir = t.TempDir()
 	defer d.shutdown()
 	opened := new(atomic.Int64)
@@ -432,12 +432,12 @@ func TestSpool(t *testing.T) {
 // every node would read.
 func TestShareCarriesBlobsWithoutDelta(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, a, b, c := three(t)
+		_, a, b, c := threeShareNodes(t)
 		near, far := edit(5<<20, 20), edit(5<<20, 21)
 		far.content = content(1, 5<<20, 22)[0]
 		far.ref.Digest = manifest.DigestOf(far.content)
 		bases := manifest.Bases{near.ref.Digest: manifest.DigestOf(near.old), far.ref.Digest: manifest.DigestOf(far.old)}
-		for _, s := range []*sharer{a, b, c} {
+		for _, s := range []*shareNode{a, b, c} {
 			s.store.add(near.old)
 			s.store.add(far.old)
 		}

@@ -12,7 +12,7 @@ import (
 // long, it leaves no entry that makes others try again for ever.
 func TestCancelledDeltaLeavesNoEntry(t *testing.T) {
 	store := newMemStore("s-a")
-	d := newDeltas(store)
+	d := newDeltaCache(store)
 	defer d.shutdown()
 	both := content(2, 8<<10, 7) // nothing in common
 	old, ref := store.add(both[0]), store.add(both[1])
@@ -31,14 +31,14 @@ func TestCancelledDeltaLeavesNoEntry(t *testing.T) {
 	}
 }
 
-// countedReads counts the reads of a blob, and cancels the maker at the first one.
-type countedReads struct {
+// readCounter counts the reads of a blob, and cancels the maker at the first one.
+type readCounter struct {
 	Reader
 	n      *int
 	cancel context.CancelFunc
 }
 
-func (c countedReads) ReadAt(b []byte, off int64) (int, error) {
+func (c readCounter) ReadAt(b []byte, off int64) (int, error) {
 	*c.n++
 	c.cancel()
 	return c.Reader.ReadAt(b, off)
@@ -48,7 +48,7 @@ func (c countedReads) ReadAt(b []byte, off int64) (int, error) {
 // old version.
 func TestCloseStopsReadingTheBase(t *testing.T) {
 	store := newMemStore("s-a")
-	d := newDeltas(store)
+	d := newDeltaCache(store)
 	defer d.shutdown()
 	e := edit(20<<20, 8)
 	old := store.add(e.old)
@@ -57,7 +57,7 @@ func TestCloseStopsReadingTheBase(t *testing.T) {
 	reads := 0
 	store.onOpen = func(d manifest.Digest, r Reader) Reader {
 		if d == old.Digest {
-			r = countedReads{r, &reads, cancel}
+			r = readCounter{r, &reads, cancel}
 		}
 		return r
 	}
@@ -70,7 +70,7 @@ func TestCloseStopsReadingTheBase(t *testing.T) {
 // everything before them takes long.
 func TestDeltasStayWhileTheirSpreadRuns(t *testing.T) {
 	store := newMemStore("s-a")
-	d := newDeltas(store)
+	d := newDeltaCache(store)
 	defer d.shutdown()
 	e := edit(5<<20, 9)
 	old := store.add(e.old)
@@ -93,13 +93,13 @@ func TestDeltasStayWhileTheirSpreadRuns(t *testing.T) {
 // than a silent peer is waited for.
 func TestDigestingTheFirstPartIsNoStall(t *testing.T) {
 	for _, way := range []string{"fetch", "push"} {
-		t.Run(way, timeless(func(t *testing.T) {
+		t.Run(way, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
-			a, b := net.node("n-a", withLimits(short())), net.node("n-b", withLimits(short()))
+			a, b := net.node("n-a", withLimits(shortLimits())), net.node("n-b", withLimits(shortLimits()))
 			c := content(1, 20<<20, 10)[0]
 			ref := a.store.add(c)
 			b.store.partial[ref.Digest] = c[:2<<20]
-			b.store.onRest = func(manifest.BlobRef) { <-time.After(2 * short().stalledAfter) }
+			b.store.onRest = func(manifest.BlobRef) { <-time.After(2 * shortLimits().stallTimeout) }
 			var err error
 			if way == "fetch" {
 				err = b.Fetch(testContext(t), []manifest.BlobRef{ref}, nil, nodes("n-a"), nil)

@@ -43,5 +43,5 @@
 // receivewait.go for batches that wait for a share or a fetch. fetch.go and
 // fetchpeer.go fetch, and server.go answers them. cut.go cuts blobs into pieces,
 // packing.go compresses them, and assemble.go puts them together again. deltas.go and
-// takedelta.go send and apply differences between versions.
+// receivedelta.go send and apply differences between versions.
 package fallback

@@ -60,10 +60,10 @@ type fetch struct {
 
 	mu          sync.Mutex
 	changed     *sync.Cond // signals changes of the fields below
-	queue       []*item
+	queue       []*fetchItem
 	exhausted   map[cluster.NodeID]bool // peers that were asked for the whole queue
-	incoming    []*item                 // already arriving through another stream
-	unfinished  map[*item]bool          // not yet reported to done
+	incoming    []*fetchItem            // already arriving through another stream
+	unfinished  map[*fetchItem]bool     // not yet reported to done
 	working     []cluster.NodeID
 	failed      []cluster.NodeID // not asked again by this call
 	failedQuiet []cluster.NodeID // of the failed ones, those that were only silent for a while
@@ -75,8 +75,8 @@ type fetch struct {
 	received    bool  // some blob has to be flushed
 }
 
-// item is one blob that a fetch wants.
-type item struct {
+// fetchItem is one blob that a fetch wants.
+type fetchItem struct {
 	ref       manifest.BlobRef
 	base      manifest.Digest  // zero: not known
 	wholeOnly bool             // a delta or a rest was of no use
@@ -87,7 +87,7 @@ type item struct {
 
 func newFetch(p *Push, ctx context.Context, done func(manifest.Digest, error), peers []cluster.NodeID) *fetch {
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
-	f := &fetch{push: p, ctx: ctx, done: done, peers: peers, unfinished: map[*item]bool{}, exhausted: map[cluster.NodeID]bool{}}
+	f := &fetch{push: p, ctx: ctx, done: done, peers: peers, unfinished: map[*fetchItem]bool{}, exhausted: map[cluster.NodeID]bool{}}
 	f.changed = sync.NewCond(&f.mu)
 	return f
 }
@@ -95,7 +95,7 @@ func newFetch(p *Push, ctx context.Context, done func(manifest.Digest, error), p
 // begin sorts the blobs into those that are here, those that are arriving and those to
 // request.
 func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
-	var here []*item
+	var here []*fetchItem
 	seen := make(map[manifest.Digest]bool, len(blobs))
 	f.mu.Lock()
 	for _, ref := range blobs {
@@ -103,7 +103,7 @@ func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
 			continue
 		}
 		seen[ref.Digest] = true
-		it := &item{ref: ref, base: bases[ref.Digest], err: ErrNoSource}
+		it := &fetchItem{ref: ref, base: bases[ref.Digest], err: ErrNoSource}
 		f.unfinished[it] = true
 		switch {
 		case f.push.store.Has(ref.Digest):
@@ -121,7 +121,7 @@ func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
 	for _, it := range here {
 		f.finish(it, nil)
 	}
-	f.dropHopeless()
+	f.dropUnavailable()
 }
 
 // awaitIncoming waits for blobs that are already arriving while their streams make
@@ -129,7 +129,7 @@ func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
 func (f *fetch) awaitIncoming() {
 	for it := f.nextIncoming(); it != nil; it = f.nextIncoming() {
 		if v := f.push.incoming.find(it.ref.Digest); v != nil {
-			v.wait(f.ctx, f.push.limits.switchAfter)
+			v.wait(f.ctx, f.push.limits.switchTimeout)
 		}
 		if f.push.store.Has(it.ref.Digest) {
 			f.finish(it, nil)
@@ -140,7 +140,7 @@ func (f *fetch) awaitIncoming() {
 }
 
 // nextIncoming returns a blob that is arriving, or nil when the fetch is finished.
-func (f *fetch) nextIncoming() *item {
+func (f *fetch) nextIncoming() *fetchItem {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for f.ctx.Err() == nil && len(f.unfinished) > 0 {
@@ -155,7 +155,7 @@ func (f *fetch) nextIncoming() *item {
 }
 
 // leaveToOtherStream leaves a blob to another stream that is bringing it.
-func (f *fetch) leaveToOtherStream(it *item) {
+func (f *fetch) leaveToOtherStream(it *fetchItem) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	it.waited = true
@@ -164,7 +164,7 @@ func (f *fetch) leaveToOtherStream(it *item) {
 }
 
 // finish reports one blob. err is nil if it is here.
-func (f *fetch) finish(it *item, err error) {
+func (f *fetch) finish(it *fetchItem, err error) {
 	f.mu.Lock()
 	if !f.unfinished[it] {
 		f.mu.Unlock()
@@ -189,7 +189,7 @@ func (f *fetch) finish(it *item, err error) {
 
 // requeue puts a blob back into the queue. If peer is not "", that peer is not asked
 // for this blob again. It is given up if no peer is left.
-func (f *fetch) requeue(it *item, peer cluster.NodeID, why error) {
+func (f *fetch) requeue(it *fetchItem, peer cluster.NodeID, why error) {
 	f.mu.Lock()
 	if peer != "" {
 		it.tried = append(it.tried, peer)
@@ -233,18 +233,18 @@ func (f *fetch) fail(peer cluster.NodeID, err error) {
 	f.mu.Unlock()
 	f.push.stats.failed.Add(1)
 	f.push.logger.Debug("a fetch from a peer failed", "peer", string(peer), "error", err)
-	f.dropHopeless()
+	f.dropUnavailable()
 }
 
-// dropHopeless gives up the blobs that no peer is left to ask for.
-func (f *fetch) dropHopeless() {
+// dropUnavailable gives up the blobs that no peer is left to ask for.
+func (f *fetch) dropUnavailable() {
 	f.mu.Lock()
 	hopeless := slices.DeleteFunc(slices.Clone(f.queue), f.hasSource)
 	if len(hopeless) > 0 && len(f.failedQuiet) > 0 {
 		f.retryQuiet()
 		hopeless = nil
 	}
-	f.queue = slices.DeleteFunc(f.queue, func(it *item) bool { return !f.hasSource(it) })
+	f.queue = slices.DeleteFunc(f.queue, func(it *fetchItem) bool { return !f.hasSource(it) })
 	f.mu.Unlock()
 	for _, it := range hopeless {
 		f.finish(it, it.err)
@@ -252,7 +252,7 @@ func (f *fetch) dropHopeless() {
 }
 
 // hasSource reports whether a peer is left to ask.
-func (f *fetch) hasSource(it *item) bool {
+func (f *fetch) hasSource(it *fetchItem) bool {
 	return slices.ContainsFunc(f.peers, func(p cluster.NodeID) bool {
 		return !slices.Contains(it.tried, p) && !slices.Contains(f.failed, p)
 	})
@@ -290,7 +290,7 @@ func (f *fetch) awaitTurn(peer cluster.NodeID) bool {
 // nextItems returns the next blobs to request from a peer. If none are queued, it waits
 // for some or, without wait, returns nil. After waiting, nil means that the fetch is
 // finished.
-func (f *fetch) nextItems(peer cluster.NodeID, wait bool) []*item {
+func (f *fetch) nextItems(peer cluster.NodeID, wait bool) []*fetchItem {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for f.ctx.Err() == nil && len(f.unfinished) > 0 {
@@ -304,13 +304,13 @@ func (f *fetch) nextItems(peer cluster.NodeID, wait bool) []*item {
 
 // pick takes a fair share of the queue, without the blobs that the peer was already
 // asked for. It touches only the front of the queue, which can have a million blobs.
-func (f *fetch) pick(peer cluster.NodeID) (taken []*item) {
+func (f *fetch) pick(peer cluster.NodeID) (taken []*fetchItem) {
 	if f.exhausted[peer] {
 		return nil
 	}
 	share := min(fetchChunk, len(f.queue)/(2*max(1, len(f.working)))+1)
 	var size int64
-	var passed []*item
+	var passed []*fetchItem
 	for _, it := range f.queue {
 		if len(taken) == share || len(taken) > 0 && size+it.ref.Size > fetchBytes {
 			break
@@ -331,7 +331,7 @@ func (f *fetch) pick(peer cluster.NodeID) (taken []*item) {
 // giveUp reports the unfinished blobs when the caller's context has ended.
 func (f *fetch) giveUp(why error) {
 	f.mu.Lock()
-	var rest []*item
+	var rest []*fetchItem
 	for it := range f.unfinished {
 		rest = append(rest, it)
 	}

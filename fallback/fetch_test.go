@@ -115,20 +115,20 @@ func TestFetchOneBlobAsksOneNode(t *testing.T) {
 func TestFetchFailsOver(t *testing.T) {
 	bad := nodes("n-down", "n-empty", "n-mute", "n-evil", "n-forger", "n-damaged")
 	for _, from := range append([][]cluster.NodeID{bad}, slicesOfOne(bad)...) {
-		t.Run(fmt.Sprint(from), timeless(func(t *testing.T) {
+		t.Run(fmt.Sprint(from), inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			l := defaultLimits()
-			l.switchAfter = 100 * time.Millisecond
+			l.switchTimeout = 100 * time.Millisecond
 			a := net.node("n-a", withLimits(l))
 			good := net.node("n-good")
 			data := content(100, 2000, 33)
 			refs := good.store.addAll(data)
 			net.node("n-empty")
-			net.serve("n-mute", mute{})
-			net.serve("n-evil", scripted{fetch: func(*pb.FetchRequest) []*pb.FetchResponse {
+			net.serve("n-mute", silentPeer{})
+			net.serve("n-evil", scriptedPeer{fetch: func(*pb.FetchRequest) []*pb.FetchResponse {
 				return []*pb.FetchResponse{{Pieces: []*pb.Piece{pieceOf([]byte("unasked"), 0, 7)}}}
 			}})
-			net.serve("n-forger", scripted{fetch: func(r *pb.FetchRequest) (out []*pb.FetchResponse) {
+			net.serve("n-forger", scriptedPeer{fetch: func(r *pb.FetchRequest) (out []*pb.FetchResponse) {
 				for _, w := range r.GetWant() {
 					out = append(out, &pb.FetchResponse{Pieces: []*pb.Piece{{Digest: w.GetDigest(), Size: w.GetSize(), Data: make([]byte, w.GetSize())}}})
 				}
@@ -155,20 +155,20 @@ func TestFetchComesBackToASlowPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t)
 		l := defaultLimits()
-		l.switchAfter = 20 * time.Millisecond
+		l.switchTimeout = 20 * time.Millisecond
 		a, slow := net.node("n-a", withLimits(l)), net.node("n-slow")
 		net.node("n-empty")
-		net.serve("n-mute", mute{})
+		net.serve("n-mute", silentPeer{})
 		refs := slow.store.addAll(content(1, 100, 45))
 		asked := make(chan struct{}, 10)
 		slow.store.onOpen = func(_ manifest.Digest, r Reader) Reader {
 			asked <- struct{}{}
 			if len(asked) == 1 {
-				<-time.After(10 * l.switchAfter)
+				<-time.After(10 * l.switchTimeout)
 			}
 			return r
 		}
-		l.stalledAfter = time.Second // for the silent node, at its second chance
+		l.stallTimeout = time.Second // for the silent node, at its second chance
 		a.limits = l
 		if err := a.Fetch(testContext(t), refs, nil, nodes("n-slow", "n-empty", "n-mute"), nil); err != nil {
 			t.Fatal(err)
@@ -186,7 +186,7 @@ func slicesOfOne(ids []cluster.NodeID) (out [][]cluster.NodeID) {
 	return out
 }
 
-type failingReader struct{ failing }
+type failingReader struct{ erroringReader }
 
 func (failingReader) Close() error { return nil }
 
@@ -207,10 +207,10 @@ func TestFetchHostileAnswers(t *testing.T) {
 		"missing within its blob": {{Pieces: []*pb.Piece{pieceOf(want, 0, 500)}}, {Missing: [][]byte{digest[:]}}},
 		"interleaved":             {{Pieces: []*pb.Piece{pieceOf(want, 0, 500), pieceOf(other, 0, 500)}}},
 	} {
-		t.Run(name, timeless(func(t *testing.T) {
+		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
-			a := net.node("n-a", withLimits(short()))
-			net.serve("n-evil", scripted{fetch: func(*pb.FetchRequest) []*pb.FetchResponse { return script }})
+			a := net.node("n-a", withLimits(shortLimits()))
+			net.serve("n-evil", scriptedPeer{fetch: func(*pb.FetchRequest) []*pb.FetchResponse { return script }})
 			o := collect(t)
 			err := a.Fetch(testContext(t), []manifest.BlobRef{{Digest: digest, Size: 1000}}, nil, nodes("n-evil"), o.done)
 			wantError[*IncompleteError](t, err)
@@ -333,9 +333,9 @@ func TestFetchDoesNotWaitForAQuietPush(t *testing.T) {
 		for _, fails := range []bool{false, true} {
 			net := newNet(t)
 			l := defaultLimits()
-			l.switchAfter = 50 * time.Millisecond
+			l.switchTimeout = 50 * time.Millisecond
 			if fails {
-				l.switchAfter = time.Hour
+				l.switchTimeout = time.Hour
 			}
 			a, b := net.node("n-a", withLimits(l)), net.node("n-b")
 			data := []byte(strings.Repeat("q", 1000))

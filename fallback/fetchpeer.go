@@ -34,7 +34,7 @@ type peerFetch struct {
 
 // requestedBlob is a blob that the peer was asked for.
 type requestedBlob struct {
-	*item
+	*fetchItem
 	partial  int64 // bytes that were here before
 	incoming *incomingBlob
 }
@@ -51,21 +51,21 @@ func (f *fetch) work(peer cluster.NodeID) {
 	}
 }
 
-// patience returns how long a peer may be silent. It is short, unless this is the last
+// silenceTimeout returns how long a peer may be silent. It is short, unless this is the last
 // peer to ask or its second chance.
-func (f *fetch) patience(peer cluster.NodeID) time.Duration {
+func (f *fetch) silenceTimeout(peer cluster.NodeID) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if slices.Contains(f.retried, peer) || len(f.failed)+1 == len(f.peers) {
-		return f.push.limits.stalledAfter
+		return f.push.limits.stallTimeout
 	}
-	return f.push.limits.switchAfter
+	return f.push.limits.switchTimeout
 }
 
 func (f *fetch) ask(peer cluster.NodeID) (err error) {
 	ctx, cancel := context.WithCancelCause(f.ctx)
 	defer cancel(nil)
-	stall := f.patience(peer)
+	stall := f.silenceTimeout(peer)
 	a := &peerFetch{fetch: f, peer: peer, asked: map[manifest.Digest]*requestedBlob{}}
 	a.activity.touch()
 	a.dog = startWatchdog(stall, func() { cancel(&StalledError{Peer: peer, After: stall}) })
@@ -77,7 +77,7 @@ func (f *fetch) ask(peer cluster.NodeID) (err error) {
 		for d, q := range a.asked {
 			f.push.incoming.end(d, q.incoming)
 			if f.ctx.Err() == nil { // otherwise Fetch reports the reason for all blobs
-				f.requeue(q.item, peer, err)
+				f.requeue(q.fetchItem, peer, err)
 			}
 		}
 	}()
@@ -121,7 +121,7 @@ func (a *peerFetch) run() error {
 // request asks for blobs, which then belong to this stream until they come or it ends.
 // Blobs that came since the fetch began, or that a peer is pushing here, are not
 // requested.
-func (a *peerFetch) request(items []*item) error {
+func (a *peerFetch) request(items []*fetchItem) error {
 	p := a.fetch.push
 	m := &pb.FetchRequest{Hears: true, Unpacks: true}
 	for _, it := range items {
@@ -129,7 +129,7 @@ func (a *peerFetch) request(items []*item) error {
 			a.fetch.finish(it, nil)
 			continue
 		}
-		q := &requestedBlob{item: it, incoming: p.incoming.begin(it.ref.Digest, &a.activity, true)}
+		q := &requestedBlob{fetchItem: it, incoming: p.incoming.begin(it.ref.Digest, &a.activity, true)}
 		if q.incoming == nil && !it.waited {
 			a.fetch.leaveToOtherStream(it)
 			continue
@@ -164,7 +164,7 @@ func (a *peerFetch) sendError(err error) error {
 func (a *peerFetch) message() error {
 	m, err := a.stream.Recv()
 	if errors.Is(err, io.EOF) {
-		return a.violated("the stream ended before everything had come")
+		return a.protocolError("the stream ended before everything had come")
 	}
 	if err != nil {
 		return err
@@ -172,13 +172,13 @@ func (a *peerFetch) message() error {
 	a.progressed()
 	if len(m.GetPieces()) == 0 && len(m.GetMissing()) == 0 {
 		if a.keepalives++; a.keepalives > maxKeepalives {
-			return a.violated("nothing but signs of life")
+			return a.protocolError("nothing but signs of life")
 		}
 		return nil
 	}
 	a.keepalives = 0
 	if a.inBlob && len(m.GetMissing()) > 0 {
-		return a.violated("another answer within a blob")
+		return a.protocolError("another answer within a blob")
 	}
 	for _, raw := range m.GetMissing() {
 		q, err := a.find(raw)
@@ -186,7 +186,7 @@ func (a *peerFetch) message() error {
 			return err
 		}
 		a.remove(q)
-		a.fetch.requeue(q.item, a.peer, &MissingError{Peer: a.peer, Digest: q.ref.Digest})
+		a.fetch.requeue(q.fetchItem, a.peer, &MissingError{Peer: a.peer, Digest: q.ref.Digest})
 	}
 	if err := a.unpacker.unpack(m.GetPieces(), m.GetPacked()); err != nil {
 		return err
@@ -205,7 +205,7 @@ func (a *peerFetch) blob() error {
 	}
 	a.inBlob = true
 	p := a.fetch.push
-	t := taker{push: p, ref: q.ref, partial: q.partial, next: a.piece, keepAlive: a.keepAlive, count: &p.stats.fetched}
+	t := blobReceiver{push: p, ref: q.ref, partial: q.partial, next: a.piece, keepAlive: a.keepAlive, count: &p.stats.fetched}
 	blobErr, err := t.take(first)
 	a.inBlob = false
 	if err != nil {
@@ -215,15 +215,15 @@ func (a *peerFetch) blob() error {
 	a.remove(q)
 	switch {
 	case blobErr == nil:
-		a.fetch.finish(q.item, nil)
+		a.fetch.finish(q.fetchItem, nil)
 	case !q.wholeOnly && errors.As(blobErr, new(*wholeNeededError)):
 		p.countWasted(a.peer, q.ref.Digest, blobErr)
 		q.wholeOnly = true
-		a.fetch.requeue(q.item, "", nil)
+		a.fetch.requeue(q.fetchItem, "", nil)
 	case errors.Is(blobErr, blob.ErrNoRoom):
-		a.fetch.finish(q.item, blobErr) // the copies of other nodes are no smaller
+		a.fetch.finish(q.fetchItem, blobErr) // the copies of other nodes are no smaller
 	default:
-		a.fetch.requeue(q.item, a.peer, blobErr)
+		a.fetch.requeue(q.fetchItem, a.peer, blobErr)
 	}
 	return nil
 }
@@ -244,11 +244,11 @@ func (a *peerFetch) piece() (*pb.Piece, error) {
 func (a *peerFetch) find(digest []byte) (*requestedBlob, error) {
 	d, err := manifest.DigestFromBytes(digest)
 	if err != nil {
-		return nil, a.violated(err.Error())
+		return nil, a.protocolError(err.Error())
 	}
 	q := a.asked[d]
 	if q == nil {
-		return nil, a.violated("blob " + d.Short() + " was not asked for")
+		return nil, a.protocolError("blob " + d.Short() + " was not asked for")
 	}
 	return q, nil
 }
@@ -273,4 +273,4 @@ func (a *peerFetch) keepAlive() {
 	_ = a.stream.Send(&pb.FetchRequest{}) // the next Recv returns the error
 }
 
-func (a *peerFetch) violated(what string) error { return &ProtocolError{Peer: a.peer, What: what} }
+func (a *peerFetch) protocolError(what string) error { return &ProtocolError{Peer: a.peer, What: what} }

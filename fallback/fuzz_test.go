@@ -87,7 +87,7 @@ func record(t testing.TB, messages ...proto.Message) (b []byte) {
 func fuzzPush(t *testing.T, peers Peers) (*Push, *memStore) {
 	s := newMemStore("s-a")
 	p := NewPush("n-a", s, peers, nil)
-	p.limits = limits{stalledAfter: time.Second, switchAfter: time.Second, closeIdleAfter: time.Second, maxFlush: time.Second}
+	p.limits = limits{stallTimeout: time.Second, switchTimeout: time.Second, idleTimeout: time.Second, maxFlush: time.Second}
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil {
 			t.Error(err)
@@ -118,7 +118,7 @@ func FuzzReceive(f *testing.F) {
 	eager := &pb.Offer{Batch: 1, Blobs: offer.GetBlobs(), Eager: true}
 	px, py := &pb.Piece{Digest: dx[:], Size: 1, Data: x}, &pb.Piece{Digest: dy[:], Size: 2, Data: y}
 	e := edit(2000, 1)
-	packed := deltaOf(e, formDictionary, against(f, e.old, e.content))
+	packed := deltaOf(e, formDictionary, dictionaryDelta(f, e.old, e.content))
 	deltas := &pb.Offer{Batch: 1, Blobs: []*pb.BlobInfo{infoOf(blobInfo{BlobRef: e.ref, base: e.bases[e.ref.Digest]})}}
 	f.Add(record(f, &pb.PushRequest{Offer: deltas}, &pb.PushRequest{Pieces: []*pb.Piece{packed}, End: 1}))
 	f.Add(record(f, &pb.PushRequest{Offer: deltas}, &pb.PushRequest{Pieces: []*pb.Piece{deltaOf(e, formCopies, []byte("rubbish"))}, End: 1}, &pb.PushRequest{Pieces: []*pb.Piece{packed}, End: 1}))
@@ -225,7 +225,7 @@ func FuzzFetch(f *testing.F) {
 	dx, dy := manifest.DigestOf(x), manifest.DigestOf(y)
 	px, py := &pb.Piece{Digest: dx[:], Size: 1, Data: x}, &pb.Piece{Digest: dy[:], Size: 2, Data: y}
 	e := edit(2000, 1)
-	packed := deltaOf(e, formDictionary, against(f, e.old, e.content))
+	packed := deltaOf(e, formDictionary, dictionaryDelta(f, e.old, e.content))
 	for _, messages := range [][]proto.Message{
 		{&pb.FetchResponse{}, &pb.FetchResponse{Pieces: []*pb.Piece{px, packed, py}}},
 		{&pb.FetchResponse{Pieces: []*pb.Piece{px, py, deltaOf(e, formCopies, []byte("rubbish"))}}, &pb.FetchResponse{Pieces: []*pb.Piece{packed}}},

@@ -282,15 +282,17 @@ type testNode struct {
 	messages *atomic.Int64 // received by its service
 }
 
-// timeless runs a subtest in virtual time, so that a busy machine does not look like a
+// inVirtualTime runs a subtest in virtual time, so that a busy machine does not look like a
 // peer that hangs.
-func timeless(test func(*testing.T)) func(*testing.T) {
+func inVirtualTime(test func(*testing.T)) func(*testing.T) {
 	return func(t *testing.T) { synctest.Test(t, test) }
 }
 
-// short returns limits for tests in which a peer stalls.
-func short() limits {
-	return limits{stalledAfter: 600 * time.Millisecond, switchAfter: 100 * time.Millisecond, closeIdleAfter: time.Minute, maxFlush: 300 * time.Millisecond}
+// shortLimits returns limits for tests in which a peer stalls.
+func shortLimits() limits {
+	return limits{
+		stallTimeout: 600 * time.Millisecond, switchTimeout: 100 * time.Millisecond, idleTimeout: time.Minute, maxFlush: 300 * time.Millisecond,
+	}
 }
 
 func (n *testNet) node(id cluster.NodeID, change ...func(*Push)) *testNode {

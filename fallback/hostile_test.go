@@ -9,14 +9,14 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// scripted is a peer that answers the first message with a script.
-type scripted struct {
+// scriptedPeer is a peer that answers the first message with a script.
+type scriptedPeer struct {
 	pb.UnimplementedContentServer
 	push  []*pb.PushResponse
 	fetch func(*pb.FetchRequest) []*pb.FetchResponse
 }
 
-func (s scripted) Push(stream grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
+func (s scriptedPeer) Push(stream grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
 	if _, err := stream.Recv(); err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (s scripted) Push(stream grpc.BidiStreamingServer[pb.PushRequest, pb.PushRe
 	return nil
 }
 
-func (s scripted) Fetch(stream grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
+func (s scriptedPeer) Fetch(stream grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
 	r, err := stream.Recv()
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func TestHostileAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			net := newNet(t)
-			net.serve("n-evil", scripted{push: script})
+			net.serve("n-evil", scriptedPeer{push: script})
 			a := net.node("n-a")
 			_, err := a.Spread(testContext(t), a.store.addAll(content(2, 100_000, 23)), nil, nodes("n-evil"), all(2))
 			e := wantError[*ShortError](t, err)

@@ -15,13 +15,13 @@ import (
 )
 
 // deltaOf returns a message with any bytes as a delta.
-func deltaOf(e edited, form uint32, data []byte) *pb.Piece {
+func deltaOf(e editedBlob, form uint32, data []byte) *pb.Piece {
 	base := e.bases[e.ref.Digest]
 	return &pb.Piece{Digest: e.ref.Digest[:], Size: e.ref.Size, Form: form, Base: base[:], Length: int64(len(data)), Data: data}
 }
 
-// against returns the correct delta for small content.
-func against(t testing.TB, old, content []byte) []byte {
+// dictionaryDelta returns the correct delta for small content.
+func dictionaryDelta(t testing.TB, old, content []byte) []byte {
 	t.Helper()
 	b, err := delta.NewCodec().Against(old, content)
 	if err != nil {
@@ -33,7 +33,7 @@ func against(t testing.TB, old, content []byte) []byte {
 // Deltas that no node would send end the stream.
 func TestHostileDeltas(t *testing.T) {
 	e := edit(2000, 1)
-	data := against(t, e.old, e.content)
+	data := dictionaryDelta(t, e.old, e.content)
 	for name, pieces := range map[string][]*pb.Piece{
 		"a form that is none":       {deltaOf(e, 3, data)},
 		"a delta of no length":      {deltaOf(e, formDictionary, nil)},
@@ -69,7 +69,7 @@ func TestHostileDeltas(t *testing.T) {
 // nothing is stored and no receipt is given. The whole blob is requested, once.
 func TestWrongDeltas(t *testing.T) {
 	e := edit(2000, 2)
-	bomb := against(t, e.old, bytes.Repeat(e.old, 500))
+	bomb := dictionaryDelta(t, e.old, bytes.Repeat(e.old, 500))
 	copies := func(old, content []byte) []byte {
 		found, _, err := blocks.Between(bytes.NewReader(old), int64(len(old)), bytes.NewReader(content), int64(len(content)))
 		var out bytes.Buffer
@@ -83,15 +83,16 @@ func TestWrongDeltas(t *testing.T) {
 	}
 	foreign := manifest.DigestOf([]byte("foreign"))
 	for name, p := range map[string]*pb.Piece{
-		"rubbish":                 deltaOf(e, formDictionary, []byte("rubbish")),
-		"rubbish of copies":       deltaOf(e, formCopies, []byte("rubbish")),
-		"other content":           deltaOf(e, formDictionary, against(t, e.old, e.old)),
-		"less":                    deltaOf(e, formDictionary, against(t, e.old, e.content[:1999])),
-		"a bomb":                  deltaOf(e, formDictionary, bomb),
-		"a bomb of copies":        deltaOf(e, formCopies, copies(e.old, bytes.Repeat(e.old, 500))),
-		"copies of what is not":   deltaOf(e, formCopies, copies(bytes.Repeat(e.old, 9), bytes.Repeat(e.old, 9)[7000:9000])),
-		"a base that is not here": changed(deltaOf(e, formDictionary, against(t, e.old, e.content)), func(p *pb.Piece) { p.Base = foreign[:] }),
-		"cut off":                 deltaOf(e, formCopies, copies(e.old, e.content)[:8]),
+		"rubbish":               deltaOf(e, formDictionary, []byte("rubbish")),
+		"rubbish of copies":     deltaOf(e, formCopies, []byte("rubbish")),
+		"other content":         deltaOf(e, formDictionary, dictionaryDelta(t, e.old, e.old)),
+		"less":                  deltaOf(e, formDictionary, dictionaryDelta(t, e.old, e.content[:1999])),
+		"a bomb":                deltaOf(e, formDictionary, bomb),
+		"a bomb of copies":      deltaOf(e, formCopies, copies(e.old, bytes.Repeat(e.old, 500))),
+		"copies of what is not": deltaOf(e, formCopies, copies(bytes.Repeat(e.old, 9), bytes.Repeat(e.old, 9)[7000:9000])),
+		"a base that is not here": changed(deltaOf(e, formDictionary, dictionaryDelta(t, e.old, e.content)),
+			func(p *pb.Piece) { p.Base = foreign[:] }),
+		"cut off": deltaOf(e, formCopies, copies(e.old, e.content)[:8]),
 	} {
 		t.Run(name, func(t *testing.T) {
 			net := newNet(t)
@@ -173,7 +174,7 @@ func TestHostileBaseClaims(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			net := newNet(t)
-			net.serve("n-evil", scripted{push: tc.script})
+			net.serve("n-evil", scriptedPeer{push: tc.script})
 			a := net.node("n-a")
 			a.store.add(e.old)
 			a.store.add(e.content)
@@ -188,28 +189,28 @@ func TestHostileBaseClaims(t *testing.T) {
 func TestFetchHostileDeltas(t *testing.T) {
 	small, large := edit(2000, 5), edit(3<<20, 6)
 	for name, tc := range map[string]struct {
-		e     edited
+		e     editedBlob
 		named bool // it is offered as a base
-		with  func(e edited) []*pb.FetchResponse
+		with  func(e editedBlob) []*pb.FetchResponse
 	}{
-		"rubbish": {small, true, func(e edited) []*pb.FetchResponse {
+		"rubbish": {small, true, func(e editedBlob) []*pb.FetchResponse {
 			p := deltaOf(e, formDictionary, []byte("rubbish"))
 			return []*pb.FetchResponse{{Pieces: []*pb.Piece{p}}, {Pieces: []*pb.Piece{p}}, {Pieces: []*pb.Piece{p}}}
 		}},
-		"large rubbish": {large, true, func(e edited) []*pb.FetchResponse {
+		"large rubbish": {large, true, func(e editedBlob) []*pb.FetchResponse {
 			p := deltaOf(e, formCopies, []byte("rubbish"))
 			return []*pb.FetchResponse{{Pieces: []*pb.Piece{p}}, {Pieces: []*pb.Piece{p}}, {Pieces: []*pb.Piece{p}}}
 		}},
-		"a rest of what has not begun": {large, false, func(e edited) []*pb.FetchResponse {
+		"a rest of what has not begun": {large, false, func(e editedBlob) []*pb.FetchResponse {
 			return []*pb.FetchResponse{{Pieces: []*pb.Piece{pieceOf(e.content, 2<<20, 2<<20+10)}}}
 		}},
-		"at work, and then gone": {small, false, func(edited) []*pb.FetchResponse { return emptyMessages(1) }},
-		"at work without end":    {small, true, func(edited) []*pb.FetchResponse { return emptyMessages(maxKeepalives + 1) }},
+		"at work, and then gone": {small, false, func(editedBlob) []*pb.FetchResponse { return emptyMessages(1) }},
+		"at work without end":    {small, true, func(editedBlob) []*pb.FetchResponse { return emptyMessages(maxKeepalives + 1) }},
 	} {
-		t.Run(name, timeless(func(t *testing.T) {
+		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, good := net.node("n-a"), net.node("n-good")
-			net.serve("n-evil", scripted{fetch: func(*pb.FetchRequest) []*pb.FetchResponse { return tc.with(tc.e) }})
+			net.serve("n-evil", scriptedPeer{fetch: func(*pb.FetchRequest) []*pb.FetchResponse { return tc.with(tc.e) }})
 			a.store.add(tc.e.old)
 			good.store.add(tc.e.content)
 			bases := tc.e.bases

@@ -16,19 +16,19 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// class says what a lane sends. Each class has its own stream, so no batch waits behind
+// laneClass says what a lane sends. Each class has its own stream, so no batch waits behind
 // a larger one.
-type class uint8
+type laneClass uint8
 
 const (
-	eager class = iota // whole batches in one message
-	small              // batches of small blobs
-	large              // large blobs
+	eager laneClass = iota // whole batches in one message
+	small                  // batches of small blobs
+	large                  // large blobs
 )
 
 type laneKey struct {
 	peer  cluster.NodeID
-	class class
+	class laneClass
 }
 
 // lane sends batches to one peer. Its goroutine runs until the Push is closed. Its
@@ -43,29 +43,29 @@ type lane struct {
 // batch is one offer and its answer.
 type batch struct {
 	refs   []manifest.BlobRef
-	bases  manifest.Bases  // for the blobs that can be sent as deltas
-	parcel string          // name on the share; "": not on the share
-	ctx    context.Context // when it ends, the rest is not sent
-	result chan<- outcome  // has room for the one answer
+	bases  manifest.Bases     // for the blobs that can be sent as deltas
+	parcel string             // name on the share; "": not on the share
+	ctx    context.Context    // when it ends, the rest is not sent
+	result chan<- batchResult // has room for the one answer
 
 	// These fields belong to the session and are guarded by its lock.
 	id          uint64
-	unsent      []outgoing // needed by the peer, and still to be sent
-	needsKnown  bool       // the peer has said what it needs
-	neededAgain bool       // … for the second time, because a delta was of no use
-	mayBeWasted bool       // some blob was not sent whole, so the peer may ask for it again
+	unsent      []outgoingBlob // needed by the peer, and still to be sent
+	needsKnown  bool           // the peer has said what it needs
+	neededAgain bool           // … for the second time, because a delta was of no use
+	mayBeWasted bool           // some blob was not sent whole, so the peer may ask for it again
 	answered    bool
 	allSent     bool // no more messages of this batch will be sent
 }
 
-// outcome is a peer's answer to a batch: the id of its store, or an error.
-type outcome struct {
+// batchResult is a peer's answer to a batch: the id of its store, or an error.
+type batchResult struct {
 	store string
 	err   error
 }
 
 // answer reports the outcome to the waiting transfer, once.
-func (b *batch) answer(o outcome) {
+func (b *batch) answer(o batchResult) {
 	if !b.answered {
 		b.answered = true
 		b.result <- o
@@ -125,21 +125,21 @@ type session struct {
 func (l *lane) session(first *batch) (err error) {
 	s := &session{lane: l, wake: wait.NewSignal(), open: map[uint64]*batch{}}
 	s.ctx, s.cancel = context.WithCancelCause(l.push.ctx)
-	s.cut = cutter{ctx: s.ctx, store: l.push.store, deltas: l.push.deltas, pace: l.push.pace, sent: &l.push.stats.sent}
-	s.dog = startWatchdog(l.push.limits.stalledAfter, func() {
-		s.cancel(&StalledError{Peer: l.key.peer, After: l.push.limits.stalledAfter})
+	s.cut = cutter{ctx: s.ctx, store: l.push.store, deltas: l.push.deltas, limiter: l.push.limiter, sent: &l.push.stats.sent}
+	s.dog = startWatchdog(l.push.limits.stallTimeout, func() {
+		s.cancel(&StalledError{Peer: l.key.peer, After: l.push.limits.stallTimeout})
 	})
 	received := make(chan struct{})
 	defer func() {
 		if err != nil { // another version of gatesync may run there when the peer is back
-			l.push.noteDialect(l.key.peer, dialect{})
+			l.push.noteCapabilities(l.key.peer, capabilities{})
 		}
 		s.cancel(err)
 		s.dog.stop()
 		<-received
 		s.cut.close()
 		for _, b := range s.open {
-			b.answer(outcome{err: err})
+			b.answer(batchResult{err: err})
 		}
 	}()
 	s.take(first)
@@ -183,7 +183,7 @@ func (s *session) cause(err error) error {
 // serve is the sending side. It sends new offers before pieces, so that the answers to
 // the offers travel at the same time as the pieces.
 func (s *session) serve(received <-chan struct{}) error {
-	idle := time.NewTimer(s.lane.push.limits.closeIdleAfter)
+	idle := time.NewTimer(s.lane.push.limits.idleTimeout)
 	defer idle.Stop()
 	for {
 		in := s.lane.in
@@ -201,7 +201,7 @@ func (s *session) serve(received <-chan struct{}) error {
 				err = s.sendPieces(b)
 			}
 		} else {
-			idle.Reset(s.lane.push.limits.closeIdleAfter)
+			idle.Reset(s.lane.push.limits.idleTimeout)
 			select {
 			case fresh := <-in:
 				s.take(fresh)
@@ -249,8 +249,8 @@ func (s *session) send(b *batch) error {
 		m.Offer.Blobs = append(m.Offer.Blobs, infoOf(blobInfo{BlobRef: ref, base: b.bases[ref.Digest]}))
 	}
 	if s.lane.key.class == eager {
-		queue := outgoings(b.refs)
-		saved := len(b.bases) > 0 && s.lane.push.understands(s.lane.key.peer).deltas
+		queue := wholeBlobs(b.refs)
+		saved := len(b.bases) > 0 && s.lane.push.capabilitiesOf(s.lane.key.peer).deltas
 		for i := range queue {
 			if saved {
 				queue[i].base = b.bases[queue[i].ref.Digest]
@@ -258,7 +258,7 @@ func (s *session) send(b *batch) error {
 		}
 		m.Offer.Eager = true
 		m.Pieces, m.Packed = s.fill(&queue)
-		s.lane.push.pace.passed(wireSize(m.Pieces, m.Packed))
+		s.lane.push.limiter.passed(wireSize(m.Pieces, m.Packed))
 		m.End = b.id
 		s.mu.Lock()
 		b.allSent, b.mayBeWasted = true, saved
@@ -293,7 +293,7 @@ func (s *session) sendPieces(b *batch) error {
 		s.forget(b)
 	}
 	s.mu.Unlock()
-	if err := s.lane.push.pace.wait(s.ctx, wireSize(m.GetPieces(), m.GetPacked()), s.keepAlive); err != nil {
+	if err := s.lane.push.limiter.wait(s.ctx, wireSize(m.GetPieces(), m.GetPacked()), s.keepAlive); err != nil {
 		return err
 	}
 	return s.write(m)
@@ -303,14 +303,14 @@ func (s *session) sendPieces(b *batch) error {
 // deltas is an old version that does not know this message, and may give the batch up.
 func (s *session) keepAlive() {
 	s.dog.progress(true)
-	if s.lane.push.understands(s.lane.key.peer).deltas {
+	if s.lane.push.capabilitiesOf(s.lane.key.peer).deltas {
 		_ = s.stream.Send(&pb.PushRequest{}) // the next Send returns the error
 	}
 }
 
 // fill takes blobs from the queue until a message is full.
-func (s *session) fill(queue *[]outgoing) (pieces []*pb.Piece, packed []byte) {
-	s.cut.packs = s.lane.push.understands(s.lane.key.peer).packed
+func (s *session) fill(queue *[]outgoingBlob) (pieces []*pb.Piece, packed []byte) {
+	s.cut.packs = s.lane.push.capabilitiesOf(s.lane.key.peer).packed
 	return s.cut.fill(queue)
 }
 
@@ -350,13 +350,13 @@ func (s *session) handle(r *pb.PushResponse) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer func() { s.dog.progress(len(s.open) > 0) }()
-	s.lane.push.noteDialect(s.lane.key.peer, dialect{deltas: r.GetDeltas(), packed: r.GetUnpacks()})
+	s.lane.push.noteCapabilities(s.lane.key.peer, capabilities{deltas: r.GetDeltas(), packed: r.GetUnpacks()})
 	if r.GetOf() == nil {
 		return nil // the peer is still working
 	}
 	b := s.open[r.GetBatch()]
 	if b == nil || b.answered {
-		return s.violated("an answer to a batch that is not open")
+		return s.protocolError("an answer to a batch that is not open")
 	}
 	switch of := r.GetOf().(type) {
 	case *pb.PushResponse_Needs:
@@ -366,9 +366,9 @@ func (s *session) handle(r *pb.PushResponse) error {
 		return s.noteNeeds(b, of.Needs)
 	case *pb.PushResponse_Receipt:
 		if of.Receipt.GetStore() == "" {
-			return s.violated("a receipt without a store")
+			return s.protocolError("a receipt without a store")
 		}
-		b.answer(outcome{store: of.Receipt.GetStore()})
+		b.answer(batchResult{store: of.Receipt.GetStore()})
 		switch {
 		case b.needsKnown || b.allSent:
 		case b.parcel == "":
@@ -377,7 +377,7 @@ func (s *session) handle(r *pb.PushResponse) error {
 			s.lane.push.share.ReadSucceeded(s.lane.key.peer)
 		}
 	case *pb.PushResponse_Refused:
-		b.answer(outcome{err: &RefusedError{Peer: s.lane.key.peer, Why: fmt.Sprintf("%.500s", of.Refused)}})
+		b.answer(batchResult{err: &RefusedError{Peer: s.lane.key.peer, Why: fmt.Sprintf("%.500s", of.Refused)}})
 	}
 	if !b.needsKnown {
 		b.allSent = true // the peer has answered the offer, so no content is sent
@@ -396,18 +396,18 @@ func (s *session) noteNeeds(b *batch, n *pb.Needs) error {
 	case b.allSent && b.mayBeWasted && !b.neededAgain:
 		b.neededAgain, b.allSent = true, false
 	default:
-		return s.violated("needs that were not asked for")
+		return s.protocolError("needs that were not asked for")
 	}
 	if len(n.GetDigests()) > len(b.refs) {
-		return s.violated("more needs than were offered")
+		return s.protocolError("more needs than were offered")
 	}
-	wanted := make(map[manifest.Digest]*outgoing, len(n.GetDigests()))
+	wanted := make(map[manifest.Digest]*outgoingBlob, len(n.GetDigests()))
 	for _, raw := range n.GetDigests() {
 		d, err := manifest.DigestFromBytes(raw)
 		if err != nil {
-			return s.violated(err.Error())
+			return s.protocolError(err.Error())
 		}
-		wanted[d] = &outgoing{}
+		wanted[d] = &outgoingBlob{}
 	}
 	if !b.neededAgain {
 		if err := s.notePartialNeeds(b, n, wanted); err != nil {
@@ -421,7 +421,7 @@ func (s *session) noteNeeds(b *batch, n *pb.Needs) error {
 		}
 	}
 	if len(b.unsent) != len(wanted) {
-		return s.violated("needs of what was not offered")
+		return s.protocolError("needs of what was not offered")
 	}
 	if !b.neededAgain {
 		s.lane.push.stats.skipped.Add(int64(len(b.refs) - len(b.unsent)))
@@ -432,21 +432,21 @@ func (s *session) noteNeeds(b *batch, n *pb.Needs) error {
 
 // notePartialNeeds notes for which needed blobs the peer has the base or the first
 // part.
-func (s *session) notePartialNeeds(b *batch, n *pb.Needs, wanted map[manifest.Digest]*outgoing) error {
+func (s *session) notePartialNeeds(b *batch, n *pb.Needs, wanted map[manifest.Digest]*outgoingBlob) error {
 	if len(n.GetOver())+len(n.GetBegun()) > len(wanted) {
-		return s.violated("more bases than needs")
+		return s.protocolError("more bases than needs")
 	}
 	for _, raw := range n.GetOver() {
 		d, err := manifest.DigestFromBytes(raw)
 		if err != nil || wanted[d] == nil || b.bases[d].IsZero() {
-			return s.violated("a base that was not offered")
+			return s.protocolError("a base that was not offered")
 		}
 		wanted[d].base, b.mayBeWasted = b.bases[d], true
 	}
 	for _, info := range n.GetBegun() {
 		has, err := nameOf(info)
 		if err != nil || wanted[has.Digest] == nil {
-			return s.violated("the beginning of what it does not need")
+			return s.protocolError("the beginning of what it does not need")
 		}
 		if has.partial < has.Size {
 			wanted[has.Digest].partial, b.mayBeWasted = has.partial, true
@@ -455,6 +455,6 @@ func (s *session) notePartialNeeds(b *batch, n *pb.Needs, wanted map[manifest.Di
 	return nil
 }
 
-func (s *session) violated(what string) error {
+func (s *session) protocolError(what string) error {
 	return &ProtocolError{Peer: s.lane.key.peer, What: what}
 }

@@ -29,12 +29,12 @@ const (
 
 // limits are the waits. Tests shorten them.
 type limits struct {
-	stalledAfter   time.Duration // an expected answer that makes no progress for so long ends the stream
-	switchAfter    time.Duration // the same for a fetch, while another node may have the blob or it may arrive another way
-	closeIdleAfter time.Duration // an unused lane closes its stream
-	maxFlush       time.Duration // a receiver says "still working" about one flush for so long
+	stallTimeout  time.Duration // an expected answer that makes no progress for so long ends the stream
+	switchTimeout time.Duration // the same for a fetch, while another node may have the blob or it may arrive another way
+	idleTimeout   time.Duration // an unused lane closes its stream
+	maxFlush      time.Duration // a receiver says "still working" about one flush for so long
 }
 
 func defaultLimits() limits {
-	return limits{stalledAfter: 10 * time.Second, switchAfter: 3 * time.Second, closeIdleAfter: 5 * time.Minute, maxFlush: time.Minute}
+	return limits{stallTimeout: 10 * time.Second, switchTimeout: 3 * time.Second, idleTimeout: 5 * time.Minute, maxFlush: time.Minute}
 }

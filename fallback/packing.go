@@ -9,9 +9,9 @@ import (
 // Small files of one kind resemble each other. So the data of all pieces of a message is
 // compressed together, and shrinks much more than each file does in the store.
 
-// packSaves is which part of the data has to be saved: one of so many bytes. Otherwise the
+// minSavingDivisor is which part of the data has to be saved: one of so many bytes. Otherwise the
 // data is sent as it is.
-const packSaves = 8
+const minSavingDivisor = 8
 
 // pack moves the data of the pieces, which is all of data, into the packed data of their
 // message. It returns nil and changes nothing if that saves little.
@@ -20,7 +20,7 @@ func (c *cutter) pack(pieces []*pb.Piece, data []byte) (packed []byte) {
 		c.packed = make([]byte, s2.MaxEncodedLen(len(c.buf)))
 	}
 	packed = s2.Encode(c.packed, data)
-	if len(packed) > len(data)-len(data)/packSaves || len(data) < packSaves {
+	if len(packed) > len(data)-len(data)/minSavingDivisor || len(data) < minSavingDivisor {
 		return nil
 	}
 	for _, p := range pieces {

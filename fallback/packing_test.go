@@ -28,14 +28,14 @@ func texts(n, size int) [][]byte {
 // Text is sent compressed to who can read that, and else as it is.
 func TestTextIsPacked(t *testing.T) {
 	for name, size := range deltaSizes {
-		t.Run(name, timeless(func(t *testing.T) {
+		t.Run(name, inVirtualTime(func(t *testing.T) {
 			net := newNet(t)
 			a, b := net.node("n-a"), net.node("n-b")
 			s := newMemStore("s-old")
 			old := NewPush("n-old", s, net, nil)
 			defer old.Close()
 			net.serve("n-old", oldPeer{&server{push: old}, t})
-			meet(t, a, "n-b", "n-old")
+			learnCapabilities(t, a, "n-b", "n-old")
 			all3 := texts(3, size)
 			refs := a.store.addAll(all3)
 			whole := refs[0].Size + refs[1].Size + refs[2].Size

@@ -70,9 +70,9 @@ type Push struct {
 	peers    Peers
 	logger   *slog.Logger
 	limits   limits
-	pace     pace
+	limiter  sendLimiter
 	incoming incomingBlobs
-	deltas   *deltas
+	deltas   *deltaCache
 	stats    counters
 	observer Observer
 	share    Share // nil: none
@@ -81,30 +81,31 @@ type Push struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu          sync.Mutex // guards the fields below, and wg.Add against the Wait in Close
-	closed      bool
-	lanes       map[laneKey]*lane
-	transfers   map[cluster.NodeID]int // running ones, per node
-	openStreams map[callKey]int        // that peers have opened to this node
-	dialects    map[cluster.NodeID]dialect
+	mu           sync.Mutex // guards the fields below, and wg.Add against the Wait in Close
+	closed       bool
+	lanes        map[laneKey]*lane
+	transfers    map[cluster.NodeID]int // running ones, per node
+	openStreams  map[callKey]int        // that peers have opened to this node
+	capabilities map[cluster.NodeID]capabilities
 }
 
-// dialect is what a peer understands beside whole blobs. The oldest versions understand
+// capabilities is what a peer understands beside whole blobs. The oldest versions understand
 // nothing else.
-type dialect struct{ deltas, packed bool }
+type capabilities struct{ deltas, packed bool }
 
 // Limit bounds the content that this node sends to all others together, in bytes a
 // second. 0 means no limit. Small batches do not wait, but they count.
-func (p *Push) Limit(perSecond int64) { p.pace.set(perSecond) }
+func (p *Push) Limit(perSecond int64) { p.limiter.set(perSecond) }
 
 // NewPush returns the Push of the node self. logger may be nil. No goroutine runs
 // before the first use; Close ends them all.
-func NewPush(self cluster.NodeID, store Store, peers Peers, log *slog.Logger) *Push {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
+func NewPush(self cluster.NodeID, store Store, peers Peers, logger *slog.Logger) *Push {
+	if logger == nil {
+		logger = slog.New(slog.DiscardHandler)
 	}
 	p := &Push{
-		self: self, store: store, peers: peers, logger: log, limits: defaultLimits(), pace: newPace(0), deltas: newDeltas(store), dialects: map[cluster.NodeID]dialect{},
+		self: self, store: store, peers: peers, logger: logger, limits: defaultLimits(),
+		limiter: newSendLimiter(0), deltas: newDeltaCache(store), capabilities: map[cluster.NodeID]capabilities{},
 		lanes: map[laneKey]*lane{}, transfers: map[cluster.NodeID]int{}, openStreams: map[callKey]int{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -138,17 +139,17 @@ func (p *Push) Close() error {
 // open is Store.Open for callers that only read from start to end.
 func (p *Push) open(d manifest.Digest) (io.ReadCloser, error) { return p.store.Open(d) }
 
-// noteDialect notes what a peer says that it understands.
-func (p *Push) noteDialect(peer cluster.NodeID, d dialect) {
+// noteCapabilities notes what a peer says that it understands.
+func (p *Push) noteCapabilities(peer cluster.NodeID, d capabilities) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.dialects[peer] = d
+	p.capabilities[peer] = d
 }
 
-func (p *Push) understands(peer cluster.NodeID) dialect {
+func (p *Push) capabilitiesOf(peer cluster.NodeID) capabilities {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.dialects[peer]
+	return p.capabilities[peer]
 }
 
 // enter counts one more task that Close waits for. It returns false after Close.
@@ -242,9 +243,9 @@ type counters struct {
 	skipped, useless, failed        atomic.Int64
 }
 
-type traffic struct{ all, deltas moved }
+type traffic struct{ all, deltas movedCounter }
 
-type moved struct{ blobs, bytes, wire atomic.Int64 }
+type movedCounter struct{ blobs, bytes, wire atomic.Int64 }
 
 // carried counts the bytes of the pieces of one message. Each piece counts with its share
 // of the packed data.
@@ -274,12 +275,12 @@ func (t *traffic) arrived(bytes int64, delta bool) {
 
 func (t *traffic) read() Traffic { return Traffic{t.all.read(), t.deltas.read()} }
 
-func (m *moved) add(blobs, bytes, wire int64) {
+func (m *movedCounter) add(blobs, bytes, wire int64) {
 	m.blobs.Add(blobs)
 	m.bytes.Add(bytes)
 	m.wire.Add(wire)
 }
 
-func (m *moved) read() Moved {
+func (m *movedCounter) read() Moved {
 	return Moved{Blobs: m.blobs.Load(), Bytes: m.bytes.Load(), Wire: m.wire.Load()}
 }

@@ -150,11 +150,11 @@ func (r *receiver) message() (more bool, err error) {
 func (r *receiver) wait() (*pb.PushRequest, error) {
 	var stall, tick <-chan time.Time
 	if len(r.batches) > r.waiting {
-		t := time.NewTimer(r.push.limits.stalledAfter)
+		t := time.NewTimer(r.push.limits.stallTimeout)
 		defer t.Stop()
 		stall = t.C
 	}
-	t := time.NewTicker(r.push.limits.stalledAfter / 4)
+	t := time.NewTicker(r.push.limits.stallTimeout / 4)
 	defer t.Stop()
 	tick = t.C
 	for {
@@ -180,7 +180,7 @@ func (r *receiver) wait() (*pb.PushRequest, error) {
 			if r.waiting == 0 && (since == nil || time.Since(*since) > r.push.limits.maxFlush) {
 				continue
 			}
-			r.sayAlive()
+			r.sendKeepalive()
 		}
 	}
 }
@@ -189,7 +189,7 @@ func (r *receiver) wait() (*pb.PushRequest, error) {
 // given up.
 func (r *receiver) respond(m *pb.PushResponse) error {
 	m.Deltas, m.Unpacks = true, true
-	return handOver(r, r.out, m, r.push.limits.stalledAfter)
+	return handOver(r, r.out, m, r.push.limits.stallTimeout)
 }
 
 // handOver passes v to another goroutine of the receiver. It returns errStalled if that
@@ -226,7 +226,7 @@ func (r *receiver) blob() error {
 		return &ProtocolError{What: fmt.Sprintf("blob %s was not offered", d.Short())}
 	}
 	ref := manifest.BlobRef{Digest: d, Size: w.size}
-	t := taker{push: r.push, ref: ref, partial: w.partial, next: r.piece, keepAlive: r.keepAlive, count: &r.push.stats.received}
+	t := blobReceiver{push: r.push, ref: ref, partial: w.partial, next: r.piece, keepAlive: r.keepAlive, count: &r.push.stats.received}
 	blobErr, err := t.take(first)
 	if err != nil {
 		return err
@@ -330,10 +330,10 @@ func (r *receiver) wastedBlobs(b *inboundBatch) (again [][]byte) {
 // already on its way.
 func (r *receiver) keepAlive() {
 	r.activity.touch()
-	r.sayAlive()
+	r.sendKeepalive()
 }
 
-func (r *receiver) sayAlive() {
+func (r *receiver) sendKeepalive() {
 	select {
 	case r.out <- &pb.PushResponse{Deltas: true, Unpacks: true}:
 	default: // an answer is already on its way

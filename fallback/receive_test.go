@@ -209,13 +209,13 @@ func TestWrongSizeOfWhatIsHere(t *testing.T) {
 func TestStalledSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t)
-		net.node("n-a", withLimits(short()))
+		net.node("n-a", withLimits(shortLimits()))
 		s := net.raw("n-a")
 		a := []byte(strings.Repeat("a", 1000))
 		if r := answerTo(t, s, &pb.PushRequest{Offer: offerOf(1, true, []byte("x")), Pieces: []*pb.Piece{pieceOf([]byte("x"), 0, 1)}, End: 1}); r.GetReceipt() == nil {
 			t.Fatalf("answer %v", r)
 		}
-		<-time.After(2 * short().stalledAfter)
+		<-time.After(2 * shortLimits().stallTimeout)
 		if r := answerTo(t, s, &pb.PushRequest{Offer: offerOf(2, false, a)}); r.GetNeeds() == nil {
 			t.Fatalf("after a pause: %v", r)
 		}
@@ -228,13 +228,13 @@ func TestStalledSender(t *testing.T) {
 	})
 }
 
-// watched reports how the Push handlers of a node end.
-type watched struct {
+// watchedServer reports how the Push handlers of a node end.
+type watchedServer struct {
 	*server
 	ended chan error
 }
 
-func (w watched) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
+func (w watchedServer) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
 	err := w.server.Push(s)
 	w.ended <- err
 	return err
@@ -244,8 +244,8 @@ func (w watched) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse
 func TestSenderThatDoesNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t)
-		n := net.node("n-a", withLimits(short()))
-		w := watched{server: &server{push: n.Push}, ended: make(chan error, 1)}
+		n := net.node("n-a", withLimits(shortLimits()))
+		w := watchedServer{server: &server{push: n.Push}, ended: make(chan error, 1)}
 		net.serve("n-w", w)
 		s := net.raw("n-w")
 		sent := make(chan struct{})
@@ -311,10 +311,10 @@ func TestHostileFetchRequests(t *testing.T) {
 func TestFetcherThatDoesNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t)
-		n := net.node("n-a", withLimits(short()))
+		n := net.node("n-a", withLimits(shortLimits()))
 		refs := n.store.addAll(content(1, 8<<20, 60))
 		s := net.rawFetch("n-a", &pb.FetchRequest{Want: infosOf(refs)})
-		<-time.After(3 * short().stalledAfter)
+		<-time.After(3 * shortLimits().stallTimeout)
 		var err error
 		for err == nil {
 			_, err = s.Recv()

@@ -86,7 +86,7 @@ func (r *receiver) awaitFetches(in *inboundBatch, fetched []*incomingBlob) error
 	r.waiting++
 	if !r.push.spawn(func() {
 		for _, v := range fetched {
-			v.wait(r.ctx, r.push.limits.switchAfter)
+			v.wait(r.ctx, r.push.limits.switchTimeout)
 		}
 		select {
 		case r.waitResults <- waitResult{id: in.id, fetched: true}:
@@ -105,7 +105,7 @@ func (r *receiver) obtain(in *inboundBatch) error {
 			return &ProtocolError{What: "a parcel that is not of these blobs"}
 		}
 		r.waiting++
-		return handOver(r, r.parcels, in, r.push.limits.stalledAfter)
+		return handOver(r, r.parcels, in, r.push.limits.stallTimeout)
 	}
 	return r.sendNeeds(in, "")
 }

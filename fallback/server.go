@@ -72,7 +72,7 @@ func (s *server) Fetch(stream grpc.BidiStreamingServer[pb.FetchRequest, pb.Fetch
 	}
 	// The message uses the buffer of the cutter until its Send has returned.
 	deliver := func(m *pb.FetchResponse) error {
-		stall := time.NewTimer(p.limits.stalledAfter)
+		stall := time.NewTimer(p.limits.stallTimeout)
 		defer stall.Stop()
 		out, acked := out, (<-chan error)(nil)
 		for {
@@ -82,7 +82,7 @@ func (s *server) Fetch(stream grpc.BidiStreamingServer[pb.FetchRequest, pb.Fetch
 			case err := <-acked:
 				return err
 			case <-stall.C:
-				left := p.limits.stalledAfter - caller.idleFor()
+				left := p.limits.stallTimeout - caller.idleFor()
 				if left <= 0 {
 					return errStalled
 				}
@@ -94,7 +94,7 @@ func (s *server) Fetch(stream grpc.BidiStreamingServer[pb.FetchRequest, pb.Fetch
 			}
 		}
 	}
-	cut := cutter{ctx: ctx, store: p.store, deltas: p.deltas, pace: p.pace, sent: &p.stats.served}
+	cut := cutter{ctx: ctx, store: p.store, deltas: p.deltas, limiter: p.limiter, sent: &p.stats.served}
 	defer cut.close()
 	for {
 		select {
@@ -122,10 +122,10 @@ func (s *server) answer(ctx context.Context, cut *cutter, r *pb.FetchRequest, de
 		alive = func() { _ = deliver(&pb.FetchResponse{}) } // the next deliver returns the error
 	}
 	m := &pb.FetchResponse{}
-	var held []outgoing
+	var held []outgoingBlob
 	for _, n := range names {
 		if size, ok := s.push.store.Size(n.Digest); ok && size == n.Size {
-			o := outgoing{ref: n.BlobRef, base: n.base}
+			o := outgoingBlob{ref: n.BlobRef, base: n.base}
 			if n.base.IsZero() && n.partial < n.Size {
 				o.partial = n.partial
 			}
@@ -141,7 +141,7 @@ func (s *server) answer(ctx context.Context, cut *cutter, r *pb.FetchRequest, de
 			}
 		}
 		m.Pieces, m.Packed = cut.fill(&held)
-		if err := s.push.pace.wait(ctx, wireSize(m.Pieces, m.Packed), alive); err != nil {
+		if err := s.push.limiter.wait(ctx, wireSize(m.Pieces, m.Packed), alive); err != nil {
 			return err
 		}
 		if err := deliver(m); err != nil {
@@ -154,7 +154,7 @@ func (s *server) answer(ctx context.Context, cut *cutter, r *pb.FetchRequest, de
 
 // prepare makes the delta that is sent next, and meanwhile tells the caller that this
 // node is still working.
-func (s *server) prepare(ctx context.Context, o outgoing, deliver func(*pb.FetchResponse) error) error {
+func (s *server) prepare(ctx context.Context, o outgoingBlob, deliver func(*pb.FetchResponse) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.push.ctx, cancel)()
@@ -165,7 +165,7 @@ func (s *server) prepare(ctx context.Context, o outgoing, deliver func(*pb.Fetch
 	}) {
 		return ErrClosed
 	}
-	beat := time.NewTicker(s.push.limits.switchAfter / 3)
+	beat := time.NewTicker(s.push.limits.switchTimeout / 3)
 	defer beat.Stop()
 	for {
 		select {

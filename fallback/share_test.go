@@ -47,15 +47,15 @@ func (n *shareNet) nonces() map[cluster.NodeID]string {
 	return out
 }
 
-// sharer is a node with a share. Tests inject faults before each call into it.
-type sharer struct {
+// shareNode is a node with a share. Tests inject faults before each call into it.
+type shareNode struct {
 	*testNode
 	share *share.Share
 	fault atomic.Pointer[func(op string) error]
 }
 
-func (s *sharer) inject(fn func(op string) error) { s.fault.Store(&fn) }
-func (s *sharer) heal()                           { s.fault.Store(nil) }
+func (s *shareNode) inject(fn func(op string) error) { s.fault.Store(&fn) }
+func (s *shareNode) heal()                           { s.fault.Store(nil) }
 
 func quickShare() *share.Limits {
 	l := share.DefaultLimits()
@@ -64,9 +64,9 @@ func quickShare() *share.Limits {
 	return &l
 }
 
-func (n *shareNet) sharer(t *testing.T, id cluster.NodeID, dir string, change ...func(*share.Limits)) *sharer {
+func (n *shareNet) sharer(t *testing.T, id cluster.NodeID, dir string, change ...func(*share.Limits)) *shareNode {
 	t.Helper()
-	x, limits := &sharer{}, quickShare()
+	x, limits := &shareNode{}, quickShare()
 	for _, c := range change {
 		c(limits)
 	}
@@ -76,7 +76,7 @@ func (n *shareNet) sharer(t *testing.T, id cluster.NodeID, dir string, change ..
 		}
 		return nil
 	}})
-	x.testNode = n.node(id, withLimits(short()), func(p *Push) { p.UseShare(x.share) })
+	x.testNode = n.node(id, withLimits(shortLimits()), func(p *Push) { p.UseShare(x.share) })
 	n.mu.Lock()
 	n.told[id] = x.share
 	n.mu.Unlock()
@@ -95,7 +95,7 @@ func (n *shareNet) sharer(t *testing.T, id cluster.NodeID, dir string, change ..
 	return x
 }
 
-func (s *sharer) awaitPeers(t *testing.T, n int) {
+func (s *shareNode) awaitPeers(t *testing.T, n int) {
 	t.Helper()
 	poll.Until(t, fmt.Sprintf("%d members see the share", n), func() bool { return len(s.share.Status().Peers) == n })
 }
@@ -129,7 +129,7 @@ func sizeOf(refs []manifest.BlobRef) (size int64) {
 	return size
 }
 
-func three(t *testing.T, change ...func(*share.Limits)) (dir string, a, b, c *sharer) {
+func threeShareNodes(t *testing.T, change ...func(*share.Limits)) (dir string, a, b, c *shareNode) {
 	dir = shareDir(t)
 	net := newShareNet(t)
 	a, b, c = net.sharer(t, "n-a", dir, change...), net.sharer(t, "n-b", dir, change...), net.sharer(t, "n-c", dir, change...)
@@ -138,7 +138,7 @@ func three(t *testing.T, change ...func(*share.Limits)) (dir string, a, b, c *sh
 }
 
 // spreadAll sends blobs to b and c and waits for all receipts.
-func (s *sharer) spreadAll(t *testing.T, all [][]byte) []manifest.BlobRef {
+func (s *shareNode) spreadAll(t *testing.T, all [][]byte) []manifest.BlobRef {
 	t.Helper()
 	refs := s.store.addAll(all)
 	receipts, err := s.Push.Spread(testContext(t), refs, nil, nodes("n-b", "n-c"), nil)
@@ -152,7 +152,7 @@ func (s *sharer) spreadAll(t *testing.T, all [][]byte) []manifest.BlobRef {
 // parcels are removed when every node has read them.
 func TestShareCarriesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir, a, b, c := three(t)
+		dir, a, b, c := threeShareNodes(t)
 		refs := a.spreadAll(t, append(content(300, 5000, 1), content(2, 3<<20, 2)...))
 		if !b.store.holds(refs) || !c.store.holds(refs) {
 			t.Fatal("a receipt was given for what is not durable")
@@ -162,7 +162,7 @@ func TestShareCarriesOnce(t *testing.T) {
 		if sent := a.Stats().Sent.Bytes; sent != 0 || st.Written.Bytes != size {
 			t.Errorf("pushed %d, laid %d of %d bytes", sent, st.Written.Bytes, size)
 		}
-		for _, x := range []*sharer{b, c} {
+		for _, x := range []*shareNode{b, c} {
 			if got := x.share.Status().Read; got.Bytes != size || got.Blobs != int64(len(refs)) {
 				t.Errorf("taken %+v", got)
 			}
@@ -174,7 +174,7 @@ func TestShareCarriesOnce(t *testing.T) {
 // Small batches are pushed, because they are one message.
 func TestShareLeavesSmallBatchesToThePush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, a, _, _ := three(t)
+		_, a, _, _ := threeShareNodes(t)
 		a.spreadAll(t, content(3, 2000, 1))
 		if st := a.share.Status(); st.Written.Bytes != 0 {
 			t.Errorf("laid %+v", st.Written)
@@ -186,10 +186,10 @@ func TestShareLeavesSmallBatchesToThePush(t *testing.T) {
 // share works again, it is used again.
 func TestShareFailsAndThePushCarries(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.ESTALE, syscall.EIO, syscall.ENOENT, syscall.EROFS, syscall.ENOSPC, syscall.EDQUOT, syscall.EACCES} {
-		t.Run(errno.Error(), timeless(func(t *testing.T) {
-			_, a, b, c := three(t)
+		t.Run(errno.Error(), inVirtualTime(func(t *testing.T) {
+			_, a, b, c := threeShareNodes(t)
 			seed := uint64(1)
-			try := func(who ...*sharer) {
+			try := func(who ...*shareNode) {
 				t.Helper()
 				for _, x := range who {
 					x.inject(func(string) error { return errno })
@@ -224,7 +224,7 @@ func TestShareFailsAndThePushCarries(t *testing.T) {
 // was under way, and none for later calls.
 func TestShareHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, a, b, c := three(t)
+		_, a, b, c := threeShareNodes(t)
 		release := make(chan struct{})
 		hang := func(string) error { <-release; return nil }
 		a.inject(hang)
@@ -278,11 +278,11 @@ func TestPromise_NoLoss_WrongBytesOnTheShare(t *testing.T) {
 		"a FIFO":    func(file string) error { return errors.Join(os.Remove(file), syscall.Mkfifo(file, 0o600)) },
 		"a symlink": func(file string) error { return errors.Join(os.Remove(file), os.Symlink("/dev/zero", file)) },
 	} {
-		t.Run(name, timeless(func(t *testing.T) {
-			dir, a, b, c := three(t)
+		t.Run(name, inVirtualTime(func(t *testing.T) {
+			dir, a, b, c := threeShareNodes(t)
 			var mu sync.Mutex // guards spoilt
 			spoilt := false
-			for _, x := range []*sharer{b, c} {
+			for _, x := range []*shareNode{b, c} {
 				var once sync.Once
 				x.inject(func(op string) error {
 					if op == "open a parcel" {
@@ -311,7 +311,7 @@ func TestPromise_NoLoss_WrongBytesOnTheShare(t *testing.T) {
 			if !spoilt || !b.store.holds(refs) || !c.store.holds(refs) {
 				t.Errorf("it did not arrive whole: spoilt %v, at b %v, at c %v; %+v", spoilt, b.store.holds(refs), c.store.holds(refs), a.share.Status())
 			}
-			for _, x := range []*sharer{b, c} {
+			for _, x := range []*shareNode{b, c} {
 				for _, ref := range refs {
 					x.store.mu.Lock()
 					if !bytes.Equal(x.store.blobs[ref.Digest], a.store.blobs[ref.Digest]) {
@@ -329,7 +329,7 @@ func TestShareOfOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newShareNet(t)
 		a, b, c := net.sharer(t, "n-a", shareDir(t)), net.sharer(t, "n-b", shareDir(t)), net.sharer(t, "n-c", shareDir(t))
-		for _, x := range []*sharer{a, b, c} {
+		for _, x := range []*shareNode{a, b, c} {
 			poll.Until(t, "it is open", func() bool { return x.share.Nonce() != "" })
 		}
 		a.spreadAll(t, content(100, 3000, 1))
@@ -342,7 +342,7 @@ func TestShareOfOthers(t *testing.T) {
 // A node does not use more than its part of the share.
 func TestShareIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, a, _, _ := three(t, func(l *share.Limits) { l.MaxBytes = 100_000 })
+		_, a, _, _ := threeShareNodes(t, func(l *share.Limits) { l.MaxBytes = 100_000 })
 		a.spreadAll(t, content(100, 3000, 1))
 		if st := a.share.Status(); st.Written.Bytes != 0 || st.ParcelBytes != 0 {
 			t.Errorf("status %+v", st)
@@ -356,7 +356,7 @@ func TestOfferOfAnotherParcel(t *testing.T) {
 	secret := []byte("outside of the share")
 	own, other := manifest.DigestOf(secret).String(), manifest.DigestOf([]byte("x")).String()
 	for _, parcel := range []string{"../../../outside", "/etc/passwd", ".", "x", other, strings.ToUpper(own), own + "/", share.Marker} {
-		t.Run(strings.ReplaceAll(parcel, "/", "_"), timeless(func(t *testing.T) {
+		t.Run(strings.ReplaceAll(parcel, "/", "_"), inVirtualTime(func(t *testing.T) {
 			net := newShareNet(t)
 			b := net.sharer(t, "n-b", shareDir(t))
 			poll.Until(t, "the share is open", func() bool { return b.share.Nonce() != "" })

@@ -9,8 +9,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// answer is the result of one node in a Spread.
-type answer struct {
+// nodeResult is the result of one node in a Spread.
+type nodeResult struct {
 	node  cluster.NodeID
 	store string
 	err   error
@@ -40,7 +40,7 @@ func (p *Push) Spread(ctx context.Context, blobs []manifest.BlobRef, bases manif
 		bases = p.worthwhileBases(ctx, refs, bases)
 	}
 	plan := planLanes(refs, bases)
-	s := p.newSpreading(plan, p.newShareUpload(plan, nodes), len(nodes)+1)
+	s := p.newSpreadCall(plan, p.newShareUpload(plan, nodes), len(nodes)+1)
 	s.start(nodes)
 	return s.gather(ctx, append(nodes, p.self), enough)
 }
@@ -51,15 +51,16 @@ type spreadCall struct {
 	push          *Push
 	plan          []laneBatches
 	upload        *shareUpload // nil if nothing goes through the share
-	answers       chan answer
+	answers       chan nodeResult
 	ctx           context.Context // of the transfers
 	cancel        context.CancelFunc
 	running       atomic.Int64
 	retainsDeltas bool // keeps the deltas that were made for this call
 }
 
-func (p *Push) newSpreading(plan []laneBatches, lay *shareUpload, nodes int) *spreadCall {
-	s := &spreadCall{push: p, plan: plan, upload: lay, answers: make(chan answer, nodes)} // has room for all answers, so no goroutine waits to deliver one
+func (p *Push) newSpreadCall(plan []laneBatches, upload *shareUpload, nodes int) *spreadCall {
+	// answers has room for all nodes, so no goroutine waits to deliver its result.
+	s := &spreadCall{push: p, plan: plan, upload: upload, answers: make(chan nodeResult, nodes)}
 	s.ctx, s.cancel = context.WithCancel(p.ctx)
 	return s
 }
@@ -95,9 +96,9 @@ func (s *spreadCall) start(nodes []cluster.NodeID) {
 func (s *spreadCall) runFor(node cluster.NodeID, do func() (string, error)) {
 	if !s.spawn(func() {
 		store, err := do()
-		s.answers <- answer{node, store, err}
+		s.answers <- nodeResult{node, store, err}
 	}) {
-		s.answers <- answer{node: node, err: ErrClosed}
+		s.answers <- nodeResult{node: node, err: ErrClosed}
 	}
 }
 
@@ -185,7 +186,7 @@ func otherNodes(nodes []cluster.NodeID, self cluster.NodeID) []cluster.NodeID {
 
 // laneBatches are the batches that go through one lane.
 type laneBatches struct {
-	class   class
+	class   laneClass
 	batches []*plannedBatch
 }
 
@@ -233,7 +234,7 @@ func planLanes(refs []manifest.BlobRef, bases manifest.Bases) []laneBatches {
 		return []laneBatches{{class: eager, batches: []*plannedBatch{{refs: refs, bases: bases}}}}
 	}
 	var plan []laneBatches
-	for l, class := range []class{small, large} {
+	for l, class := range []laneClass{small, large} {
 		p := laneBatches{class: class, batches: splitBatches(blobs[l][0])}
 		for _, b := range splitBatches(blobs[l][1]) {
 			b.bases = bases
@@ -293,18 +294,18 @@ func splitBatches(refs []manifest.BlobRef) (batches []*plannedBatch) {
 }
 
 // sendTo sends all batches to one peer and returns the id of its store.
-func (p *Push) sendTo(ctx context.Context, peer cluster.NodeID, plan []laneBatches, lay *shareUpload) (store string, err error) {
+func (p *Push) sendTo(ctx context.Context, peer cluster.NodeID, plan []laneBatches, upload *shareUpload) (store string, err error) {
 	if err := p.beginTransfer(peer); err != nil {
 		return "", err
 	}
 	defer p.endTransfer(peer)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // the first failure ends the other lanes
-	results := make(chan outcome, len(plan))
+	results := make(chan batchResult, len(plan))
 	for _, part := range plan {
 		go func() { // ends with ctx; each result is awaited below
-			store, err := p.sendBatches(ctx, laneKey{peer, part.class}, part.batches, lay.offersTo(peer))
-			results <- outcome{store, err}
+			store, err := p.sendBatches(ctx, laneKey{peer, part.class}, part.batches, upload.offersTo(peer))
+			results <- batchResult{store, err}
 		}()
 	}
 	for range plan {
@@ -331,11 +332,11 @@ func (p *Push) sendBatches(ctx context.Context, key laneKey, batches []*plannedB
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l := p.lane(key)
-	results := make(chan outcome, len(batches))
+	results := make(chan batchResult, len(batches))
 	queue := batches
 	ready := false      // whether the first batch in the queue need not wait for its parcel or its deltas any more
 	for range batches { // each batch has one answer
-		var o outcome
+		var o batchResult
 		for waiting := true; waiting; {
 			var in chan *batch // stays nil, and is never chosen, when all batches are sent
 			var next *batch

@@ -226,7 +226,7 @@ func TestSpreadUnknownPeer(t *testing.T) {
 func TestSpreadStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t)
-		a, b := net.node("n-a", withLimits(short())), net.node("n-b", withLimits(short()))
+		a, b := net.node("n-a", withLimits(shortLimits())), net.node("n-b", withLimits(shortLimits()))
 		hang := make(chan struct{})
 		b.store.onFlush = func() error { <-hang; return nil }
 		defer close(hang)
@@ -243,27 +243,27 @@ func TestSpreadStalled(t *testing.T) {
 // A long flush is no stall, because the receiver says that it is still working.
 func TestSlowFlushIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := short()
+		l := shortLimits()
 		net := newNet(t)
 		a := net.node("n-a", withLimits(l))
 		l.maxFlush = time.Minute
 		b := net.node("n-b", withLimits(l))
-		b.store.onFlush = func() error { <-time.After(3 * l.stalledAfter); return nil }
+		b.store.onFlush = func() error { <-time.After(3 * l.stallTimeout); return nil }
 		if _, err := a.Spread(testContext(t), a.store.addAll(content(1, 1000, 10)), nil, nodes("n-b"), all(2)); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-// mute is a peer that accepts a stream, and neither reads nor answers.
-type mute struct{ pb.UnimplementedContentServer }
+// silentPeer is a peer that accepts a stream, and neither reads nor answers.
+type silentPeer struct{ pb.UnimplementedContentServer }
 
-func (mute) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
+func (silentPeer) Push(s grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
 	<-s.Context().Done()
 	return nil
 }
 
-func (mute) Fetch(s grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
+func (silentPeer) Fetch(s grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
 	<-s.Context().Done()
 	return nil
 }
@@ -271,8 +271,8 @@ func (mute) Fetch(s grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse])
 func TestSpreadToAMutePeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t)
-		net.serve("n-mute", mute{})
-		a := net.node("n-a", withLimits(short()))
+		net.serve("n-mute", silentPeer{})
+		a := net.node("n-a", withLimits(shortLimits()))
 		for name, size := range map[string]int{"eager": 100, "large": 3 << 20} {
 			_, err := a.Spread(testContext(t), a.store.addAll(content(1, size, 11)), nil, nodes("n-mute"), all(2))
 			if e := wantError[*ShortError](t, err); e.Err != nil {
@@ -285,7 +285,7 @@ func TestSpreadToAMutePeer(t *testing.T) {
 
 func TestSpreadCancelled(t *testing.T) {
 	net := newNet(t)
-	net.serve("n-mute", mute{})
+	net.serve("n-mute", silentPeer{})
 	a := net.node("n-a")
 	ctx, cancel := context.WithCancel(context.Background())
 	a.store.onFlush = func() error { cancel(); return nil }
@@ -375,7 +375,7 @@ func TestSpreadBrokenSource(t *testing.T) {
 			bad := a.store.addAll(content(1, size, 18))
 			a.store.onOpen = func(d manifest.Digest, r Reader) Reader {
 				if d == bad[0].Digest {
-					return brokenReader{r, io.MultiReader(io.LimitReader(r, int64(size)-10), failing{})}
+					return brokenReader{r, io.MultiReader(io.LimitReader(r, int64(size)-10), erroringReader{})}
 				}
 				return r
 			}
@@ -400,9 +400,9 @@ type brokenReader struct {
 
 func (b brokenReader) Read(p []byte) (int, error) { return b.r.Read(p) }
 
-type failing struct{}
+type erroringReader struct{}
 
-func (failing) Read([]byte) (int, error) { return 0, errors.New("read error") }
+func (erroringReader) Read([]byte) (int, error) { return 0, errors.New("read error") }
 
 // Transfers to a peer that hangs do not pile up without end.
 func TestSpreadBehind(t *testing.T) {
@@ -450,7 +450,7 @@ func TestSpreadConcurrently(t *testing.T) {
 
 func TestCloseEndsTransfers(t *testing.T) {
 	net := newNet(t)
-	net.serve("n-mute", mute{})
+	net.serve("n-mute", silentPeer{})
 	a := net.node("n-a")
 	errs := make(chan error, 1)
 	flushed := make(chan struct{})

@@ -9,7 +9,7 @@ import (
 // StoreOf makes a Store of a blob store whose Open returns a type of its own, such as
 // *blob.Store.
 func StoreOf[R Reader](s typedStore[R]) Store {
-	return typed[R]{s}
+	return storeAdapter[R]{s}
 }
 
 type typedStore[R Reader] interface {
@@ -23,10 +23,10 @@ type typedStore[R Reader] interface {
 	ID() string
 }
 
-type typed[R Reader] struct{ typedStore[R] }
+type storeAdapter[R Reader] struct{ typedStore[R] }
 
 // Open returns the reader as a Reader.
-func (s typed[R]) Open(d manifest.Digest) (Reader, error) {
+func (s storeAdapter[R]) Open(d manifest.Digest) (Reader, error) {
 	r, err := s.typedStore.Open(d)
 	if err != nil {
 		return nil, err // a nil R in a Reader would not be nil

@@ -16,7 +16,7 @@ func Between(old io.ReaderAt, oldLength int64, next io.ReaderAt, length int64) (
 	if copies, found, err = new(scan).run(io.NewSectionReader(next, 0, length), length, list, ignore); err != nil || !found {
 		return nil, false, err
 	}
-	g := gaps{old: old, next: next, oldLength: oldLength, was: make([]byte, list.size), is: make([]byte, list.size)}
+	g := copyExtender{old: old, next: next, oldLength: oldLength, was: make([]byte, list.size), is: make([]byte, list.size)}
 	end := int64(0) // of the last copy in the new version
 	for i := range copies {
 		if i > 0 {
@@ -35,15 +35,15 @@ func Between(old io.ReaderAt, oldLength int64, next io.ReaderAt, length int64) (
 	return copies, true, err
 }
 
-// gaps lets copies grow over the equal bytes beside them. These are fewer than a block has.
-type gaps struct {
+// copyExtender lets copies grow over the equal bytes beside them. These are fewer than a block has.
+type copyExtender struct {
 	old, next io.ReaderAt
 	oldLength int64
 	was, is   []byte
 }
 
 // after lets a copy grow up to a position in the new version.
-func (g gaps) after(c *Copy, upTo int64) error {
+func (g copyExtender) after(c *Copy, upTo int64) error {
 	n := min(upTo-c.New-c.Length, g.oldLength-c.Old-c.Length, int64(len(g.is)))
 	was, is, err := g.read(c.Old+c.Length, c.New+c.Length, n)
 	for i := 0; i < len(is) && was[i] == is[i]; i++ {
@@ -53,7 +53,7 @@ func (g gaps) after(c *Copy, upTo int64) error {
 }
 
 // before lets a copy grow down to a position in the new version.
-func (g gaps) before(c *Copy, downTo int64) error {
+func (g copyExtender) before(c *Copy, downTo int64) error {
 	n := min(c.New-downTo, c.Old, int64(len(g.is)))
 	was, is, err := g.read(c.Old-n, c.New-n, n)
 	for i := len(is) - 1; i >= 0 && was[i] == is[i]; i-- {
@@ -63,7 +63,7 @@ func (g gaps) before(c *Copy, downTo int64) error {
 }
 
 // read returns n bytes of both versions.
-func (g gaps) read(old, next, n int64) (was, is []byte, err error) {
+func (g copyExtender) read(old, next, n int64) (was, is []byte, err error) {
 	for _, from := range []struct {
 		r  io.ReaderAt
 		at int64

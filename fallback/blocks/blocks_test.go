@@ -49,9 +49,9 @@ func list(t testing.TB, b []byte) *List {
 	return l
 }
 
-// fresh returns how many bytes of the new version are not in the old one. It checks the copies
+// countNewBytes returns how many bytes of the new version are not in the old one. It checks the copies
 // with the delta that they make.
-func fresh(t testing.TB, old, next []byte) int {
+func countNewBytes(t testing.TB, old, next []byte) int {
 	t.Helper()
 	var seen bytes.Buffer
 	_, copies, found, err := Scan(bytes.NewReader(next), int64(len(next)), list(t, old), func(b []byte) { seen.Write(b) })
@@ -107,7 +107,7 @@ func TestScan(t *testing.T) {
 		{"another entry in an archive", archive(1, seeds...), archive(1, edited...), 40_000},
 		{"new times in an archive", archive(1, seeds...), archive(2, seeds...), 400 * 45},
 	} {
-		if n := fresh(t, c.old, c.next); n > c.most {
+		if n := countNewBytes(t, c.old, c.next); n > c.most {
 			t.Errorf("%s: %d new bytes, want at most %d", c.what, n, c.most)
 		}
 	}
@@ -115,8 +115,8 @@ func TestScan(t *testing.T) {
 
 func TestScanGivesUp(t *testing.T) {
 	old := list(t, noise(1, 1<<20))
-	next := io.LimitReader(endless{}, lostAfter*2)
-	if _, copies, found, err := Scan(next, lostAfter*2, old, func([]byte) {}); err != nil || found || copies != nil {
+	next := io.LimitReader(endlessReader{}, maxUnmatchedBytes*2)
+	if _, copies, found, err := Scan(next, maxUnmatchedBytes*2, old, func([]byte) {}); err != nil || found || copies != nil {
 		t.Fatal(err, found, len(copies))
 	}
 	if _, _, _, err := Scan(bytes.NewReader(nil), 1, old, func([]byte) {}); !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -124,9 +124,9 @@ func TestScanGivesUp(t *testing.T) {
 	}
 }
 
-type endless struct{}
+type endlessReader struct{}
 
-func (endless) Read(b []byte) (int, error) {
+func (endlessReader) Read(b []byte) (int, error) {
 	for i := range b {
 		b[i] = byte(i>>8 ^ i)
 	}

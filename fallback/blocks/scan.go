@@ -10,12 +10,12 @@ import (
 const (
 	// segment is how much is read at a time.
 	segment = 1 << 20
-	// ahead is how many of the next old blocks are tried after a difference. Most edits
+	// lookaheadBlocks is how many of the next old blocks are tried after a difference. Most edits
 	// replace bytes, and then the blocks behind them are where they were.
-	ahead = 8
-	// lostAfter ends the search for old blocks when so many new bytes have come in a row. The
+	lookaheadBlocks = 8
+	// maxUnmatchedBytes ends the search for old blocks when so many new bytes have come in a row. The
 	// search is slow, and the two versions probably have little in common.
-	lostAfter = 64 << 20
+	maxUnmatchedBytes = 64 << 20
 )
 
 // Copy is a part of the new version that is also in the old one.
@@ -42,7 +42,7 @@ func (s *scan) run(r io.Reader, length int64, old *List, also func([]byte)) (cop
 	need := max(size, 64<<10) + size // for a block, or for a long header
 	if old != nil && len(old.blocks) > 0 {
 		s.match = newMatcher(old)
-		need = max(need, (ahead+2)*old.size)
+		need = max(need, (lookaheadBlocks+2)*old.size)
 	}
 	buf := make([]byte, need+segment)
 	have := 0 // bytes in buf
@@ -158,7 +158,7 @@ func (m *matcher) advance(b []byte, off int64, end int) {
 		if m.follows(b, off) {
 			continue
 		}
-		if m.lost = off+int64(m.at)-m.since > lostAfter; m.lost {
+		if m.lost = off+int64(m.at)-m.since > maxUnmatchedBytes; m.lost {
 			return
 		}
 		m.search(b, end)
@@ -168,7 +168,7 @@ func (m *matcher) advance(b []byte, off int64, end int) {
 // follows looks for one of the next old blocks where it would be if only bytes were replaced.
 func (m *matcher) follows(b []byte, off int64) bool {
 	at := m.at
-	for i := m.next; i < len(m.old.blocks) && i <= m.next+ahead; i++ {
+	for i := m.next; i < len(m.old.blocks) && i <= m.next+lookaheadBlocks; i++ {
 		k := m.old.blocks[i]
 		if at+int(k.length) > len(b) {
 			return false

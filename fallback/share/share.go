@@ -41,7 +41,7 @@ type Share struct {
 	memberNonces func() map[cluster.NodeID]string
 	checkApart   func(real string) error // see Config
 
-	written, read moved
+	written, read movedCounter
 	wake          wait.Signal // wakes Run; holds one
 
 	mu           sync.Mutex
@@ -404,14 +404,14 @@ func (s *Share) Close() error {
 // Moved counts blobs and the bytes of their content.
 type Moved struct{ Blobs, Bytes int64 }
 
-type moved struct{ blobs, bytes atomic.Int64 }
+type movedCounter struct{ blobs, bytes atomic.Int64 }
 
-func (m *moved) add(blobs int, bytes int64) {
+func (m *movedCounter) add(blobs int, bytes int64) {
 	m.blobs.Add(int64(blobs))
 	m.bytes.Add(bytes)
 }
 
-func (m *moved) load() Moved { return Moved{Blobs: m.blobs.Load(), Bytes: m.bytes.Load()} }
+func (m *movedCounter) load() Moved { return Moved{Blobs: m.blobs.Load(), Bytes: m.bytes.Load()} }
 
 // Status describes a share.
 type Status struct {

@@ -28,7 +28,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func nobody() map[cluster.NodeID]string { return nil }
+func noMembers() map[cluster.NodeID]string { return nil }
 
 // namedDir returns an empty directory that an operator has named as a share.
 func namedDir(t *testing.T) string {
@@ -40,12 +40,12 @@ func namedDir(t *testing.T) string {
 	return dir
 }
 
-// running returns a share whose Run ends with the test.
-func running(t *testing.T, c Config) *Share {
+// startShare returns a share whose Run ends with the test.
+func startShare(t *testing.T, c Config) *Share {
 	t.Helper()
 	l := DefaultLimits()
 	l.CheckEvery, l.RetryEvery, l.ReadRetry, l.FreeReserve = 20*time.Millisecond, 5*time.Millisecond, 20*time.Millisecond, 0
-	c.Cluster, c.Self, c.MemberNonces, c.Limits = "c-1", "n-a", nobody, &l
+	c.Cluster, c.Self, c.MemberNonces, c.Limits = "c-1", "n-a", noMembers, &l
 	s := New(c)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -63,7 +63,7 @@ func running(t *testing.T, c Config) *Share {
 func TestLinkInAParcelsPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := namedDir(t)
-		s := running(t, Config{Path: dir})
+		s := startShare(t, Config{Path: dir})
 		poll.Until(t, "the share is open", func() bool { return s.Nonce() != "" })
 		secret := []byte("outside of the share")
 		outside := filepath.Join(t.TempDir(), "outside")
@@ -85,13 +85,13 @@ func TestPrepare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		var not *NotShareError
-		if err := Prepare(dir, anywhere); !errors.As(err, &not) || !strings.Contains(err.Error(), "nothing is mounted") {
+		if err := Prepare(dir, allowAnyDirectory); !errors.As(err, &not) || !strings.Contains(err.Error(), "nothing is mounted") {
 			t.Errorf("an empty local directory: %v", err)
 		}
 		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
 			t.Errorf("something was written there: %v %v", entries, err)
 		}
-		if err := Prepare(filepath.Join(dir, "no"), anywhere); !errors.As(err, &not) {
+		if err := Prepare(filepath.Join(dir, "no"), allowAnyDirectory); !errors.As(err, &not) {
 			t.Errorf("no directory: %v", err)
 		}
 		marker := filepath.Join(dir, Marker)
@@ -101,7 +101,7 @@ func TestPrepare(t *testing.T) {
 			if err := os.WriteFile(marker, []byte(c.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if err := Prepare(dir, anywhere); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			if err := Prepare(dir, allowAnyDirectory); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("marker %q: %v", c.text, err)
 			}
 		}
@@ -128,7 +128,7 @@ func TestCollectsLeftovers(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		running(t, Config{Path: dir})
+		startShare(t, Config{Path: dir})
 		poll.Until(t, "old leftovers are gone", func() bool {
 			entries, err := os.ReadDir(blobs)
 			return err == nil && len(entries) == 1 && entries[0].Name() == "cc"
@@ -136,7 +136,7 @@ func TestCollectsLeftovers(t *testing.T) {
 	})
 }
 
-func anywhere(string) error { return nil }
+func allowAnyDirectory(string) error { return nil }
 
 // A share that becomes read-only is logged once, with the remedy, although each attempt
 // fails at another file name.
@@ -144,7 +144,7 @@ func TestTurnsReadOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &output.Buffer{}
 		var tries atomic.Int64
-		s := running(t, Config{Path: namedDir(t), Logger: slog.New(slog.NewTextHandler(log, nil)), Before: func(op, _ string) error {
+		s := startShare(t, Config{Path: namedDir(t), Logger: slog.New(slog.NewTextHandler(log, nil)), Before: func(op, _ string) error {
 			if op != "register" {
 				return nil
 			}

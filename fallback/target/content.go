@@ -72,13 +72,13 @@ func (d *dataReader) drain() error {
 	return d.err
 }
 
-// concatenated is two contents, one after the other.
-type concatenated struct {
+// concatReaderAt is two contents, one after the other.
+type concatReaderAt struct {
 	a, b   io.ReaderAt
 	border int64
 }
 
-func (j concatenated) ReadAt(p []byte, off int64) (n int, err error) {
+func (j concatReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 	if off < j.border {
 		n, err = j.a.ReadAt(p[:min(int64(len(p)), j.border-off)], off)
 		if n < len(p) && off+int64(n) < j.border {

@@ -48,7 +48,7 @@ func (c *cutter) Write(b []byte) (int, error) {
 // Wherever a stream is cut, in either direction, each file is the old one or the new
 // one, and the next push completes the tree.
 func TestPromise_NoTornFile_PushCutAnywhere(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	version := func(n int) map[string]string {
 		files := map[string]string{"big": noise(uint64(n), 1<<20+200_000)}
 		for i := range 12 {
@@ -60,7 +60,7 @@ func TestPromise_NoTornFile_PushCutAnywhere(t *testing.T) {
 	}
 	write(t, b.src, version(0))
 	b.opts.Delete = target.DeleteYes
-	b.must()
+	b.mustPush()
 	n := 0
 	try := func(in, out int) (whole bool) {
 		n++
@@ -75,10 +75,10 @@ func TestPromise_NoTornFile_PushCutAnywhere(t *testing.T) {
 			}
 		}
 		if err == nil {
-			b.same()
+			b.requireEqualTrees()
 			return true
 		}
-		b.must()
+		b.mustPush()
 		return false
 	}
 	points := []int{0, 1, 16, 17, 40, 60, 80, 100, 150, 200, 300, 400, 600, 800, 1000, 1500, 2000, 3000, 5000, 10_000, 100_000, 500_000, 1_000_000, 1_200_000}
@@ -96,7 +96,7 @@ func TestPromise_NoTornFile_PushCutAnywhere(t *testing.T) {
 
 // The part of a large file that arrived before a cut is not sent again.
 func TestPushResumesALargeFile(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	const size = 4 << 20
 	write(t, b.src, map[string]string{"big": noise(1, size)})
 	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &cutter{c, -1, size / 2} }
@@ -108,7 +108,7 @@ func TestPushResumesALargeFile(t *testing.T) {
 		t.Fatal("it was not cut again")
 	}
 	b.through = nil
-	if s := b.must(); s.Sent > size/2 { // each cut loses the piece that was on its way
+	if s := b.mustPush(); s.Sent > size/2 { // each cut loses the piece that was on its way
 		t.Fatalf("%d bytes were sent for the last quarter", s.Sent)
 	}
 }

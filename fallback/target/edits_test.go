@@ -22,11 +22,11 @@ func version(count, n int) map[string]string {
 // A target that still has the tree of an earlier push does not list it.
 func TestPushToAKnownTree(t *testing.T) {
 	const files, list = 300, 8 * 300
-	first, second := keepingBed(t), newBed(t)
+	first, second := newCachingFixture(t), newFixture(t)
 	second.src, second.digests = first.src, first.digests
 	write(t, first.src, version(files, 0))
-	first.must()
-	second.must()
+	first.mustPush()
+	second.mustPush()
 	for i, c := range []struct {
 		name   string
 		before func() error
@@ -42,10 +42,10 @@ func TestPushToAKnownTree(t *testing.T) {
 		}
 		write(t, first.src, version(1, i+1))
 		write(t, first.src, map[string]string{fmt.Sprintf("api/file%03d.xml", 100+i): ""})
-		if s := first.must(); s.Received > list == !c.lists || s.Changed != 1 || s.Deleted != 1 {
+		if s := first.mustPush(); s.Received > list == !c.lists || s.Changed != 1 || s.Deleted != 1 {
 			t.Errorf("%s: %+v", c.name, s)
 		}
-		if s := second.must(); !c.lists && s.Received > list/4 {
+		if s := second.mustPush(); !c.lists && s.Received > list/4 {
 			t.Errorf("%s: the second target has sent %d bytes", c.name, s.Received)
 		}
 	}
@@ -53,24 +53,24 @@ func TestPushToAKnownTree(t *testing.T) {
 
 // A failure may come from the sums, so the next push does without them.
 func TestPushAfterAFailureListsTheTree(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, version(300, 0))
-	b.must()
+	b.mustPush()
 	write(t, b.src, map[string]string{"new": noise(1000, 100_000)})
-	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return smallWrites{c} }
+	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return contentFailingStream{c} }
 	if _, err := b.push(); err == nil {
 		t.Fatal("the push was not cut")
 	}
 	b.through = nil
-	if s := b.must(); s.Received < 8*300 {
+	if s := b.mustPush(); s.Received < 8*300 {
 		t.Errorf("the target has sent %d bytes", s.Received)
 	}
 }
 
-// smallWrites is a stream that fails when content comes.
-type smallWrites struct{ io.ReadWriteCloser }
+// contentFailingStream is a stream that fails when content comes.
+type contentFailingStream struct{ io.ReadWriteCloser }
 
-func (s smallWrites) Write(b []byte) (int, error) {
+func (s contentFailingStream) Write(b []byte) (int, error) {
 	if len(b) > 10_000 {
 		return 0, io.ErrShortWrite
 	}
@@ -79,11 +79,11 @@ func (s smallWrites) Write(b []byte) (int, error) {
 
 func TestPushOfManyEdits(t *testing.T) {
 	const files = 100
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, version(files, 0))
-	b.must()
+	b.mustPush()
 	write(t, b.src, version(files, 1))
-	if s := b.must(); s.Files != files || s.Sent > files*600 || s.Received > files*50 {
+	if s := b.mustPush(); s.Files != files || s.Sent > files*600 || s.Received > files*50 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -96,25 +96,25 @@ func TestPushOfEditsWithEqualSums(t *testing.T) {
 		sum := crc32.Checksum([]byte(edited), crc32.MakeTable(crc32.Castagnoli)) >> 8
 		old, seen[sum] = seen[sum], edited
 	}
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, version(40, 0))
 	write(t, b.src, map[string]string{"api/file020.xml": old})
-	b.must()
+	b.mustPush()
 	write(t, b.src, version(40, 1))
 	write(t, b.src, map[string]string{"api/file020.xml": edited})
-	if s := b.must(); s.Files != 40 || s.Changed != 40 {
+	if s := b.mustPush(); s.Files != 40 || s.Changed != 40 {
 		t.Errorf("%+v", s)
 	}
 }
 
-// older is a stream on which both greetings say that their end knows no short forms.
-type older struct {
+// legacyStream is a stream on which both greetings say that their end knows no short forms.
+type legacyStream struct {
 	io.ReadWriteCloser
 	greeted bool
 	sent    *bytes.Buffer
 }
 
-func (o *older) Write(b []byte) (int, error) {
+func (o *legacyStream) Write(b []byte) (int, error) {
 	if o.sent.Len() == 0 {
 		b = bytes.Replace(b, []byte("\x80\x01\x01"), []byte("\x80\x01\x00"), 1) // PushHello.brief
 	}
@@ -122,7 +122,7 @@ func (o *older) Write(b []byte) (int, error) {
 	return o.ReadWriteCloser.Write(b)
 }
 
-func (o *older) Read(b []byte) (int, error) {
+func (o *legacyStream) Read(b []byte) (int, error) {
 	n, err := o.ReadWriteCloser.Read(b)
 	if !o.greeted && bytes.HasSuffix(b[:n], []byte("\x28\x01\x30\x01")) { // PushWelcome.compact and hears_changed
 		b[n-3], b[n-1], o.greeted = 0, 0, true
@@ -134,13 +134,13 @@ func (o *older) Read(b []byte) (int, error) {
 // digest. An older pusher gets long sums.
 func TestPushOfManyEditsWithOlderVersions(t *testing.T) {
 	const files, zstdFrame = 100, "\x28\xb5\x2f\xfd"
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, version(files, 0))
-	b.must()
+	b.mustPush()
 	write(t, b.src, version(files, 1))
 	var sent bytes.Buffer
-	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &older{ReadWriteCloser: c, sent: &sent} }
-	s := b.must()
+	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &legacyStream{ReadWriteCloser: c, sent: &sent} }
+	s := b.mustPush()
 	names, frames := strings.Count(sent.String(), "api/file"), strings.Count(sent.String(), zstdFrame)
 	if names != files || frames != files || s.Received <= files*50 {
 		t.Errorf("%d names and %d frames were sent, and %d bytes received", names, frames, s.Received)

@@ -19,14 +19,14 @@ import (
 )
 
 const (
-	// fenceCheckEvery is how often a session looks for a newer pusher.
-	fenceCheckEvery = 200 * time.Millisecond
-	// claimWithin is how long a pusher of a cluster waits for the session of an older
-	// one, which may be in the middle of a step. fenceLockWithin is how long it waits
+	// fenceCheckInterval is how often a session looks for a newer pusher.
+	fenceCheckInterval = 200 * time.Millisecond
+	// claimTimeout is how long a pusher of a cluster waits for the session of an older
+	// one, which may be in the middle of a step. fenceLockTimeout is how long it waits
 	// while another process writes the fence.
-	claimWithin     = 15 * time.Second
-	retryEvery      = 50 * time.Millisecond
-	fenceLockWithin = 2 * time.Second
+	claimTimeout     = 15 * time.Second
+	retryInterval    = 50 * time.Millisecond
+	fenceLockTimeout = 2 * time.Second
 	// maxFencedClusters bounds the clusters whose pushers are remembered.
 	maxFencedClusters = 64
 )
@@ -85,7 +85,7 @@ func (f fence) admit(ctx context.Context, cluster string, m pusherMark, names []
 	}
 	defer func() { _ = lock.Close() }() // this also releases the lock
 	taken := func() error { return unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
-	err = retryFor(ctx, fenceLockWithin, taken, func(err error) bool { return errors.Is(err, unix.EWOULDBLOCK) })
+	err = retryFor(ctx, fenceLockTimeout, taken, func(err error) bool { return errors.Is(err, unix.EWOULDBLOCK) })
 	if err != nil {
 		return fmt.Errorf("lock %s: %w", f.file, err)
 	}
@@ -170,7 +170,7 @@ func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		periodic.Every(ctx, fenceCheckEvery, func() {
+		periodic.Every(ctx, fenceCheckInterval, func() {
 			var stale *RefusedError
 			if err := f.isNewest(cluster, m); errors.As(err, &stale) {
 				cancel(stale)
@@ -186,16 +186,16 @@ func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark)
 
 // retryFor repeats try until it succeeds, fails with an error that does not pass by
 // itself, or has failed for so long.
-func retryFor(ctx context.Context, most time.Duration, try func() error, passes func(error) bool) error {
-	for end := time.Now().Add(most); ; {
+func retryFor(ctx context.Context, timeout time.Duration, try func() error, temporary func(error) bool) error {
+	for end := time.Now().Add(timeout); ; {
 		err := try()
-		if err == nil || !passes(err) || time.Now().After(end) {
+		if err == nil || !temporary(err) || time.Now().After(end) {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(retryEvery):
+		case <-time.After(retryInterval):
 		}
 	}
 }

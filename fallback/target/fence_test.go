@@ -16,16 +16,16 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// stopped is a source that stops in the middle of a file, like a pusher whose process
+// pausedSource is a source that stops in the middle of a file, like a pusher whose process
 // was stopped, until the test lets it continue.
-type stopped struct {
+type pausedSource struct {
 	target.Source
 	reached chan struct{} // closed when it has stopped
 	on      chan struct{}
 	once    sync.Once
 }
 
-func (s *stopped) Open(ctx context.Context, tree string, p manifest.Path, ref manifest.BlobRef) (io.ReadCloser, error) {
+func (s *pausedSource) Open(ctx context.Context, tree string, p manifest.Path, ref manifest.BlobRef) (io.ReadCloser, error) {
 	s.once.Do(func() {
 		close(s.reached)
 		<-s.on
@@ -35,7 +35,7 @@ func (s *stopped) Open(ctx context.Context, tree string, p manifest.Path, ref ma
 
 // receivers serve sessions, either all in one process, as a listening target does, or
 // each in its own, as sshd starts them.
-func receivers(t *testing.T, b *bed, each bool) func(conn io.ReadWriteCloser) error {
+func receivers(t *testing.T, b *fixture, each bool) func(conn io.ReadWriteCloser) error {
 	open := func() *target.Receiver {
 		r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: b.data, Trees: []config.Tree{b.tree}, Version: "test", Late: each})
 		if err != nil {
@@ -55,7 +55,7 @@ func receivers(t *testing.T, b *bed, each bool) func(conn io.ReadWriteCloser) er
 }
 
 // session is one push to them.
-func (b *bed) session(serve func(io.ReadWriteCloser) error, src target.Source, incarnation, epoch, revision uint64) error {
+func (b *fixture) session(serve func(io.ReadWriteCloser) error, src target.Source, incarnation, epoch, revision uint64) error {
 	here, there := net.Pipe()
 	served := make(chan error, 1)
 	go func() { served <- serve(there) }()
@@ -85,7 +85,7 @@ func isStale(err error) bool {
 func TestPromise_NoTornFile_PusherFencedInTheMiddle(t *testing.T) {
 	for name, each := range map[string]bool{"one process": false, "a process each": true} {
 		t.Run(name, func(t *testing.T) {
-			b := newBed(t)
+			b := newFixture(t)
 			serve := receivers(t, b, each)
 			write(t, b.src, someFiles(20))
 			if err := b.session(serve, folder(t, b.src), 1, 1, 1); err != nil {
@@ -93,7 +93,7 @@ func TestPromise_NoTornFile_PusherFencedInTheMiddle(t *testing.T) {
 			}
 			old := filepath.Join(t.TempDir(), "old")
 			write(t, old, map[string]string{"d1/f1.xml": "<old/>", "only.xml": "<old/>"})
-			src := &stopped{Source: folder(t, old), reached: make(chan struct{}), on: make(chan struct{})}
+			src := &pausedSource{Source: folder(t, old), reached: make(chan struct{}), on: make(chan struct{})}
 			first := make(chan error, 1)
 			go func() { first <- b.session(serve, src, 1, 1, 2) }()
 			<-src.reached
@@ -103,7 +103,7 @@ func TestPromise_NoTornFile_PusherFencedInTheMiddle(t *testing.T) {
 			if err := b.session(serve, folder(t, b.src), 1, 2, 3); err != nil {
 				t.Fatal(err)
 			}
-			b.same()
+			b.requireEqualTrees()
 			close(src.on)
 			if err := <-first; err == nil {
 				t.Fatal("the older one was content")
@@ -111,7 +111,7 @@ func TestPromise_NoTornFile_PusherFencedInTheMiddle(t *testing.T) {
 			if err := b.session(serve, folder(t, old), 1, 1, 4); !isStale(err) {
 				t.Fatalf("the older one came again: %v", err)
 			}
-			b.same()
+			b.requireEqualTrees()
 		})
 	}
 }
@@ -119,17 +119,17 @@ func TestPromise_NoTornFile_PusherFencedInTheMiddle(t *testing.T) {
 // If two sessions have the same epoch, the later one continues. It belongs to the same pusher,
 // whose connection was lost without a notice.
 func TestASessionTakesOverFromItself(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	serve := receivers(t, b, false)
 	write(t, b.src, someFiles(5))
-	src := &stopped{Source: folder(t, b.src), reached: make(chan struct{}), on: make(chan struct{})}
+	src := &pausedSource{Source: folder(t, b.src), reached: make(chan struct{}), on: make(chan struct{})}
 	first := make(chan error, 1)
 	go func() { first <- b.session(serve, src, 1, 7, 1) }()
 	<-src.reached
 	if err := b.session(serve, folder(t, b.src), 1, 7, 1); err != nil {
 		t.Fatal(err)
 	}
-	b.same()
+	b.requireEqualTrees()
 	close(src.on)
 	if err := <-first; err == nil {
 		t.Fatal("both sessions went on")
@@ -139,7 +139,7 @@ func TestASessionTakesOverFromItself(t *testing.T) {
 // The fence outlives the process. Pushers of the newer incarnation of a cluster are accepted,
 // whatever their epochs and revisions are. After that, those of the older one are refused.
 func TestFencesOutliveRestarts(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, someFiles(3))
 	push := func(incarnation, epoch, revision uint64) error {
 		return b.session(receivers(t, b, true), folder(t, b.src), incarnation, epoch, revision)
@@ -167,7 +167,7 @@ func TestFencesOutliveRestarts(t *testing.T) {
 // Two targets of a cluster that are the same tree would replace each other for ever.
 // The second one is refused, with the name of the first, until the first is removed.
 func TestOneReceiverUnderTwoNames(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	serve := receivers(t, b, false)
 	write(t, b.src, someFiles(3))
 	push := func(name string, epoch uint64, all ...string) error {
@@ -196,7 +196,7 @@ func TestOneReceiverUnderTwoNames(t *testing.T) {
 // A target accepts the pusher of a cluster that has the newest epoch. A node that is behind
 // cannot bring back an older state.
 func TestPushStale(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, someFiles(3))
 	b.opts.Cluster = "c-1"
 	push := func(epoch, revision uint64, ok bool) {

@@ -23,13 +23,13 @@ import (
 // Folder is a directory as a source. It is only read.
 type Folder struct {
 	root     *os.Root
-	digests  *digests
+	digests  *digestCache
 	saving   sync.WaitGroup // of the digests
-	versions versions
-	early    *earlyRead  // nil: none was begun, or Tree has used it
-	look     *folderLook // the last one, until Tree uses it
-	foot     footprint   // of the last Tree
-	settled  bool        // Tree has read everything, and no later write can leave the same footprint
+	versions blockCache
+	early    *earlyScan     // nil: none was begun, or Tree has used it
+	look     *folderListing // the last one, until Tree uses it
+	foot     footprint      // of the last Tree
+	settled  bool           // Tree has read everything, and no later write can leave the same footprint
 
 	mu      sync.Mutex
 	stamps  map[manifest.Path]stamp // of large files, when they were digested
@@ -72,20 +72,20 @@ func (f *Folder) Close() error {
 // Old implements Source. A folder has no older versions.
 func (f *Folder) Old(context.Context, manifest.Digest) (io.ReadCloser, error) { return nil, ErrNoOld }
 
-// folderLook is what stat shows of a folder.
-type folderLook struct {
-	dirs map[manifest.Path]listing[listed]
+// folderListing is what stat shows of a folder.
+type folderListing struct {
+	dirs map[manifest.Path]listing[dirEntry]
 	foot footprint
 }
 
 // lookAll looks at everything in the folder, unless that was just done.
-func (f *Folder) lookAll(ctx context.Context) *folderLook {
+func (f *Folder) lookAll(ctx context.Context) *folderListing {
 	if f.look != nil {
 		return f.look
 	}
-	l := &folderLook{}
+	l := &folderListing{}
 	l.foot.note([]byte(f.root.Name()))
-	l.dirs = listTree(ctx, func(dir manifest.Path) ([]listed, []manifest.Path, error) {
+	l.dirs = listTree(ctx, func(dir manifest.Path) ([]dirEntry, []manifest.Path, error) {
 		entries, err := f.list(dir)
 		var foot footprint
 		foot.noteError(err)
@@ -152,7 +152,7 @@ func (f *Folder) rootFile() string { return f.digests.file + ".root" }
 // folderScan is one walk of a folder.
 type folderScan struct {
 	f       *Folder
-	dirs    map[manifest.Path]listing[listed]
+	dirs    map[manifest.Path]listing[dirEntry]
 	ctx     context.Context
 	readers errgroup.Group
 	buffers sync.Pool // of *[readBuffer]byte
@@ -163,9 +163,9 @@ type folderScan struct {
 }
 
 const (
-	// readTogether is how many files of a directory one goroutine reads. It opens the
+	// readBatchSize is how many files of a directory one goroutine reads. It opens the
 	// directory once.
-	readTogether = 64
+	readBatchSize = 64
 	// readBuffer is how much of a file is read at once.
 	readBuffer = 256 << 10
 )
@@ -223,8 +223,8 @@ func name(p manifest.Path) string {
 	return string(p)
 }
 
-// unread is a file whose digest is not known.
-type unread struct {
+// pendingFile is a file whose digest is not known.
+type pendingFile struct {
 	path  manifest.Path
 	entry manifest.Entry  // with mode and times
 	old   manifest.Digest // of the version that was read last, or zero
@@ -237,13 +237,13 @@ func (s *folderScan) dir(dir manifest.Path) error {
 	}
 	l := s.dirs[dir]
 	delete(s.dirs, dir)
-	var files []unread
+	var files []pendingFile
 	for _, e := range l.entries {
 		if err := s.entry(dir.Join(e.name), e, &files); err != nil {
 			return err
 		}
 	}
-	for part := range slices.Chunk(files, readTogether) {
+	for part := range slices.Chunk(files, readBatchSize) {
 		s.readers.Go(func() error { s.read(dir, part); return nil })
 	}
 	switch {
@@ -256,8 +256,8 @@ func (s *folderScan) dir(dir manifest.Path) error {
 	return nil
 }
 
-// listed is what a directory contains.
-type listed struct {
+// dirEntry is what a directory contains.
+type dirEntry struct {
 	name  string
 	mode  uint32 // with the kind
 	stamp stamp
@@ -266,7 +266,7 @@ type listed struct {
 
 // list looks at everything in a directory through its descriptor, which costs one call for
 // each and no walk from the root.
-func (f *Folder) list(dir manifest.Path) ([]listed, error) {
+func (f *Folder) list(dir manifest.Path) ([]dirEntry, error) {
 	d, err := f.root.Open(name(dir))
 	if err != nil {
 		return nil, err
@@ -274,19 +274,19 @@ func (f *Folder) list(dir manifest.Path) ([]listed, error) {
 	defer d.Close()
 	names, err := d.Readdirnames(-1)
 	slices.Sort(names)
-	out := make([]listed, len(names))
+	out := make([]dirEntry, len(names))
 	fd := int(d.Fd())
 	var st unix.Stat_t
 	for i, base := range names {
 		err := vfs.RetryEINTR(func() error { return unix.Fstatat(fd, base, &st, unix.AT_SYMLINK_NOFOLLOW) })
-		out[i] = listed{base, st.Mode, stampFrom(&st), err}
+		out[i] = dirEntry{base, st.Mode, stampFrom(&st), err}
 	}
 	return out, err
 }
 
 // entry adds what a directory contains to the manifest, and regular files that have to be
 // read to files.
-func (s *folderScan) entry(p manifest.Path, l listed, files *[]unread) error {
+func (s *folderScan) entry(p manifest.Path, l dirEntry, files *[]pendingFile) error {
 	if p == manifest.MarkerDir {
 		return nil
 	}
@@ -327,7 +327,7 @@ func (s *folderScan) entry(p manifest.Path, l listed, files *[]unread) error {
 			s.f.remember(p, l.stamp)
 			return nil
 		}
-		*files = append(*files, unread{p, e, digest})
+		*files = append(*files, pendingFile{p, e, digest})
 	default:
 		s.leave(p, "is a device, a FIFO or a socket")
 	}
@@ -335,7 +335,7 @@ func (s *folderScan) entry(p manifest.Path, l listed, files *[]unread) error {
 }
 
 // read reads files of one directory.
-func (s *folderScan) read(dir manifest.Path, files []unread) {
+func (s *folderScan) read(dir manifest.Path, files []pendingFile) {
 	d, err := s.f.root.Open(name(dir))
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -365,7 +365,7 @@ func (s *folderScan) read(dir manifest.Path, files []unread) {
 }
 
 // readFile digests a file of a directory.
-func (f *Folder) readFile(ctx context.Context, dir *os.File, u unread, buf []byte) (e manifest.Entry, now stamp, err error) {
+func (f *Folder) readFile(ctx context.Context, dir *os.File, u pendingFile, buf []byte) (e manifest.Entry, now stamp, err error) {
 	e = u.entry
 	file, err := openIn(dir, u.path.Base())
 	if err != nil {

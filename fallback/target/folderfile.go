@@ -95,7 +95,7 @@ func (f *folderFile) stamp() (stamp, error) {
 // largeFile knows whether the file has changed since it was digested.
 type largeFile struct{ *folderFile }
 
-// Unchanged implements selfChecked.
+// Unchanged implements changeDetector.
 func (f largeFile) Unchanged() bool {
 	st, err := f.stamp()
 	return err == nil && st == f.was

@@ -31,8 +31,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// bed is a folder, a target, and the stream between them.
-type bed struct {
+// fixture is a folder, a target, and the stream between them.
+type fixture struct {
 	t        *testing.T
 	src, dst string
 	data     string
@@ -42,9 +42,9 @@ type bed struct {
 	through  func(io.ReadWriteCloser) io.ReadWriteCloser // wraps the stream of the pusher
 }
 
-func newBed(t *testing.T) *bed {
+func newFixture(t *testing.T) *fixture {
 	dir := t.TempDir()
-	b := &bed{
+	b := &fixture{
 		t: t, src: filepath.Join(dir, "src"), dst: filepath.Join(dir, "dst"), data: filepath.Join(dir, "data"),
 		opts: target.Options{Trees: []string{""}, Delete: target.DeleteHeld},
 	}
@@ -115,7 +115,7 @@ func read(t testing.TB, dir string) map[string]string {
 	return out
 }
 
-func (b *bed) same() {
+func (b *fixture) requireEqualTrees() {
 	b.t.Helper()
 	src, dst := read(b.t, b.src), read(b.t, b.dst)
 	if !maps.Equal(src, dst) {
@@ -141,7 +141,7 @@ func diff(a, b map[string]string) string {
 }
 
 // push pushes once.
-func (b *bed) push() (target.Summary, error) {
+func (b *fixture) push() (target.Summary, error) {
 	b.t.Helper()
 	r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: b.data, Trees: []config.Tree{b.tree}, Version: "test"})
 	if err != nil {
@@ -175,8 +175,8 @@ func (b *bed) push() (target.Summary, error) {
 	return sums[0], err
 }
 
-// must is a push that has to succeed, with nothing held.
-func (b *bed) must() target.Summary {
+// mustPush is a push that has to succeed, with nothing held.
+func (b *fixture) mustPush() target.Summary {
 	b.t.Helper()
 	s, err := b.push()
 	if err != nil {
@@ -187,6 +187,6 @@ func (b *bed) must() target.Summary {
 			b.t.Fatalf("%s %s: %s", l.What, l.Path, l.Why)
 		}
 	}
-	b.same()
+	b.requireEqualTrees()
 	return s
 }

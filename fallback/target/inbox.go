@@ -97,7 +97,7 @@ func (b *inbox) watch() {
 			return
 		case <-tick.C:
 		}
-		if b.steps.Add(1) == int64(silentFor/silenceStep) {
+		if b.steps.Add(1) == int64(silenceTimeout/silenceStep) {
 			b.silent()
 			return
 		}

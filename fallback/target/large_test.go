@@ -12,9 +12,9 @@ import (
 const large = 3 << 20
 
 // cutAfterOne interrupts a push of two large files after the first, and returns where that waits.
-func cutAfterOne(t *testing.T) (b *bed, whole string) {
+func cutAfterOne(t *testing.T) (b *fixture, whole string) {
 	t.Helper()
-	b = newBed(t)
+	b = newFixture(t)
 	write(t, b.src, map[string]string{"a": noise(1, large), "b": noise(2, large)})
 	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &cutter{c, -1, large + large/4} }
 	_, err := b.push()
@@ -28,7 +28,7 @@ func cutAfterOne(t *testing.T) (b *bed, whole string) {
 
 func TestALargeFileThatHasArrivedIsNotSentAgain(t *testing.T) {
 	b, _ := cutAfterOne(t)
-	if s := b.must(); s.Resumed != large || s.Sent > large {
+	if s := b.mustPush(); s.Resumed != large || s.Sent > large {
 		t.Errorf("%d bytes were there, and %d were sent", s.Resumed, s.Sent)
 	}
 	if left := read(t, filepath.Join(b.data, "partial")); len(left) > 0 {
@@ -48,16 +48,16 @@ func TestAnEditOfAFileThatStillHasItsFirstName(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(elsewhere, "a"), []byte(edit), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if s := b.must(); s.Resumed != 0 || read(t, elsewhere)["a"] != edit {
+	if s := b.mustPush(); s.Resumed != 0 || read(t, elsewhere)["a"] != edit {
 		t.Errorf("%d bytes of the edit were used, or it is gone", s.Resumed)
 	}
 }
 
 func TestEqualLargeFilesAreTwoFiles(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	content := noise(1, large)
 	write(t, b.src, map[string]string{"a": content, "b": content})
-	b.must()
+	b.mustPush()
 	if err := os.Truncate(filepath.Join(b.dst, "a"), 1); err != nil {
 		t.Fatal(err)
 	}
@@ -67,13 +67,13 @@ func TestEqualLargeFilesAreTwoFiles(t *testing.T) {
 }
 
 func TestPushResumesWhatAnOlderVersionBegan(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	content := noise(1, large)
 	write(t, b.src, map[string]string{"small": "x"})
-	b.must()
+	b.mustPush()
 	write(t, b.src, map[string]string{"a": content})
 	write(t, b.data, map[string]string{"partial/" + manifest.DigestOf([]byte(content)).String(): content[:large*3/4]})
-	if s := b.must(); s.Sent > large/3 {
+	if s := b.mustPush(); s.Sent > large/3 {
 		t.Errorf("%d bytes were sent for the last quarter", s.Sent)
 	}
 }

@@ -44,17 +44,17 @@ const (
 	maxFrame = 2 << 20
 	// pieceSize is how much of a long list or of content goes into one frame.
 	pieceSize = 256 << 10
-	// Each end sends at least a heartbeat every heartbeatEvery. After silentFor without
+	// Each end sends at least a heartbeat every heartbeatInterval. After silenceTimeout without
 	// a byte, the other end counts as gone.
-	heartbeatEvery = 5 * time.Second
-	silentFor      = 30 * time.Second
+	heartbeatInterval = 5 * time.Second
+	silenceTimeout    = 30 * time.Second
 )
 
 var (
 	// ErrProtocol: the other end does not keep the protocol.
 	ErrProtocol = errors.New("the other end does not speak this protocol")
 	// errSilent: the other end counts as gone.
-	errSilent = fmt.Errorf("nothing was heard of the other end for %s", silentFor)
+	errSilent = fmt.Errorf("nothing was heard of the other end for %s", silenceTimeout)
 )
 
 // magic is the first thing that a target sends. It marks the end of what a login shell
@@ -84,7 +84,7 @@ func newLink(conn io.ReadWriteCloser, limit int64) *link {
 	l := &link{conn: conn, cancel: cancel}
 	l.inbox = newInbox(conn, func(n int) { l.in.Add(int64(n)) }, func() { l.abort(errSilent) })
 	l.r = bufio.NewReader(l.inbox)
-	var w io.Writer = countedWriter{conn, &l.out}
+	var w io.Writer = countingWriter{conn, &l.out}
 	if limit > 0 {
 		w = newLimitedWriter(ctx, w, limit)
 	}
@@ -121,7 +121,7 @@ func (l *link) explain(err error) error {
 
 // sendHeartbeats tells the other end regularly that this one is alive.
 func (l *link) sendHeartbeats(ctx context.Context) {
-	t := time.NewTicker(heartbeatEvery)
+	t := time.NewTicker(heartbeatInterval)
 	defer t.Stop()
 	for {
 		select {
@@ -233,13 +233,13 @@ func parse(payload []byte, m proto.Message) error {
 	return nil
 }
 
-// countedWriter counts the bytes on the wire.
-type countedWriter struct {
+// countingWriter counts the bytes on the wire.
+type countingWriter struct {
 	io.Writer
 	n *atomic.Int64
 }
 
-func (c countedWriter) Write(b []byte) (int, error) {
+func (c countingWriter) Write(b []byte) (int, error) {
 	n, err := c.Writer.Write(b)
 	c.n.Add(int64(n))
 	return n, err

@@ -114,7 +114,7 @@ func TestLinkNoticesSilenceWhileItWorks(t *testing.T) {
 		l := newLink(here, 0)
 		defer l.close()
 		go func() { _, _ = io.Copy(io.Discard, there) }()
-		time.Sleep(silentFor + heartbeatEvery)
+		time.Sleep(silenceTimeout + heartbeatInterval)
 		if err := l.send(frameProgress, &pb.PushProgress{}); !errors.Is(err, errSilent) {
 			t.Errorf("%v", err)
 		}
@@ -154,7 +154,7 @@ func TestLinkWaitsForTheSlow(t *testing.T) {
 		frame := append([]byte{frameData, 0, 0, 0, 200}, make([]byte, 200)...)
 		go func() {
 			for i := range frame {
-				time.Sleep(silentFor / 10)
+				time.Sleep(silenceTimeout / 10)
 				_, _ = there.Write(frame[i : i+1])
 			}
 		}()
@@ -191,15 +191,15 @@ func FuzzReceiver(f *testing.F) {
 	f.Cleanup(func() { _ = r.Close() })
 	f.Fuzz(func(t *testing.T, b []byte) {
 		in := append(append([]byte{frameHello, 0, 0, 0, byte(len(hello))}, hello...), b...)
-		_ = r.Serve(context.Background(), script{bytes.NewReader(in)})
+		_ = r.Serve(context.Background(), scriptedStream{bytes.NewReader(in)})
 	})
 }
 
-// script is a stream whose other end sends its lines and reads nothing.
-type script struct{ io.Reader }
+// scriptedStream is a stream whose other end sends its lines and reads nothing.
+type scriptedStream struct{ io.Reader }
 
-func (script) Write(b []byte) (int, error) { return len(b), nil }
-func (script) Close() error                { return nil }
+func (scriptedStream) Write(b []byte) (int, error) { return len(b), nil }
+func (scriptedStream) Close() error                { return nil }
 
 // A pusher of an earlier version sends entries without permissions. They do not end the
 // push. The report names them, and the other entries are written.

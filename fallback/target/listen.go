@@ -20,13 +20,13 @@ import (
 )
 
 const (
-	// greetingWithin is how long a connection may take to show the token, from its first
+	// greetingTimeout is how long a connection may take to show the token, from its first
 	// moment on. Sending something does not extend it.
-	greetingWithin = 10 * time.Second
-	// maxStrangers bounds the connections that have not shown the token, and maxSessions
+	greetingTimeout = 10 * time.Second
+	// maxUnauthenticated bounds the connections that have not shown the token, and maxSessions
 	// those that have.
-	maxStrangers = 32
-	maxSessions  = 32
+	maxUnauthenticated = 32
+	maxSessions        = 32
 )
 
 // Key identifies a listening target. It has a certificate and a token.
@@ -92,7 +92,10 @@ func (r *Receiver) Listen(ctx context.Context, ln net.Listener, id *transport.Id
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = ln.Close() })()
-	d := &door{r: r, conf: transport.TargetServer(id), strangers: strangers{most: maxStrangers}, sessions: make(chan struct{}, maxSessions)}
+	a := &acceptor{
+		r: r, conf: transport.TargetServer(id),
+		unauthenticated: unauthenticatedConns{limit: maxUnauthenticated}, sessions: make(chan struct{}, maxSessions),
+	}
 	var handlers sync.WaitGroup
 	defer handlers.Wait()
 	for {
@@ -112,28 +115,28 @@ func (r *Receiver) Listen(ctx context.Context, ln net.Listener, id *transport.Id
 			}
 			continue
 		}
-		d.strangers.add(raw)
-		handlers.Go(func() { d.handle(ctx, raw) })
+		a.unauthenticated.add(raw)
+		handlers.Go(func() { a.handle(ctx, raw) })
 	}
 }
 
-// door lets the pushers in that connect to a listening target.
-type door struct {
-	r         *Receiver
-	conf      *tls.Config
-	strangers strangers
-	sessions  chan struct{} // one element for each
+// acceptor lets the pushers in that connect to a listening target.
+type acceptor struct {
+	r               *Receiver
+	conf            *tls.Config
+	unauthenticated unauthenticatedConns
+	sessions        chan struct{} // one element for each
 }
 
 // handle serves one connection.
-func (d *door) handle(ctx context.Context, raw net.Conn) {
-	defer d.strangers.remove(raw)
-	logger := d.r.cfg.Log.With("from", raw.RemoteAddr().String())
-	if err := raw.SetDeadline(time.Now().Add(greetingWithin)); err != nil {
+func (a *acceptor) handle(ctx context.Context, raw net.Conn) {
+	defer a.unauthenticated.remove(raw)
+	logger := a.r.cfg.Log.With("from", raw.RemoteAddr().String())
+	if err := raw.SetDeadline(time.Now().Add(greetingTimeout)); err != nil {
 		_ = raw.Close()
 		return
 	}
-	c := tls.Server(raw, d.conf)
+	c := tls.Server(raw, a.conf)
 	if err := c.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		logger.Debug("a connection was not from gatesync", "err", err)
@@ -141,14 +144,14 @@ func (d *door) handle(ctx context.Context, raw net.Conn) {
 	}
 	known, release := false, func() {}
 	defer func() { release() }()
-	err := d.r.serve(ctx, c, func() error {
-		if !d.strangers.remove(raw) {
+	err := a.r.serve(ctx, c, func() error {
+		if !a.unauthenticated.remove(raw) {
 			return net.ErrClosed
 		}
 		known = true
 		select {
-		case d.sessions <- struct{}{}:
-			release = func() { <-d.sessions }
+		case a.sessions <- struct{}{}:
+			release = func() { <-a.sessions }
 		default:
 			return refused(CodeBusy, "%d pushes to this target are running; try again when one has ended", maxSessions)
 		}

@@ -44,14 +44,14 @@ type hostConn struct {
 
 func (c hostConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.host), Port: 1} }
 
-// listening is a target at a memoryListener.
-type listening struct {
+// listeningTarget is a target at a memoryListener.
+type listeningTarget struct {
 	*memoryListener
 	t   *testing.T
 	key target.Key
 }
 
-func listen(t *testing.T) *listening {
+func listen(t *testing.T) *listeningTarget {
 	dir := t.TempDir()
 	key, err := target.LoadKey(dir)
 	if err != nil {
@@ -64,7 +64,7 @@ func listen(t *testing.T) *listening {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &listening{&memoryListener{conns: make(chan net.Conn)}, t, key}
+	l := &listeningTarget{&memoryListener{conns: make(chan net.Conn)}, t, key}
 	l.ended, l.end = context.WithCancel(context.Background())
 	ctx, cancel := context.WithCancel(context.Background())
 	served := make(chan error, 1)
@@ -79,7 +79,7 @@ func listen(t *testing.T) *listening {
 }
 
 // connect opens a connection that has shown nothing yet.
-func (l *listening) connect(host string) net.Conn {
+func (l *listeningTarget) connect(host string) net.Conn {
 	here, there := net.Pipe()
 	l.t.Cleanup(func() { _ = here.Close() })
 	l.conns <- hostConn{there, host}
@@ -87,7 +87,7 @@ func (l *listening) connect(host string) net.Conn {
 }
 
 // secure is connect with TLS.
-func (l *listening) secure(host string) net.Conn {
+func (l *listeningTarget) secure(host string) net.Conn {
 	l.t.Helper()
 	c, err := transport.TargetHandshake(l.t.Context(), l.connect(host), "memory", l.key.Token)
 	if err != nil {
@@ -97,7 +97,7 @@ func (l *listening) secure(host string) net.Conn {
 }
 
 // push pushes an empty folder.
-func (l *listening) push(host string) error {
+func (l *listeningTarget) push(host string) error {
 	l.t.Helper()
 	src, err := target.OpenFolder(l.t.TempDir(), "")
 	if err != nil {
@@ -110,7 +110,7 @@ func (l *listening) push(host string) error {
 
 // Connections without a token do not keep pushers out, however many they are and
 // wherever they come from.
-func TestStrangersKeepNoPusherOut(t *testing.T) {
+func TestUnauthenticatedConnsKeepNoPusherOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := listen(t)
 		for range 40 {

@@ -205,7 +205,7 @@ func (d *planner) remove(leaving []*worktree.Surveyed) {
 			d.hold(v, whyUnknown) // it is empty; other directories are kept by the held files in them
 			d.keptDirs[v.Path] = true
 		default:
-			d.plan.steps = append(d.plan.steps, worktree.NewStep(v.Observation, manifest.Node{Revision: d.rev}, whyKeptAside(v)))
+			d.plan.steps = append(d.plan.steps, worktree.NewStep(v.Observation, manifest.Node{Revision: d.rev}, conflictReason(v)))
 			if !v.Entry.IsDir() {
 				d.plan.deletes++
 			}
@@ -234,7 +234,7 @@ func (d *planner) place(i int, w want) {
 	case v.Result == loop.Seen && v.Entry.IsDir() && !w.entry.IsDir() && d.keptDirs[w.path]:
 		not(WhatHeld, whyDirHeld)
 	default:
-		step := worktree.NewStep(v.Observation, manifest.Node{Entry: w.entry, Revision: d.rev}, whyKeptAside(v))
+		step := worktree.NewStep(v.Observation, manifest.Node{Entry: w.entry, Revision: d.rev}, conflictReason(v))
 		d.plan.steps = append(d.plan.steps, step)
 		if step.Op == loop.PutFile {
 			d.plan.need = append(d.plan.need, i)
@@ -253,9 +253,9 @@ func dropKeptDirs(steps []loop.Step, retained map[manifest.Path]bool) []loop.Ste
 	return out
 }
 
-// whyKeptAside returns why the old content is kept aside, or "" if an earlier push has
+// conflictReason returns why the old content is kept aside, or "" if an earlier push has
 // brought it.
-func whyKeptAside(v *worktree.Surveyed) string {
+func conflictReason(v *worktree.Surveyed) string {
 	switch {
 	case v.Result != loop.Seen || v.Entry.Same(v.Was.Entry) || v.Entry.SameContent(v.Was.Entry):
 		return ""

@@ -30,7 +30,7 @@ func Push(ctx context.Context, conn io.ReadWriteCloser, src Source, o Options) (
 	l := newLink(conn, o.Limit)
 	defer l.close()
 	defer context.AfterFunc(ctx, func() { l.abort(context.Cause(ctx)) })()
-	if src, ok := src.(earlyReader); ok {
+	if src, ok := src.(earlyScanner); ok {
 		src.beginEarly(ctx)
 		defer func() {
 			cancel(nil)
@@ -121,14 +121,14 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 	return &w, nil
 }
 
-// pair is a tree of the source and its tree at the target.
-type pair struct {
+// treePair is a tree of the source and its tree at the target.
+type treePair struct {
 	from string
 	to   *pb.PushTarget
 }
 
 // match finds the target's tree for each tree of the source.
-func match(o Options, trees []*pb.PushTarget) ([]pair, error) {
+func match(o Options, trees []*pb.PushTarget) ([]treePair, error) {
 	var names []string
 	byName := map[string]*pb.PushTarget{}
 	for _, t := range trees {
@@ -152,12 +152,12 @@ func match(o Options, trees []*pb.PushTarget) ([]pair, error) {
 		if to == nil {
 			return nil, refused(CodeTree, "the target has the trees %s: choose one with --tree", has)
 		}
-		return []pair{{o.Trees[0], to}}, nil
+		return []treePair{{o.Trees[0], to}}, nil
 	}
-	var out []pair
+	var out []treePair
 	for _, n := range o.Trees {
 		if to := byName[n]; to != nil {
-			out = append(out, pair{n, to})
+			out = append(out, treePair{n, to})
 		}
 	}
 	if len(out) == 0 {
@@ -216,7 +216,7 @@ func (x *treePush) announce() error {
 	if err := x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName()}); err != nil {
 		return err
 	}
-	if src, ok := x.src.(earlyReader); ok && x.welcome.GetHearsChanged() && src.changedEarly() {
+	if src, ok := x.src.(earlyScanner); ok && x.welcome.GetHearsChanged() && src.changedEarly() {
 		return x.l.send(frameTree, &pb.PushTree{Name: x.to.GetName(), Changed: true})
 	}
 	return nil
@@ -242,9 +242,9 @@ func (x *treePush) progress(p Progress) {
 	x.o.Progress(p)
 }
 
-// recaller is a Source that remembers the root digest of what it has pushed, so that nobody
+// cachingSource is a Source that remembers the root digest of what it has pushed, so that nobody
 // reads it while it stays the same. rules say how the tree was adapted to its target.
-type recaller interface {
+type cachingSource interface {
 	// unchanged returns what noteRoot has noted last, if that is still true.
 	unchanged(ctx context.Context, rules []byte) (k knownRoot, ok bool)
 	// noteRoot notes the root of what Tree has just returned.
@@ -255,7 +255,7 @@ type recaller interface {
 
 // findRoot finds out the root digest of the source. It reads the source if it has changed.
 func (x *treePush) findRoot() error {
-	src, recalls := x.src.(recaller)
+	src, recalls := x.src.(cachingSource)
 	// "git" names the way in which patterns are read. Earlier versions left out other files.
 	rules := fmt.Appendf(nil, "git %q %q %o", x.to.GetPreset(), x.to.GetIgnore(), x.to.GetModeMask())
 	if recalls {

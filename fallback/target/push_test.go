@@ -31,7 +31,7 @@ func someFiles(n int) map[string]string {
 }
 
 func TestPush(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, someFiles(100))
 	write(t, b.src, map[string]string{"big": noise(1, 3<<20), "script": "#!/bin/sh", "empty/x": "1"})
 	for _, err := range []error{
@@ -42,7 +42,7 @@ func TestPush(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := b.must()
+	s := b.mustPush()
 	if s.Added != 112 || s.Files != 103 || s.Sent < 3<<20 || s.Sent > 3<<20+50_000 {
 		t.Fatalf("%+v", s)
 	}
@@ -51,7 +51,7 @@ func TestPush(t *testing.T) {
 			t.Errorf("%s: %v %v", p, st, err)
 		}
 	}
-	if s := b.must(); s.Added+s.Changed+s.Deleted+uint64(s.Files) != 0 || s.Sent+s.Received > 500 {
+	if s := b.mustPush(); s.Added+s.Changed+s.Deleted+uint64(s.Files) != 0 || s.Sent+s.Received > 500 {
 		t.Fatalf("nothing changed: %+v", s)
 	}
 
@@ -63,7 +63,7 @@ func TestPush(t *testing.T) {
 	})
 	write(t, b.src, map[string]string{"d0": "a file now", "link/dir": "a directory now"})
 	b.opts.Delete = target.DeleteYes
-	s = b.must()
+	s = b.mustPush()
 	if s.Sent > 60_000 {
 		t.Errorf("%d bytes for three small edits", s.Sent)
 	}
@@ -73,9 +73,9 @@ func TestPush(t *testing.T) {
 }
 
 func TestDryRunChangesNothing(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, someFiles(10))
-	b.must()
+	b.mustPush()
 	before := read(t, b.dst)
 	write(t, b.src, map[string]string{"d1/f1.xml": "<changed/>", "new": "1", "d2/f2.xml": ""})
 	b.opts.DryRun = true
@@ -96,9 +96,9 @@ func TestDryRunChangesNothing(t *testing.T) {
 }
 
 func TestPromise_NoSurpriseDelete_PushOfAnEmptiedFolder(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, someFiles(50))
-	b.must()
+	b.mustPush()
 	before := read(t, b.dst)
 	if err := os.RemoveAll(b.src); err != nil {
 		t.Fatal(err)
@@ -113,12 +113,12 @@ func TestPromise_NoSurpriseDelete_PushOfAnEmptiedFolder(t *testing.T) {
 		t.Fatal(d)
 	}
 	b.opts.Delete = target.DeleteYes
-	b.must()
+	b.mustPush()
 }
 
 // Paths that no tree can have are named in the report.
 func TestPushNamesPathsThatAreTooLong(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, map[string]string{"a": "1", strings.Repeat("d/", manifest.MaxDepth) + "deep": "2"})
 	s, err := b.push()
 	if err != nil {
@@ -133,7 +133,7 @@ func TestPushNamesPathsThatAreTooLong(t *testing.T) {
 }
 
 func TestPromise_NoLoss_PushOverWhatWasMadeThere(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.dst, map[string]string{"stood": "here before", "d1/f1.xml": "other"})
 	write(t, b.src, someFiles(10))
 	s, err := b.push()
@@ -152,7 +152,7 @@ func TestPromise_NoLoss_PushOverWhatWasMadeThere(t *testing.T) {
 	}
 	write(t, b.dst, map[string]string{"d2/f2.xml": "edited there"})
 	b.opts.Delete = target.DeleteYes
-	s = b.must()
+	s = b.mustPush()
 	if len(s.Lines) != 2 || s.Lines[0].What != target.WhatKept || s.Lines[1].What != target.WhatKept {
 		t.Fatalf("%v", s.Lines)
 	}
@@ -175,16 +175,16 @@ func TestPromise_NoLoss_PushOverWhatWasMadeThere(t *testing.T) {
 
 // Many small deletions within a minute count as one mass deletion.
 func TestPromise_NoSurpriseDelete_PushAfterPush(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, someFiles(60))
-	b.must()
+	b.mustPush()
 	gone := func(from, to int) {
 		for i := from; i < to; i++ {
 			write(t, b.src, map[string]string{fmt.Sprintf("d%d/f%d.xml", i%7, i): ""})
 		}
 	}
 	gone(0, 15)
-	if s := b.must(); s.Deleted != 15 {
+	if s := b.mustPush(); s.Deleted != 15 {
 		t.Fatalf("%+v", s)
 	}
 	gone(15, 30)

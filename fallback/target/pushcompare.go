@@ -111,7 +111,7 @@ func (x *treePush) nextHave() (*pb.PushHave, error) {
 
 // sendWants sends the differences.
 func (x *treePush) sendWants() error {
-	if src, ok := x.src.(versioned); ok {
+	if src, ok := x.src.(versionedSource); ok {
 		if old := src.oldVersions(); len(old) > 0 {
 			if err := x.l.write(frameHeartbeat, old); err != nil {
 				return err
@@ -158,8 +158,8 @@ func (x *treePush) sendWants() error {
 	return x.l.flush()
 }
 
-// packWantsFrom is the size from which a list is worth compressing.
-const packWantsFrom = 1 << 10
+// minPackedWants is the size from which a list is worth compressing.
+const minPackedWants = 1 << 10
 
 // writeWants queues a part of the differences.
 func (x *treePush) writeWants(m *pb.PushWants) error {
@@ -167,7 +167,7 @@ func (x *treePush) writeWants(m *pb.PushWants) error {
 	if err != nil {
 		return err
 	}
-	if !x.welcome.GetCompact() || len(plain) < packWantsFrom || len(plain) > delta.SmallLimit {
+	if !x.welcome.GetCompact() || len(plain) < minPackedWants || len(plain) > delta.SmallLimit {
 		return x.l.write(frameWants, plain)
 	}
 	packed, err := x.codec.Pack(plain)

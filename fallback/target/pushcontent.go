@@ -18,39 +18,39 @@ const (
 	groupFile = 64 << 10
 	groupSize = 512 << 10
 	// Among fewer changes, the rest of a file says more about its new bytes than the other files do.
-	groupDeltasFrom = 32
+	minGroupedDeltas = 32
 )
 
-// need is a request of the target for content.
-type need struct {
+// contentRequest is a request of the target for content.
+type contentRequest struct {
 	want      int
 	base      manifest.Digest // zero: none
 	signature []byte
 }
 
-// needQueue connects the goroutine that reads requests with the one that sends content.
+// requestQueue connects the goroutine that reads requests with the one that sends content.
 // The target limits how many requests are open.
-type needQueue struct {
+type requestQueue struct {
 	mu    sync.Mutex
 	cond  *sync.Cond
-	queue []need
+	queue []contentRequest
 	ended error
 }
 
-func newNeeds() *needQueue {
-	q := &needQueue{}
+func newRequestQueue() *requestQueue {
+	q := &requestQueue{}
 	q.cond = sync.NewCond(&q.mu)
 	return q
 }
 
-func (q *needQueue) add(n need) {
+func (q *requestQueue) add(n contentRequest) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.queue = append(q.queue, n)
 	q.cond.Signal()
 }
 
-func (q *needQueue) end(err error) {
+func (q *requestQueue) end(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.ended = err
@@ -59,7 +59,7 @@ func (q *needQueue) end(err error) {
 
 // take returns the next request. Without one, it waits if wait is set. ok is false if
 // there is none, or if none will come.
-func (q *needQueue) take(wait bool) (n need, ok bool) {
+func (q *requestQueue) take(wait bool) (n contentRequest, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for wait && len(q.queue) == 0 && q.ended == nil {
@@ -74,7 +74,7 @@ func (q *needQueue) take(wait bool) (n need, ok bool) {
 
 // sendContent sends what the target requests, until its report comes.
 func (x *treePush) sendContent() error {
-	q := newNeeds()
+	q := newRequestQueue()
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		err := x.readAnswers(q)
@@ -100,7 +100,7 @@ func (x *treePush) sendContent() error {
 
 // readAnswers reads the messages of the target. It returns errReported or the error
 // that ended the session.
-func (x *treePush) readAnswers(q *needQueue) error {
+func (x *treePush) readAnswers(q *requestQueue) error {
 	var sig []byte
 	for {
 		kind, payload, err := x.l.next()
@@ -125,7 +125,7 @@ func (x *treePush) readAnswers(q *needQueue) error {
 			if m.GetMore() {
 				continue
 			}
-			n := need{want: int(m.GetWant()), signature: sig}
+			n := contentRequest{want: int(m.GetWant()), signature: sig}
 			sig = nil
 			if len(m.GetBase()) > 0 {
 				if n.base, err = manifest.DigestFromBytes(m.GetBase()); err != nil {
@@ -160,7 +160,7 @@ func (x *treePush) readAnswers(q *needQueue) error {
 // contentSender sends the content of one tree. It is for one goroutine.
 type contentSender struct {
 	x       *treePush
-	q       *needQueue
+	q       *requestQueue
 	of      int64  // size of all content that may be requested
 	counted []bool // the wants that were sent; after a useless delta one is sent again
 
@@ -203,7 +203,7 @@ func (s *contentSender) run() error {
 }
 
 // sendOne sends the content of one entry.
-func (s *contentSender) sendOne(n need) error {
+func (s *contentSender) sendOne(n contentRequest) error {
 	if err := s.x.ctx.Err(); err != nil {
 		return err
 	}
@@ -222,7 +222,7 @@ func (s *contentSender) sendOne(n need) error {
 		return s.void(n, "was written while it was pushed; push again")
 	}
 	s.count(n.want)
-	if len(n.signature) > 0 && ref.Size <= groupFile && s.x.welcome.GetCompact() && len(s.x.wants) >= groupDeltasFrom {
+	if len(n.signature) > 0 && ref.Size <= groupFile && s.x.welcome.GetCompact() && len(s.x.wants) >= minGroupedDeltas {
 		return s.addDelta(n, content)
 	}
 	if n.base.IsZero() && len(n.signature) == 0 && ref.Size <= groupFile {
@@ -241,7 +241,7 @@ func (s *contentSender) sendOne(n need) error {
 }
 
 // small chooses the shortest form for content.
-func (s *contentSender) small(n need, content []byte) (how uint32, data []byte, err error) {
+func (s *contentSender) small(n contentRequest, content []byte) (how uint32, data []byte, err error) {
 	if !n.base.IsZero() && len(n.signature) == 0 {
 		if old, ok := s.readOld(n.base); ok {
 			how = howAgainst
@@ -296,7 +296,7 @@ func (s *contentSender) flushGroup() error {
 	return s.x.l.writeMsg(frameContent, m)
 }
 
-func (s *contentSender) addDelta(n need, content []byte) error {
+func (s *contentSender) addDelta(n contentRequest, content []byte) error {
 	sig, err := delta.ParseSignature(n.signature)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
@@ -321,12 +321,12 @@ func (s *contentSender) flushDeltas() error {
 	return s.x.l.writeMsg(frameContent, m)
 }
 
-func (s *contentSender) void(n need, why string) error {
+func (s *contentSender) void(n contentRequest, why string) error {
 	return s.x.l.writeMsg(frameVoid, &pb.PushVoid{Want: uint64(n.want), Why: why})
 }
 
 // stream sends large content in pieces.
-func (s *contentSender) stream(n need, r io.Reader, ref manifest.BlobRef) error {
+func (s *contentSender) stream(n contentRequest, r io.Reader, ref manifest.BlobRef) error {
 	if err := s.flushGroup(); err != nil {
 		return err
 	}
@@ -338,9 +338,9 @@ func (s *contentSender) stream(n need, r io.Reader, ref manifest.BlobRef) error 
 		}
 		how = howDelta
 	}
-	sure, vouched := r.(selfChecked)
+	sure, vouched := r.(changeDetector)
 	var copies []blocks.Copy
-	if src, ok := s.x.src.(versioned); ok && vouched && !n.base.IsZero() && how == howPacked {
+	if src, ok := s.x.src.(versionedSource); ok && vouched && !n.base.IsZero() && how == howPacked {
 		if copies, ok = src.copiesFrom(s.x.wants[n.want].path, n.base); ok {
 			how = howOver
 		}
@@ -383,14 +383,14 @@ func (s *contentSender) stream(n need, r io.Reader, ref manifest.BlobRef) error 
 	return s.x.l.writeMsg(frameEnd, end)
 }
 
-// selfChecked content knows whether it has changed since it was digested, so it need
+// changeDetector content knows whether it has changed since it was digested, so it need
 // not be digested again. The target verifies the digest in any case.
-type selfChecked interface {
+type changeDetector interface {
 	io.ReaderAt
 	Unchanged() bool
 }
 
-// digestingReader digests what is read, unless the content is selfChecked.
+// digestingReader digests what is read, unless the content is changeDetector.
 type digestingReader struct {
 	r          io.Reader
 	h          manifest.Hasher

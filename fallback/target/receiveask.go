@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// askTogether is how many requests are sent at once.
-	askTogether = 64
-	// signers is how many small old versions are read at the same time. After an outage few of them
+	// requestBatchSize is how many requests are sent at once.
+	requestBatchSize = 64
+	// maxSigners is how many small old versions are read at the same time. After an outage few of them
 	// are in memory, so each read waits for the disk or the file server.
-	signers = 8
+	maxSigners = 8
 )
 
 // askAll requests content, and says what the target has of it. It is for one goroutine.
-func (f *contentReceive) askAll(ctx context.Context, ask []int) error {
-	for group := range slices.Chunk(ask, askTogether) {
+func (f *contentReceiver) askAll(ctx context.Context, ask []int) error {
+	for group := range slices.Chunk(ask, requestBatchSize) {
 		for n, old := range f.signSmall(group) {
 			if old.base == nil {
 				old.base, old.sig = f.sign(group[n])
@@ -42,17 +42,17 @@ func (f *contentReceive) askAll(ctx context.Context, ask []int) error {
 	return nil
 }
 
-// signed is what sign returns.
-type signed struct {
+// signedBase is what sign returns.
+type signedBase struct {
 	base *base
 	sig  delta.Signature
 }
 
 // signSmall signs the old versions of those wants that keep no file open, and leaves the others zero.
-func (f *contentReceive) signSmall(wants []int) []signed {
-	out := make([]signed, len(wants))
+func (f *contentReceiver) signSmall(wants []int) []signedBase {
+	out := make([]signedBase, len(wants))
 	var all errgroup.Group
-	all.SetLimit(signers)
+	all.SetLimit(maxSigners)
 	for n, i := range wants {
 		w := f.x.wants[i]
 		if v := f.oldFile(w); v != nil && v.Entry.Size <= maxBaseInMemory && w.entry.Size <= delta.SmallLimit {
@@ -64,7 +64,7 @@ func (f *contentReceive) signSmall(wants []int) []signed {
 }
 
 // oldFile returns the file in the tree against which a want is worth a delta, or nil.
-func (f *contentReceive) oldFile(w want) *worktree.Surveyed {
+func (f *contentReceiver) oldFile(w want) *worktree.Surveyed {
 	v := surveyedAt(f.x.disk, w.path)
 	if v == nil || v.Result != loop.Seen || v.Entry.Kind != manifest.File || v.Entry.Size < 8 || w.entry.Size < minDeltaContent {
 		return nil
@@ -73,7 +73,7 @@ func (f *contentReceive) oldFile(w want) *worktree.Surveyed {
 }
 
 // askFor requests one want, against an old version unless that is nil.
-func (f *contentReceive) askFor(ctx context.Context, i int, b *base, sig delta.Signature) error {
+func (f *contentReceiver) askFor(ctx context.Context, i int, b *base, sig delta.Signature) error {
 	m := &pb.PushNeed{Want: uint64(i)}
 	if b == nil {
 		return f.x.l.writeMsg(frameNeed, m)
@@ -125,7 +125,7 @@ func (f *contentReceive) askFor(ctx context.Context, i int, b *base, sig delta.S
 
 // sign opens what the target has of an entry's content. That is the old version in the
 // tree, and what an earlier push has left. It returns nil if there is nothing useful.
-func (f *contentReceive) sign(i int) (*base, delta.Signature) {
+func (f *contentReceiver) sign(i int) (*base, delta.Signature) {
 	w := f.x.wants[i]
 	b := &base{path: w.path}
 	var from io.ReaderAt
@@ -143,7 +143,7 @@ func (f *contentReceive) sign(i int) (*base, delta.Signature) {
 			n := fileSize(part)
 			open = append(open, file)
 			if from != nil {
-				from = concatenated{file, from, n}
+				from = concatReaderAt{file, from, n}
 			} else {
 				from = file
 			}

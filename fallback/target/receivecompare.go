@@ -17,7 +17,7 @@ import (
 )
 
 // sendList reads the tree and tells the source what is in it.
-func (x *treeReceive) sendList(ctx context.Context, m *pb.PushTree) error {
+func (x *treeReceiver) sendList(ctx context.Context, m *pb.PushTree) error {
 	seen, last := uint64(0), time.Now()
 	x.disk = make([]worktree.Surveyed, 0, x.t.Known()+x.t.Known()/8)
 	x.listed = make([]int, 0, cap(x.disk))
@@ -63,17 +63,17 @@ func (x *treeReceive) sendList(ctx context.Context, m *pb.PushTree) error {
 }
 
 // awaitRoot waits for the root digest of a source that was still reading.
-func (x *treeReceive) awaitRoot(m *pb.PushTree) error {
-	err := x.hearSource(m)
+func (x *treeReceiver) awaitRoot(m *pb.PushTree) error {
+	err := x.readSourceState(m)
 	if err == nil && m.GetChanged() {
-		err = x.hearSource(m)
+		err = x.readSourceState(m)
 	}
 	return err
 }
 
-// hearSource waits for the next word of a source that was still reading: its root digest, or that it
+// readSourceState waits for the next word of a source that was still reading: its root digest, or that it
 // has changed.
-func (x *treeReceive) hearSource(m *pb.PushTree) error {
+func (x *treeReceiver) readSourceState(m *pb.PushTree) error {
 	if len(m.GetRootDigest()) > 0 {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (x *treeReceive) hearSource(m *pb.PushTree) error {
 
 // readWants reads the differences: entries to delete, to create and to change, and
 // paths to leave alone.
-func (x *treeReceive) readWants() error {
+func (x *treeReceiver) readWants() error {
 	place := -1
 	for {
 		m, err := x.nextWants()
@@ -125,7 +125,7 @@ func (x *treeReceive) readWants() error {
 }
 
 // nextWants reads a part of the differences.
-func (x *treeReceive) nextWants() (*pb.PushWants, error) {
+func (x *treeReceiver) nextWants() (*pb.PushWants, error) {
 	m := &pb.PushWants{}
 	if err := x.l.expect(frameWants, m); err != nil || len(m.GetPacked()) == 0 {
 		return m, err
@@ -138,7 +138,7 @@ func (x *treeReceive) nextWants() (*pb.PushWants, error) {
 }
 
 // checkWant checks one entry from the source.
-func (x *treeReceive) checkWant(m *pb.PushWant) (w want, err error) {
+func (x *treeReceiver) checkWant(m *pb.PushWant) (w want, err error) {
 	if len(x.wants) >= maxEntries {
 		return w, fmt.Errorf("%w: more than %d entries", ErrProtocol, maxEntries)
 	}
@@ -171,7 +171,7 @@ func (x *treeReceive) checkWant(m *pb.PushWant) (w want, err error) {
 
 // checkRootDigest makes sure that both ends mean the same tree. Two entries may have
 // had the same short sum by chance.
-func (x *treeReceive) checkRootDigest(m *pb.PushTree) error {
+func (x *treeReceiver) checkRootDigest(m *pb.PushTree) error {
 	x.report.Unchanged = uint64(len(x.listed))
 	if len(x.gone)+len(x.wants) == 0 && string(x.root[:]) == string(m.GetRootDigest()) {
 		return nil
@@ -193,7 +193,7 @@ func (x *treeReceive) checkRootDigest(m *pb.PushTree) error {
 
 // wantedRoot returns the root digest of the tree without the entries that are gone, and with the
 // wanted ones.
-func (x *treeReceive) wantedRoot() manifest.Digest {
+func (x *treeReceiver) wantedRoot() manifest.Digest {
 	root, wants := manifest.NewRootHasher(), x.wants
 	for _, at := range x.listed {
 		v := &x.disk[at]

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// flushEvery bounds how much has to be sent again after a loss of power.
-	flushEvery = 64 << 20
+	// maxUnflushedBytes bounds how much has to be sent again after a loss of power.
+	maxUnflushedBytes = 64 << 20
 	// Bounds for the old versions that are open while their new content is awaited.
 	maxBaseMemory = 64 << 20
 	maxBaseFiles  = 200
@@ -31,9 +31,9 @@ const (
 	minDeltaContent = 512
 )
 
-// contentReceive receives the content for one tree.
-type contentReceive struct {
-	x     *treeReceive
+// contentReceiver receives the content for one tree.
+type contentReceiver struct {
+	x     *treeReceiver
 	byRef map[manifest.Digest][]int // indexes of the wants with the same content
 	known map[manifest.Digest]bool  // large old versions of which the source knows what they have in common with new ones
 
@@ -65,8 +65,8 @@ type base struct {
 
 // fetch stores all content that the steps of the plan need. It removes the steps whose
 // content the source cannot send.
-func (x *treeReceive) fetch(ctx context.Context, p *plan) error {
-	f := &contentReceive{
+func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
+	f := &contentReceiver{
 		x: x, known: parseOldVersions(x.l.note.Load()), byRef: map[manifest.Digest][]int{},
 		openBases: map[int]*base{}, open: map[int]bool{}, unavailable: map[manifest.Digest]string{},
 	}
@@ -136,7 +136,7 @@ func (r *Receiver) roomFor(bytes int64) error {
 }
 
 // receiveAll reads content until all requests are answered.
-func (f *contentReceive) receiveAll(ctx context.Context) error {
+func (f *contentReceiver) receiveAll(ctx context.Context) error {
 	for len(f.open) > 0 {
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
@@ -171,7 +171,7 @@ func (f *contentReceive) receiveAll(ctx context.Context) error {
 }
 
 // closeWant ends a request. why is set if the source cannot send the content.
-func (f *contentReceive) closeWant(i int, why string) error {
+func (f *contentReceiver) closeWant(i int, why string) error {
 	if !f.open[i] {
 		return fmt.Errorf("%w: content that was not requested", ErrProtocol)
 	}
@@ -184,7 +184,7 @@ func (f *contentReceive) closeWant(i int, why string) error {
 }
 
 // dropBase closes the old version of a want.
-func (f *contentReceive) dropBase(i int) {
+func (f *contentReceiver) dropBase(i int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if b := f.openBases[i]; b != nil {
@@ -196,14 +196,14 @@ func (f *contentReceive) dropBase(i int) {
 	}
 }
 
-func (f *contentReceive) baseOf(i int) *base {
+func (f *contentReceiver) baseOf(i int) *base {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.openBases[i]
 }
 
 // receiveContent handles one PushContent.
-func (f *contentReceive) receiveContent(m *pb.PushContent) error {
+func (f *contentReceiver) receiveContent(m *pb.PushContent) error {
 	if len(m.GetWants()) == 0 {
 		return fmt.Errorf("%w: content without a path", ErrProtocol)
 	}
@@ -232,7 +232,7 @@ func (f *contentReceive) receiveContent(m *pb.PushContent) error {
 
 // wantEnded ends a request after its content was handled. If the old version was not
 // the expected one, it requests the whole content.
-func (f *contentReceive) wantEnded(i int, how uint32, err error) error {
+func (f *contentReceiver) wantEnded(i int, how uint32, err error) error {
 	if err == nil {
 		return f.closeWant(i, "")
 	}
@@ -248,7 +248,7 @@ func (f *contentReceive) wantEnded(i int, how uint32, err error) error {
 }
 
 // receiveGroup stores several small files that were packed together.
-func (f *contentReceive) receiveGroup(m *pb.PushContent) error {
+func (f *contentReceiver) receiveGroup(m *pb.PushContent) error {
 	var total int64
 	for _, w := range m.GetWants() {
 		total += f.x.wants[w].entry.Size
@@ -275,7 +275,7 @@ func (f *contentReceive) receiveGroup(m *pb.PushContent) error {
 
 // receiveDeltas stores several small files whose deltas were packed together. If one is of no use,
 // that file and those after it are requested whole.
-func (f *contentReceive) receiveDeltas(m *pb.PushContent) error {
+func (f *contentReceiver) receiveDeltas(m *pb.PushContent) error {
 	rest := m.GetWants()
 	failed := f.x.r.codec.PatchGroup(m.GetData(), func(next func(delta.Base, int64) ([]byte, error)) error {
 		for ; len(rest) > 0; rest = rest[1:] {
@@ -306,7 +306,7 @@ func (f *contentReceive) receiveDeltas(m *pb.PushContent) error {
 }
 
 // decode returns the content of a message, at most delta.SmallLimit bytes.
-func (f *contentReceive) decode(i int, m *pb.PushContent, ref manifest.BlobRef) ([]byte, error) {
+func (f *contentReceiver) decode(i int, m *pb.PushContent, ref manifest.BlobRef) ([]byte, error) {
 	if ref.Size > delta.SmallLimit {
 		return nil, fmt.Errorf("%w: %d bytes in one piece", ErrProtocol, ref.Size)
 	}
@@ -347,17 +347,17 @@ func readOld(b *base, size int64) ([]byte, error) {
 }
 
 // put stores small content, and flushes from time to time.
-func (f *contentReceive) put(ref manifest.BlobRef, content []byte) error {
+func (f *contentReceiver) put(ref manifest.BlobRef, content []byte) error {
 	if err := f.x.r.blobs.PutKnown(ref, bytes.NewReader(content)); err != nil {
 		return roomError(err)
 	}
 	return f.flushSome(ref.Size)
 }
 
-// flushSome begins a flush after flushEvery bytes. It is not necessary for the last content,
+// flushSome begins a flush after maxUnflushedBytes bytes. It is not necessary for the last content,
 // which is soon flushed in the tree.
-func (f *contentReceive) flushSome(n int64) error {
-	if f.arrived += n; f.arrived < flushEvery || len(f.open) <= 1 {
+func (f *contentReceiver) flushSome(n int64) error {
+	if f.arrived += n; f.arrived < maxUnflushedBytes || len(f.open) <= 1 {
 		return nil
 	}
 	if err := f.flushing.Wait(); err != nil {
@@ -376,7 +376,7 @@ func (f *contentReceive) flushSome(n int64) error {
 }
 
 // dropUnavailable removes the steps whose content the source cannot send.
-func (f *contentReceive) dropUnavailable(p *plan) {
+func (f *contentReceiver) dropUnavailable(p *plan) {
 	if len(f.unavailable) == 0 {
 		return
 	}

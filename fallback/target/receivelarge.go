@@ -15,7 +15,7 @@ import (
 
 // spool returns the file into which large content arrives. Each tree has its own, because their
 // sessions run at the same time.
-func (x *treeReceive) spool(d manifest.Digest) string {
+func (x *treeReceiver) spool(d manifest.Digest) string {
 	return filepath.Join(x.r.partialDir(), d.String()+"-"+x.tree.Name)
 }
 
@@ -26,7 +26,7 @@ const (
 )
 
 // partial returns the file with the first part of a blob from an earlier push, or "".
-func (x *treeReceive) partial(d manifest.Digest) string {
+func (x *treeReceiver) partial(d manifest.Digest) string {
 	before := x.spool(d) + spoolBefore
 	older := filepath.Join(x.r.partialDir(), d.String()) // older versions have one spool for all trees
 	for _, part := range []string{x.spool(d), older, older + spoolBefore} {
@@ -41,7 +41,7 @@ func (x *treeReceive) partial(d manifest.Digest) string {
 }
 
 // resumeWhole copies content into the blob store that an interrupted push has received completely.
-func (x *treeReceive) resumeWhole(ref manifest.BlobRef) error {
+func (x *treeReceiver) resumeWhole(ref manifest.BlobRef) error {
 	if ref.Size <= delta.SmallLimit {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (x *treeReceive) resumeWhole(ref manifest.BlobRef) error {
 
 // keepWhole keeps a spool that is complete and verified. If only one path needs it, it waits
 // outside of the blob store, and becomes the file in the tree.
-func (f *contentReceive) keepWhole(w want, spool string) error {
+func (f *contentReceiver) keepWhole(w want, spool string) error {
 	if len(f.byRef[w.entry.Digest]) > 1 {
 		return f.x.r.blobs.TakeFile(w.entry.Blob(), spool)
 	}
@@ -85,7 +85,7 @@ func flushFile(name string) error {
 
 // receiveStream stores large content. It writes a file first, so that after a cut the
 // next push can continue from it.
-func (f *contentReceive) receiveStream(i int, how uint32) (err error) {
+func (f *contentReceiver) receiveStream(i int, how uint32) (err error) {
 	ref := f.x.wants[i].entry.Blob()
 	spool := f.x.spool(ref.Digest)
 	data := &dataReader{l: f.x.l}
@@ -95,7 +95,7 @@ func (f *contentReceive) receiveStream(i int, how uint32) (err error) {
 	}
 	b := f.baseOf(i)
 	codec := f.x.r.codec
-	out := &digesting{file: file, h: manifest.NewHasher()}
+	out := &digestingWriter{file: file, h: manifest.NewHasher()}
 	switch {
 	case how == howDelta && b != nil:
 		err = codec.PatchTo(out, b.Base, data, ref.Size)
@@ -133,7 +133,7 @@ func (f *contentReceive) receiveStream(i int, how uint32) (err error) {
 }
 
 // patchOver writes what a delta for a whole old version describes.
-func (f *contentReceive) patchOver(w io.Writer, b *base, data io.Reader, size int64) error {
+func (f *contentReceiver) patchOver(w io.Writer, b *base, data io.Reader, size int64) error {
 	r, err := f.x.r.codec.PatchOver(b, surveyedAt(f.x.disk, b.path).Entry.Size, data, size)
 	if err != nil {
 		return err
@@ -143,15 +143,15 @@ func (f *contentReceive) patchOver(w io.Writer, b *base, data io.Reader, size in
 	return err
 }
 
-// digesting digests what is written to a new file, at the same time.
-type digesting struct {
+// digestingWriter digests what is written to a new file, at the same time.
+type digestingWriter struct {
 	file *os.File
 	back vfs.Writeback
 	h    manifest.Hasher
 	n    int64
 }
 
-func (d *digesting) Write(b []byte) (int, error) {
+func (d *digestingWriter) Write(b []byte) (int, error) {
 	digested := make(chan struct{})
 	go func() {
 		defer close(digested)

@@ -27,8 +27,8 @@ import (
 // protocol is the version of the push protocol. Other versions are refused.
 const protocol = 2
 
-// refusalWithin is how long a pusher may take to read a refusal.
-const refusalWithin = 3 * time.Second
+// refusalTimeout is how long a pusher may take to read a refusal.
+const refusalTimeout = 3 * time.Second
 
 // ReceiverConfig says how to make a Receiver.
 type ReceiverConfig struct {
@@ -289,7 +289,7 @@ func (l *link) refuse(why error) {
 	}
 	// Read what is still arriving, because otherwise closing the connection would
 	// discard the refusal.
-	defer time.AfterFunc(refusalWithin, func() { _ = l.conn.Close() }).Stop()
+	defer time.AfterFunc(refusalTimeout, func() { _ = l.conn.Close() }).Stop()
 	_, _ = io.Copy(io.Discard, l.r)
 }
 

@@ -18,9 +18,9 @@ const (
 	// maxBusyTries is how often a push tries to replace a file that a program is
 	// writing.
 	maxBusyTries = 4
-	// settleWithin is how long a push waits for programs that still write displaced
+	// settleTimeout is how long a push waits for programs that still write displaced
 	// files.
-	settleWithin = 2 * time.Second
+	settleTimeout = 2 * time.Second
 	// maxEntries bounds a manifest.
 	maxEntries = 20_000_000
 )
@@ -28,8 +28,8 @@ const (
 // modeMask returns the permission bits that a tree uses.
 func modeMask(t config.Tree) uint32 { return worktree.DefaultModeMask &^ uint32(t.ModeMask) }
 
-// treeReceive is the push of one tree in a session, at the end of the target.
-type treeReceive struct {
+// treeReceiver is the push of one tree in a session, at the end of the target.
+type treeReceiver struct {
 	r     *Receiver
 	l     *link
 	hello *pb.PushHello
@@ -73,22 +73,24 @@ func (r *Receiver) serveTree(ctx context.Context, l *link, hello *pb.PushHello, 
 		return err
 	}
 	defer stop()
-	err = r.receiveTree(guarded, l, hello, m, tree, claimWithin)
+	err = r.receiveTree(guarded, l, hello, m, tree, claimTimeout)
 	if why := context.Cause(guarded); err != nil && why != nil {
 		return why
 	}
 	return err
 }
 
-// receiveTree is serveTree for a pusher that was let in. It waits up to patience for
+// receiveTree is serveTree for a pusher that was let in. It waits up to timeout for
 // another session to end.
-func (r *Receiver) receiveTree(ctx context.Context, l *link, hello *pb.PushHello, m *pb.PushTree, tree config.Tree, patience time.Duration) (err error) {
+func (r *Receiver) receiveTree(
+	ctx context.Context, l *link, hello *pb.PushHello, m *pb.PushTree, tree config.Tree, timeout time.Duration,
+) (err error) {
 	var release func()
-	if err := retryFor(ctx, patience, func() (err error) { release, err = r.claim(tree.Name); return err }, isBusy); err != nil {
+	if err := retryFor(ctx, timeout, func() (err error) { release, err = r.claim(tree.Name); return err }, isBusy); err != nil {
 		return err
 	}
 	defer release()
-	x := &treeReceive{
+	x := &treeReceiver{
 		r: r, l: l, hello: hello, tree: tree, arrived: worktree.Arrived{},
 		gone: map[manifest.Path]bool{}, skip: map[manifest.Path]bool{}, keptDirs: map[manifest.Path]bool{}, placed: map[manifest.Path]*loop.Ancestor{},
 	}
@@ -115,7 +117,7 @@ func (r *Receiver) receiveTree(ctx context.Context, l *link, hello *pb.PushHello
 		}
 		return x.sendReport()
 	}
-	if err := retryFor(ctx, patience, func() (err error) {
+	if err := retryFor(ctx, timeout, func() (err error) {
 		x.t, err = r.open(tree, listed, hello.GetFresh())
 		listed = nil
 		return err
@@ -165,7 +167,7 @@ func (r *Receiver) receiveTree(ctx context.Context, l *link, hello *pb.PushHello
 
 // notePusher saves the revision of a cluster before the first change, so that an older pusher
 // is recognised from now on.
-func (x *treeReceive) notePusher(stateFile string) error {
+func (x *treeReceiver) notePusher(stateFile string) error {
 	if x.hello.GetCluster() == "" {
 		return nil
 	}
@@ -173,7 +175,7 @@ func (x *treeReceive) notePusher(stateFile string) error {
 }
 
 // apply changes the tree and notes the result of each step.
-func (x *treeReceive) apply(ctx context.Context, p plan) (deleted int, err error) {
+func (x *treeReceiver) apply(ctx context.Context, p plan) (deleted int, err error) {
 	x.lines = append(x.lines, p.lines...)
 	steps := x.keepDisplaced(ctx, p.steps)
 	total, done, last := len(steps), 0, time.Now()
@@ -226,14 +228,14 @@ func (x *treeReceive) apply(ctx context.Context, p plan) (deleted int, err error
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, settleWithin)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	x.t.Settle(ctx)
 	return deleted, nil
 }
 
 // keepDisplaced stores old content that no push has brought, before a step replaces it.
-func (x *treeReceive) keepDisplaced(ctx context.Context, steps []loop.Step) []loop.Step {
+func (x *treeReceiver) keepDisplaced(ctx context.Context, steps []loop.Step) []loop.Step {
 	out := steps[:0]
 	for _, st := range steps {
 		if st.Aside == nil || st.Aside.Lost.Kind != manifest.File {
@@ -257,7 +259,7 @@ func (x *treeReceive) keepDisplaced(ctx context.Context, steps []loop.Step) []lo
 
 // keepParents notes that an entry was not deleted, and so the directories above it
 // stay.
-func (x *treeReceive) keepParents(p manifest.Path) {
+func (x *treeReceiver) keepParents(p manifest.Path) {
 	for dir := p.Dir(); dir != "" && !x.keptDirs[dir]; dir = dir.Dir() {
 		x.keptDirs[dir] = true
 	}
@@ -265,7 +267,7 @@ func (x *treeReceive) keepParents(p manifest.Path) {
 
 // lookAgain makes new steps for paths that had changed since the first look. Their present
 // entries are edits.
-func (x *treeReceive) lookAgain(ctx context.Context, again []loop.Step) []loop.Step {
+func (x *treeReceiver) lookAgain(ctx context.Context, again []loop.Step) []loop.Step {
 	var out []loop.Step
 	for _, st := range again {
 		obs, err := x.t.Keep(ctx, st.Path)
@@ -292,7 +294,7 @@ func (x *treeReceive) lookAgain(ctx context.Context, again []loop.Step) []loop.S
 }
 
 // count counts a finished step.
-func (x *treeReceive) count(st loop.Step) (deleted bool) {
+func (x *treeReceiver) count(st loop.Step) (deleted bool) {
 	if st.Aside != nil {
 		x.line(Line{st.Path, WhatKept, st.Aside.Why, st.Aside.Lost.Size})
 	}
@@ -308,10 +310,10 @@ func (x *treeReceive) count(st loop.Step) (deleted bool) {
 	return false
 }
 
-func (x *treeReceive) line(l Line) { x.lines = append(x.lines, l) }
+func (x *treeReceiver) line(l Line) { x.lines = append(x.lines, l) }
 
 // recordAgreement saves the entries that already were as they should be.
-func (x *treeReceive) recordAgreement(ctx context.Context) error {
+func (x *treeReceiver) recordAgreement(ctx context.Context) error {
 	changed := map[manifest.Path]bool{}
 	for _, w := range x.wants {
 		changed[w.path] = true
@@ -333,7 +335,7 @@ func (x *treeReceive) recordAgreement(ctx context.Context) error {
 }
 
 // tidy removes content that is in place.
-func (x *treeReceive) tidy(ctx context.Context) {
+func (x *treeReceiver) tidy(ctx context.Context) {
 	live := map[manifest.Digest]struct{}{}
 	if err := x.r.liveContent(x.tree.Name, x.t, live); err != nil {
 		x.r.cfg.Log.Warn("cannot list what is kept aside, so no content is removed", "err", err)
@@ -343,7 +345,7 @@ func (x *treeReceive) tidy(ctx context.Context) {
 }
 
 // sendReport ends the tree.
-func (x *treeReceive) sendReport() error {
+func (x *treeReceiver) sendReport() error {
 	for i := 0; ; {
 		m := &x.report
 		size := 0

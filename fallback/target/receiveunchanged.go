@@ -16,7 +16,7 @@ import (
 // root digest and its footprint. As long as stat shows the same, the next push needs neither
 // the records nor a manifest to answer that nothing differs.
 
-func (x *treeReceive) knownRootFile() string {
+func (x *treeReceiver) knownRootFile() string {
 	return filepath.Join(x.r.treeDir(x.tree.Name), "unchanged.json")
 }
 
@@ -24,7 +24,7 @@ func (x *treeReceive) knownRootFile() string {
 // source is. Otherwise it returns the open root, so that its directories are not listed
 // again, or nil. Whatever goes wrong here goes wrong again when the tree is opened, and is
 // explained there.
-func (x *treeReceive) unchanged(ctx context.Context, m *pb.PushTree) (same bool, listed *listedRoot, err error) {
+func (x *treeReceiver) unchanged(ctx context.Context, m *pb.PushTree) (same bool, listed *listedRoot, err error) {
 	known, ok := readKnownRoot(x.knownRootFile())
 	if !ok {
 		return false, nil, nil
@@ -46,7 +46,7 @@ func (x *treeReceive) unchanged(ctx context.Context, m *pb.PushTree) (same bool,
 	if ctx.Err() != nil || x.noteIdentity(&foot) != nil || foot != known.Footprint {
 		return false, listed, nil
 	}
-	if err := x.hearSource(m); err != nil {
+	if err := x.readSourceState(m); err != nil {
 		_ = root.Close()
 		return false, nil, err
 	}
@@ -70,7 +70,7 @@ func (x *treeReceive) unchanged(ctx context.Context, m *pb.PushTree) (same bool,
 // noteIdentity adds to a footprint what must stay the same beside the files: the marker and
 // the rules of the tree. After a restart of the machine the records decide, because they know
 // what a loss of power may have damaged.
-func (x *treeReceive) noteIdentity(f *footprint) error {
+func (x *treeReceiver) noteIdentity(f *footprint) error {
 	marker, err := os.ReadFile(filepath.Join(x.tree.Path, manifest.MarkerDir, "marker.json"))
 	if err != nil {
 		return err
@@ -80,10 +80,10 @@ func (x *treeReceive) noteIdentity(f *footprint) error {
 }
 
 // forget is called before the first change.
-func (x *treeReceive) forget() { _ = os.Remove(x.knownRootFile()) }
+func (x *treeReceiver) forget() { _ = os.Remove(x.knownRootFile()) }
 
 // remember notes the tree if it is now as it is in the source.
-func (x *treeReceive) remember(m *pb.PushTree) {
+func (x *treeReceiver) remember(m *pb.PushTree) {
 	if len(x.lines)+len(x.skip) > 0 {
 		return // something may differ
 	}

@@ -39,18 +39,18 @@ func (f slowFolder) Open(ctx context.Context, tree string, p manifest.Path, ref 
 // A push may take as long as it needs, because both ends say that they are alive.
 func TestPushOfASlowFolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBed(t)
+		b := newFixture(t)
 		write(t, b.src, map[string]string{"a": "one", "b": "two"})
 		r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: b.data, Trees: []config.Tree{b.tree}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer func() { _ = r.Close() }()
+		defer r.Close()
 		folder, err := target.OpenFolder(b.src, "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer func() { _ = folder.Close() }()
+		defer folder.Close()
 		here, there := net.Pipe()
 		served := make(chan error, 1)
 		go func() { served <- r.Serve(t.Context(), there) }()
@@ -58,6 +58,6 @@ func TestPushOfASlowFolder(t *testing.T) {
 		if err = errors.Join(err, <-served); err != nil {
 			t.Fatal(err)
 		}
-		b.same()
+		b.requireEqualTrees()
 	})
 }

@@ -123,7 +123,7 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 	if pipe, ok := c.in.(syscall.Conn); ok {
 		widen(pipe)
 	}
-	c.cmd.Stderr = &c.said
+	c.cmd.Stderr = &c.stderr
 	c.cmd.WaitDelay = 5 * time.Second
 	if err := c.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start ssh: %w; install the ssh client, or name it with --ssh", err)
@@ -148,7 +148,7 @@ type SSHConn struct {
 	cmd          *exec.Cmd
 	in           io.WriteCloser
 	out          io.ReadCloser
-	said         tail
+	stderr       tailBuffer
 	once         sync.Once
 	err          error
 }
@@ -179,7 +179,7 @@ func (c *SSHConn) Explain(err error) error {
 	if !errors.As(err, &none) {
 		return err
 	}
-	said := strings.TrimSpace(c.said.String())
+	said := strings.TrimSpace(c.stderr.String())
 	switch code := c.cmd.ProcessState.ExitCode(); {
 	case code == 127 || code == 126:
 		return fmt.Errorf("there is no program %q on %s (%s): copy this gatesync there (it is one file), for example `scp gatesync %s:`, "+
@@ -194,13 +194,13 @@ func (c *SSHConn) Explain(err error) error {
 	return err
 }
 
-// tail keeps the end of what is written to it.
-type tail struct {
+// tailBuffer keeps the end of what is written to it.
+type tailBuffer struct {
 	mu sync.Mutex
 	b  []byte
 }
 
-func (t *tail) Write(b []byte) (int, error) {
+func (t *tailBuffer) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.b = append(t.b, b...)
@@ -210,7 +210,7 @@ func (t *tail) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (t *tail) String() string {
+func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return printable(string(t.b))

@@ -31,9 +31,9 @@ func sumOf(nonce []byte, p manifest.Path, e manifest.Entry) uint64 {
 
 const (
 	nonceSize = 16
-	// sumsKept is of how many trees the sums are kept. When a folder goes to several targets, all
+	// maxSummedTrees is of how many trees the sums are kept. When a folder goes to several targets, all
 	// but the first still have the tree before the last one.
-	sumsKept = 2
+	maxSummedTrees = 2
 )
 
 // pushedSums are the sums of the trees that a source has pushed last. A target that has one of them
@@ -54,7 +54,7 @@ type treeSums struct{ root, sums []byte }
 func loadPushedSums(src Source) *pushedSums {
 	s := &pushedSums{nonce: make([]byte, nonceSize)}
 	_, _ = rand.Read(s.nonce) // never fails
-	if src, ok := src.(recaller); ok {
+	if src, ok := src.(cachingSource); ok {
 		s.file = src.sumsFile()
 	}
 	body, ok := readSummed(s.file, "")
@@ -93,7 +93,7 @@ func (s *pushedSums) of(root []byte) []byte {
 // add makes a tree the newest one.
 func (s *pushedSums) add(root, sums []byte) {
 	older := slices.DeleteFunc(s.trees, func(t treeSums) bool { return bytes.Equal(t.root, root) })
-	s.trees, s.changed = append([]treeSums{{root, sums}}, older[:min(len(older), sumsKept-1)]...), true
+	s.trees, s.changed = append([]treeSums{{root, sums}}, older[:min(len(older), maxSummedTrees-1)]...), true
 }
 
 func (s *pushedSums) save() {

@@ -90,7 +90,7 @@ func (k *targetPusher) run() {
 			select {
 			case <-k.ctx.Done():
 			case <-k.wake:
-			case <-time.After(verifyEvery/4 + rand.N(verifyEvery/4)):
+			case <-time.After(verifyInterval/4 + rand.N(verifyInterval/4)):
 			}
 			continue
 		}
@@ -102,7 +102,7 @@ func (k *targetPusher) run() {
 		}
 		took := time.Since(begun)
 		k.lastWasSlow = took > shortPush
-		rest := min(max(took, restShortest), restLongest)
+		rest := min(max(took, minPushPause), maxPushPause)
 		if err != nil {
 			rest = k.failed(err)
 		} else {
@@ -131,7 +131,7 @@ func (k *targetPusher) trees() []string {
 // mayHaveChanges reports whether there may be something to push. Revisions of other
 // trees do not count.
 func (k *targetPusher) mayHaveChanges() bool {
-	if k.pushedRevision == 0 || time.Since(k.verified) > verifyEvery {
+	if k.pushedRevision == 0 || time.Since(k.verified) > verifyInterval {
 		return true
 	}
 	now := k.u.cfg.Log.Revision()
@@ -157,7 +157,7 @@ func (k *targetPusher) succeeded(rev manifest.Revision) {
 
 // failed notes the error, and returns how long to wait.
 func (k *targetPusher) failed(err error) time.Duration {
-	var part *partlyError
+	var part *partialPushError
 	var no *RefusedError
 	state, failing := StateUnreachable, true
 	switch {
@@ -182,7 +182,7 @@ func (k *targetPusher) failed(err error) time.Duration {
 			s.Failing = time.Now()
 		}
 	})
-	rest := backoff.Delay(retryShortest, retryLongest, k.failures-1)
+	rest := backoff.Delay(minRetryDelay, maxRetryDelay, k.failures-1)
 	return rest*3/4 + rand.N(rest/2) // random, so that many targets are not tried at the same moment
 }
 
@@ -197,17 +197,17 @@ func shorten(s string) string {
 	return s
 }
 
-// partlyError: some paths could not be changed at the target.
-type partlyError struct {
+// partialPushError: some paths could not be changed at the target.
+type partialPushError struct {
 	count int
 	first Line
 }
 
-func (e *partlyError) Error() string {
+func (e *partialPushError) Error() string {
 	return fmt.Sprintf("%d paths could not be brought; the first: %s: %s", e.count, e.first.Path, e.first.Why)
 }
 
-var errStalled = fmt.Errorf("the target has made no progress for %s; check its disk", stalledAfter)
+var errStalled = fmt.Errorf("the target has made no progress for %s; check its disk", stallTimeout)
 
 var errForbidden = errors.New("the settings of this member do not allow it to push to this target over ssh")
 
@@ -215,7 +215,7 @@ var errForbidden = errors.New("the settings of this member do not allow it to pu
 func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 	ctx, cancel := context.WithCancelCause(loop)
 	defer cancel(nil)
-	stall := time.AfterFunc(stalledAfter, func() { cancel(errStalled) })
+	stall := time.AfterFunc(stallTimeout, func() { cancel(errStalled) })
 	defer stall.Stop()
 	src, err := k.source()
 	if err != nil {
@@ -237,7 +237,7 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 	}
 	var moving atomic.Bool
 	o.Progress = func(p Progress) {
-		stall.Reset(stalledAfter)
+		stall.Reset(stallTimeout)
 		pulse.Busy(loop, pulse.Long)
 		if p.Phase != "look" && !moving.Swap(true) {
 			k.setState(StatePushing, nil)
@@ -251,7 +251,7 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 	if err = explain(err); err != nil {
 		return 0, err
 	}
-	held, part := 0, partlyError{}
+	held, part := 0, partialPushError{}
 	for _, sum := range done {
 		held += sum.Held()
 		for _, ln := range sum.Lines {

@@ -13,9 +13,9 @@ import (
 	"github.com/gatesync/gatesync/testkit/poll"
 )
 
-// keepingBed is a bed whose pushes remember the folder.
-func keepingBed(t *testing.T) *bed {
-	b := newBed(t)
+// newCachingFixture returns a fixture whose pushes remember the folder.
+func newCachingFixture(t *testing.T) *fixture {
+	b := newFixture(t)
 	b.digests = filepath.Join(t.TempDir(), "digests")
 	return b
 }
@@ -40,13 +40,13 @@ func waitForFileClock(t *testing.T) {
 // A push that changes nothing needs neither the digests of the folder nor the records of the
 // target.
 func TestPushOfNothing(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, someFiles(50))
 	if err := os.Symlink("d1/f1.xml", filepath.Join(b.src, "link")); err != nil {
 		t.Fatal(err)
 	}
 	waitForFileClock(t)
-	first := b.must()
+	first := b.mustPush()
 	records := filepath.Join(b.data, "trees", "server", "records")
 	for _, f := range []string{records, b.digests} {
 		if err := os.Rename(f, f+".away"); err != nil {
@@ -55,7 +55,7 @@ func TestPushOfNothing(t *testing.T) {
 	}
 	for _, dry := range []bool{true, false} {
 		b.opts.DryRun = dry
-		if s := b.must(); s.Unchanged != first.Added || s.Added+s.Changed+s.Deleted != 0 || s.Total != first.Total {
+		if s := b.mustPush(); s.Unchanged != first.Added || s.Added+s.Changed+s.Deleted != 0 || s.Total != first.Total {
 			t.Errorf("%+v after %+v", s, first)
 		}
 	}
@@ -72,13 +72,13 @@ func TestPushOfNothing(t *testing.T) {
 // changedNotice is the message in which a source says that it has changed: the tree, and PushTree.changed.
 const changedNotice = "server\x38\x01"
 
-// pausing is a stream that calls then after it has carried the notice of a change.
-type pausing struct {
+// pausingStream is a stream that calls then after it has carried the notice of a change.
+type pausingStream struct {
 	io.ReadWriteCloser
 	then func()
 }
 
-func (p pausing) Write(b []byte) (int, error) {
+func (p pausingStream) Write(b []byte) (int, error) {
 	n, err := p.ReadWriteCloser.Write(b)
 	if strings.HasSuffix(string(b), changedNotice) {
 		p.then()
@@ -87,7 +87,7 @@ func (p pausing) Write(b []byte) (int, error) {
 }
 
 func TestATargetOpensItsRecordsWhileAChangedSourceIsRead(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, someFiles(20))
 	then := time.Now().Add(-time.Hour) // so the target can trust what stat shows, and waits for the source
 	for p := range someFiles(20) {
@@ -95,11 +95,11 @@ func TestATargetOpensItsRecordsWhileAChangedSourceIsRead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b.must()
+	b.mustPush()
 	write(t, b.src, map[string]string{"new": "1"})
 	records, opened := filepath.Join(b.data, "trees", "server", "records"), false
 	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser {
-		return pausing{c, func() {
+		return pausingStream{c, func() {
 			poll.Until(t, "the records are mapped", func() bool {
 				maps, _ := os.ReadFile("/proc/self/maps")
 				opened = strings.Contains(string(maps), records)
@@ -107,18 +107,18 @@ func TestATargetOpensItsRecordsWhileAChangedSourceIsRead(t *testing.T) {
 			})
 		}}
 	}
-	if s := b.must(); !opened || s.Added != 1 {
+	if s := b.mustPush(); !opened || s.Added != 1 {
 		t.Errorf("opened early: %v; %+v", opened, s)
 	}
-	b.same()
+	b.requireEqualTrees()
 }
 
 // Every change is found, at both ends, also if a program sets the old times again.
 func TestPushAfterPushesOfNothing(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	b.opts.Delete = target.DeleteYes
 	write(t, b.src, someFiles(20))
-	b.must()
+	b.mustPush()
 	rewrite := func(dir string) func() error {
 		return func() error {
 			path := filepath.Join(dir, "d1/f1.xml")
@@ -149,23 +149,23 @@ func TestPushAfterPushesOfNothing(t *testing.T) {
 		{"a new file at the source", func() error { return writeNew(filepath.Join(b.src, "new"), "1") }, 1},
 		{"a new directory at the target", func() error { return os.Mkdir(filepath.Join(b.dst, "dir"), 0o755) }, 1},
 	} {
-		b.must()
+		b.mustPush()
 		if err := c.do(); err != nil {
 			t.Fatal(err)
 		}
 		if s, err := b.push(); err != nil || s.Added+s.Changed+s.Deleted != c.changes {
 			t.Errorf("%s: %+v %v", c.what, s, err)
 		}
-		b.same()
+		b.requireEqualTrees()
 	}
 }
 
 // A root that has lost its marker is not taken for the one of the last push.
 func TestPushOfNothingWithoutMarker(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, someFiles(5))
-	b.must()
-	b.must()
+	b.mustPush()
+	b.mustPush()
 	if err := os.Remove(filepath.Join(b.dst, ".gatesync", "marker.json")); err != nil {
 		t.Fatal(err)
 	}

@@ -25,10 +25,10 @@ func failures(t *testing.T, s target.Summary) (paths []string) {
 
 // Files that the source cannot read stay unchanged at the target.
 func TestPushOfWhatIsBeingWritten(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, someFiles(10))
 	write(t, b.src, map[string]string{"log": "line 1\n", "link": "a file", "closed/x": "x"})
-	b.must()
+	b.mustPush()
 	f, err := os.OpenFile(filepath.Join(b.src, "log"), os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -56,15 +56,15 @@ func TestPushOfWhatIsBeingWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, b.src, map[string]string{"link": "another file"})
-	b.must()
+	b.mustPush()
 }
 
 // A directory or a file without permissions does not end the push. It is named and left
 // alone, and so is everything in it.
 func TestPushWithoutPermissions(t *testing.T) {
-	b := newBed(t)
+	b := newFixture(t)
 	write(t, b.src, map[string]string{"a": "one", "closed/x": "x", "closed/sub/y": "y", "file": "old", "z/b": "two"})
-	b.must()
+	b.mustPush()
 	write(t, b.src, map[string]string{"a": "new", "file": "new", "z/b": "", "z/c": "three"})
 	for _, p := range []string{"closed", "file"} {
 		if err := os.Chmod(filepath.Join(b.src, p), 0); err != nil {
@@ -77,7 +77,9 @@ func TestPushWithoutPermissions(t *testing.T) {
 		t.Fatal(err)
 	}
 	left := failures(t, s)
-	want := map[string]string{"a": "new", "closed/": "", "closed/sub/": "", "closed/sub/y": "y", "closed/x": "x", "file": "old", "z/": "", "z/c": "three"}
+	want := map[string]string{
+		"a": "new", "closed/": "", "closed/sub/": "", "closed/sub/y": "y", "closed/x": "x", "file": "old", "z/": "", "z/c": "three",
+	}
 	if got := read(t, b.dst); strings.Join(left, " ") != "closed file" || !maps.Equal(got, want) {
 		t.Errorf("left %q:\n%s", left, diff(want, got))
 	}

@@ -18,20 +18,20 @@ import (
 )
 
 const (
-	// lookEvery is how often Upkeep reads the log even without a signal.
-	lookEvery = time.Second
-	// verifyEvery is how often a target is compared although nothing was committed.
-	verifyEvery = 10 * time.Minute
+	// pollInterval is how often Upkeep reads the log even without a signal.
+	pollInterval = time.Second
+	// verifyInterval is how often a target is compared although nothing was committed.
+	verifyInterval = 10 * time.Minute
 	// The wait after a failure doubles between these bounds.
-	retryShortest = 500 * time.Millisecond
-	retryLongest  = 20 * time.Second
+	minRetryDelay = 500 * time.Millisecond
+	maxRetryDelay = 20 * time.Second
 	// After a push, the next one to the same target waits for as long as the last one
 	// took, within these bounds. So a target under constant change is compared half of
 	// the time.
-	restShortest = 200 * time.Millisecond
-	restLongest  = 30 * time.Second
-	// stalledAfter is how long a push may make no progress.
-	stalledAfter = 10 * time.Minute
+	minPushPause = 200 * time.Millisecond
+	maxPushPause = 30 * time.Second
+	// stallTimeout is how long a push may make no progress.
+	stallTimeout = 10 * time.Minute
 )
 
 // UpkeepLog is what Upkeep needs of the log.
@@ -94,7 +94,7 @@ func NewUpkeep(cfg UpkeepConfig) *Upkeep {
 func (u *Upkeep) Run(ctx context.Context) error {
 	news, stop := u.cfg.Log.Watch()
 	defer stop()
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -199,11 +199,11 @@ type pushSlots struct{ good, bad, all chan struct{} }
 const (
 	slotsPerKind = 4 // of each kind
 	shortPush    = 5 * time.Second
-	slotsMost    = 48
+	maxSlots     = 48
 )
 
 func newSlots() *pushSlots {
-	return &pushSlots{good: make(chan struct{}, slotsPerKind), bad: make(chan struct{}, slotsPerKind), all: make(chan struct{}, slotsMost)}
+	return &pushSlots{good: make(chan struct{}, slotsPerKind), bad: make(chan struct{}, slotsPerKind), all: make(chan struct{}, maxSlots)}
 }
 
 // take waits for a slot. done gives it back.

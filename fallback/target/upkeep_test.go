@@ -43,7 +43,7 @@ func newClusterModel(trees ...string) *clusterModel {
 	return m
 }
 
-func (m *clusterModel) tell() {
+func (m *clusterModel) notify() {
 	select {
 	case m.news <- struct{}{}:
 	default:
@@ -65,15 +65,15 @@ func (m *clusterModel) commit(tree, path, text string) {
 	}
 	m.trees[tree] = next
 	m.commits = append(m.commits, manifest.Commit{Revision: m.revision, Tree: tree})
-	m.tell()
+	m.notify()
 }
 
-// aim replaces the targets.
-func (m *clusterModel) aim(targets ...cluster.Target) {
+// setTargets replaces the targets.
+func (m *clusterModel) setTargets(targets ...cluster.Target) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.targets = targets
-	m.tell()
+	m.notify()
 }
 
 func (m *clusterModel) Targets() []cluster.Target {
@@ -129,8 +129,8 @@ func (m *clusterModel) open(d manifest.Digest) (io.ReadCloser, error) {
 	return io.NopCloser(bytes.NewReader(b)), nil
 }
 
-// town is a cluster model, its Upkeep, and the receivers at their addresses.
-type town struct {
+// upkeepFixture is a cluster model, its Upkeep, and the receivers at their addresses.
+type upkeepFixture struct {
 	t  *testing.T
 	m  *clusterModel
 	up *target.Upkeep
@@ -144,8 +144,8 @@ type town struct {
 
 var errNobody = errors.New("nobody answers")
 
-func newTown(t *testing.T, trees ...string) *town {
-	w := &town{t: t, m: newClusterModel(trees...), at: map[string]func(net.Conn) error{}, dialed: map[string]int{}}
+func newUpkeepFixture(t *testing.T, trees ...string) *upkeepFixture {
+	w := &upkeepFixture{t: t, m: newClusterModel(trees...), at: map[string]func(net.Conn) error{}, dialed: map[string]int{}}
 	w.up = target.NewUpkeep(target.UpkeepConfig{
 		Self: "n-1", Cluster: "c-1", Version: "test", Log: w.m, Read: func() bool { return true },
 		Open:   func(_ context.Context, ref manifest.BlobRef) (io.ReadCloser, error) { return w.m.open(ref.Digest) },
@@ -167,7 +167,7 @@ func newTown(t *testing.T, trees ...string) *town {
 	return w
 }
 
-func (w *town) dial(_ context.Context, addr string, _ transport.Token) (net.Conn, error) {
+func (w *upkeepFixture) dial(_ context.Context, addr string, _ transport.Token) (net.Conn, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.dialed[addr]++
@@ -180,21 +180,21 @@ func (w *town) dial(_ context.Context, addr string, _ transport.Token) (net.Conn
 	return here, nil
 }
 
-func (w *town) dials(addr string) int {
+func (w *upkeepFixture) dials(addr string) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.dialed[addr]
 }
 
-// settle puts a receiver at an address. nil removes it.
-func (w *town) settle(addr string, serve func(net.Conn) error) {
+// setReceiver puts a receiver at an address. nil removes it.
+func (w *upkeepFixture) setReceiver(addr string, serve func(net.Conn) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.at[addr] = serve
 }
 
 // receiver starts a real receiver with a tree, and returns the directory of the tree.
-func (w *town) receiver(addr, tree string) string {
+func (w *upkeepFixture) receiver(addr, tree string) string {
 	dir := w.t.TempDir()
 	dst := filepath.Join(dir, "dst")
 	r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: filepath.Join(dir, "data"), Trees: []config.Tree{{Name: tree, Path: dst}}, Version: "test"})
@@ -202,11 +202,11 @@ func (w *town) receiver(addr, tree string) string {
 		w.t.Fatal(err)
 	}
 	w.t.Cleanup(func() { _ = r.Close() })
-	w.settle(addr, func(c net.Conn) error { return r.Serve(context.Background(), c) })
+	w.setReceiver(addr, func(c net.Conn) error { return r.Serve(context.Background(), c) })
 	return dst
 }
 
-func aimed(t *testing.T, name string, epoch uint64) cluster.Target {
+func newTarget(t *testing.T, name string, epoch uint64) cluster.Target {
 	t.Helper()
 	ca, _, err := transport.NewCA("x")
 	if err != nil {
@@ -219,8 +219,8 @@ func aimed(t *testing.T, name string, epoch uint64) cluster.Target {
 	return cluster.Target{Name: name, Address: name + ":1", Delete: "held", Token: tok.String(), Pusher: "n-1", Epoch: epoch}
 }
 
-// is waits until a target is in a state.
-func (w *town) is(name string, ok func(target.UpkeepState) bool) target.UpkeepState {
+// waitForState waits until a target is in a state.
+func (w *upkeepFixture) waitForState(name string, ok func(target.UpkeepState) bool) target.UpkeepState {
 	w.t.Helper()
 	var last []target.UpkeepState
 	for range 3000 {
@@ -236,24 +236,24 @@ func (w *town) is(name string, ok func(target.UpkeepState) bool) target.UpkeepSt
 	return target.UpkeepState{}
 }
 
-func (w *town) current(name string) {
+func (w *upkeepFixture) current(name string) {
 	w.t.Helper()
 	rev := w.m.Revision()
-	w.is(name, func(s target.UpkeepState) bool { return s.State == target.StateCurrent && s.Revision == rev })
+	w.waitForState(name, func(s target.UpkeepState) bool { return s.State == target.StateCurrent && s.Revision == rev })
 }
 
 // Committed changes arrive at the target. Changes of other trees cause no connection.
 // The target is compared from time to time in any case.
 func TestUpkeepKeepsATargetCurrent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, "server", "other")
+		w := newUpkeepFixture(t, "server", "other")
 		defer w.end()
 		dst := w.receiver("a:1", "server")
 		w.m.commit("server", "x", "1")
 		w.m.commit("other", "x", "1")
-		a := aimed(t, "a", 1)
+		a := newTarget(t, "a", 1)
 		a.Trees = []string{"server"}
-		w.m.aim(a)
+		w.m.setTargets(a)
 		w.current("a")
 		w.m.commit("server", "x", "2")
 		w.m.commit("server", "y", "3")
@@ -276,7 +276,7 @@ func TestUpkeepKeepsATargetCurrent(t *testing.T) {
 		}
 		// Another member is the pusher now, so this one pushes nothing any more.
 		a.Pusher = "n-2"
-		w.m.aim(a)
+		w.m.setTargets(a)
 		for len(w.up.States()) > 0 {
 			time.Sleep(time.Second)
 		}
@@ -293,14 +293,14 @@ func TestUpkeepKeepsATargetCurrent(t *testing.T) {
 // the present content is sent.
 func TestUpkeepAfterALongAbsence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, "server")
+		w := newUpkeepFixture(t, "server")
 		defer w.end()
-		w.m.aim(aimed(t, "a", 1))
+		w.m.setTargets(newTarget(t, "a", 1))
 		for i := range 500 {
 			w.m.commit("server", fmt.Sprint("f", i%5), fmt.Sprint("version ", i))
 		}
 		time.Sleep(24 * time.Hour)
-		s := w.is("a", func(s target.UpkeepState) bool { return s.State == target.StateUnreachable && s.Error != "" })
+		s := w.waitForState("a", func(s target.UpkeepState) bool { return s.State == target.StateUnreachable && s.Error != "" })
 		if away := time.Since(s.Failing); away < 23*time.Hour || s.Revision != 0 {
 			t.Errorf("it says to be failing for %s: %+v", away, s)
 		}
@@ -325,17 +325,17 @@ func TestUpkeepAfterALongAbsence(t *testing.T) {
 // Targets that are off, silent or stalled do not delay the others.
 func TestUpkeepOfManyBadTargets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, "server")
+		w := newUpkeepFixture(t, "server")
 		defer w.end()
 		w.m.commit("server", "x", "1")
 		var all []cluster.Target
 		for i := range 60 {
-			a := aimed(t, fmt.Sprint("bad", i), uint64(i+1))
+			a := newTarget(t, fmt.Sprint("bad", i), uint64(i+1))
 			all = append(all, a)
 			switch i % 3 {
 			case 0: // it does not answer
 			case 1: // it answers and stays silent
-				w.settle(a.Address, func(c net.Conn) error { _, err := io.Copy(io.Discard, c); return err })
+				w.setReceiver(a.Address, func(c net.Conn) error { _, err := io.Copy(io.Discard, c); return err })
 			case 2: // it lets the pusher in, and stalls
 				dst := t.TempDir()
 				r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: filepath.Join(dst, "data"), Trees: []config.Tree{{Name: "server", Path: filepath.Join(dst, "dst")}}, Version: "test"})
@@ -343,13 +343,13 @@ func TestUpkeepOfManyBadTargets(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer func() { _ = r.Close() }()
-				w.settle(a.Address, func(c net.Conn) error {
-					return r.Serve(context.Background(), &stalling{Conn: c, after: 3})
+				w.setReceiver(a.Address, func(c net.Conn) error {
+					return r.Serve(context.Background(), &stallingStream{Conn: c, after: 3})
 				})
 			}
 		}
 		dst := w.receiver("good:1", "server")
-		w.m.aim(append(all, aimed(t, "good", 100))...)
+		w.m.setTargets(append(all, newTarget(t, "good", 100))...)
 		w.current("good")
 		time.Sleep(5 * time.Minute) // until the bad targets are known
 		begun := time.Now()
@@ -366,14 +366,14 @@ func TestUpkeepOfManyBadTargets(t *testing.T) {
 	})
 }
 
-// stalling is a stream whose other end stops reading after some pieces, as if its disk
+// stallingStream is a stream whose other end stops reading after some pieces, as if its disk
 // hung.
-type stalling struct {
+type stallingStream struct {
 	net.Conn
 	after int
 }
 
-func (s *stalling) Read(b []byte) (int, error) {
+func (s *stallingStream) Read(b []byte) (int, error) {
 	if s.after--; s.after < 0 {
 		_, err := io.Copy(io.Discard, s.Conn)
 		return 0, errors.Join(err, io.EOF)
@@ -385,27 +385,28 @@ func (s *stalling) Read(b []byte) (int, error) {
 // members, too.
 func TestUpkeepTellsRefusalsApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, "server")
+		w := newUpkeepFixture(t, "server")
 		defer w.end()
 		w.m.commit("server", "x", "1")
 		w.receiver("a:1", "another tree")
-		a, b := aimed(t, "a", 1), aimed(t, "b", 2)
+		a, b := newTarget(t, "a", 1), newTarget(t, "b", 2)
 		b.Token = "gs1-nonsense"
-		c := aimed(t, "c", 3)
+		c := newTarget(t, "c", 3)
 		c.Address = "ssh://there/x" // without a tree
-		w.m.aim(a, b, c)
+		w.m.setTargets(a, b, c)
 		for _, name := range []string{"a", "c"} {
-			if s := w.is(name, func(s target.UpkeepState) bool { return s.State == target.StateRefused }); !s.Failing.IsZero() || s.Error == "" {
+			s := w.waitForState(name, func(s target.UpkeepState) bool { return s.State == target.StateRefused })
+			if !s.Failing.IsZero() || s.Error == "" {
 				t.Errorf("%+v", s)
 			}
 		}
-		w.is("b", func(s target.UpkeepState) bool { return s.Error != "" })
+		w.waitForState("b", func(s target.UpkeepState) bool { return s.Error != "" })
 		// The cause is removed, at the target and here.
 		dst := w.receiver("a:1", "server")
 		w.current("a")
-		b = aimed(t, "b", 2)
+		b = newTarget(t, "b", 2)
 		w.receiver("b:1", "server")
-		w.m.aim(a, b)
+		w.m.setTargets(a, b)
 		w.current("b")
 		if got := read(t, dst); got["x"] != "1" {
 			t.Errorf("%v", got)
@@ -416,13 +417,13 @@ func TestUpkeepTellsRefusalsApart(t *testing.T) {
 // The settings of a member say where its ssh keys are used, and not the log.
 func TestUpkeepPushesOverSSHOnlyWhereItMay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, "server")
+		w := newUpkeepFixture(t, "server")
 		defer w.end()
 		w.m.commit("server", "x", "1")
-		a := aimed(t, "a", 1)
+		a := newTarget(t, "a", 1)
 		a.Address, a.Token, a.Trees = "ssh://there/x", "", []string{"server"}
-		w.m.aim(a)
-		s := w.is("a", func(s target.UpkeepState) bool { return s.State == target.StateForbidden })
+		w.m.setTargets(a)
+		s := w.waitForState("a", func(s target.UpkeepState) bool { return s.State == target.StateForbidden })
 		if s.Failing.IsZero() || !strings.Contains(s.Error, "add ssh://there/x to ssh_targets") {
 			t.Errorf("%+v", s)
 		}

@@ -25,11 +25,11 @@ const gone = -1
 // arrival waits for changes in copies. It looks at one change until it has arrived and then at
 // the next one, so waiting for many files costs little more than waiting for one.
 type arrival struct {
-	changes  []change
-	roots    []string
-	before   []version // of each change, root by root; zero if there was none
-	patience time.Duration
-	there    int // changes that had arrived when they were last counted
+	changes      []change
+	roots        []string
+	before       []version // of each change, root by root; zero if there was none
+	stallTimeout time.Duration
+	there        int // changes that had arrived when they were last counted
 }
 
 // version tells files at one path apart. One that is replaced twice can have its first inode again.
@@ -43,7 +43,7 @@ func versionOf(st *syscall.Stat_t) version { return version{st.Ino, st.Size, st.
 
 // expect must be called before the changes are made.
 func expect(changes []change, roots []string) *arrival {
-	a := &arrival{changes: changes, roots: roots, patience: 10 * time.Minute}
+	a := &arrival{changes: changes, roots: roots, stallTimeout: 10 * time.Minute}
 	for _, root := range roots {
 		for _, c := range changes {
 			var st syscall.Stat_t
@@ -55,7 +55,7 @@ func expect(changes []change, roots []string) *arrival {
 }
 
 // wait returns when all copies have all changes. A program may take any time for that, as long as
-// some change arrives in each span of a.patience.
+// some change arrives in each span of a.stallTimeout.
 func (a *arrival) wait(ctx context.Context) error {
 	begun := time.Now()
 	counted := begun
@@ -63,7 +63,7 @@ func (a *arrival) wait(ctx context.Context) error {
 		c, root := a.change(i)
 		for !c.arrived(root, old) {
 			waited, stuck := time.Since(begun), false
-			if time.Since(counted) > a.patience {
+			if time.Since(counted) > a.stallTimeout {
 				counted, stuck = time.Now(), !a.advanced()
 			}
 			if ctx.Err() != nil || stuck {
@@ -125,9 +125,9 @@ func filesOf(dir string) (all []change, err error) {
 	return all, err
 }
 
-// same returns an error if a copy differs from the source. A program that is fast but wrong must
+// checkEqual returns an error if a copy differs from the source. A program that is fast but wrong must
 // not get into the table.
-func same(source, copied string) error {
+func checkEqual(source, copied string) error {
 	want, err := filesOf(source)
 	if err != nil {
 		return err

@@ -99,7 +99,7 @@ func TestArrivalEndsOnlyWithoutProgress(t *testing.T) {
 			t.Errorf("%s is progress: %v, and once more: %v", name, first, again)
 		}
 	}
-	a.patience = 0
+	a.stallTimeout = 0
 	if err := a.wait(t.Context()); err == nil || !strings.Contains(err.Error(), "a is not in") {
 		t.Errorf("waiting for what does not come: %v", err)
 	}
@@ -112,19 +112,19 @@ func TestSameFindsOneOtherByte(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := same(a, b); err != nil {
+	if err := checkEqual(a, b); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(b, "f"), []byte("0ne"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := same(a, b); err == nil {
+	if err := checkEqual(a, b); err == nil {
 		t.Fatal("another byte was not found")
 	}
 }
 
 func TestProcessorTimeOfChildren(t *testing.T) {
-	b, err := newBed(t.Context(), t.TempDir())
+	b, err := newSandbox(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

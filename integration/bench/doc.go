@@ -3,12 +3,12 @@
 //
 // A scenario (scenarios.go) is what happens to a tree: it appears, nothing changes, some files
 // are edited. A program (programs.go) opens copies of a directory, in one file for each program.
-// Each round of a scenario runs all of its programs in turn, each with new directories (bed.go).
+// Each round of a scenario runs all of its programs in turn, each with new directories (sandbox.go).
 // So whatever else the machine does meanwhile slows down all of them. One program is no
 // replicator: the floor (floor.go) shows how much of a row is left to gain on this machine.
 //
 // The time of a row ends when the last copy has the last change (arrival.go). Processor time and
 // bytes also include what a daemon does right after that. All servers listen on the loopback of a
-// network namespace of their own (space.go). Therefore its counters have the bytes of this run
+// network namespace of their own (namespace.go). Therefore its counters have the bytes of this run
 // alone.
 package main

@@ -13,7 +13,7 @@ import (
 )
 
 // etcd is a cluster of three on this machine.
-var etcd = log3{"etcd", []string{"etcd", "etcd-server"}, func(b *bed) (clients, error) {
+var etcd = replicatedLog{"etcd", []string{"etcd", "etcd-server"}, func(b *sandbox) (clients, error) {
 	var names, peers, addrs []string
 	for i := range 3 {
 		peers = append(peers, "http://"+b.addr())

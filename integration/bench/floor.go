@@ -16,15 +16,15 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// packedUpTo is the size of files that a data directory compresses. The floor keeps no copy of them.
-const packedUpTo = 128 << 10
+// maxPackedSize is the size of files that a data directory compresses. The floor keeps no copy of them.
+const maxPackedSize = 128 << 10
 
 // floor does only what the promises of gatesync ask of disk and processors, to show what bounds a
 // row. It is told which files have changed. It digests them once for each node, writes them beside
 // each tree, flushes, and renames them. It has no network, log, records or checks. With
 // stores, each node keeps a copy of large files, as the members of a cluster do.
 func floor(name string, stores bool) program {
-	return program{name, nil, func(b *bed, count int) (*copies, error) {
+	return program{name, nil, func(b *sandbox, count int) (*copies, error) {
 		c, err := b.newCopies(count)
 		if err != nil {
 			return nil, err
@@ -34,25 +34,25 @@ func floor(name string, stores bool) program {
 			if err != nil {
 				return err
 			}
-			return bareCopy{c, changes, dir, stores}.run()
+			return floorCopy{c, changes, dir, stores}.run()
 		}
 		return c, nil
 	}}
 }
 
-// bareCopy is the work of the floor for one row.
-type bareCopy struct {
+// floorCopy is the work of the floor for one row.
+type floorCopy struct {
 	*copies
 	changes []change
 	dir     string
 	stores  bool
 }
 
-// placedTogether is how many files share their flushes.
-const placedTogether = 2000
+// flushBatchSize is how many files share their flushes.
+const flushBatchSize = 2000
 
 // run uses more goroutines than there are processors, so that some work while others flush.
-func (c bareCopy) run() error {
+func (c floorCopy) run() error {
 	var next atomic.Int64
 	var all errgroup.Group
 	for worker := range 2 * runtime.GOMAXPROCS(0) {
@@ -64,7 +64,7 @@ func (c bareCopy) run() error {
 			buf, staged := make([]byte, 256<<10), map[string]string{}
 			for i := next.Add(1); i <= int64(len(c.changes)); i = next.Add(1) {
 				err := c.stage(c.changes[i-1], filepath.Join(dir, fmt.Sprint(i)), buf, staged)
-				if err == nil && len(staged) >= placedTogether {
+				if err == nil && len(staged) >= flushBatchSize {
 					err = flushAndRename(staged)
 				}
 				if err != nil {
@@ -81,21 +81,21 @@ func (c bareCopy) run() error {
 }
 
 // stage writes the copies of a file under names that begin with prefix, and notes where they belong.
-func (c bareCopy) stage(ch change, prefix string, buf []byte, staged map[string]string) error {
+func (c floorCopy) stage(ch change, prefix string, buf []byte, staged map[string]string) error {
 	nodes := make([][]string, 1+len(c.roots)) // what each writes; the first one is the source
 	for n := range nodes {
 		name := fmt.Sprint(prefix, "-", n)
 		if n > 0 {
 			nodes[n], staged[name] = []string{name}, filepath.Join(c.roots[n-1], ch.path)
 		}
-		if c.stores && ch.size > packedUpTo {
+		if c.stores && ch.size > maxPackedSize {
 			nodes[n] = append(nodes[n], name+"-kept")
 		}
 	}
 	var large errgroup.Group
 	for _, names := range nodes {
 		from := filepath.Join(c.source, ch.path)
-		if ch.size > packedUpTo {
+		if ch.size > maxPackedSize {
 			large.Go(func() error { return digestAndWrite(from, names, make([]byte, len(buf))) })
 		} else if err := digestAndWrite(from, names, buf); err != nil {
 			return err
@@ -117,7 +117,7 @@ func digestAndWrite(from string, names []string, buf []byte) (err error) {
 			return ferr
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
-		outs = append(outs, &flowingFile{file: f})
+		outs = append(outs, &writebackFile{file: f})
 	}
 	_, err = io.CopyBuffer(io.MultiWriter(append(outs, digester{})...), struct{ io.Reader }{in}, buf)
 	return err
@@ -140,14 +140,14 @@ func (digester) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// flowingFile goes to the disk while it is written.
-type flowingFile struct {
+// writebackFile goes to the disk while it is written.
+type writebackFile struct {
 	file *os.File
 	back vfs.Writeback
 	size int64
 }
 
-func (f *flowingFile) Write(b []byte) (int, error) {
+func (f *writebackFile) Write(b []byte) (int, error) {
 	n, err := f.file.Write(b)
 	f.size += int64(n)
 	return n, errors.Join(err, f.back.Wrote(f.file, f.size))

@@ -21,7 +21,7 @@ import (
 
 // node is a gatesync daemon with its tree.
 type node struct {
-	b                  *bed
+	b                  *sandbox
 	binary, data, tree string
 	name, addr, http   string
 	daemon             *daemon
@@ -29,7 +29,7 @@ type node struct {
 
 // gatesync is a cluster with a node for the source and one for each copy.
 func gatesync(name, binary string) program {
-	return program{name, nil, func(b *bed, count int) (*copies, error) {
+	return program{name, nil, func(b *sandbox, count int) (*copies, error) {
 		c, err := b.newCopies(count)
 		if err != nil {
 			return nil, err
@@ -43,7 +43,7 @@ func gatesync(name, binary string) program {
 		c.again = func() error { return first.ask("resync") }
 		c.verify = func() error { return first.ask("verify") }
 		c.verifyTree = func() error { return first.ask("verify", "--tree", "server") }
-		c.tell = func() error { return first.ask("status", "--json") }
+		c.status = func() error { return first.ask("status", "--json") }
 		c.leave = func() error { b.stop(other.daemon, syscall.SIGTERM); return nil }
 		c.back = other.start
 		c.store = first.data
@@ -52,13 +52,13 @@ func gatesync(name, binary string) program {
 }
 
 // newCluster starts a node for each tree and waits until all of them take part.
-func newCluster(b *bed, binary string, trees []string) (nodes []*node, err error) {
+func newCluster(b *sandbox, binary string, trees []string) (nodes []*node, err error) {
 	for i, tree := range trees {
 		name := fmt.Sprint("gw", i+1)
 		n := &node{b: b, binary: binary, data: filepath.Join(b.dir, name), tree: tree, name: name, addr: b.addr(), http: b.addr()}
 		args := []string{"init"}
 		if i > 0 {
-			out, err := b.runs(nodes[0].command("token"))
+			out, err := b.runCmd(nodes[0].command("token"))
 			if err != nil {
 				return nil, err
 			}
@@ -77,7 +77,7 @@ func newCluster(b *bed, binary string, trees []string) (nodes []*node, err error
 
 // complete returns an error until the first node sees all members, and an odd number of voters.
 func complete(nodes []*node) error {
-	out, err := nodes[0].b.runs(nodes[0].command("status", "--json"))
+	out, err := nodes[0].b.runCmd(nodes[0].command("status", "--json"))
 	var s struct {
 		Members []struct{ Alive, Votes bool }
 	}
@@ -106,7 +106,7 @@ func (n *node) command(verb string, args ...string) *exec.Cmd {
 }
 
 func (n *node) ask(verb string, args ...string) error {
-	_, err := n.b.runs(n.command(verb, args...))
+	_, err := n.b.runCmd(n.command(verb, args...))
 	return err
 }
 
@@ -133,8 +133,8 @@ func (n *node) start() (err error) {
 }
 
 // gatesyncLog proposes changes through the sockets of three nodes.
-func gatesyncLog(name, binary string) log3 {
-	return log3{name, nil, func(b *bed) (clients, error) {
+func gatesyncLog(name, binary string) replicatedLog {
+	return replicatedLog{name, nil, func(b *sandbox) (clients, error) {
 		c, err := b.newCopies(2)
 		if err != nil {
 			return nil, err

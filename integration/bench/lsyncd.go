@@ -6,7 +6,7 @@ import (
 )
 
 // lsyncd starts an rsync for each copy after each event, without its usual delay.
-var lsyncd = program{"lsyncd", []string{"lsyncd", "lsyncd", "rsync", "rsync"}, func(b *bed, count int) (*copies, error) {
+var lsyncd = program{"lsyncd", []string{"lsyncd", "lsyncd", "rsync", "rsync"}, func(b *sandbox, count int) (*copies, error) {
 	c, err := b.newCopies(count)
 	if err != nil {
 		return nil, err

@@ -38,7 +38,7 @@ func main() {
 		os.Exit(2)
 	}
 	if os.Getenv(inside) == "" {
-		code, err := enterSpace()
+		code, err := enterNamespace()
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "bench: no network namespace of its own can be made here:", err)
 			code = 1
@@ -88,7 +88,7 @@ func run(ctx context.Context, o options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	spreadOut(dir)
+	scatterDirectories(dir)
 	r := results{}
 	if o.add {
 		if r, err = load(o.out); err != nil {
@@ -160,7 +160,7 @@ func programAt(variable, otherwise string) (string, error) {
 
 // once lets one program live through a scenario.
 func once(ctx context.Context, dir string, c corpora, s scenario, p program, r *results) (err error) {
-	b, err := newBed(ctx, dir)
+	b, err := newSandbox(ctx, dir)
 	if err != nil {
 		return err
 	}
@@ -169,5 +169,5 @@ func once(ctx context.Context, dir string, c corpora, s scenario, p program, r *
 	if err != nil {
 		return err
 	}
-	return s.live(&life{b, copies, c, func(row string, m sample) { r.add(row, p.name, m) }})
+	return s.live(&trial{b, copies, c, func(row string, m sample) { r.add(row, p.name, m) }})
 }

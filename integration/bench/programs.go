@@ -6,7 +6,7 @@ import "os/exec"
 type program struct {
 	name  string
 	needs []string // the commands that must be installed, with their Debian packages
-	open  func(b *bed, count int) (*copies, error)
+	open  func(b *sandbox, count int) (*copies, error)
 }
 
 // copies are a directory and its copies, which a program keeps equal. A program that runs all
@@ -25,13 +25,13 @@ type copies struct {
 	settle     func() error          // waits until no work is left
 	store      string                // what the program keeps beside each tree
 	sent       func() int64          // bytes so far that did not go over the loopback
-	tell       func() error          // asks the program how it is
+	status     func() error          // asks the program how it is
 
 	clients clients // of a program that is a log and has no directories
 }
 
 // newCopies creates the directories.
-func (b *bed) newCopies(count int) (*copies, error) {
+func (b *sandbox) newCopies(count int) (*copies, error) {
 	source, err := b.sub("source")
 	c := &copies{source: source}
 	for i := range count {

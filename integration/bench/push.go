@@ -9,7 +9,7 @@ import (
 
 // push runs `gatesync push` to a directory, as over ssh but without its encryption.
 func push(name, binary string) program {
-	return program{name, nil, func(b *bed, count int) (*copies, error) {
+	return program{name, nil, func(b *sandbox, count int) (*copies, error) {
 		c, err := b.newCopies(count)
 		if err != nil {
 			return nil, err
@@ -23,7 +23,7 @@ func push(name, binary string) program {
 			cmd := exec.CommandContext(b.ctx, binary, "push", "--json", "--from", c.source, "ssh://there"+c.roots[0],
 				"--ssh", ssh, "--remote-binary", binary, "--remote-data-dir", filepath.Join(b.dir, "data"))
 			cmd.Env = append(os.Environ(), "GATESYNC_FREE_RESERVE=1MB", "XDG_CACHE_HOME="+filepath.Join(b.dir, "cache"))
-			out, err := b.runs(cmd)
+			out, err := b.runCmd(cmd)
 			var trees []struct {
 				Sent     int64 `json:"wire_sent"`
 				Received int64 `json:"wire_received"`

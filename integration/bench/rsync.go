@@ -13,7 +13,7 @@ import (
 
 // rsync sends the directory to a daemon for each copy, all at once.
 func rsync(name string, flags ...string) program {
-	return program{name, []string{"rsync", "rsync"}, func(b *bed, count int) (*copies, error) {
+	return program{name, []string{"rsync", "rsync"}, func(b *sandbox, count int) (*copies, error) {
 		c, err := b.newCopies(count)
 		if err != nil {
 			return nil, err
@@ -45,7 +45,7 @@ func rsync(name string, flags ...string) program {
 // thenFlush is a program after which the whole disk is flushed once. That is the cheapest way to a
 // durable copy.
 func thenFlush(name string, p program) program {
-	return program{name, p.needs, func(b *bed, count int) (*copies, error) {
+	return program{name, p.needs, func(b *sandbox, count int) (*copies, error) {
 		c, err := p.open(b, count)
 		if err != nil {
 			return nil, err
@@ -58,7 +58,7 @@ func thenFlush(name string, p program) program {
 }
 
 // serveRsync starts a daemon that has each directory as a module, and returns their URLs.
-func (b *bed) serveRsync(dirs []string) (urls []string, err error) {
+func (b *sandbox) serveRsync(dirs []string) (urls []string, err error) {
 	addr := b.addr()
 	_, port, _ := strings.Cut(addr, ":")
 	// Without the option, its two ends wait for each other's delayed acknowledgements.
@@ -78,7 +78,7 @@ func (b *bed) serveRsync(dirs []string) (urls []string, err error) {
 }
 
 // listens waits until a server accepts connections.
-func (b *bed) listens(addr string) error {
+func (b *sandbox) listens(addr string) error {
 	return b.until("a server listens", func() error {
 		c, err := net.Dial("tcp", addr)
 		if err == nil {

@@ -16,13 +16,14 @@ type scenario struct {
 	name     string
 	programs []program
 	copies   int
-	live     func(l *life) error
+	live     func(l *trial) error
 }
 
 // scenarios returns all scenarios for the programs under test. With a base there are two, and the
 // older one comes second.
 func scenarios(c corpora, binary, base string) []scenario {
-	daemons, pushes, logs := []program{gatesync("gatesync", binary)}, []program{push("push", binary)}, []log3{etcd, gatesyncLog("gatesync", binary)}
+	daemons, pushes := []program{gatesync("gatesync", binary)}, []program{push("push", binary)}
+	logs := []replicatedLog{etcd, gatesyncLog("gatesync", binary)}
 	if base != "" {
 		daemons = append(daemons, gatesync("gatesync, base", base))
 		pushes = append(pushes, push("push, base", base))
@@ -63,8 +64,8 @@ func scenarios(c corpora, binary, base string) []scenario {
 }
 
 // whole lets a tree appear, and then does what may happen to it as a whole.
-func whole(name string, p gen.Params) func(l *life) error {
-	return func(l *life) error {
+func whole(name string, p gen.Params) func(l *trial) error {
+	return func(l *trial) error {
 		corpus, err := l.tree(p)
 		if err != nil {
 			return err
@@ -86,7 +87,12 @@ func whole(name string, p gen.Params) func(l *life) error {
 		for _, step := range []struct {
 			row string
 			do  func() error
-		}{{"nothing changed, " + name, l.again}, {"every byte read again, " + name, l.verify}, {"the same of the tree alone, " + name, l.verifyTree}, {"status, " + name, l.tell}} {
+		}{
+			{"nothing changed, " + name, l.again},
+			{"every byte read again, " + name, l.verify},
+			{"the same of the tree alone, " + name, l.verifyTree},
+			{"status, " + name, l.status},
+		} {
 			if step.do != nil && len(l.roots) == 1 {
 				if err := l.time(step.row, step.do); err != nil {
 					return err
@@ -100,7 +106,7 @@ func whole(name string, p gen.Params) func(l *life) error {
 			}
 			l.note("kept beside the tree, "+name, s)
 		}
-		if l.tell != nil && len(l.roots) == 1 && p.Archives == 0 {
+		if l.status != nil && len(l.roots) == 1 && p.Archives == 0 {
 			if err := l.time("ten idle seconds, "+name, func() error { return wait.For(l.ctx, 10*time.Second) }); err != nil {
 				return err
 			}
@@ -116,7 +122,7 @@ func whole(name string, p gen.Params) func(l *life) error {
 }
 
 // outage changes 2 % of the small files while the first copy is away, and measures its return.
-func outage(l *life, row string, p gen.Params) error {
+func outage(l *trial, row string, p gen.Params) error {
 	edits, err := l.edits(p, 100)
 	if err != nil {
 		return err
@@ -170,10 +176,10 @@ func outage(l *life, row string, p gen.Params) error {
 		}
 		back = l.back
 	}
-	return l.spread(row, changes, 1, back)
+	return l.replicate(row, changes, 1, back)
 }
 
-func editedText(l *life) error {
+func editedText(l *trial) error {
 	p := l.params('S')
 	old, err := l.tree(p)
 	if err != nil {
@@ -186,7 +192,7 @@ func editedText(l *life) error {
 	return steps(l, "", old, "E, a line in each tenth XML file", edits)
 }
 
-func editedWeb(l *life) error {
+func editedWeb(l *trial) error {
 	built := time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC)
 	old, err := l.web(0, built)
 	if err != nil {
@@ -203,7 +209,7 @@ func editedWeb(l *life) error {
 	return steps(l, "", old, "W, 1 % of the entries edited", next, "W, and all timestamps new", last)
 }
 
-func editedBinary(l *life) error {
+func editedBinary(l *trial) error {
 	old, err := l.binary(false)
 	if err != nil {
 		return err
@@ -216,7 +222,7 @@ func editedBinary(l *life) error {
 }
 
 // steps takes pairs of a row and a corpus. A row without a name is not reported.
-func steps(l *life, pairs ...string) error {
+func steps(l *trial, pairs ...string) error {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		if err := l.take(pairs[i], pairs[i+1], len(l.roots)); err != nil {
 			return err

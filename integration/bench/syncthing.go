@@ -14,7 +14,7 @@ import (
 )
 
 // syncthing runs one daemon for each directory, with the shortest delay that it allows.
-var syncthing = program{"Syncthing", []string{"syncthing", "syncthing"}, func(b *bed, count int) (*copies, error) {
+var syncthing = program{"Syncthing", []string{"syncthing", "syncthing"}, func(b *sandbox, count int) (*copies, error) {
 	c, err := b.newCopies(count)
 	if err != nil {
 		return nil, err

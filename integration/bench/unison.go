@@ -7,7 +7,7 @@ import (
 )
 
 // unison runs against its own server, which keeps a second archive.
-var unison = program{"unison", []string{"unison", "unison"}, func(b *bed, count int) (*copies, error) {
+var unison = program{"unison", []string{"unison", "unison"}, func(b *sandbox, count int) (*copies, error) {
 	c, err := b.newCopies(count)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ var unison = program{"unison", []string{"unison", "unison"}, func(b *bed, count 
 	c.sync = func(int) error {
 		cmd, err := at("client", c.source, "socket://"+addr+"/"+c.roots[0], "-batch", "-auto", "-times", "-silent", "-confirmbigdel=false")
 		if err == nil {
-			_, err = b.runs(cmd)
+			_, err = b.runCmd(cmd)
 		}
 		return err
 	}

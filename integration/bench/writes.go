@@ -14,7 +14,7 @@ import (
 )
 
 // writes measures single writes, if the program watches for them, and many at once.
-func writes(l *life) error {
+func writes(l *trial) error {
 	if l.bring == nil {
 		if err := singleWrites(l); err != nil {
 			return err
@@ -24,7 +24,7 @@ func writes(l *life) error {
 }
 
 // singleWrites measures each write from its close until the last copy has it.
-func singleWrites(l *life) error {
+func singleWrites(l *trial) error {
 	const most, least, file = 200, 5, "api/edited.xml"
 	text := gen.Config(gen.Params{Seed: 5, MinConfig: 6000, MaxConfig: 6000}, 2).Data
 	if err := os.MkdirAll(filepath.Join(l.source, "api"), 0o755); err != nil {
@@ -58,13 +58,13 @@ func singleWrites(l *life) error {
 	return nil
 }
 
-func manyWrites(l *life) error {
+func manyWrites(l *trial) error {
 	files := slices.Collect(gen.Tree(gen.Params{Seed: 6, Configs: 500, MinConfig: 6000, MaxConfig: 6000}))
 	var changes []change
 	for _, f := range files {
 		changes = append(changes, change{f.Path, int64(len(f.Data))})
 	}
-	err := l.spread("500 files at once on two copies", changes, len(l.roots), func() error {
+	err := l.replicate("500 files at once on two copies", changes, len(l.roots), func() error {
 		_, _, err := gen.WriteTo(l.source, slices.Values(files))
 		return err
 	})
@@ -74,11 +74,11 @@ func manyWrites(l *life) error {
 	return l.equal()
 }
 
-// log3 is a log on three nodes that can be written to.
-type log3 struct {
+// replicatedLog is a log on three nodes that can be written to.
+type replicatedLog struct {
 	name  string
 	needs []string
-	open  func(b *bed) (clients, error)
+	open  func(b *sandbox) (clients, error)
 }
 
 // clients returns the i-th client of a log, which has a key or a path of its own.
@@ -88,18 +88,18 @@ type clients func(i int) write
 type write func(content []byte) error
 
 // ordered measures writes of 256 bytes.
-func ordered(logs []log3) scenario {
+func ordered(logs []replicatedLog) scenario {
 	s := scenario{name: "ordered"}
 	for _, log := range logs {
-		s.programs = append(s.programs, program{log.name, log.needs, func(b *bed, _ int) (*copies, error) {
+		s.programs = append(s.programs, program{log.name, log.needs, func(b *sandbox, _ int) (*copies, error) {
 			clients, err := log.open(b)
 			return &copies{clients: clients}, err
 		}})
 	}
-	s.live = func(l *life) error {
+	s.live = func(l *trial) error {
 		for i, count := range []int{1, 64} {
 			processor, begun := l.processor(), time.Now()
-			took, err := crowd(l.clients, count, l.span(3*time.Second))
+			took, err := runClients(l.clients, count, l.span(3*time.Second))
 			if err != nil {
 				return err
 			}
@@ -113,8 +113,8 @@ func ordered(logs []log3) scenario {
 	return s
 }
 
-// crowd lets clients write as fast as they can, and returns how long each write took.
-func crowd(clients clients, count int, span time.Duration) (took []float64, err error) {
+// runClients lets clients write as fast as they can, and returns how long each write took.
+func runClients(clients clients, count int, span time.Duration) (took []float64, err error) {
 	var mu sync.Mutex
 	var all errgroup.Group
 	end := time.Now().Add(span)

@@ -9,26 +9,26 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// digests remembers what the files of a folder held when it was pushed last, so that only
+// digestCache remembers what the files of a folder held when it was pushed last, so that only
 // those are read that were written since. Without it a push takes longer and has the same
 // result.
-type digests struct {
+type digestCache struct {
 	file string // "": it is not kept
 	now  func() time.Time
 
-	known []digested // of the last walk, in path order
-	next  int        // the position of this walk in known
+	known []digestRecord // of the last walk, in path order
+	next  int            // the position of this walk in known
 
 	mu    sync.Mutex
-	same  []digested // of this walk, in path order
-	fresh []digested // of this walk, of files that had to be read
-	read  int        // files that had to be read
-	files int        // files of this walk
+	same  []digestRecord // of this walk, in path order
+	fresh []digestRecord // of this walk, of files that had to be read
+	read  int            // files that had to be read
+	files int            // files of this walk
 
 	unsure int // files that had to be read, and that a write could have changed since
 }
 
-type digested struct {
+type digestRecord struct {
 	path   manifest.Path
 	stamp  stamp
 	digest manifest.Digest
@@ -47,33 +47,33 @@ const (
 	digestedSize = 2 + 4*8 + manifest.DigestSize
 )
 
-func newDigests(file string) *digests { return &digests{file: file, now: time.Now} }
+func newDigests(file string) *digestCache { return &digestCache{file: file, now: time.Now} }
 
 // load reads the digests that an earlier push has kept. A damaged file has none.
-func (d *digests) load() {
+func (d *digestCache) load() {
 	d.known, d.next, d.same, d.fresh, d.read, d.files, d.unsure = nil, 0, nil, nil, 0, 0, 0
 	body, ok := readSummed(d.file, digestsHead)
 	if !ok {
 		return
 	}
 	text := string(body) // all paths share it
-	d.known = make([]digested, 0, len(body)/(digestedSize+32))
+	d.known = make([]digestRecord, 0, len(body)/(digestedSize+32))
 	for at := 0; at < len(body); {
 		b, path := body[at:], at+digestedSize
 		at = path + int(binary.BigEndian.Uint16(b))
-		k := digested{path: manifest.Path(text[path:at])}
+		k := digestRecord{path: manifest.Path(text[path:at])}
 		for i, n := range []*int64{&k.stamp.Ino, &k.stamp.Size, &k.stamp.MTime, &k.stamp.CTime} {
 			*n = int64(binary.BigEndian.Uint64(b[2+8*i:]))
 		}
 		copy(k.digest[:], b[2+4*8:])
 		d.known = append(d.known, k)
 	}
-	d.same = make([]digested, 0, len(d.known)) // most files stay
+	d.same = make([]digestRecord, 0, len(d.known)) // most files stay
 }
 
 // of returns the digest of a file when it was read last, and whether it is still the same. One
 // goroutine asks for the paths in their order.
-func (d *digests) of(p manifest.Path, now stamp) (digest manifest.Digest, same bool) {
+func (d *digestCache) of(p manifest.Path, now stamp) (digest manifest.Digest, same bool) {
 	for d.next < len(d.known) {
 		k := d.known[d.next]
 		if order := manifest.Compare(k.path, p); order > 0 {
@@ -99,34 +99,34 @@ func (s stamp) still(at time.Time, remote bool) bool {
 }
 
 // add notes a file that was read at a time. Any goroutine may call it.
-func (d *digests) add(p manifest.Path, s stamp, digest manifest.Digest, at time.Time, remote bool) {
+func (d *digestCache) add(p manifest.Path, s stamp, digest manifest.Digest, at time.Time, remote bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !s.still(at, remote) {
 		s = stamp{} // the next push reads the file again, and compares it with this version
 		d.unsure++
 	}
-	d.fresh = append(d.fresh, digested{p, s, digest})
+	d.fresh = append(d.fresh, digestRecord{p, s, digest})
 	d.read++
 }
 
 // allStill reports whether every file of a complete walk has kept its digest.
-func (d *digests) allStill() bool {
+func (d *digestCache) allStill() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.unsure == 0 && len(d.same)+len(d.fresh) == d.files
 }
 
 // save keeps what a complete walk has seen.
-func (d *digests) save() error {
+func (d *digestCache) save() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.file == "" || d.read == 0 && len(d.same) == len(d.known) {
 		return nil
 	}
-	slices.SortFunc(d.fresh, func(a, b digested) int { return manifest.Compare(a.path, b.path) })
+	slices.SortFunc(d.fresh, func(a, b digestRecord) int { return manifest.Compare(a.path, b.path) })
 	size := 0
-	for _, list := range [][]digested{d.same, d.fresh} {
+	for _, list := range [][]digestRecord{d.same, d.fresh} {
 		for _, k := range list {
 			size += digestedSize + len(k.path)
 		}
@@ -143,7 +143,7 @@ func (d *digests) save() error {
 	return writeSummed(d.file, digestsHead, b)
 }
 
-func (k digested) append(b []byte) []byte {
+func (k digestRecord) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(len(k.path)))
 	for _, n := range []int64{k.stamp.Ino, k.stamp.Size, k.stamp.MTime, k.stamp.CTime} {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))

@@ -11,32 +11,32 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// versioned is a Source that knows what large files have in common with their last version,
+// versionedSource is a Source that knows what large files have in common with their last version,
 // although it does not have that version any more. So the target need not read and describe it.
-type versioned interface {
+type versionedSource interface {
 	// oldVersions returns the digests of these versions, for the target.
 	oldVersions() []byte
 	// copiesFrom returns what a file has in common with an old version.
 	copiesFrom(p manifest.Path, old manifest.Digest) ([]blocks.Copy, bool)
 }
 
-// versions remembers the blocks of large files when they are read, and compares the next
+// blockCache remembers the blocks of large files when they are read, and compares the next
 // version with them. Safe for concurrent use.
-type versions struct {
+type blockCache struct {
 	dir string // has a file for each version; "": nothing is remembered
 
 	mu      sync.Mutex
-	changed map[manifest.Path]change
+	changed map[manifest.Path]blockDiff
 	written bool // there are new files in dir
 }
 
-type change struct {
+type blockDiff struct {
 	old    manifest.Digest
 	copies []blocks.Copy
 }
 
 // scan digests a file, and compares it with the version that was read last.
-func (v *versions) scan(ctx context.Context, p manifest.Path, old manifest.Digest, f *folderFile) (digest manifest.Digest, err error) {
+func (v *blockCache) scan(ctx context.Context, p manifest.Path, old manifest.Digest, f *folderFile) (digest manifest.Digest, err error) {
 	var was *blocks.List
 	if !old.IsZero() {
 		if b, err := os.ReadFile(v.file(old)); err == nil {
@@ -44,7 +44,7 @@ func (v *versions) scan(ctx context.Context, p manifest.Path, old manifest.Diges
 		}
 	}
 	h := manifest.NewHasher()
-	list, copies, found, err := blocks.Scan(untilDone{ctx, f}, f.was.Size, was, func(b []byte) { _, _ = h.Write(b) })
+	list, copies, found, err := blocks.Scan(contextReader{ctx, f}, f.was.Size, was, func(b []byte) { _, _ = h.Write(b) })
 	if err != nil {
 		return digest, shorter(err)
 	}
@@ -53,31 +53,31 @@ func (v *versions) scan(ctx context.Context, p manifest.Path, old manifest.Diges
 	defer v.mu.Unlock()
 	if found && digest != old {
 		if v.changed == nil {
-			v.changed = map[manifest.Path]change{}
+			v.changed = map[manifest.Path]blockDiff{}
 		}
-		v.changed[p] = change{old, copies}
+		v.changed[p] = blockDiff{old, copies}
 	}
 	v.written = writeCache(v.file(digest), list.Encode()) == nil || v.written // the next push takes longer without it
 	return digest, nil
 }
 
-// untilDone is a reader that fails when its context ends.
-type untilDone struct {
+// contextReader is a reader that fails when its context ends.
+type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-func (u untilDone) Read(b []byte) (int, error) {
+func (u contextReader) Read(b []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, err
 	}
 	return u.r.Read(b)
 }
 
-func (v *versions) file(d manifest.Digest) string { return filepath.Join(v.dir, d.String()) }
+func (v *blockCache) file(d manifest.Digest) string { return filepath.Join(v.dir, d.String()) }
 
 // tidy removes the lists of versions that are not in the folder any more.
-func (v *versions) tidy(m *manifest.Manifest) {
+func (v *blockCache) tidy(m *manifest.Manifest) {
 	if !v.written {
 		return
 	}

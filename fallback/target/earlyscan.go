@@ -7,18 +7,18 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// earlyReader is a Source that can be read while the target starts and lets the source in. Over
+// earlyScanner is a Source that can be read while the target starts and lets the source in. Over
 // ssh that takes longer than to look at thousands of files.
-type earlyReader interface {
+type earlyScanner interface {
 	beginEarly(ctx context.Context)
 	// endEarly waits for the end of what beginEarly has begun. The context can end it.
-	endEarly() *earlyRead
+	endEarly() *earlyScan
 	// changedEarly waits only for the first look, and reports whether that has found a change.
 	changedEarly() bool
 }
 
-// earlyRead is what a folder contained when the push began.
-type earlyRead struct {
+// earlyScan is what a folder contained when the push began.
+type earlyScan struct {
 	looked  chan struct{} // closed when changed is set
 	changed bool
 
@@ -30,13 +30,13 @@ type earlyRead struct {
 	err   error
 }
 
-// earlyFor is how long it is of use. A person may have to type a password first, and files that
+// earlyScanTTL is how long it is of use. A person may have to type a password first, and files that
 // are written meanwhile would have to wait for the next push.
-const earlyFor = 5 * time.Second
+const earlyScanTTL = 5 * time.Second
 
-// beginEarly implements earlyReader.
+// beginEarly implements earlyScanner.
 func (f *Folder) beginEarly(ctx context.Context) {
-	e := &earlyRead{looked: make(chan struct{}), done: make(chan struct{})}
+	e := &earlyScan{looked: make(chan struct{}), done: make(chan struct{})}
 	f.early = e
 	go func() { // ends with endEarly
 		defer close(e.done)
@@ -50,7 +50,7 @@ func (f *Folder) beginEarly(ctx context.Context) {
 	}()
 }
 
-// changedEarly implements earlyReader.
+// changedEarly implements earlyScanner.
 func (f *Folder) changedEarly() bool {
 	if f.early == nil {
 		return false
@@ -59,14 +59,14 @@ func (f *Folder) changedEarly() bool {
 	return f.early.changed
 }
 
-// endEarly implements earlyReader. It returns nil if nothing was begun, or if that is too old.
-func (f *Folder) endEarly() *earlyRead {
+// endEarly implements earlyScanner. It returns nil if nothing was begun, or if that is too old.
+func (f *Folder) endEarly() *earlyScan {
 	e := f.early
 	if e == nil {
 		return nil
 	}
 	<-e.done
-	if time.Since(e.ended) > earlyFor {
+	if time.Since(e.ended) > earlyScanTTL {
 		f.early, f.look = nil, nil
 		return nil
 	}

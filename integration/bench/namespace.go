@@ -17,9 +17,9 @@ import (
 // inside marks the process that runs in the network namespace.
 const inside = "GATESYNC_BENCH_INSIDE"
 
-// enterSpace runs this program again in a network namespace with nothing but a loopback, and
+// enterNamespace runs this program again in a network namespace with nothing but a loopback, and
 // returns its exit code. It needs no root where users may create namespaces.
-func enterSpace() (int, error) {
+func enterNamespace() (int, error) {
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
 	cmd.Env = append(os.Environ(), inside+"=1")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
@@ -55,8 +55,8 @@ func raiseLoopback() error {
 	return nil
 }
 
-// carried returns how many bytes the loopback has carried so far.
-func carried() (int64, error) {
+// loopbackBytes returns how many bytes the loopback has carried so far.
+func loopbackBytes() (int64, error) {
 	text, err := os.ReadFile("/proc/net/dev")
 	if err != nil {
 		return 0, err

@@ -11,7 +11,7 @@ import (
 // All lanes together keep to the rate. Small batches do not wait, but they count.
 func TestPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPace(1 << 20)
+		p := newSendLimiter(1 << 20)
 		begin, ctx := time.Now(), t.Context()
 		left := make(chan error)
 		for range 4 {
@@ -50,11 +50,11 @@ func TestPace(t *testing.T) {
 }
 
 func TestNoPace(t *testing.T) {
-	p := newPace(0)
+	p := newSendLimiter(0)
 	if p.piece() != maxPiece || p.wait(t.Context(), 1<<40, nil) != nil {
 		t.Error("without a limit something waits")
 	}
-	if n := newPace(100 << 10).piece(); n != eagerBytes {
+	if n := newSendLimiter(100 << 10).piece(); n != eagerBytes {
 		t.Errorf("a piece of %d bytes at 100 KB/s", n)
 	}
 }
@@ -62,13 +62,13 @@ func TestNoPace(t *testing.T) {
 // A sender that waits for its turn is not given up by the receiver of its current blob.
 func TestPacedSenderIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limits := short()
-		limits.stalledAfter = 3 * time.Second
+		limits := shortLimits()
+		limits.stallTimeout = 3 * time.Second
 		net := newNet(t)
 		a := net.node("n-a", withLimits(limits), func(p *Push) { p.Limit(1 << 20) })
 		b := net.node("n-b", withLimits(limits))
 		for range 5 << 20 / maxPiece { // small edits, worth five seconds
-			a.pace.passed(maxPiece)
+			a.limiter.passed(maxPiece)
 		}
 		refs := a.store.addAll(content(1, 200<<10, 11))
 		if _, err := a.Spread(testContext(t), refs, nil, nodes("n-b"), all(2)); err != nil || !b.store.holds(refs) {
@@ -81,13 +81,13 @@ func TestPacedSenderIsNoStall(t *testing.T) {
 // node neither gives the sender up nor requests the content again, at the end of the queue.
 func TestPacedFetchDoesNotAskAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limits := short()
-		limits.stalledAfter, limits.switchAfter = 1500*time.Millisecond, 1500*time.Millisecond
+		limits := shortLimits()
+		limits.stallTimeout, limits.switchTimeout = 1500*time.Millisecond, 1500*time.Millisecond
 		net := newNet(t)
 		a := net.node("n-a", withLimits(limits), func(p *Push) { p.Limit(1 << 20) })
 		b := net.node("n-b", withLimits(limits))
 		for range 3 << 20 / maxPiece {
-			a.pace.passed(maxPiece)
+			a.limiter.passed(maxPiece)
 		}
 		refs := a.store.addAll(content(1, 300<<10, 12))
 		if err := b.Fetch(testContext(t), refs, nil, nodes("n-a"), nil); err != nil {

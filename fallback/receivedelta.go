@@ -33,7 +33,7 @@ func asWholeNeeded(err error, those ...error) error {
 // takeDelta receives a blob that comes as a delta. It receives the complete delta
 // before it applies it. So applying it does not wait for the sender, and a sender that
 // is very slow occupies only its stream.
-func (t *taker) takeDelta(first *pb.Piece) (blobErr, streamErr error) {
+func (t *blobReceiver) takeDelta(first *pb.Piece) (blobErr, streamErr error) {
 	base, err := manifest.DigestFromBytes(first.GetBase())
 	n := first.GetLength()
 	if err != nil || first.GetForm() > formCopies || n <= 0 || n > maxDelta || n >= t.ref.Size {
@@ -65,7 +65,7 @@ func (t *taker) takeDelta(first *pb.Piece) (blobErr, streamErr error) {
 }
 
 // patch applies the delta and stores the content.
-func (t *taker) patch(form uint32, base manifest.Digest, in *spool) error {
+func (t *blobReceiver) patch(form uint32, base manifest.Digest, in *spool) error {
 	p := t.push
 	size, ok := p.store.Size(base)
 	if !ok {
@@ -104,8 +104,8 @@ func (t *taker) patch(form uint32, base manifest.Digest, in *spool) error {
 }
 
 // awaitSlot waits until a delta may be applied; only a few are at a time.
-func (t *taker) awaitSlot() error {
-	tick := time.NewTicker(t.push.limits.stalledAfter / 4)
+func (t *blobReceiver) awaitSlot() error {
+	tick := time.NewTicker(t.push.limits.stallTimeout / 4)
 	defer tick.Stop()
 	for {
 		select {
@@ -122,7 +122,7 @@ func (t *taker) awaitSlot() error {
 // keepAliveReader tells the sender now and then that this node is still working.
 type keepAliveReader struct {
 	r    io.Reader
-	t    *taker
+	t    *blobReceiver
 	last time.Time
 }
 
@@ -130,7 +130,7 @@ func (b *keepAliveReader) Read(p []byte) (int, error) {
 	if b.t.push.ctx.Err() != nil {
 		return 0, ErrClosed
 	}
-	if time.Since(b.last) > b.t.push.limits.stalledAfter/4 {
+	if time.Since(b.last) > b.t.push.limits.stallTimeout/4 {
 		b.last = time.Now()
 		b.t.keepAlive()
 	}
@@ -149,11 +149,11 @@ type slowReader struct {
 	stop func() // waits until the messages have ended
 }
 
-func (t *taker) keepAliveUntilRead(r io.Reader) slowReader {
+func (t *blobReceiver) keepAliveUntilRead(r io.Reader) slowReader {
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() { // ends with stop
 		defer close(ended)
-		tick := time.NewTicker(t.push.limits.switchAfter / 3)
+		tick := time.NewTicker(t.push.limits.switchTimeout / 3)
 		defer tick.Stop()
 		for {
 			select {

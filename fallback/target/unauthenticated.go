@@ -6,23 +6,23 @@ import (
 	"sync"
 )
 
-// strangers are the connections to a listening target that have not shown its token yet.
+// unauthenticatedConns are the connections to a listening target that have not shown its token yet.
 // When there are too many, the oldest one of the host with the most is closed. An honest
 // pusher shows its token within milliseconds, so strangers that keep their connections
 // open push out each other, and not the pushers. Safe for concurrent use.
-type strangers struct {
-	most int
+type unauthenticatedConns struct {
+	limit int
 
 	mu    sync.Mutex
 	conns []net.Conn // oldest first
 }
 
 // add adds a connection, and closes another one if there are too many.
-func (s *strangers) add(c net.Conn) {
+func (s *unauthenticatedConns) add(c net.Conn) {
 	s.mu.Lock()
 	var out net.Conn
-	if len(s.conns) >= s.most {
-		i := s.worst()
+	if len(s.conns) >= s.limit {
+		i := s.victim()
 		out = s.conns[i]
 		s.conns = slices.Delete(s.conns, i, i+1)
 	}
@@ -33,8 +33,8 @@ func (s *strangers) add(c net.Conn) {
 	}
 }
 
-// worst returns the index of the oldest connection of the host with the most.
-func (s *strangers) worst() int {
+// victim returns the index of the oldest connection of the host with the most.
+func (s *unauthenticatedConns) victim() int {
 	count, most := map[string]int{}, 0
 	for _, c := range s.conns {
 		count[hostOf(c)]++
@@ -44,7 +44,7 @@ func (s *strangers) worst() int {
 }
 
 // remove forgets a connection. It returns false if add has closed it.
-func (s *strangers) remove(c net.Conn) bool {
+func (s *unauthenticatedConns) remove(c net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := len(s.conns)

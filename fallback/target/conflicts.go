@@ -24,25 +24,25 @@ func IsTarget(dataDir string) bool {
 	return err == nil
 }
 
-// keptAside is the data directory of a target, locked, so that no push can run.
-type keptAside struct {
+// conflictStore is the data directory of a target, locked, so that no push can run.
+type conflictStore struct {
 	dataDir string
 	lock    io.Closer
 }
 
-func openKeptAside(dataDir string) (*keptAside, error) {
+func openConflictStore(dataDir string) (*conflictStore, error) {
 	lock, err := lockDir(dataDir)
 	if err != nil {
 		return nil, err
 	}
-	return &keptAside{dataDir, lock}, nil
+	return &conflictStore{dataDir, lock}, nil
 }
 
-func (k *keptAside) records(tree string) string {
+func (k *conflictStore) records(tree string) string {
 	return filepath.Join(k.dataDir, "trees", tree, "records")
 }
 
-func (k *keptAside) list() (list []KeptItem, err error) {
+func (k *conflictStore) list() (list []KeptItem, err error) {
 	dirs, err := os.ReadDir(filepath.Join(k.dataDir, "trees"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
@@ -63,7 +63,7 @@ func (k *keptAside) list() (list []KeptItem, err error) {
 }
 
 // item finds a kept item by its id.
-func (k *keptAside) item(id string) (KeptItem, error) {
+func (k *conflictStore) item(id string) (KeptItem, error) {
 	list, err := k.list()
 	if err != nil {
 		return KeptItem{}, err
@@ -77,7 +77,7 @@ func (k *keptAside) item(id string) (KeptItem, error) {
 
 // Kept lists what a target has kept aside. It fails while a push is running.
 func Kept(dataDir string) (list []KeptItem, err error) {
-	k, err := openKeptAside(dataDir)
+	k, err := openConflictStore(dataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func Kept(dataDir string) (list []KeptItem, err error) {
 
 // KeptContent writes the content of a kept item to w. It fails while a push is running.
 func KeptContent(dataDir, id string, w io.Writer) (err error) {
-	k, err := openKeptAside(dataDir)
+	k, err := openConflictStore(dataDir)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func KeptContent(dataDir, id string, w io.Writer) (err error) {
 
 // DropKept forgets a kept item. The next push deletes its content.
 func DropKept(dataDir, id string) (err error) {
-	k, err := openKeptAside(dataDir)
+	k, err := openConflictStore(dataDir)
 	if err != nil {
 		return err
 	}

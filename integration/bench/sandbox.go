@@ -21,9 +21,9 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// bed is where one program works once: its directory and its processes.
-type bed struct {
-	ctx  context.Context // ends with the bed
+// sandbox is where one program works once: its directory and its processes.
+type sandbox struct {
+	ctx  context.Context // ends with the sandbox
 	end  context.CancelFunc
 	dir  string
 	port int // the last one that was given away
@@ -39,10 +39,10 @@ type daemon struct {
 	exited chan struct{}
 }
 
-// spreadOut asks ext4 to put each directory in dir into another part of the disk. Without a journal,
+// scatterDirectories asks ext4 to put each directory in dir into another part of the disk. Without a journal,
 // ext4 searches past all inodes that were deleted in the last minute whenever it creates a file. So
 // a program would pay for the files of the one before it.
-func spreadOut(dir string) {
+func scatterDirectories(dir string) {
 	const topOfHierarchies = 0x20000 // FS_TOPDIR_FL
 	f, err := os.Open(dir)
 	if err != nil {
@@ -54,14 +54,14 @@ func spreadOut(dir string) {
 	}
 }
 
-func newBed(ctx context.Context, under string) (*bed, error) {
+func newSandbox(ctx context.Context, under string) (*sandbox, error) {
 	dir, err := os.MkdirTemp(under, "") // short, because the path of a socket is limited
 	ctx, end := context.WithCancel(ctx)
-	return &bed{ctx: ctx, end: end, dir: dir, port: 15000}, err
+	return &sandbox{ctx: ctx, end: end, dir: dir, port: 15000}, err
 }
 
 // close ends all processes and removes the directory.
-func (b *bed) close() error {
+func (b *sandbox) close() error {
 	b.end()
 	for _, d := range b.daemons {
 		b.stop(d, syscall.SIGKILL)
@@ -70,19 +70,19 @@ func (b *bed) close() error {
 }
 
 // sub creates a directory.
-func (b *bed) sub(name string) (string, error) {
+func (b *sandbox) sub(name string) (string, error) {
 	dir := filepath.Join(b.dir, name)
 	return dir, os.MkdirAll(dir, 0o755)
 }
 
 // file writes a file and returns its path.
-func (b *bed) file(name, text string, mode os.FileMode) (string, error) {
+func (b *sandbox) file(name, text string, mode os.FileMode) (string, error) {
 	file := filepath.Join(b.dir, name)
 	return file, os.WriteFile(file, []byte(text), mode)
 }
 
 // addr returns a loopback address on which no process listens.
-func (b *bed) addr() string {
+func (b *sandbox) addr() string {
 	for {
 		b.port++
 		addr := fmt.Sprintf("127.0.0.1:%d", b.port)
@@ -94,7 +94,7 @@ func (b *bed) addr() string {
 }
 
 // start starts a daemon. Its output is appended to the file log.
-func (b *bed) start(cmd *exec.Cmd) (*daemon, error) {
+func (b *sandbox) start(cmd *exec.Cmd) (*daemon, error) {
 	log, err := os.OpenFile(filepath.Join(b.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (b *bed) start(cmd *exec.Cmd) (*daemon, error) {
 }
 
 // stop ends a daemon with a signal.
-func (b *bed) stop(d *daemon, sig syscall.Signal) {
+func (b *sandbox) stop(d *daemon, sig syscall.Signal) {
 	select {
 	case <-d.exited:
 		return
@@ -130,11 +130,11 @@ func (b *bed) stop(d *daemon, sig syscall.Signal) {
 }
 
 // run runs a command until its end and returns what it prints.
-func (b *bed) run(name string, args ...string) ([]byte, error) {
-	return b.runs(exec.CommandContext(b.ctx, name, args...))
+func (b *sandbox) run(name string, args ...string) ([]byte, error) {
+	return b.runCmd(exec.CommandContext(b.ctx, name, args...))
 }
 
-func (b *bed) runs(cmd *exec.Cmd) ([]byte, error) {
+func (b *sandbox) runCmd(cmd *exec.Cmd) ([]byte, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
@@ -150,7 +150,7 @@ func (b *bed) runs(cmd *exec.Cmd) ([]byte, error) {
 }
 
 // until calls ask until it returns nil.
-func (b *bed) until(what string, ask func() error) error {
+func (b *sandbox) until(what string, ask func() error) error {
 	end := time.Now().Add(2 * time.Minute)
 	for {
 		err := ask()
@@ -164,8 +164,8 @@ func (b *bed) until(what string, ask func() error) error {
 	}
 }
 
-// processor returns the processor time of all processes of this bed so far.
-func (b *bed) processor() time.Duration {
+// processor returns the processor time of all processes of this sandbox so far.
+func (b *sandbox) processor() time.Duration {
 	b.mu.Lock()
 	sum, running := b.ended, slices.Clone(b.daemons)
 	b.mu.Unlock()
@@ -216,7 +216,7 @@ func processes(of ...*daemon) (all []process) {
 }
 
 // memory returns the most memory that one daemon has used, in bytes.
-func (b *bed) memory() (most int64) {
+func (b *sandbox) memory() (most int64) {
 	for _, p := range processes(b.daemons...) {
 		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.pid))
 		_, line, _ := strings.Cut(string(text), "VmHWM:")

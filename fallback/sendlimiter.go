@@ -7,21 +7,21 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// pace limits the content that a node sends to all others together. Safe for concurrent
+// sendLimiter limits the content that a node sends to all others together. Safe for concurrent
 // use.
-type pace struct{ bytes *rate.Limiter }
+type sendLimiter struct{ bytes *rate.Limiter }
 
-// paceTick is how often a waiting sender tells its peer that it is alive.
-const paceTick = time.Second
+// limiterKeepaliveInterval is how often a waiting sender tells its peer that it is alive.
+const limiterKeepaliveInterval = time.Second
 
-func newPace(perSecond int64) pace {
-	p := pace{rate.NewLimiter(rate.Inf, maxPiece)}
+func newSendLimiter(perSecond int64) sendLimiter {
+	p := sendLimiter{rate.NewLimiter(rate.Inf, maxPiece)}
 	p.set(perSecond)
 	return p
 }
 
 // set changes the limit. 0 is none.
-func (p pace) set(perSecond int64) {
+func (p sendLimiter) set(perSecond int64) {
 	limit := rate.Limit(perSecond)
 	if perSecond <= 0 {
 		limit = rate.Inf
@@ -31,12 +31,12 @@ func (p pace) set(perSecond int64) {
 
 // piece returns the size of a message. It is small under a low limit, so that all
 // receivers get something before they take the sender for dead.
-func (p pace) piece() int {
+func (p sendLimiter) piece() int {
 	return int(max(eagerBytes, min(maxPiece, p.bytes.Limit()/10)))
 }
 
 // wait waits until n bytes may be sent, and calls alive meanwhile.
-func (p pace) wait(ctx context.Context, n int, alive func()) error {
+func (p sendLimiter) wait(ctx context.Context, n int, alive func()) error {
 	if n == 0 {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (p pace) wait(ctx context.Context, n int, alive func()) error {
 		if left <= 0 {
 			return nil
 		}
-		t := time.NewTimer(min(left, paceTick))
+		t := time.NewTimer(min(left, limiterKeepaliveInterval))
 		select {
 		case <-t.C:
 			alive()
@@ -60,7 +60,7 @@ func (p pace) wait(ctx context.Context, n int, alive func()) error {
 
 // passed counts n bytes that did not wait. Small and urgent content goes first, and the
 // rest waits longer for it.
-func (p pace) passed(n int) {
+func (p sendLimiter) passed(n int) {
 	if n > 0 {
 		p.bytes.ReserveN(time.Now(), n)
 	}

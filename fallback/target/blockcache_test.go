@@ -13,7 +13,7 @@ import (
 
 // A push that fails does not wait until a large file is read.
 func TestFailedPushOfAHugeFile(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	if err := writeNew(filepath.Join(b.src, "huge"), "x"); err != nil {
 		t.Fatal(err)
 	}
@@ -37,16 +37,16 @@ func TestFailedPushOfAHugeFile(t *testing.T) {
 // Of a large file that has changed since the last push, the target gets what is new, without
 // telling what it has. That push may have come right after the file was written.
 func TestPushOfANewVersion(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	edit := func(b string, at int, text string) string { return b[:at] + text + b[at+len(text):] }
 	one := noise(1, 8<<20)
 	two := edit(edit(one, 3<<20, "some bytes"), 5<<20, "and others")
 	three := two[:1<<20] + "inserted" + two[1<<20:]
 	write(t, b.src, map[string]string{"big": one})
-	b.must()
+	b.mustPush()
 	for _, next := range []string{two, three} {
 		write(t, b.src, map[string]string{"big": next})
-		if s := b.must(); s.Sent > 6000 || s.Received > 500 || s.Content != int64(len(next)) {
+		if s := b.mustPush(); s.Sent > 6000 || s.Received > 500 || s.Content != int64(len(next)) {
 			t.Errorf("%d bytes sent and %d received", s.Sent, s.Received)
 		}
 	}
@@ -56,7 +56,7 @@ func TestPushOfANewVersion(t *testing.T) {
 	if s, err := b.push(); err != nil || s.Lines[0].What != target.WhatKept || s.Received < 500 || s.Sent > 200_000 {
 		t.Errorf("%+v %v", s, err)
 	}
-	b.same()
+	b.requireEqualTrees()
 	// Damaged notes cost time, and nothing else.
 	lists, err := filepath.Glob(b.digests + ".blocks/*")
 	if err != nil || len(lists) != 1 {
@@ -71,12 +71,12 @@ func TestPushOfANewVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, b.src, map[string]string{"big": two})
-	b.must()
+	b.mustPush()
 }
 
 // A file above the limit fails by its size, and the other files are pushed.
 func TestPushOfAFileAboveTheLimit(t *testing.T) {
-	b := keepingBed(t)
+	b := newCachingFixture(t)
 	write(t, b.src, map[string]string{"huge": "x", "small": "y"})
 	if err := os.Truncate(filepath.Join(b.src, "huge"), 1<<40+1); err != nil {
 		t.Fatal(err)

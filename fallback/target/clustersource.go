@@ -9,17 +9,17 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// committed is what the cluster has committed at one moment. It is the source of a
+// clusterSource is what the cluster has committed at one moment. It is the source of a
 // daemon's pushes.
-type committed struct {
+type clusterSource struct {
 	u        *Upkeep
 	revision manifest.Revision // every tree is at least this new
 	views    map[string]*manifest.Manifest
 }
 
 // source takes the current state of the trees.
-func (k *targetPusher) source() (*committed, error) {
-	c := &committed{u: k.u, revision: k.u.cfg.Log.Revision(), views: map[string]*manifest.Manifest{}}
+func (k *targetPusher) source() (*clusterSource, error) {
+	c := &clusterSource{u: k.u, revision: k.u.cfg.Log.Revision(), views: map[string]*manifest.Manifest{}}
 	for _, name := range k.trees() {
 		v, ok := k.u.cfg.Log.View(name)
 		if !ok {
@@ -34,7 +34,7 @@ func (k *targetPusher) source() (*committed, error) {
 }
 
 // Tree implements Source.
-func (c *committed) Tree(_ context.Context, name string) (*manifest.Manifest, []Line, error) {
+func (c *clusterSource) Tree(_ context.Context, name string) (*manifest.Manifest, []Line, error) {
 	m, ok := c.views[name]
 	if !ok {
 		return nil, nil, fmt.Errorf("no tree %q", name)
@@ -43,7 +43,7 @@ func (c *committed) Tree(_ context.Context, name string) (*manifest.Manifest, []
 }
 
 // Open implements Source. It finds content by its digest.
-func (c *committed) Open(ctx context.Context, _ string, _ manifest.Path, ref manifest.BlobRef) (io.ReadCloser, error) {
+func (c *clusterSource) Open(ctx context.Context, _ string, _ manifest.Path, ref manifest.BlobRef) (io.ReadCloser, error) {
 	if ref.Size == 0 {
 		return io.NopCloser(bytes.NewReader(nil)), nil
 	}
@@ -51,7 +51,7 @@ func (c *committed) Open(ctx context.Context, _ string, _ manifest.Path, ref man
 }
 
 // Old implements Source. Older versions are in the history.
-func (c *committed) Old(_ context.Context, d manifest.Digest) (io.ReadCloser, error) {
+func (c *clusterSource) Old(_ context.Context, d manifest.Digest) (io.ReadCloser, error) {
 	r, err := c.u.cfg.Old(d)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoOld, err)

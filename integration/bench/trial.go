@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// life is what one program does in one round of a scenario.
-type life struct {
-	*bed
+// trial is what one program does in one round of a scenario.
+type trial struct {
+	*sandbox
 	*copies
 	corpora
 	note func(row string, s sample)
@@ -30,7 +30,7 @@ type sample struct {
 }
 
 // time measures do, and adds the result to a row of the table.
-func (l *life) time(row string, do func() error) error {
+func (l *trial) time(row string, do func() error) error {
 	unix.Sync() // what others have written would be flushed meanwhile
 	processor, sent, err := l.processor(), int64(0), error(nil)
 	if sent, err = l.traffic(); err != nil {
@@ -53,15 +53,15 @@ func (l *life) time(row string, do func() error) error {
 	return err
 }
 
-func (l *life) traffic() (int64, error) {
+func (l *trial) traffic() (int64, error) {
 	if l.sent != nil {
 		return l.sent(), nil
 	}
-	return carried()
+	return loopbackBytes()
 }
 
-// spread changes the source, and waits until the first count copies have the changes.
-func (l *life) spread(row string, changes []change, count int, make func() error) error {
+// replicate changes the source, and waits until the first count copies have the changes.
+func (l *trial) replicate(row string, changes []change, count int, make func() error) error {
 	a := expect(changes, l.roots[:count])
 	return l.time(row, func() error {
 		if err := make(); err != nil {
@@ -81,7 +81,7 @@ func (l *life) spread(row string, changes []change, count int, make func() error
 
 // take lets the files of a corpus appear in the source at once, and waits until count copies have
 // them.
-func (l *life) take(row, corpus string, count int) error {
+func (l *trial) take(row, corpus string, count int) error {
 	stage, err := l.sub("stage")
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (l *life) take(row, corpus string, count int) error {
 	if err := warm(stage); err != nil {
 		return err
 	}
-	return l.spread(row, changes, count, func() error { return place(stage, l.source) })
+	return l.replicate(row, changes, count, func() error { return place(stage, l.source) })
 }
 
 // warm reads all files below a directory, so that they are in memory, like files that were just
@@ -120,9 +120,9 @@ func warm(dir string) error {
 }
 
 // equal returns an error if a copy is not what the source is.
-func (l *life) equal() error {
+func (l *trial) equal() error {
 	for _, root := range l.roots {
-		if err := same(l.source, root); err != nil {
+		if err := checkEqual(l.source, root); err != nil {
 			return err
 		}
 	}
