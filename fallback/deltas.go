@@ -70,7 +70,7 @@ type deltaCache struct {
 	closed    bool
 }
 
-// cachedDelta is one delta, or the knowledge that there is none.
+// cachedDelta is a cache entry. It holds a delta, or records that no useful delta exists.
 type cachedDelta struct {
 	kin         deltaKey
 	recentEntry *linked.Element // guarded by deltas.mu

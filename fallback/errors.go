@@ -12,16 +12,16 @@ import (
 )
 
 var (
-	// ErrClosed: the Push was closed.
+	// ErrClosed is returned after the Push was closed.
 	ErrClosed = errors.New("the node is shutting down")
-	// ErrNoSource: there is no node to fetch from.
+	// ErrNoSource means that there is no node to fetch from.
 	ErrNoSource = errors.New("there is no other member to fetch from; the content comes when one is back")
 
 	errReplaced = errors.New("the blob store of the other node was replaced during the transfer")
 	errBroken   = errors.New("the other end could not read it from its store; run `gatesync verify` there")
 )
 
-// ShortError: fewer stores than wanted have the content.
+// ShortError reports that fewer stores than wanted have the content.
 type ShortError struct {
 	Have   []manifest.Receipt
 	Failed map[cluster.NodeID]error
@@ -44,7 +44,7 @@ func (e *ShortError) Error() string {
 // Unwrap returns the error of the context.
 func (e *ShortError) Unwrap() error { return e.Err }
 
-// RefusedError: a peer did not accept a batch.
+// RefusedError reports that a peer did not accept a batch.
 type RefusedError struct {
 	Peer cluster.NodeID
 	Why  string
@@ -54,7 +54,7 @@ func (e *RefusedError) Error() string {
 	return fmt.Sprintf("%s refused the content: %s", e.Peer, e.Why)
 }
 
-// StalledError: a peer stopped reading or answering.
+// StalledError reports that a peer stopped reading or answering.
 type StalledError struct {
 	Peer  cluster.NodeID
 	After time.Duration
@@ -64,8 +64,8 @@ func (e *StalledError) Error() string {
 	return fmt.Sprintf("%s made no progress for %s; its disk or the network hangs", e.Peer, e.After)
 }
 
-// BehindError: so many transfers to a peer are running that no other one is started.
-// The peer fetches the rest later.
+// BehindError reports that too many transfers to a peer are running to start another one. The peer
+// fetches the rest later.
 type BehindError struct {
 	Peer      cluster.NodeID
 	Transfers int
@@ -75,7 +75,7 @@ func (e *BehindError) Error() string {
 	return fmt.Sprintf("%s is %d transfers behind and fetches the rest by itself", e.Peer, e.Transfers)
 }
 
-// ProtocolError: a peer broke the protocol.
+// ProtocolError reports that a peer broke the protocol.
 type ProtocolError struct {
 	Peer cluster.NodeID // "" at the receiving end
 	What string
@@ -88,14 +88,14 @@ func (e *ProtocolError) Error() string {
 	return fmt.Sprintf("%s broke the protocol (%s); does it run the same version of gatesync?", e.Peer, e.What)
 }
 
-// NotHeldError: a blob that should be sent is not in this store.
+// NotHeldError reports that a blob that should be sent is not in this store.
 type NotHeldError struct{ Ref manifest.BlobRef }
 
 func (e *NotHeldError) Error() string {
 	return fmt.Sprintf("blob %s of %d bytes is not in this node's store", e.Ref.Digest.Short(), e.Ref.Size)
 }
 
-// MissingError: a peer does not have a blob.
+// MissingError reports that a peer does not have a blob.
 type MissingError struct {
 	Peer   cluster.NodeID
 	Digest manifest.Digest
@@ -105,8 +105,8 @@ func (e *MissingError) Error() string {
 	return fmt.Sprintf("%s does not have blob %s", e.Peer, e.Digest.Short())
 }
 
-// IncompleteError: some of the wanted blobs did not come. Fetch has told its callback
-// the reason for each.
+// IncompleteError reports that some of the wanted blobs did not arrive. Fetch has passed the reason
+// for each to its callback.
 type IncompleteError struct {
 	Missing, Wanted int
 	First           error // reason

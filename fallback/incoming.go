@@ -16,7 +16,7 @@ type incomingBlobs struct {
 	m  map[manifest.Digest]*incomingBlob
 }
 
-// incomingBlob is one of them.
+// incomingBlob is a blob that is arriving.
 type incomingBlob struct {
 	done      chan struct{} // closed when the blob is here, or will not come through this stream
 	activity  *activity     // of the stream that brings it

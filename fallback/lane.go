@@ -16,8 +16,8 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// laneClass says what a lane sends. Each class has its own stream, so no batch waits behind
-// a larger one.
+// laneClass is the kind of batch that a lane sends. Each class has its own stream, so no batch waits
+// behind a larger one.
 type laneClass uint8
 
 const (

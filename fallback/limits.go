@@ -27,7 +27,7 @@ const (
 	maxKeepalives = 600     // consecutive messages that only say that the peer is still working; about ten minutes
 )
 
-// limits are the waits. Tests shorten them.
+// limits are the timeouts of a Push. Tests shorten them.
 type limits struct {
 	stallTimeout  time.Duration // an expected answer that makes no progress for so long ends the stream
 	switchTimeout time.Duration // the same for a fetch, while another node may have the blob or it may arrive another way

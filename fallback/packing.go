@@ -9,8 +9,8 @@ import (
 // Small files of one kind resemble each other. So the data of all pieces of a message is
 // compressed together, and shrinks much more than each file does in the store.
 
-// minSavingDivisor is which part of the data has to be saved: one of so many bytes. Otherwise the
-// data is sent as it is.
+// minSavingDivisor sets the least saving, 1/minSavingDivisor of the data, for which a message is sent
+// compressed.
 const minSavingDivisor = 8
 
 // pack moves the data of the pieces, which is all of data, into the packed data of their
@@ -29,8 +29,7 @@ func (c *cutter) pack(pieces []*pb.Piece, data []byte) (packed []byte) {
 	return packed
 }
 
-// unpacker gives the pieces of a message their data back. That is valid until the next
-// call.
+// unpacker decompresses the data of the pieces of a message. The data is valid until the next call.
 type unpacker struct{ buf []byte }
 
 func (u *unpacker) unpack(pieces []*pb.Piece, packed []byte) error {

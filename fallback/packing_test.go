@@ -25,7 +25,7 @@ func texts(n, size int) [][]byte {
 	return out
 }
 
-// Text is sent compressed to who can read that, and else as it is.
+// Text is sent compressed to peers that can unpack it, and uncompressed to the others.
 func TestTextIsPacked(t *testing.T) {
 	for name, size := range deltaSizes {
 		t.Run(name, inVirtualTime(func(t *testing.T) {

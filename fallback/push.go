@@ -20,11 +20,11 @@ type Reader interface {
 	io.Reader
 	io.ReaderAt
 	io.Closer
-	Pass() // nobody needs the blob soon after this reader, so that it need not stay in memory
+	Pass() // hints that the blob will not be read again soon, so it need not stay in memory
 }
 
-// Store is what a Push needs of a blob store. All methods are safe for concurrent use.
-// StoreOf makes one of a *blob.Store.
+// Store is the part of a blob store that a Push uses. All methods are safe for concurrent use. StoreOf
+// adapts a *blob.Store.
 type Store interface {
 	Has(manifest.Digest) bool                         // whole, perhaps not yet durable
 	Size(manifest.Digest) (int64, bool)               // of a blob in the store
@@ -43,8 +43,8 @@ type Peers interface {
 	Conn(ctx context.Context, peer cluster.NodeID) (grpc.ClientConnInterface, error)
 }
 
-// Share is what a Push needs of a directory on a common mount, see package share. All
-// methods are safe for concurrent use.
+// Share is a directory on a common mount, as a Push uses it; see package share. All methods are safe
+// for concurrent use.
 type Share interface {
 	// Readers returns those of the nodes that can read parcels from the share.
 	Readers(nodes []cluster.NodeID) []cluster.NodeID
@@ -58,7 +58,7 @@ type Share interface {
 	// Read reads a parcel of another node and passes the needed blobs to put. It calls
 	// progress after each read. failed is an error of the share, unstored one of put.
 	Read(ctx context.Context, blobs []manifest.BlobRef, needed func(manifest.Digest) bool, put func(manifest.BlobRef, io.Reader) error, beat func()) (failed, unstored error)
-	// ReadFailed and ReadSucceeded note how a node fared with a parcel.
+	// ReadFailed and ReadSucceeded record whether a node could read a parcel.
 	ReadFailed(peer cluster.NodeID, why string)
 	ReadSucceeded(peer cluster.NodeID)
 }
@@ -89,8 +89,8 @@ type Push struct {
 	capabilities map[cluster.NodeID]capabilities
 }
 
-// capabilities is what a peer understands beside whole blobs. The oldest versions understand
-// nothing else.
+// capabilities are the forms of content that a peer accepts beside whole blobs. The oldest versions
+// accept none.
 type capabilities struct{ deltas, packed bool }
 
 // Limit bounds the content that this node sends to all others together, in bytes a
@@ -139,7 +139,7 @@ func (p *Push) Close() error {
 // open is Store.Open for callers that only read from start to end.
 func (p *Push) open(d manifest.Digest) (io.ReadCloser, error) { return p.store.Open(d) }
 
-// noteCapabilities notes what a peer says that it understands.
+// noteCapabilities records the capabilities that a peer has announced.
 func (p *Push) noteCapabilities(peer cluster.NodeID, d capabilities) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

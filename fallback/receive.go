@@ -83,7 +83,7 @@ func newReceiver(p *Push, peer cluster.NodeID, stream grpc.BidiStreamingServer[p
 
 func (r *receiver) run() error {
 	defer r.cancel(nil)
-	defer func() { // who waits for a blob that did not come has to get it another way
+	defer func() { // goroutines that wait for a blob that did not arrive have to get it another way
 		for d, w := range r.wants {
 			r.push.incoming.end(d, w.incoming)
 		}

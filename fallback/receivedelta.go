@@ -14,8 +14,8 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// wholeNeededError: a blob came as a delta or as a rest, and what that builds on is
-// missing or different here. Sending the whole blob helps.
+// wholeNeededError reports that a blob arrived as a delta or a remainder whose base is missing or
+// different here. The sender has to send the whole blob.
 type wholeNeededError struct{ error }
 
 func (e *wholeNeededError) Unwrap() error { return e.error }

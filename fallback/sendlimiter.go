@@ -11,7 +11,7 @@ import (
 // use.
 type sendLimiter struct{ bytes *rate.Limiter }
 
-// limiterKeepaliveInterval is how often a waiting sender tells its peer that it is alive.
+// limiterKeepaliveInterval is how often a sender that waits for the rate limit sends a keepalive.
 const limiterKeepaliveInterval = time.Second
 
 func newSendLimiter(perSecond int64) sendLimiter {
@@ -29,8 +29,8 @@ func (p sendLimiter) set(perSecond int64) {
 	p.bytes.SetLimit(limit)
 }
 
-// piece returns the size of a message. It is small under a low limit, so that all
-// receivers get something before they take the sender for dead.
+// piece returns the size of a message. It is small under a low limit, so that every receiver gets data
+// before it times out.
 func (p sendLimiter) piece() int {
 	return int(max(eagerBytes, min(maxPiece, p.bytes.Limit()/10)))
 }

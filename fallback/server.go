@@ -118,7 +118,7 @@ func (s *server) answer(ctx context.Context, cut *cutter, r *pb.FetchRequest, de
 	}
 	cut.packs = r.GetUnpacks()
 	alive := func() {}
-	if r.GetHears() { // under a low rate limit, many callers may wait longer than they would without a sign of life
+	if r.GetHears() { // under a low rate limit, many callers may wait longer than they would without a keepalive
 		alive = func() { _ = deliver(&pb.FetchResponse{}) } // the next deliver returns the error
 	}
 	m := &pb.FetchResponse{}

@@ -9,7 +9,7 @@ import (
 // spoolMemory is the largest delta that is kept in memory.
 const spoolMemory = 1 << 20
 
-// errTooLong: more was written to a spool than its maximum.
+// errTooLong means that a write would exceed the maximum size of a spool.
 var errTooLong = errors.New("longer than allowed")
 
 // spool holds a delta, either in memory or, if it is long, in a file without a name,

@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// Between compares two versions that are both here. It returns the parts of the new one that are
-// in the old one, byte by byte. found is false if they are too different.
+// Between compares two versions that are both available locally. It returns the parts of the new one
+// that are in the old one, exact to the byte. found is false if they are too different.
 func Between(old io.ReaderAt, oldLength int64, next io.ReaderAt, length int64) (copies []Copy, found bool, err error) {
 	ignore := func([]byte) {}
 	list, _, _, err := Scan(io.NewSectionReader(old, 0, oldLength), oldLength, nil, ignore)
@@ -35,14 +35,14 @@ func Between(old io.ReaderAt, oldLength int64, next io.ReaderAt, length int64) (
 	return copies, true, err
 }
 
-// copyExtender lets copies grow over the equal bytes beside them. These are fewer than a block has.
+// copyExtender extends copies over the equal bytes beside them, which are fewer than a block has.
 type copyExtender struct {
 	old, next io.ReaderAt
 	oldLength int64
 	was, is   []byte
 }
 
-// after lets a copy grow up to a position in the new version.
+// after extends a copy forwards, at most to a position in the new version.
 func (g copyExtender) after(c *Copy, upTo int64) error {
 	n := min(upTo-c.New-c.Length, g.oldLength-c.Old-c.Length, int64(len(g.is)))
 	was, is, err := g.read(c.Old+c.Length, c.New+c.Length, n)
@@ -52,7 +52,7 @@ func (g copyExtender) after(c *Copy, upTo int64) error {
 	return err
 }
 
-// before lets a copy grow down to a position in the new version.
+// before extends a copy backwards, at most to a position in the new version.
 func (g copyExtender) before(c *Copy, downTo int64) error {
 	n := min(c.New-downTo, c.Old, int64(len(g.is)))
 	was, is, err := g.read(c.Old-n, c.New-n, n)

@@ -16,7 +16,7 @@ const (
 	entrySize = 12
 )
 
-// ErrMalformed: this is no list of blocks.
+// ErrMalformed means that the bytes are not an encoded List.
 var ErrMalformed = errors.New("malformed list of blocks")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -36,7 +36,7 @@ func newBlock(b []byte) block {
 // only a few places are tried.
 func (k block) probably(b []byte) bool { return crc32.Checksum(b, castagnoli) == k.rolling }
 
-// is is probably for a search through all places.
+// is reports whether b matches both sums of the block. A search through all offsets needs both.
 func (k block) is(b []byte) bool { return k.probably(b) && crc32.ChecksumIEEE(b) == k.second }
 
 // List describes a version by its blocks.

@@ -1,7 +1,7 @@
 // Package share lets nodes exchange content over a directory on a common mount.
 //
 // The author of a batch writes its blobs to the share once, as one file (a parcel), and
-// the other nodes read them from there. The share stores nothing for good. A node
+// the other nodes read them from there. The share stores nothing permanently. A node
 // trusts what it reads only after it has checked the digest, and gives receipts only
 // for its own blob store. When the share is gone, no content is lost and package
 // fallback sends it directly.

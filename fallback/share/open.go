@@ -31,7 +31,7 @@ type marker struct {
 	Format int `json:"format"`
 }
 
-// NotShareError: the directory cannot be used as a share.
+// NotShareError reports that the directory cannot be used as a share.
 type NotShareError struct{ Path, Why string }
 
 func (e *NotShareError) Error() string { return fmt.Sprintf("share %s: %s", e.Path, e.Why) }

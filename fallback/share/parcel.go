@@ -44,7 +44,7 @@ var (
 	errUnusable = errors.New("the share cannot be used")
 )
 
-// WrongBytesError: the content of a file on the share does not match its name.
+// WrongBytesError reports that the content of a file on the share does not match its name.
 type WrongBytesError struct{ File string }
 
 func (e *WrongBytesError) Error() string {

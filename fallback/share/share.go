@@ -68,16 +68,16 @@ type readFailure struct {
 	why   string
 }
 
-// Limits are waits and bounds. Tests shorten them.
+// Limits are the timeouts, intervals and bounds of a Share. Tests shorten them.
 type Limits struct {
-	CheckEvery   time.Duration // between checks while the share is well
+	CheckEvery   time.Duration // between checks while the share is usable
 	RetryEvery   time.Duration // between checks while it cannot be used, or while a member is not found on it yet
 	CallWithin   time.Duration // the longest wait for one call into the mount
 	FlushWithin  time.Duration // the same for a flush of some megabytes
 	SlowAfter    time.Duration // a transfer's rate counts from here on
 	MinRate      int64         // bytes a second; a slower transfer is given up
 	KeepUnread   time.Duration // a parcel that some member has not read stays for this long
-	LeftoverAge  time.Duration // what a dead node has left is removed at this age
+	LeftoverAge  time.Duration // the files of a dead node are removed at this age
 	CollectEvery time.Duration // between searches for leftovers
 	ReadRetry    time.Duration // until a member that could not read is offered a parcel again; doubles
 	MaxBytes     int64         // of this node's parcels together
@@ -342,7 +342,7 @@ func (s *Share) giveUp(err error) {
 	}
 }
 
-// remedy says what a person can do about a failure.
+// remedy returns advice for the operator about a failure.
 func remedy(err error) string {
 	switch {
 	case errors.Is(err, unix.EROFS):

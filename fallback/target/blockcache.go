@@ -11,17 +11,17 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// versionedSource is a Source that knows what large files have in common with their last version,
-// although it does not have that version any more. So the target need not read and describe it.
+// versionedSource is a Source that knows which blocks a large file shares with its previous version,
+// although it no longer has that version. The target then need not read and sign its copy.
 type versionedSource interface {
 	// oldVersions returns the digests of these versions, for the target.
 	oldVersions() []byte
-	// copiesFrom returns what a file has in common with an old version.
+	// copiesFrom returns the ranges that a file shares with an old version.
 	copiesFrom(p manifest.Path, old manifest.Digest) ([]blocks.Copy, bool)
 }
 
-// blockCache remembers the blocks of large files when they are read, and compares the next
-// version with them. Safe for concurrent use.
+// blockCache remembers the block sums of large files when they are read, and compares the next version
+// with them. Safe for concurrent use.
 type blockCache struct {
 	dir string // has a file for each version; "": nothing is remembered
 
@@ -110,7 +110,7 @@ func (f *Folder) oldVersions() (b []byte) {
 	return b
 }
 
-// parseOldVersions reads what oldVersions has returned at the other end.
+// parseOldVersions decodes the result of oldVersions at the target.
 func parseOldVersions(note *[]byte) map[manifest.Digest]bool {
 	known := map[manifest.Digest]bool{}
 	if note == nil {

@@ -34,8 +34,8 @@ func TestFailedPushOfAHugeFile(t *testing.T) {
 	}
 }
 
-// Of a large file that has changed since the last push, the target gets what is new, without
-// telling what it has. That push may have come right after the file was written.
+// If a large file has changed since the last push, the target gets only the new bytes and sends
+// no signature. That push may have come right after the file was written.
 func TestPushOfANewVersion(t *testing.T) {
 	b := newCachingFixture(t)
 	edit := func(b string, at int, text string) string { return b[:at] + text + b[at+len(text):] }

@@ -9,8 +9,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// writeCache replaces a file that only saves time. It does not flush it, because a damaged one
-// is noticed.
+// writeCache replaces a cache file. It does not flush the file, because readers detect damage.
 func writeCache(file string, parts ...[]byte) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err

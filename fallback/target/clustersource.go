@@ -9,8 +9,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// clusterSource is what the cluster has committed at one moment. It is the source of a
-// daemon's pushes.
+// clusterSource holds the committed trees of the cluster at one moment. It is the source of a daemon's
+// pushes.
 type clusterSource struct {
 	u        *Upkeep
 	revision manifest.Revision // every tree is at least this new

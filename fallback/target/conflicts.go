@@ -12,7 +12,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// KeptItem is content that a push has displaced at a target.
+// KeptItem is a conflict at a target, which is content that a push has displaced.
 type KeptItem struct {
 	Tree string
 	worktree.Conflict
@@ -62,7 +62,7 @@ func (k *conflictStore) list() (list []KeptItem, err error) {
 	return list, nil
 }
 
-// item finds a kept item by its id.
+// item finds a conflict by its id.
 func (k *conflictStore) item(id string) (KeptItem, error) {
 	list, err := k.list()
 	if err != nil {
@@ -75,7 +75,7 @@ func (k *conflictStore) item(id string) (KeptItem, error) {
 	return list[i], nil
 }
 
-// Kept lists what a target has kept aside. It fails while a push is running.
+// Kept lists the conflicts of a target. It fails while a push is running.
 func Kept(dataDir string) (list []KeptItem, err error) {
 	k, err := openConflictStore(dataDir)
 	if err != nil {
@@ -85,7 +85,7 @@ func Kept(dataDir string) (list []KeptItem, err error) {
 	return k.list()
 }
 
-// KeptContent writes the content of a kept item to w. It fails while a push is running.
+// KeptContent writes the content of a conflict to w. It fails while a push is running.
 func KeptContent(dataDir, id string, w io.Writer) (err error) {
 	k, err := openConflictStore(dataDir)
 	if err != nil {
@@ -113,7 +113,7 @@ func KeptContent(dataDir, id string, w io.Writer) (err error) {
 	return err
 }
 
-// DropKept forgets a kept item. The next push deletes its content.
+// DropKept deletes a conflict. The next push deletes its content.
 func DropKept(dataDir, id string) (err error) {
 	k, err := openConflictStore(dataDir)
 	if err != nil {

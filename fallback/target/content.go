@@ -72,7 +72,7 @@ func (d *dataReader) drain() error {
 	return d.err
 }
 
-// concatReaderAt is two contents, one after the other.
+// concatReaderAt reads two contents as if they were one.
 type concatReaderAt struct {
 	a, b   io.ReaderAt
 	border int64
@@ -92,7 +92,7 @@ func (j concatReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, nil
 }
 
-// closers closes all of them.
+// closers closes several Closers as one.
 type closers []io.Closer
 
 func (c closers) Close() (err error) {

@@ -9,9 +9,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// digestCache remembers what the files of a folder held when it was pushed last, so that only
-// those are read that were written since. Without it a push takes longer and has the same
-// result.
+// digestCache remembers the digests of the files of a folder, so that a push reads only the files that
+// were written since the last one. Without it a push takes longer and has the same result.
 type digestCache struct {
 	file string // "": it is not kept
 	now  func() time.Time
@@ -117,7 +116,7 @@ func (d *digestCache) allStill() bool {
 	return d.unsure == 0 && len(d.same)+len(d.fresh) == d.files
 }
 
-// save keeps what a complete walk has seen.
+// save writes the digests of a complete walk to the cache file.
 func (d *digestCache) save() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -22,8 +22,8 @@
 //     content is staged, verified by its digest, flushed, and moved into place by the
 //     executor of package syncer (syncer.Target), in the order of the tree's preset.
 //     Deletions come last. Nothing changes before all content is there.
-//   - Files that no push has brought are not lost. An edit that a push replaces is kept
-//     aside (`gatesync conflicts`), and a file that was created at the target is held.
+//   - Files that no push has brought are not lost. An edit that a push replaces is saved
+//     as a conflict (`gatesync conflicts`), and a file that was created at the target is held.
 //   - An empty or incomplete source does not empty the tree. The deletion guard works
 //     at the receiver (Policy), and a root that has lost its marker is not filled.
 //   - Ignored paths are neither written nor deleted.
@@ -35,12 +35,11 @@
 //     end that is silent for 30 seconds is given up.
 //   - Memory is bounded. Every declared size is checked before it is used.
 //
-// Files: link.go is the stream. push.go, pushcompare.go and pushcontent.go are the end of the
-// source. folder.go, folderfile.go, early.go, digests.go and versions.go read a folder for it, and
-// sums.go remembers what it has pushed. cache.go writes the files that only save time.
-// receiver.go, receivetree.go, receiveunchanged.go, receivecompare.go, receiveask.go,
-// receivecontent.go and receivelarge.go are the end of the target, and plan.go decides, as a pure
-// function, what happens there. Both ends use ahead.go to list a tree, and footprint.go to find
-// out that it has not changed. listen.go and ssh.go open streams. upkeep.go and targetpusher.go
-// are the pushes of a daemon.
+// Files: link.go is the stream. push.go, pushcompare.go and pushcontent.go are the sending side.
+// folder.go, folderfile.go, earlyscan.go, digestcache.go and blockcache.go read a folder for it, and
+// sums.go remembers the trees that it has pushed. cache.go writes the cache files. receiver.go,
+// receivetree.go, receiveunchanged.go, receivecompare.go, receiveask.go, receivecontent.go and
+// receivelarge.go are the receiving side, and plan.go decides, as a pure function, what happens there.
+// Both sides use listing.go to list a tree, and footprint.go to find out that it has not changed.
+// listen.go and ssh.go open streams. upkeep.go and targetpusher.go are the pushes of a daemon.
 package target

@@ -7,17 +7,17 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// earlyScanner is a Source that can be read while the target starts and lets the source in. Over
-// ssh that takes longer than to look at thousands of files.
+// earlyScanner is a Source that can be scanned while the target starts and authenticates the source.
+// Over ssh, that takes longer than a scan of thousands of files.
 type earlyScanner interface {
 	beginEarly(ctx context.Context)
-	// endEarly waits for the end of what beginEarly has begun. The context can end it.
+	// endEarly waits for the scan that beginEarly has started. Cancelling its context ends the scan.
 	endEarly() *earlyScan
-	// changedEarly waits only for the first look, and reports whether that has found a change.
+	// changedEarly waits only for the listing, and reports whether the folder has changed.
 	changedEarly() bool
 }
 
-// earlyScan is what a folder contained when the push began.
+// earlyScan is the result of the scan at the start of a push.
 type earlyScan struct {
 	looked  chan struct{} // closed when changed is set
 	changed bool
@@ -30,8 +30,8 @@ type earlyScan struct {
 	err   error
 }
 
-// earlyScanTTL is how long it is of use. A person may have to type a password first, and files that
-// are written meanwhile would have to wait for the next push.
+// earlyScanTTL is how long the result of an early scan stays valid. The user may have to type a
+// password first, and files that are written meanwhile would have to wait for the next push.
 const earlyScanTTL = 5 * time.Second
 
 // beginEarly implements earlyScanner.
@@ -59,7 +59,7 @@ func (f *Folder) changedEarly() bool {
 	return f.early.changed
 }
 
-// endEarly implements earlyScanner. It returns nil if nothing was begun, or if that is too old.
+// endEarly implements earlyScanner. It returns nil if no scan was started, or if its result is too old.
 func (f *Folder) endEarly() *earlyScan {
 	e := f.early
 	if e == nil {

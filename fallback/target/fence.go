@@ -184,8 +184,8 @@ func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark)
 	}
 }
 
-// retryFor repeats try until it succeeds, fails with an error that does not pass by
-// itself, or has failed for so long.
+// retryFor repeats try until it succeeds, fails with an error that is not temporary, or the timeout
+// has passed.
 func retryFor(ctx context.Context, timeout time.Duration, try func() error, temporary func(error) bool) error {
 	for end := time.Now().Add(timeout); ; {
 		err := try()

@@ -72,13 +72,13 @@ func (f *Folder) Close() error {
 // Old implements Source. A folder has no older versions.
 func (f *Folder) Old(context.Context, manifest.Digest) (io.ReadCloser, error) { return nil, ErrNoOld }
 
-// folderListing is what stat shows of a folder.
+// folderListing holds the stat results of all paths of a folder.
 type folderListing struct {
 	dirs map[manifest.Path]listing[dirEntry]
 	foot footprint
 }
 
-// lookAll looks at everything in the folder, unless that was just done.
+// lookAll lists the whole folder, or returns the listing that was just made.
 func (f *Folder) lookAll(ctx context.Context) *folderListing {
 	if f.look != nil {
 		return f.look
@@ -256,7 +256,7 @@ func (s *folderScan) dir(dir manifest.Path) error {
 	return nil
 }
 
-// dirEntry is what a directory contains.
+// dirEntry is one entry of a directory, with its stat result.
 type dirEntry struct {
 	name  string
 	mode  uint32 // with the kind

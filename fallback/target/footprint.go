@@ -9,9 +9,9 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// footprint stands for everything that stat shows of a tree. As long as it stays the same,
-// the tree has the same root digest, and nobody needs to know what is in it. It is a sum of
-// digests, so the order of the paths does not matter.
+// footprint is a checksum over the stat results of all paths of a tree. While it stays the same, the
+// tree has the same root digest and need not be read. It is a sum of digests, so the order of the
+// paths does not matter.
 type footprint [4]uint64
 
 // add adds a path.
@@ -19,7 +19,7 @@ func (f *footprint) add(p manifest.Path, kind vfs.Kind, mode uint32, s stamp) {
 	f.merge(footprintOf(p, kind, mode, s))
 }
 
-// remove takes back what add has done for a path.
+// remove undoes add for a path.
 func (f *footprint) remove(p manifest.Path, kind vfs.Kind, mode uint32, s stamp) {
 	for i, n := range footprintOf(p, kind, mode, s) {
 		f[i] -= n
@@ -44,7 +44,7 @@ func (f *footprint) note(b []byte) {
 	}
 }
 
-// noteError makes the footprint another one if something cannot be seen.
+// noteError changes the footprint if a path could not be read.
 func (f *footprint) noteError(err error) {
 	if err != nil {
 		f.note([]byte(err.Error()))
@@ -66,7 +66,7 @@ func stampOf(st vfs.Stat) stamp {
 	return stamp{int64(st.Ino), st.Size, st.MTime, st.CTime}
 }
 
-// knownRoot is the root digest that a tree has as long as it has a footprint.
+// knownRoot is the cached root digest of a tree. It is valid while the tree has the same footprint.
 type knownRoot struct {
 	Footprint footprint `json:"footprint"`
 	Rules     []byte    `json:"rules,omitempty"` // by which a folder was adapted to its target

@@ -51,9 +51,9 @@ const (
 )
 
 var (
-	// ErrProtocol: the other end does not keep the protocol.
+	// ErrProtocol means that the other end violates the protocol.
 	ErrProtocol = errors.New("the other end does not speak this protocol")
-	// errSilent: the other end counts as gone.
+	// errSilent means that the other end has sent nothing for silenceTimeout.
 	errSilent = fmt.Errorf("nothing was heard of the other end for %s", silenceTimeout)
 )
 

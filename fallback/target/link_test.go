@@ -121,7 +121,7 @@ func TestLinkNoticesSilenceWhileItWorks(t *testing.T) {
 	})
 }
 
-// A full inbox is not silence: the bytes that it has no room for are a sign of life.
+// A full inbox does not count as silence, because the other end may be waiting to send.
 func TestInboxWaitsForItsUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := net.Pipe()

@@ -120,7 +120,7 @@ func (r *Receiver) Listen(ctx context.Context, ln net.Listener, id *transport.Id
 	}
 }
 
-// acceptor lets the pushers in that connect to a listening target.
+// acceptor authenticates and serves the connections to a listening target.
 type acceptor struct {
 	r               *Receiver
 	conf            *tls.Config

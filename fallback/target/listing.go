@@ -11,14 +11,14 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// listing is what a directory contains, or the reason why that is not known.
+// listing holds the entries of a directory, or the error of reading it.
 type listing[E any] struct {
 	entries []E
 	err     error
 }
 
-// listTree lists a whole tree, several directories at a time. list also returns the
-// directories that are in one. Several goroutines call it.
+// listTree lists a whole tree, several directories at a time. list returns the entries and the
+// subdirectories of one directory, and is called by several goroutines at once.
 func listTree[E any](ctx context.Context, list func(dir manifest.Path) (entries []E, below []manifest.Path, err error)) map[manifest.Path]listing[E] {
 	var mu sync.Mutex
 	all := map[manifest.Path]listing[E]{}

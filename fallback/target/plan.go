@@ -16,8 +16,8 @@ const (
 	// DeleteHeld deletes what an earlier push has brought, unless that is too much at
 	// once. Files that were created or edited at the target are held.
 	DeleteHeld Policy = "held"
-	// DeleteYes deletes everything. Files that no push has brought are kept aside
-	// first.
+	// DeleteYes deletes everything. Files that no push has brought are saved as
+	// conflicts first.
 	DeleteYes Policy = "yes"
 	// DeleteNo deletes nothing.
 	DeleteNo Policy = "no"
@@ -32,7 +32,7 @@ const (
 	WhatChange = "change"
 	WhatDelete = "delete"
 	WhatHeld   = "held"   // it would be deleted or replaced, and an operator has to confirm that
-	WhatKept   = "kept"   // the old content was kept aside
+	WhatKept   = "kept"   // the old content was saved as a conflict
 	WhatFailed = "failed" // Why has the reason
 )
 
@@ -71,7 +71,7 @@ type want struct {
 	unfit string // why this tree cannot have the entry; "" if it can
 }
 
-// plan is what the receiver does, and what it does not do.
+// plan holds the steps of the receiver, and the reasons for the paths that it leaves unchanged.
 type plan struct {
 	steps   []loop.Step
 	lines   []Line // for the paths that are not changed
@@ -253,8 +253,8 @@ func dropKeptDirs(steps []loop.Step, retained map[manifest.Path]bool) []loop.Ste
 	return out
 }
 
-// conflictReason returns why the old content is kept aside, or "" if an earlier push has
-// brought it.
+// conflictReason returns why the old content is saved as a conflict, or "" if an earlier push has
+// written it.
 func conflictReason(v *worktree.Surveyed) string {
 	switch {
 	case v.Result != loop.Seen || v.Entry.Same(v.Was.Entry) || v.Entry.SameContent(v.Was.Entry):

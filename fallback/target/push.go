@@ -69,7 +69,7 @@ func Push(ctx context.Context, conn io.ReadWriteCloser, src Source, o Options) (
 	return done, nil
 }
 
-// awaitMagic skips everything before the first word of the target.
+// awaitMagic skips the output of a login shell, up to the magic string of the target.
 func awaitMagic(l *link) error {
 	var heard []byte
 	for len(heard) < maxShellOutput {
@@ -85,7 +85,7 @@ func awaitMagic(l *link) error {
 	return &NoTargetError{Heard: printable(string(heard[:200])), Err: ErrProtocol}
 }
 
-// NoTargetError: no target answers at the other end.
+// NoTargetError reports that no target answers at the other end.
 type NoTargetError struct {
 	Heard string // what came instead
 	Err   error
@@ -242,12 +242,12 @@ func (x *treePush) progress(p Progress) {
 	x.o.Progress(p)
 }
 
-// cachingSource is a Source that remembers the root digest of what it has pushed, so that nobody
-// reads it while it stays the same. rules say how the tree was adapted to its target.
+// cachingSource is a Source that caches the root digest of the tree that it has pushed, so that an
+// unchanged returns the root that noteRoot has cached, if it is still valid.
 type cachingSource interface {
 	// unchanged returns what noteRoot has noted last, if that is still true.
 	unchanged(ctx context.Context, rules []byte) (k knownRoot, ok bool)
-	// noteRoot notes the root of what Tree has just returned.
+	// noteRoot caches the root of the tree that Tree has just returned.
 	noteRoot(rules []byte, k knownRoot)
 	// sumsFile returns where pushedSums are kept, or "".
 	sumsFile() string
@@ -329,8 +329,8 @@ func (x *treePush) read() error {
 	return nil
 }
 
-// whyNoMode is the reason for a file or directory that nobody may use. A target cannot
-// keep such a directory current, and takes mode 0 for "the usual mode".
+// whyNoMode is the reason for a file or directory without any permissions. A target cannot keep such a
+// directory current, and takes mode 0 for "the usual mode".
 const whyNoMode = "has no permissions (mode 000); give it some with chmod, and push again"
 
 // takeReport reads a part of the report. more is true if another part follows.
@@ -347,5 +347,5 @@ func (x *treePush) takeReport(m *pb.PushReport) (more bool, err error) {
 	return m.GetMore(), nil
 }
 
-// errReported: the report has come, so there is nothing more to send.
+// errReported means that the report of the target has arrived, so there is nothing more to send.
 var errReported = errors.New("reported")

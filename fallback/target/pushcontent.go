@@ -17,7 +17,8 @@ const (
 	// Files up to groupFile are sent together, in groups of up to groupSize.
 	groupFile = 64 << 10
 	groupSize = 512 << 10
-	// Among fewer changes, the rest of a file says more about its new bytes than the other files do.
+	// minGroupedDeltas is the number of changes from which deltas are compressed together. With fewer, the
+	// rest of a file is a better dictionary for its new bytes than the other files are.
 	minGroupedDeltas = 32
 )
 
@@ -383,14 +384,14 @@ func (s *contentSender) stream(n contentRequest, r io.Reader, ref manifest.BlobR
 	return s.x.l.writeMsg(frameEnd, end)
 }
 
-// changeDetector content knows whether it has changed since it was digested, so it need
-// not be digested again. The target verifies the digest in any case.
+// changeDetector is content that knows whether it has changed since it was digested, so it need not be
+// digested again. The target verifies the digest in any case.
 type changeDetector interface {
 	io.ReaderAt
 	Unchanged() bool
 }
 
-// digestingReader digests what is read, unless the content is changeDetector.
+// digestingReader digests what is read, unless the content is a changeDetector.
 type digestingReader struct {
 	r          io.Reader
 	h          manifest.Hasher

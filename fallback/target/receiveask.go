@@ -42,7 +42,7 @@ func (f *contentReceiver) askAll(ctx context.Context, ask []int) error {
 	return nil
 }
 
-// signedBase is what sign returns.
+// signedBase is an old version with its signature.
 type signedBase struct {
 	base *base
 	sig  delta.Signature

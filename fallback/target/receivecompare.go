@@ -71,8 +71,8 @@ func (x *treeReceiver) awaitRoot(m *pb.PushTree) error {
 	return err
 }
 
-// readSourceState waits for the next word of a source that was still reading: its root digest, or that it
-// has changed.
+// readSourceState waits for the next message of a source that was still reading. That has its root
+// digest, or says that it has changed.
 func (x *treeReceiver) readSourceState(m *pb.PushTree) error {
 	if len(m.GetRootDigest()) > 0 {
 		return nil

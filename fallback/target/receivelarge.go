@@ -143,7 +143,7 @@ func (f *contentReceiver) patchOver(w io.Writer, b *base, data io.Reader, size i
 	return err
 }
 
-// digestingWriter digests what is written to a new file, at the same time.
+// digestingWriter writes a new file and digests the bytes at the same time.
 type digestingWriter struct {
 	file *os.File
 	back vfs.Writeback

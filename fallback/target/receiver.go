@@ -30,9 +30,9 @@ const protocol = 2
 // refusalTimeout is how long a pusher may take to read a refusal.
 const refusalTimeout = 3 * time.Second
 
-// ReceiverConfig says how to make a Receiver.
+// ReceiverConfig holds the settings of a Receiver.
 type ReceiverConfig struct {
-	DataDir string        // for what the target remembers, its blobs, and what it keeps aside
+	DataDir string        // for the records, blobs and conflicts of the target
 	Trees   []config.Tree // trees that can be pushed to
 	Version string        // of the program
 	// Secret returns the digest of a pusher's secret, see transport.SecretDigest. It is
@@ -241,7 +241,7 @@ func newSessionID() string {
 	return hex.EncodeToString(b)
 }
 
-// tidy removes content that is in place in a tree. Content that was kept aside stays.
+// tidy removes content that is in place in a tree. The content of conflicts stays.
 func (r *Receiver) tidy(ctx context.Context, live map[manifest.Digest]struct{}) {
 	r.mu.Lock()
 	alone := len(r.busy) == 1

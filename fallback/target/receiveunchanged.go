@@ -67,9 +67,8 @@ func (x *treeReceiver) unchanged(ctx context.Context, m *pb.PushTree) (same bool
 	return true, nil, nil
 }
 
-// noteIdentity adds to a footprint what must stay the same beside the files: the marker and
-// the rules of the tree. After a restart of the machine the records decide, because they know
-// what a loss of power may have damaged.
+// noteIdentity adds the marker and the rules of the tree to a footprint. It also adds the boot id,
+// because after a restart only the records know which files a loss of power may have damaged.
 func (x *treeReceiver) noteIdentity(f *footprint) error {
 	marker, err := os.ReadFile(filepath.Join(x.tree.Path, manifest.MarkerDir, "marker.json"))
 	if err != nil {
@@ -79,10 +78,10 @@ func (x *treeReceiver) noteIdentity(f *footprint) error {
 	return nil
 }
 
-// forget is called before the first change.
+// forget deletes the cached root digest. It is called before the first change.
 func (x *treeReceiver) forget() { _ = os.Remove(x.knownRootFile()) }
 
-// remember notes the tree if it is now as it is in the source.
+// remember caches the root digest of the tree if the tree now equals the source.
 func (x *treeReceiver) remember(m *pb.PushTree) {
 	if len(x.lines)+len(x.skip) > 0 {
 		return // something may differ

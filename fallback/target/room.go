@@ -29,7 +29,7 @@ func roomError(err error) error {
 	return err
 }
 
-// liveContent adds the digests of everything that this target has kept aside.
+// liveContent adds the digests of all conflicts of this target.
 func (r *Receiver) liveContent(tree string, t *worktree.Target, live map[manifest.Digest]struct{}) error {
 	add := func(list []worktree.Conflict, err error) error {
 		for _, c := range list {

@@ -8,7 +8,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// Source is what is pushed, either a folder or the committed trees of a cluster.
+// Source provides the trees to push. It is either a folder or the committed trees of a cluster.
 type Source interface {
 	// Tree returns the entries of a tree, and the paths that it could not read. The
 	// target does not change those.
@@ -21,10 +21,10 @@ type Source interface {
 	Old(ctx context.Context, d manifest.Digest) (io.ReadCloser, error)
 }
 
-// ErrNoOld: the source does not have this older version.
+// ErrNoOld means that the source does not have an older version.
 var ErrNoOld = errors.New("this older version is not available")
 
-// Options of a push.
+// Options are the settings of a push.
 type Options struct {
 	Version string // of the program
 	// TokenID and Secret come from the token of the target. They are empty for ssh.
@@ -57,7 +57,7 @@ type Options struct {
 	Progress func(Progress)
 }
 
-// Progress says how far a push is.
+// Progress describes how far a push has advanced.
 type Progress struct {
 	Tree        string
 	Phase       string // look, send or apply

@@ -131,8 +131,8 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 	return c, nil
 }
 
-// widen lets a pipe hold several pieces, so that its two ends need not take turns. It works
-// without that, too.
+// widen enlarges the buffer of a pipe, so that its two ends need not take turns. A failure only costs
+// speed.
 func widen(pipe syscall.Conn) {
 	if raw, err := pipe.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, 1<<20) })

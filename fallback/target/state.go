@@ -11,8 +11,8 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// treeState is what a target remembers of a tree beside its records: the last push, and
-// recent deletions.
+// treeState holds the last push and the recent deletions of a tree. A target saves it beside the
+// records.
 type treeState struct {
 	Cluster     string     `json:"cluster,omitempty"`     // that the tree belongs to
 	Incarnation uint64     `json:"incarnation,omitempty"` // of that cluster

@@ -31,8 +31,8 @@ func sumOf(nonce []byte, p manifest.Path, e manifest.Entry) uint64 {
 
 const (
 	nonceSize = 16
-	// maxSummedTrees is of how many trees the sums are kept. When a folder goes to several targets, all
-	// but the first still have the tree before the last one.
+	// maxSummedTrees is the number of trees whose sums are kept. When a folder goes to several targets,
+	// all but the first still have the tree before the last one.
 	maxSummedTrees = 2
 )
 

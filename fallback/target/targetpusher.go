@@ -197,7 +197,7 @@ func shorten(s string) string {
 	return s
 }
 
-// partialPushError: some paths could not be changed at the target.
+// partialPushError reports that some paths could not be changed at the target.
 type partialPushError struct {
 	count int
 	first Line

@@ -6,10 +6,10 @@ import (
 	"sync"
 )
 
-// unauthenticatedConns are the connections to a listening target that have not shown its token yet.
-// When there are too many, the oldest one of the host with the most is closed. An honest
-// pusher shows its token within milliseconds, so strangers that keep their connections
-// open push out each other, and not the pushers. Safe for concurrent use.
+// unauthenticatedConns holds the connections to a listening target that have not presented its token
+// yet. When there are too many, the oldest one of the host with the most is closed. A real pusher
+// presents its token within milliseconds, so idle connections evict each other and not the pushers.
+// Safe for concurrent use.
 type unauthenticatedConns struct {
 	limit int
 

@@ -34,7 +34,7 @@ const (
 	stallTimeout = 10 * time.Minute
 )
 
-// UpkeepLog is what Upkeep needs of the log.
+// UpkeepLog is the part of the replicated log that Upkeep reads.
 type UpkeepLog interface {
 	Targets() []cluster.Target
 	Trees() []machine.TreeInfo
@@ -45,7 +45,7 @@ type UpkeepLog interface {
 	Watch() (<-chan struct{}, func())
 }
 
-// UpkeepConfig says how to make an Upkeep.
+// UpkeepConfig holds the settings of an Upkeep.
 type UpkeepConfig struct {
 	Self    cluster.NodeID
 	Cluster string

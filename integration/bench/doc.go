@@ -1,7 +1,7 @@
 // Command bench measures gatesync beside the programs that users would take instead, on the same
 // files in one run. `make bench` runs it, and docs/performance.md explains the results.
 //
-// A scenario (scenarios.go) is what happens to a tree: it appears, nothing changes, some files
+// A scenario (scenarios.go) is a workload: a tree appears, nothing changes, some files
 // are edited. A program (programs.go) opens copies of a directory, in one file for each program.
 // Each round of a scenario runs all of its programs in turn, each with new directories (sandbox.go).
 // So whatever else the machine does meanwhile slows down all of them. One program is no

@@ -16,7 +16,8 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// maxPackedSize is the size of files that a data directory compresses. The floor keeps no copy of them.
+// maxPackedSize is the size up to which a data directory compresses files. The floor keeps no copy of
+// them.
 const maxPackedSize = 128 << 10
 
 // floor does only what the promises of gatesync ask of disk and processors, to show what bounds a
@@ -132,7 +133,7 @@ func openPlain(name string, flags int) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// digester takes the time of a digest.
+// digester computes digests only to spend the time that they take.
 type digester struct{}
 
 func (digester) Write(b []byte) (int, error) {
@@ -140,7 +141,7 @@ func (digester) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// writebackFile goes to the disk while it is written.
+// writebackFile starts the writeback to the disk while it is written.
 type writebackFile struct {
 	file *os.File
 	back vfs.Writeback

@@ -158,7 +158,7 @@ func programAt(variable, otherwise string) (string, error) {
 	return filepath.Abs(file)
 }
 
-// once lets one program live through a scenario.
+// once runs one trial of a program in a scenario.
 func once(ctx context.Context, dir string, c corpora, s scenario, p program, r *results) (err error) {
 	b, err := newSandbox(ctx, dir)
 	if err != nil {

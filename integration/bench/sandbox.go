@@ -21,7 +21,7 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// sandbox is where one program works once: its directory and its processes.
+// sandbox holds the directory and the processes of one trial.
 type sandbox struct {
 	ctx  context.Context // ends with the sandbox
 	end  context.CancelFunc

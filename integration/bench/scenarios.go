@@ -10,8 +10,8 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// scenario is what happens to the copies of each of its programs. The first program is the one that
-// the others are compared with.
+// scenario is a workload that each of its programs runs. The others are compared with the first
+// program.
 type scenario struct {
 	name     string
 	programs []program
@@ -63,7 +63,7 @@ func scenarios(c corpora, binary, base string) []scenario {
 	return append(list, ordered(logs))
 }
 
-// whole lets a tree appear, and then does what may happen to it as a whole.
+// whole creates a tree and measures the operations on the tree as a whole.
 func whole(name string, p gen.Params) func(l *trial) error {
 	return func(l *trial) error {
 		corpus, err := l.tree(p)

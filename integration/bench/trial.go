@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// trial is what one program does in one round of a scenario.
+// trial is one round of a scenario for one program.
 type trial struct {
 	*sandbox
 	*copies
