@@ -15,7 +15,7 @@ var (
 	// ErrClosed is returned after the Push was closed.
 	ErrClosed = errors.New("the node is shutting down")
 	// ErrNoSource means that there is no node to fetch from.
-	ErrNoSource = errors.New("there is no other member to fetch from; the content comes when one is back")
+	ErrNoSource = errors.New("there is no other member to fetch from; the content is fetched when one is online again")
 
 	errReplaced = errors.New("the blob store of the other node was replaced during the transfer")
 	errBroken   = errors.New("the other end could not read it from its store; run `gatesync verify` there")
@@ -61,7 +61,7 @@ type StalledError struct {
 }
 
 func (e *StalledError) Error() string {
-	return fmt.Sprintf("%s made no progress for %s; its disk or the network hangs", e.Peer, e.After)
+	return fmt.Sprintf("%s made no progress for %s; its disk or the network is stuck", e.Peer, e.After)
 }
 
 // BehindError reports that too many transfers to a peer are running to start another one. The peer

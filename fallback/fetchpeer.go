@@ -172,7 +172,7 @@ func (a *peerFetch) message() error {
 	a.progressed()
 	if len(m.GetPieces()) == 0 && len(m.GetMissing()) == 0 {
 		if a.keepalives++; a.keepalives > maxKeepalives {
-			return a.protocolError("nothing but signs of life")
+			return a.protocolError("nothing but keepalives")
 		}
 		return nil
 	}

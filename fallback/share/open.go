@@ -119,7 +119,7 @@ func emptyOnMount(top *os.Root, path string, mount vfs.Mount) error {
 	if err := unix.Fstat(int(dir.Fd()), &st); err != nil {
 		return err
 	}
-	meant := fmt.Sprintf("; if this very directory is meant, run: touch %s/%s", path, Marker)
+	meant := fmt.Sprintf("; to use this directory anyway, run: touch %s/%s", path, Marker)
 	// Only a mount of its own, or a network file system, is certainly not the machine's
 	// disk.
 	if mount.Local() && mount.Point == "/" || mount.Local() && mount.Point != path {

@@ -48,7 +48,7 @@ var (
 type WrongBytesError struct{ File string }
 
 func (e *WrongBytesError) Error() string {
-	return fmt.Sprintf("%s on the share does not hold what its name says", e.File)
+	return fmt.Sprintf("the content of %s on the share does not match its name", e.File)
 }
 
 // ParcelName returns the only name that a parcel of these blobs can have.

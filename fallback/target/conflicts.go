@@ -97,7 +97,7 @@ func KeptContent(dataDir, id string, w io.Writer) (err error) {
 		return err
 	}
 	if !item.Lost.HasContent() {
-		return fmt.Errorf("%q kept a %s aside, which has no content", id, item.Lost)
+		return fmt.Errorf("conflict %q is a %s, which has no content", id, item.Lost)
 	}
 	blobs, err := blob.Open(filepath.Join(dataDir, "blobs"), blob.Options{})
 	if err != nil {

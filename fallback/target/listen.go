@@ -163,6 +163,6 @@ func (a *acceptor) handle(ctx context.Context, raw net.Conn) {
 	case known || errors.As(err, new(*RefusedError)):
 		logger.Warn("a push has ended early", "err", err)
 	default:
-		logger.Debug("a connection has shown no token", "err", err)
+		logger.Debug("a connection presented no token", "err", err)
 	}
 }

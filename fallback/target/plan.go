@@ -80,7 +80,8 @@ type plan struct {
 }
 
 const (
-	whyUnknown    = "exists only at the target and was not pushed; --delete=yes deletes it (and keeps its content aside), --delete=no leaves it and does not mention it"
+	whyUnknown = "exists only at the target and was not pushed; --delete=yes deletes it (and saves it as a conflict), " +
+		"--delete=no leaves it and does not mention it"
 	whyMass       = "would be deleted together with many others; check the source, or use --delete=yes to delete them"
 	whyEdited     = "was edited at the target"
 	whyBeforePush = "existed before the first push"
@@ -228,7 +229,7 @@ func (d *planner) place(i int, w want) {
 		not(WhatFailed, why)
 	case w.unfit != "":
 		not(WhatFailed, w.unfit)
-		d.blocked[w.path] = "its directory was not brought: " + w.unfit
+		d.blocked[w.path] = "its directory was not created: " + w.unfit
 	case v.Result != loop.Seen && v.Result != loop.Gone:
 		not(WhatFailed, v.Why)
 	case v.Result == loop.Seen && v.Entry.IsDir() && !w.entry.IsDir() && d.keptDirs[w.path]:

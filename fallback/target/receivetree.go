@@ -338,7 +338,7 @@ func (x *treeReceiver) recordAgreement(ctx context.Context) error {
 func (x *treeReceiver) tidy(ctx context.Context) {
 	live := map[manifest.Digest]struct{}{}
 	if err := x.r.liveContent(x.tree.Name, x.t, live); err != nil {
-		x.r.cfg.Log.Warn("cannot list what is kept aside, so no content is removed", "err", err)
+		x.r.cfg.Log.Warn("cannot list the conflicts, so no content is removed", "err", err)
 		return
 	}
 	x.r.tidy(ctx, live)

@@ -187,7 +187,8 @@ func (c *SSHConn) Explain(err error) error {
 	case code == 255:
 		return fmt.Errorf("ssh cannot reach %s: %s: try `ssh %s true`; ssh's own configuration, agent and known_hosts are used", c.host, said, c.host)
 	case code == 2:
-		return fmt.Errorf("the program %q on %s is no gatesync that can receive (%s): install the same version there, or name another with --remote-binary", c.binary, c.host, said)
+		return fmt.Errorf("the program %q on %s is not a gatesync that can receive (%s): "+
+			"install the same version there, or name another with --remote-binary", c.binary, c.host, said)
 	case said != "":
 		return fmt.Errorf("%w; the other host says: %s", err, said)
 	}

@@ -204,7 +204,7 @@ type partialPushError struct {
 }
 
 func (e *partialPushError) Error() string {
-	return fmt.Sprintf("%d paths could not be brought; the first: %s: %s", e.count, e.first.Path, e.first.Why)
+	return fmt.Sprintf("%d paths could not be updated; the first: %s: %s", e.count, e.first.Path, e.first.Why)
 }
 
 var errStalled = fmt.Errorf("the target has made no progress for %s; check its disk", stallTimeout)
