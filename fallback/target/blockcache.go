@@ -98,7 +98,7 @@ func (v *blockCache) tidy(m *manifest.Manifest) {
 // maxOldVersions bounds how many versions the target is told of.
 const maxOldVersions = 4096
 
-// oldVersions implements versioned.
+// oldVersions implements versionedSource.
 func (f *Folder) oldVersions() (b []byte) {
 	f.versions.mu.Lock()
 	defer f.versions.mu.Unlock()
@@ -122,7 +122,7 @@ func parseOldVersions(note *[]byte) map[manifest.Digest]bool {
 	return known
 }
 
-// copiesFrom implements versioned.
+// copiesFrom implements versionedSource.
 func (f *Folder) copiesFrom(p manifest.Path, old manifest.Digest) ([]blocks.Copy, bool) {
 	f.versions.mu.Lock()
 	defer f.versions.mu.Unlock()

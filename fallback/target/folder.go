@@ -112,7 +112,7 @@ func (f *Folder) lookAll(ctx context.Context) *folderListing {
 	return l
 }
 
-// unchanged implements recaller.
+// unchanged implements cachingSource.
 func (f *Folder) unchanged(ctx context.Context, rules []byte) (knownRoot, bool) {
 	if e := f.endEarly(); e != nil && e.tree != nil {
 		return knownRoot{}, false
@@ -130,7 +130,7 @@ func (f *Folder) lookUnchanged(ctx context.Context) (k knownRoot, ok bool) {
 	return k, ok && f.lookAll(ctx).foot == k.Footprint && ctx.Err() == nil
 }
 
-// noteRoot implements recaller.
+// noteRoot implements cachingSource.
 func (f *Folder) noteRoot(rules []byte, k knownRoot) {
 	if f.digests.file == "" || !f.settled {
 		return
@@ -139,7 +139,7 @@ func (f *Folder) noteRoot(rules []byte, k knownRoot) {
 	_ = k.write(f.rootFile()) // the next push takes longer without it
 }
 
-// sumsFile implements recaller.
+// sumsFile implements cachingSource.
 func (f *Folder) sumsFile() string {
 	if f.digests.file == "" {
 		return ""
