@@ -193,3 +193,9 @@ func (m *AncestorMap) meet(committed *manifest.Manifest, differs func(p manifest
 	}
 	return out
 }
+
+// hasDir reports whether dir is the root or a directory in the map.
+func (m *AncestorMap) hasDir(dir manifest.Path) bool {
+	a, _ := m.Get(dir)
+	return dir == "" || a.Entry.IsDir()
+}

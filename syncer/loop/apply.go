@@ -3,72 +3,51 @@ package loop
 import (
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 )
 
 // ApplyMost is the largest number of steps in one Apply.
 const ApplyMost = 2000
 
-// lackMax is the longest pause before missing content is fetched again.
-const lackMax = 30 * time.Second
-
-// lack is a blob that could not be fetched.
-type lack struct {
-	tries int
-	at    time.Time // the next try is not before this
-	why   string
-}
-
 // fetch asks for w's blob. The step is staged when the blob is here.
 func (l *Loop) fetch(w *work, ref manifest.BlobRef) {
-	if k, ok := l.lacks[ref.Digest]; ok && l.now.Before(k.at) {
-		l.waitForContent(w, ref.Digest, k)
+	if f, ok := l.fetches.failures[ref.Digest]; ok && l.now.Before(f.retryAt) {
+		l.waitForContent(w, ref.Digest)
 		return
 	}
 	l.enter(w, fetching)
-	l.awaitContent(w)
-	if l.bigStep(w) {
-		l.bigComing.add(w.path)
+	if l.steps.isBig(w) {
+		l.steps.bigComing.add(w.path)
+	} else {
+		l.together.awaitContent(w)
 	}
-	if _, asked := l.wants[ref.Digest]; !asked {
-		l.asks = append(l.asks, ref)
-		l.baseOf(w, ref)
-	}
-	l.wants[ref.Digest] = append(l.wants[ref.Digest], w.path)
-}
-
-// baseOf notes the version that the fetched blob replaces. The blob store has the
-// content that was last seen and the agreed one.
-func (l *Loop) baseOf(w *work, ref manifest.BlobRef) {
-	base := w.obs.Entry
+	base := w.obs.Entry // the blob store has the content that was seen last, and that of the ancestor
 	if w.obs.Result != Seen {
 		a, _ := l.anc.Get(w.path)
 		base = a.Entry
 	}
-	if l.bases == nil {
-		l.bases = manifest.Bases{}
-	}
-	l.bases.Note(manifest.Entry{Kind: manifest.File, Digest: ref.Digest}, base)
+	l.fetches.add(w.path, ref, base)
 }
 
 // waitForContent stops the work on a path whose content cannot be fetched now.
-func (l *Loop) waitForContent(w *work, d manifest.Digest, k lack) {
+func (l *Loop) waitForContent(w *work, d manifest.Digest) {
+	failure := l.fetches.failures[d]
 	w.trouble.failing = fmt.Sprintf("its content (%s) cannot be fetched", d.Short())
-	if k.why != "" {
-		w.trouble.failing += ": " + k.why
+	if failure.why != "" {
+		w.trouble.failing += ": " + failure.why
 	}
 	l.enter(w, waiting)
-	l.decideLater(w, k.at.Sub(l.now))
+	l.decideLater(w, failure.retryAt.Sub(l.now))
 }
 
 // peerBack retries all failed fetches at once, because a node can be reached again.
 func (l *Loop) peerBack() {
-	if len(l.lacks) == 0 {
+	if len(l.fetches.failures) == 0 {
 		return
 	}
-	clear(l.lacks)
+	clear(l.fetches.failures)
 	l.works.each(func(w *work) bool {
 		if w.state == waiting && w.trouble.failing != "" {
 			l.ready.add(w.path)
@@ -77,38 +56,18 @@ func (l *Loop) peerBack() {
 	})
 }
 
-func (l *Loop) sendFetch() {
-	if len(l.asks) > 0 {
-		l.emit(Fetch{Blobs: l.asks, Bases: l.bases})
-		l.asks, l.bases = nil, nil
-	}
-}
-
 func (l *Loop) fetched(ev Fetched) {
 	for _, d := range ev.Have {
-		delete(l.lacks, d)
-		l.arrived(d, true)
+		l.fetchEnded(d, l.fetches.succeeded(d), true)
 	}
-	for d, k := range l.lacks { // which no path needs any more
-		if k.at.Add(lackMax).Before(l.now) && l.wants[d] == nil {
-			delete(l.lacks, d)
-		}
-	}
+	l.fetches.expire(l.now)
 	for _, d := range ev.Failed {
-		k := l.lacks[d]
-		k.at, k.why = l.now.Add(Backoff(failDelay, lackMax, k.tries)), ev.Why
-		k.tries++
-		l.lacks[d] = k
-		l.arrived(d, false)
-	}
-	if len(l.wants) == 0 { // a map keeps its memory when it becomes empty
-		l.wants = map[manifest.Digest][]manifest.Path{}
+		l.fetchEnded(d, l.fetches.failed(d, ev.Why, l.now), false)
 	}
 }
 
-func (l *Loop) arrived(d manifest.Digest, have bool) {
-	paths := l.wants[d]
-	delete(l.wants, d)
+// fetchEnded continues the paths that waited for a blob.
+func (l *Loop) fetchEnded(d manifest.Digest, paths []manifest.Path, have bool) {
 	for _, p := range paths {
 		w := l.works.get(p)
 		if w == nil || w.state != fetching || w.step.New.Entry.Digest != d {
@@ -117,7 +76,7 @@ func (l *Loop) arrived(d manifest.Digest, have bool) {
 		c, _ := l.view.Manifest.Get(p)
 		switch {
 		case !have:
-			l.waitForContent(w, d, l.lacks[d])
+			l.waitForContent(w, d)
 		case c != *w.step.New: // the log has moved on
 			l.enter(w, known)
 			l.ready.add(p)
@@ -131,7 +90,7 @@ func (l *Loop) arrived(d manifest.Digest, have bool) {
 // stageRemovals stages the removal of directories in which nothing is left to wait
 // for.
 func (l *Loop) stageRemovals() {
-	paths := l.leaving.sorted()
+	paths := l.steps.leaving.sorted()
 	slices.Reverse(paths)
 	for _, p := range paths {
 		w := l.works.get(p)
@@ -144,7 +103,7 @@ func (l *Loop) stageRemovals() {
 		if blocked {
 			continue
 		}
-		l.leaving.drop(p)
+		l.steps.leaving.drop(p)
 		if w.step.Op == PutFile {
 			l.fetch(w, w.step.New.Entry.Blob())
 			continue
@@ -156,105 +115,37 @@ func (l *Loop) stageRemovals() {
 // applySteps starts the staged steps: each big file alone, and all others together.
 // Only one Apply of small steps runs at a time.
 func (l *Loop) applySteps() {
-	for _, p := range l.bigToApply.sorted() {
-		if w := l.works.get(p); l.onDisk(p.Dir()) {
-			l.start(w)
-			l.emit(Apply{Steps: []Step{w.step.full(p)}, Reached: l.view.Revision, Begun: l.begun})
+	for _, p := range l.steps.big.sorted() {
+		if w := l.works.get(p); l.anc.hasDir(p.Dir()) {
+			l.startApply([]Step{w.step.full(p)})
 		}
 	}
-	if l.applying > 0 {
+	if l.steps.running > 0 {
 		return
 	}
-	l.stageLater()
-	if len(l.toApply) == 0 || l.gathering() {
+	l.steps.releaseDeferred(l.view.Manifest)
+	if len(l.steps.small) == 0 || l.together.awaitsContent(l.view.Revision, len(l.steps.small), l.now) {
 		return
 	}
-	small := l.nextSteps()
-	for _, s := range small {
-		l.start(l.works.get(s.Path))
-	}
-	if len(l.toApply) == 0 && len(l.inOrder) == 0 { // after a join, both have memory for all paths
-		l.toApply, l.inOrder = pathSet{}, nil
-	}
-	l.applying = len(small)
-	l.emit(Apply{Steps: small, Reached: l.view.Revision, Begun: l.begun})
+	small := l.steps.next(l.cfg.Order)
+	l.steps.running = len(small)
+	l.startApply(small)
 }
 
-// nextSteps returns the steps of the next Apply. All staged steps are put in order
-// once, and then used up, because there can be hundreds of thousands.
-func (l *Loop) nextSteps() []Step {
-	next := make([]Step, 0, min(len(l.toApply), ApplyMost))
-	for len(next) == 0 { // toApply is not empty
-		if len(l.inOrder) == 0 {
-			l.inOrder = l.orderStaged()
-		}
-		n := min(len(l.inOrder), ApplyMost)
-		if 1 < n && n < len(l.inOrder) && Renames(l.staged(l.inOrder[n-1]), l.staged(l.inOrder[n])) {
-			n-- // both names belong into one Apply
-		}
-		for _, p := range l.inOrder[:n] {
-			if l.toApply.has(p) {
-				next = append(next, l.works.get(p).step.full(p))
-			}
-		}
-		l.inOrder = l.inOrder[n:]
+func (l *Loop) startApply(steps []Step) {
+	for _, s := range steps {
+		w := l.works.get(s.Path)
+		l.enter(w, applying)
+		w.again = false
 	}
-	Arrange(next, l.cfg.Order) // some may have become other steps
-	return next
-}
-
-// staged returns the step of a path, the zero Step if it has none by now.
-func (l *Loop) staged(p manifest.Path) Step {
-	if w := l.works.get(p); w != nil && w.step != nil {
-		return w.step.full(p)
-	}
-	return Step{}
-}
-
-func (l *Loop) orderStaged() []manifest.Path {
-	steps := make([]Step, 0, len(l.toApply))
-	for _, p := range l.toApply.sorted() {
-		steps = append(steps, l.works.get(p).step.full(p))
-	}
-	paths := make([]manifest.Path, len(steps))
-	for i, p := range arrange(steps, l.cfg.Order) {
-		paths[i] = steps[p.step].Path
-	}
-	return paths
-}
-
-func (l *Loop) start(w *work) {
-	l.enter(w, applying)
-	w.again = false
-	l.toApply.drop(w.path)
-	l.bigToApply.drop(w.path)
+	l.steps.started(steps)
+	l.emit(Apply{Steps: steps, Reached: l.view.Revision, Begun: l.root.begun})
 }
 
 // stage marks w's step as ready.
 func (l *Loop) stage(w *work) {
 	l.enter(w, staged)
-	switch {
-	case l.bigStep(w):
-		l.bigToApply.add(w.path)
-	case w.step.Op == PutSymlink, l.removesBigFile(w):
-		l.later.add(w.path)
-	default:
-		l.toApply.add(w.path)
-	}
-}
-
-// bigStep reports whether w's step takes so long that other steps must not wait for
-// it.
-func (l *Loop) bigStep(w *work) bool {
-	return w.step.Op == PutFile && w.step.New.Entry.Size >= l.cfg.BigFile
-}
-
-func (l *Loop) onDisk(dir manifest.Path) bool {
-	if dir == "" {
-		return true
-	}
-	a, _ := l.anc.Get(dir)
-	return a.Entry.IsDir()
+	l.steps.add(w)
 }
 
 func (l *Loop) applied(ev Applied) {
@@ -263,8 +154,8 @@ func (l *Loop) applied(ev Applied) {
 		if w == nil || w.state != applying {
 			continue
 		}
-		if !l.bigStep(w) {
-			l.applying--
+		if !l.steps.isBig(w) {
+			l.steps.running--
 		}
 		l.stepped(w, r)
 	}
@@ -312,13 +203,13 @@ func (l *Loop) stepped(w *work, r StepResult) {
 		if r.Err != nil {
 			w.trouble.why = r.Err.Error()
 		}
-		l.lookLater(w, Backoff(busyDelay, failMax, int(w.trouble.setbacks)))
+		l.lookLater(w, backoff.Delay(busyDelay, failMax, int(w.trouble.setbacks)))
 	case StepBusy:
 		w.trouble.why = "somebody is writing it"
 		if r.Err != nil {
 			w.trouble.why = r.Err.Error()
 		}
-		l.lookLater(w, Backoff(busyDelay, busyMax, int(w.trouble.setbacks)))
+		l.lookLater(w, backoff.Delay(busyDelay, busyMax, int(w.trouble.setbacks)))
 		w.trouble.setbacks++
 	default:
 		w.trouble.failing = "cannot be written"
@@ -329,7 +220,7 @@ func (l *Loop) stepped(w *work, r StepResult) {
 		if w.trouble.noRoom = r.Outcome == StepNoRoom; w.trouble.noRoom {
 			first, most = noRoomDelay, noRoomDelay
 		}
-		l.lookLater(w, Backoff(first, most, int(w.trouble.fails)))
+		l.lookLater(w, backoff.Delay(first, most, int(w.trouble.fails)))
 		w.trouble.fails++
 	}
 }

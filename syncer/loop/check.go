@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -58,10 +59,10 @@ func (r *refusals) changed() { r.due, r.pauses, r.at = true, 0, time.Time{} }
 
 // ignoredChanged brings the next check forward. It does not begin at once, because a log file in
 // the tree changes all the time.
-func (l *Loop) ignoredChanged() {
-	if r := &l.refusals; r.at.After(l.now.Add(ignoredRecheckInterval)) {
-		r.at = l.now.Add(ignoredRecheckInterval)
-		l.timers.add(r.at, "")
+func (r *refusals) ignoredChanged(now time.Time, timers *timerHeap) {
+	if r.at.After(now.Add(ignoredRecheckInterval)) {
+		r.at = now.Add(ignoredRecheckInterval)
+		timers.add(r.at, "")
 	}
 }
 
@@ -90,7 +91,7 @@ func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
 	switch {
 	case ev.Batch != r.batch:
 		// Two batches that were checked at the same time may pass together.
-		r.due = r.due || ev.Unchecked != "" && len(l.batches) > 0
+		r.due = r.due || ev.Unchecked != "" && len(l.proposals.batches) > 0
 	case ev.Unchecked == "":
 		// The refusal has ended. If the batch was not committed, its paths go on like other edits.
 		for _, p := range paths {
@@ -106,12 +107,12 @@ func (l *Loop) checkAnswered(ev Proposed, paths []manifest.Path) {
 func (l *Loop) recheckRefused() {
 	r := &l.refusals
 	if len(r.seen) == 0 {
-		if len(l.batches) == 0 {
+		if len(l.proposals.batches) == 0 {
 			*r = refusals{seen: r.seen}
 		}
 		return
 	}
-	if l.closed() || l.state.Joiner {
+	if l.readOnly.closed() || l.root.joiner() {
 		return
 	}
 	if !r.at.IsZero() && !l.now.Before(r.at) {
@@ -119,12 +120,12 @@ func (l *Loop) recheckRefused() {
 		r.pauses++
 	}
 	if r.at.IsZero() {
-		r.at = l.now.Add(Backoff(minRecheckInterval, maxRecheckInterval, r.pauses))
+		r.at = l.now.Add(backoff.Delay(minRecheckInterval, maxRecheckInterval, r.pauses))
 		l.timers.add(r.at, "")
 	}
 	switch {
 	case !r.due:
-	case len(l.batches) > 0 || !l.laneFree():
+	case len(l.proposals.batches) > 0 || !l.proposals.laneFree(l.view.Revision):
 		r.looking = false
 	case !r.looking:
 		r.looking = true
@@ -133,7 +134,7 @@ func (l *Loop) recheckRefused() {
 				l.lookNow(l.recheckWork(p))
 			}
 		}
-	case l.refusalsRest():
+	case r.decided(l.works):
 		l.sendRefused()
 		r.due, r.looking, r.awaited = false, false, false
 	}
@@ -148,10 +149,10 @@ func (l *Loop) recheckWork(p manifest.Path) *work {
 	return w
 }
 
-// refusalsRest reports whether each refused path has been looked at and decided, or is stuck.
-func (l *Loop) refusalsRest() bool {
-	for p := range l.refusals.seen {
-		if w := l.works.get(p); w != nil && !w.stuck() {
+// decided reports whether each refused path has been looked at and decided, or is stuck.
+func (r *refusals) decided(works *workMap) bool {
+	for p := range r.seen {
+		if w := works.get(p); w != nil && !w.stuck() {
 			return false
 		}
 	}
@@ -167,14 +168,14 @@ func (l *Loop) sendRefused() {
 		obs := l.refusals.seen[c.Path]
 		return l.works.get(c.Path) != nil || obs == nil || !obs.Entry.Same(c.New)
 	})
-	for _, c := range l.wellFormed(idle) {
+	for _, c := range wellFormed(idle, l.view.Manifest) {
 		l.recheckWork(c.Path).obs = l.refusals.seen[c.Path]
 		b.add(c)
 	}
 	l.releaseMisfits(fitting)
 	if len(b.changes) > 0 {
 		l.refusals.batch = l.send(b)
-		l.lane.batch, l.lane.full = l.refusals.batch, true
+		l.proposals.lane.batch, l.proposals.lane.full = l.refusals.batch, true
 	}
 }
 
@@ -201,22 +202,22 @@ func (l *Loop) releaseMisfits(fitting []manifest.Change) {
 func (l *Loop) Unchecked() []manifest.Change {
 	var out []manifest.Change
 	for _, p := range slices.SortedFunc(maps.Keys(l.refusals.seen), manifest.Compare) {
-		if c, _ := l.view.Manifest.Get(p); l.notes[p].Base == c.Revision {
-			out = append(out, manifest.Change{Path: p, Expect: c.Revision, New: l.notes[p].Entry})
+		if c, _ := l.view.Manifest.Get(p); l.notes.at(p).Base == c.Revision {
+			out = append(out, manifest.Change{Path: p, Expect: c.Revision, New: l.notes.at(p).Entry})
 		}
 	}
-	return l.wellFormed(out)
+	return wellFormed(out, l.view.Manifest)
 }
 
 // wellFormed leaves out the changes that lack their directory, and those that remove a directory
 // without its content. The changes are in path order.
-func (l *Loop) wellFormed(changes []manifest.Change) []manifest.Change {
+func wellFormed(changes []manifest.Change, committed *manifest.Manifest) []manifest.Change {
 	kept := make(map[manifest.Path]manifest.Entry, len(changes))
 	after := func(p manifest.Path) manifest.Entry {
 		if e, changed := kept[p]; changed {
 			return e
 		}
-		return l.view.Manifest.Entry(p)
+		return committed.Entry(p)
 	}
 	for _, c := range changes {
 		if dir := c.Path.Dir(); c.New.Absent() || dir == "" || after(dir).IsDir() {
@@ -226,39 +227,11 @@ func (l *Loop) wellFormed(changes []manifest.Change) []manifest.Change {
 	return slices.DeleteFunc(changes, func(c manifest.Change) bool {
 		_, fits := kept[c.Path]
 		if fits && !c.New.IsDir() {
-			l.view.Manifest.Under(c.Path, func(p manifest.Path, _ manifest.Node) bool {
+			committed.Under(c.Path, func(p manifest.Path, _ manifest.Node) bool {
 				fits = after(p).Absent()
 				return fits
 			})
 		}
 		return !fits
 	})
-}
-
-// holdWithContent holds the removal or replacement of the committed directory at w, if deletions
-// in it are held. It reports whether it did. If the check alone keeps the directory from being
-// empty after b, the edit joins the refused ones, because they may pass only together.
-func (l *Loop) holdWithContent(w *work, d manifest.Entry, why string, b *batch) bool {
-	held, refused, pending := false, "", false
-	l.view.Manifest.Under(w.path, func(p manifest.Path, _ manifest.Node) bool {
-		switch n := l.notes[p]; {
-		case n.Guard == GuardCheck && n.Entry.Absent():
-			refused = n.Why
-		case n.Guard.mayHoldDeletion() && n.Guard != GuardCheck:
-			held = true
-		case !b.in.has(p):
-			pending = true
-		}
-		return !held
-	})
-	switch {
-	case held:
-		l.holdBack(w, GuardMassDelete, why, d)
-	case refused != "" && !pending:
-		l.holdBack(w, GuardCheck, refused, d)
-		l.refusals.changed()
-	default:
-		return false
-	}
-	return true
 }

@@ -28,26 +28,13 @@ func (s Stamp) SameVolume(o Stamp) bool {
 	return s.Volume == o.Volume || unknown && s.Volume != 0 && o.Volume != 0
 }
 
-// coverAbove returns the nearest cover above p.
-func (l *Loop) coverAbove(p manifest.Path) (cover manifest.Path, ok bool) {
-	if len(l.covers) == 0 {
-		return "", false
-	}
-	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-		if l.covers.has(dir) {
-			return dir, true
-		}
-	}
-	return "", false
-}
-
 // addCover records that a cover was found at dir. Paths below it that are being
 // worked on are decided again, and missing ones are looked at without a delay.
 func (l *Loop) addCover(dir manifest.Path) {
-	if l.covers.has(dir) {
+	if l.notes.covers.has(dir) {
 		return
 	}
-	l.covers.add(dir)
+	l.notes.covers.add(dir)
 	l.works.under(dir, func(w *work) bool {
 		if w.state == lookDue {
 			l.lookNow(w)
@@ -61,12 +48,12 @@ func (l *Loop) addCover(dir manifest.Path) {
 // dropCover records that the cover at dir is gone. Everything that it hid is
 // looked at again.
 func (l *Loop) dropCover(dir manifest.Path) {
-	if !l.covers.has(dir) {
+	if !l.notes.covers.has(dir) {
 		return
 	}
-	l.covers.drop(dir)
+	l.notes.covers.drop(dir)
 	var hidden []manifest.Path
-	for p, n := range l.notesUnder(dir) {
+	for p, n := range l.notes.under(dir) {
 		if n.Guard == GuardHidden {
 			hidden = append(hidden, p)
 		}
@@ -80,7 +67,7 @@ func (l *Loop) dropCover(dir manifest.Path) {
 // Differences from the log are held. Nothing is recorded as agreed, because
 // another file may come back when the cover goes.
 func (l *Loop) holdHidden(w *work, d manifest.Entry, c manifest.Node) bool {
-	cover, covered := l.coverAbove(w.path)
+	cover, covered := l.notes.coverAbove(w.path)
 	if !covered || l.rulings[w.path] == Approve || l.rulings[w.path] == Restore && l.rulings[cover] != 0 {
 		return false
 	}
@@ -89,12 +76,12 @@ func (l *Loop) holdHidden(w *work, d manifest.Entry, c manifest.Node) bool {
 		l.lookNow(w)
 	case d.Same(c.Entry):
 		w.news.pending = 0
-		if !l.notes[w.path].Guard.asks() {
+		if !l.notes.at(w.path).Guard.asks() {
 			l.forget(w.path)
 		}
 		l.finish(w)
 	default:
-		l.holdBack(w, GuardHidden, fmt.Sprintf("%q above it is held: %s", cover, l.notes[cover].Why), d)
+		l.holdBack(w, GuardHidden, fmt.Sprintf("%q above it is held: %s", cover, l.notes.at(cover).Why), d)
 	}
 	return true
 }
@@ -106,7 +93,7 @@ func (l *Loop) holdVolume(w *work, a Ancestor, d manifest.Entry, c manifest.Node
 	if !d.IsDir() && !(d.Absent() && c.Entry.IsDir()) {
 		return false
 	}
-	if !w.seen() || !a.Entry.IsDir() || found.SameVolume(a.Stamp) || l.rulings[w.path] != 0 || l.takenOver {
+	if !w.seen() || !a.Entry.IsDir() || found.SameVolume(a.Stamp) || l.rulings[w.path] != 0 || l.root.takenOver {
 		return false
 	}
 	why := "another file system is mounted here than before"
@@ -116,7 +103,7 @@ func (l *Loop) holdVolume(w *work, a Ancestor, d manifest.Entry, c manifest.Node
 	case a.Stamp.Volume == 0:
 		why = "a file system was mounted over this directory"
 	}
-	first := !l.covers.has(w.path)
+	first := !l.notes.covers.has(w.path)
 	l.note(w.path, Note{Guard: GuardVolume, Why: why})
 	if first {
 		l.hintBelow(w)
@@ -134,10 +121,10 @@ func (l *Loop) holdMount(w *work, a Ancestor, d manifest.Entry, c manifest.Node,
 	if !w.seen() || a.Entry.Kind != manifest.File || d.IsDir() || d.Same(a.Entry) || d.Same(c.Entry) || !c.Entry.IsLeaf() {
 		return false
 	}
-	if l.rulings[w.path] != 0 || l.takenOver || l.cfg.Edits == manifest.EditsRepaired {
+	if l.rulings[w.path] != 0 || l.root.takenOver || l.cfg.Edits == manifest.EditsRepaired {
 		return false
 	}
-	known := l.state.MountsKnown && a.Stamp.CTime != 0 // otherwise the stamp is of no look
+	known := l.progress.mountsKnown && a.Stamp.CTime != 0 // otherwise the stamp is of no look
 	switch {
 	case a.Stamp.Volume != 0 && found.Volume == 0:
 		l.holdBack(w, GuardHidden, "the file that was mounted here is not mounted", d)
@@ -166,11 +153,11 @@ func (l *Loop) volumeAbove(p manifest.Path) Volume {
 // acceptVolumes ends the hold on a directory with another file system once
 // everything below it was looked at and nothing differs from the log.
 func (l *Loop) acceptVolumes() {
-	if len(l.covers) == 0 || !l.mayAct() {
+	if len(l.notes.covers) == 0 || !l.mayAct() {
 		return
 	}
-	for _, dir := range l.covers.sorted() {
-		if l.notes[dir].Guard == GuardVolume && l.works.get(dir) == nil && !l.hidesAnything(dir) {
+	for _, dir := range l.notes.covers.sorted() {
+		if l.notes.at(dir).Guard == GuardVolume && l.works.get(dir) == nil && !l.hidesAnything(dir) {
 			l.rulings[dir] = Approve
 			l.hint(dir)
 		}
@@ -184,7 +171,7 @@ func (l *Loop) hidesAnything(cover manifest.Path) (hides bool) {
 	if hides {
 		return true
 	}
-	for _, n := range l.notesUnder(cover) {
+	for _, n := range l.notes.under(cover) {
 		if n.Guard == GuardHidden {
 			return true
 		}
@@ -215,7 +202,7 @@ func (l *Loop) overrules(w *work) bool {
 // approvedHidden reports whether an operator has approved what was hidden, knowing the committed
 // entry. Then the disk's side wins, although another node may have changed the path meanwhile.
 func (l *Loop) approvedHidden(w *work, c manifest.Node) bool {
-	n := l.notes[w.path]
+	n := l.notes.at(w.path)
 	return l.rulings[w.path] == Approve && n.Guard == GuardHidden && n.Base == c.Revision
 }
 

@@ -1,8 +1,6 @@
 package loop
 
-import (
-	"github.com/gatesync/gatesync/manifest"
-)
+import "github.com/gatesync/gatesync/manifest"
 
 // decideReady decides all marked paths. Then it starts what follows from that: judged
 // deletions, proposals and steps.
@@ -11,10 +9,7 @@ func (l *Loop) decideReady() {
 		clear(l.ready)
 		return
 	}
-	if l.state.Joiner && !l.state.Begun && l.begun == nil {
-		from := l.view.Revision
-		l.begun = &from
-	}
+	l.root.compareWith(l.view.Revision)
 	for len(l.ready) > 0 {
 		// Directories come before their content. Paths that a decision marks are
 		// decided in the next round.
@@ -54,7 +49,7 @@ func (l *Loop) decide(w *work) {
 			return
 		}
 	case known:
-		if _, noted := l.notes[w.path]; noted && w.assumed() {
+		if _, noted := l.notes.get(w.path); noted && w.assumed() {
 			l.lookNow(w) // the disk is known to differ from the ancestor
 			return
 		}
@@ -77,7 +72,7 @@ func (l *Loop) decide(w *work) {
 	verdict := manifest.Reconcile(manifest.Views{
 		Ancestor: a.Node(), Disk: d, Committed: c, Since: w.since(), Own: w.own(a, c) || w.ownOnMount(c), Undone: w.undone(a),
 	})
-	if l.shared() && l.believe(w, verdict, a, d, c) {
+	if l.location.shared() && l.believe(w, verdict, a, d, c) {
 		return
 	}
 	if verdict == manifest.Materialize && l.ownCommitReverted(w, a, c) {
@@ -90,7 +85,7 @@ func (l *Loop) decide(w *work) {
 	switch verdict {
 	case manifest.Nothing:
 		w.news.pending = 0
-		_, noted := l.notes[w.path]
+		_, noted := l.notes.get(w.path)
 		switch {
 		case !w.seen():
 		case !d.Absent() && stamp != a.Stamp:
@@ -105,7 +100,7 @@ func (l *Loop) decide(w *work) {
 		l.finish(w)
 	case manifest.Agree:
 		w.news.pending = 0
-		l.agree(w, Ancestor{Entry: c.Entry, Revision: c.Revision, Author: c.Author, Stamp: stamp}, w.seen() && (!l.shared() || w.witness.here))
+		l.agree(w, Ancestor{Entry: c.Entry, Revision: c.Revision, Author: c.Author, Stamp: stamp}, w.seen() && (!l.location.shared() || w.witness.here))
 		l.forgetUnless(w.path, manifest.Entry{})
 		l.finish(w)
 	case manifest.Materialize:
@@ -115,7 +110,7 @@ func (l *Loop) decide(w *work) {
 			l.finish(w)
 			return
 		}
-		if n := l.notes[w.path]; n.Guard == GuardRecords && l.rulings[w.path] == Approve {
+		if n := l.notes.at(w.path); n.Guard == GuardRecords && l.rulings[w.path] == Approve {
 			l.offer(w, a, d, c)
 			return
 		}
@@ -136,7 +131,7 @@ func (l *Loop) decide(w *work) {
 // file that was deleted in this run was there before.
 func (l *Loop) ownCommitReverted(w *work, a Ancestor, c manifest.Node) bool {
 	deleted := w.seenPresent && w.obs.Result == Gone
-	return !l.shared() && !l.state.Joiner && !l.otherRoot && l.rulings[w.path] != Restore && w.own(a, c) && (w.news.chain[0].live || deleted)
+	return !l.location.shared() && !l.root.joiner() && !l.root.replaced && l.rulings[w.path] != Restore && w.own(a, c) && (w.news.chain[0].live || deleted)
 }
 
 // recordOwnCommit makes this node's own commit the ancestor, as its answer would have
@@ -151,7 +146,7 @@ func (l *Loop) recordOwnCommit(w *work, c manifest.Node) {
 // that the history has for this path. Such a file is outdated and not edited. This
 // also holds for a while after the joiner's time is over.
 func (l *Loop) isEarlierRevision(w *work, a Ancestor, d manifest.Entry) bool {
-	return (l.state.Joiner || l.joined) && !l.state.Lost && !w.witness.here && a.Entry.Absent() && l.former(w, d)
+	return l.root.phase != member && !l.root.recovering() && !w.witness.here && a.Entry.Absent() && l.former(w, d)
 }
 
 // former reports whether the path held this file or link in an earlier revision.
@@ -161,7 +156,7 @@ func (l *Loop) former(w *work, d manifest.Entry) bool {
 
 // agree moves the ancestor forward. An absent entry deletes it.
 func (l *Loop) agree(w *work, a Ancestor, flush bool) {
-	u := Update{Path: w.path, Flush: flush, News: w.liveNews && l.shared() && !w.witness.here}
+	u := Update{Path: w.path, Flush: flush, News: w.liveNews && l.location.shared() && !w.witness.here}
 	if !a.Entry.Absent() {
 		u.Ancestor = &a
 	}
@@ -172,7 +167,7 @@ func (l *Loop) agree(w *work, a Ancestor, flush bool) {
 // setAncestor changes the ancestor in memory and drops the revisions that it has
 // caught up with.
 func (l *Loop) setAncestor(w *work, a *Ancestor) {
-	l.touchNoted(w.path)
+	l.notes.touch(w.path)
 	was, _ := l.anc.Get(w.path)
 	l.changedDirs.entry(w.path, was.Entry.IsDir() || a != nil && a.Entry.IsDir())
 	if a == nil && !was.Entry.Absent() || a != nil && !a.Entry.Same(was.Entry) {
@@ -264,7 +259,7 @@ func (l *Loop) offer(w *work, a Ancestor, d manifest.Entry, c manifest.Node) {
 		l.finish(w)
 		return
 	}
-	if l.refill && l.state.Joiner && a.Entry.Absent() {
+	if l.root.refilling() && l.root.joiner() && a.Entry.Absent() {
 		l.rulings[w.path] = Restore // kept until it succeeds, for this path alone
 	}
 	if l.rulings[w.path] == Restore {
@@ -291,9 +286,9 @@ func (l *Loop) offer(w *work, a Ancestor, d manifest.Entry, c manifest.Node) {
 	}
 	if d.Absent() {
 		switch {
-		case l.removals.has(w.path): // already judged
+		case l.proposals.removals.has(w.path): // already judged
 		case l.rulings[w.path] == Approve:
-			l.removals.add(w.path)
+			l.proposals.removals.add(w.path)
 		default:
 			l.deletions.add(w.path, l.now)
 		}
@@ -310,26 +305,26 @@ func (l *Loop) offer(w *work, a Ancestor, d manifest.Entry, c manifest.Node) {
 func (l *Loop) enqueue(w *work, d manifest.Entry, c manifest.Node) bool {
 	if parent := w.path.Dir(); parent != "" && !l.view.Manifest.Entry(parent).IsDir() {
 		if !l.wantDir(parent) {
-			l.note(w.path, Note{Guard: l.notes[parent].Guard, Why: "its directory is held", Entry: d, Base: c.Revision})
+			l.note(w.path, Note{Guard: l.notes.at(parent).Guard, Why: "its directory is held", Entry: d, Base: c.Revision})
 			l.finish(w)
 			return false
 		}
-		if !l.queue.has(parent) {
+		if !l.proposals.small.has(parent) {
 			l.wait(w)
 			return false
 		}
 	}
 	if d.IsDir() && c.Entry.Absent() {
-		l.foundDir(w.path)
+		l.together.foundDir(w.path, l.now)
 		l.wakeBelow(w) // they go in the same batch
 	}
 	switch {
 	case d.Kind == manifest.Symlink:
-		l.links.add(w.path)
-	case l.big(w):
-		l.bigQueue.add(w.path)
+		l.proposals.links.add(w.path)
+	case w.obs.Entry.Kind == manifest.File && w.obs.Entry.Size >= l.cfg.BigFile:
+		l.proposals.big.add(w.path)
 	default:
-		l.queue.add(w.path)
+		l.proposals.small.add(w.path)
 	}
 	return true
 }
@@ -337,7 +332,7 @@ func (l *Loop) enqueue(w *work, d manifest.Entry, c manifest.Node) bool {
 // wantDir asks for a directory to be proposed, because a path below it is to be. It
 // reports false if the directory is held.
 func (l *Loop) wantDir(dir manifest.Path) bool {
-	if n, held := l.notes[dir]; held && n.Guard.asks() && l.rulings[dir] != Approve {
+	if n, held := l.notes.get(dir); held && n.Guard.asks() && l.rulings[dir] != Approve {
 		return false
 	}
 	w := l.works.get(dir)

@@ -130,7 +130,7 @@ func (l *Loop) countCommits(commits []manifest.Commit) {
 // countCommit counts the files that a commit took from this disk or added to it. On a
 // mount these are the commits of all its nodes.
 func (l *Loop) countCommit(c manifest.Commit) {
-	if !l.ours(c) {
+	if !l.location.ours(c) {
 		return
 	}
 	b := &l.deletions
@@ -158,22 +158,21 @@ func (l *Loop) countCommit(c manifest.Commit) {
 		switch {
 		case moved:
 			b.use(to.path)
-		case l.rulings[ch.Path] == Approve, l.takenOver: // an operator has said so
+		case l.rulings[ch.Path] == Approve, l.root.takenOver: // an operator has said so
 		default:
 			b.recent = append(b.recent, contentMoved{at: l.now, what: whatOf(ch.Old.Entry)})
 		}
 	}
 	if len(b.recent) > before {
-		l.findLateMoves(maps.Keys(b.arrivals))
+		b.findLateMoves(maps.Keys(b.arrivals), l.view.Manifest)
 	} else { // earlier arrivals have been compared with these deletions
-		l.findLateMoves(slices.Values(came))
+		b.findLateMoves(slices.Values(came), l.view.Manifest)
 	}
 }
 
 // findLateMoves takes back recent deletions whose content is committed at one of these paths. They
 // were moves: by another node, or with a new path that was committed later.
-func (l *Loop) findLateMoves(among iter.Seq[manifest.Path]) {
-	b := &l.deletions
+func (b *deletionGuard) findLateMoves(among iter.Seq[manifest.Path], committed *manifest.Manifest) {
 	if len(b.recent) == 0 || len(b.arrivals) == 0 {
 		return
 	}
@@ -182,7 +181,7 @@ func (l *Loop) findLateMoves(among iter.Seq[manifest.Path]) {
 		missed[s.what] = true
 	}
 	unused := b.unused(among, func(what content) bool { return missed[what] })
-	free := byContent(slices.DeleteFunc(unused, func(to place) bool { return whatOf(l.view.Manifest.Entry(to.path)) != to.what }))
+	free := byContent(slices.DeleteFunc(unused, func(to place) bool { return whatOf(committed.Entry(to.path)) != to.what }))
 	b.recent = slices.DeleteFunc(b.recent, func(s contentMoved) bool {
 		to, moved := free.take(s.what, anywhere)
 		if moved {
@@ -197,7 +196,7 @@ func (l *Loop) findLateMoves(among iter.Seq[manifest.Path]) {
 func (l *Loop) judgeDeletes() {
 	l.releaseMoves()
 	l.judgeUnsentAgain()
-	l.sweepArrivals()
+	l.deletions.sweepArrivals(l.now, l.cfg.Window, l.timers)
 	b := &l.deletions
 	if len(b.candidates) == 0 {
 		return
@@ -213,12 +212,12 @@ func (l *Loop) judgeDeletes() {
 	l.judgeAgain()
 	count := l.countDeletes()
 	limit := l.cfg.MaxDelete
-	if l.takenOver { // the operator wants them, unless nothing is left
+	if l.root.takenOver { // the operator wants them, unless nothing is left
 		limit.Count = math.MaxInt
 	}
 	mass := manifest.MassDeletion(limit, count)
 	if mass && count.Pending < count.Present { // something is left
-		replaced := l.replaced()
+		replaced := l.moveFinder().replaced()
 		count.Pending -= len(replaced)
 		if mass = manifest.MassDeletion(limit, count); !mass {
 			for p, to := range replaced {
@@ -237,7 +236,7 @@ func (l *Loop) judgeDeletes() {
 		if !b.moves.has(p) && l.view.Manifest.Entry(p).IsLeaf() {
 			b.unsent.counted.add(p)
 		}
-		l.removals.add(p)
+		l.proposals.removals.add(p)
 		l.together.missing.drop(p)
 	}
 	b.void()
@@ -247,14 +246,13 @@ func (l *Loop) judgeDeletes() {
 const manyArrivals = 1000
 
 // sweepArrivals drops old arrivals once in a window.
-func (l *Loop) sweepArrivals() {
-	b := &l.deletions
-	if len(b.arrivals) > 0 && l.now.Sub(b.swept) > l.cfg.Window {
-		b.expire(l.now, l.cfg.Window)
+func (b *deletionGuard) sweepArrivals(now time.Time, window time.Duration, timers *timerHeap) {
+	if len(b.arrivals) > 0 && now.Sub(b.swept) > window {
+		b.expire(now, window)
 	}
-	if at := b.swept.Add(l.cfg.Window + time.Second); len(b.arrivals) >= manyArrivals && !at.Equal(b.sweepAt) {
+	if at := b.swept.Add(window + time.Second); len(b.arrivals) >= manyArrivals && !at.Equal(b.sweepAt) {
 		b.sweepAt = at
-		l.timers.add(at, "")
+		timers.add(at, "")
 	}
 }
 
@@ -267,7 +265,7 @@ func (l *Loop) judgeAt() time.Time {
 	switch {
 	case l.now.Before(quietAt) && quietAt.Before(mostAt):
 		return quietAt
-	case l.now.Before(quietAt), l.stillLooking():
+	case l.now.Before(quietAt), l.works.stillLooking():
 		return mostAt
 	}
 	return l.now
@@ -282,7 +280,7 @@ func (l *Loop) countDeletes() manifest.Deletions {
 			l.deletions.moves.drop(p) // the deletion was cancelled
 		}
 	}
-	fresh := l.findMoves(inHand)
+	fresh := l.moveFinder().findMoves(inHand)
 	leaving, counted, candidates := 0, 0, 0
 	for p, how := range inHand {
 		leaving++
@@ -297,7 +295,7 @@ func (l *Loop) countDeletes() manifest.Deletions {
 	if candidates == 0 {
 		return manifest.Deletions{}
 	}
-	left := l.present() - leaving + l.incoming(fresh)
+	left := countLeaves(l.view.Manifest) - leaving + l.incoming(fresh)
 	return manifest.Deletions{Pending: counted, Recent: len(l.deletions.recent), Present: left + counted}
 }
 
@@ -319,7 +317,7 @@ func (l *Loop) inHand() map[manifest.Path]hand {
 			in[p] = how
 		}
 	}
-	for p, n := range l.notes {
+	for p, n := range l.notes.byPath {
 		if n.Guard == GuardMassDelete && n.Entry.Absent() {
 			add(p, heldBack)
 		}
@@ -327,7 +325,7 @@ func (l *Loop) inHand() map[manifest.Path]hand {
 	l.works.each(func(w *work) bool {
 		sent := w.proposal.entry != nil && !w.proposal.entry.IsLeaf() && w.state == proposed
 		open := w.proposal.failed && w.proposal.entry != nil && !w.proposal.entry.IsLeaf() && (!w.missingSince.IsZero() || w.obs.Entry.IsDir()) // the result of the proposal is unknown
-		queued := l.removals.has(w.path) || l.queue.has(w.path) && w.obs.Entry.IsDir()
+		queued := l.proposals.removals.has(w.path) || l.proposals.small.has(w.path) && w.obs.Entry.IsDir()
 		if sent || open || queued {
 			add(w.path, underWay)
 		}
@@ -349,13 +347,13 @@ func (l *Loop) incoming(fresh pathSet) (n int) {
 		return l.now.Sub(l.deletions.arrivals[p].at) <= unseenSettle*l.cfg.Settle
 	}
 	for p := range fresh {
-		if !l.view.Manifest.Entry(p).IsLeaf() && (!l.shared() || lately(p)) {
+		if !l.view.Manifest.Entry(p).IsLeaf() && (!l.location.shared() || lately(p)) {
 			n++
 		}
 	}
 	l.works.each(func(w *work) bool {
-		queued := l.queue.has(w.path) || l.bigQueue.has(w.path) || l.links.has(w.path) && !l.leadsToNewDir(w.path, w.obs.Entry.Target)
-		sent := !l.shared() && w.state == proposed
+		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) || l.proposals.links.has(w.path) && !l.together.leadsToNewDir(w.path, w.obs.Entry.Target, l.now)
+		sent := !l.location.shared() && w.state == proposed
 		if (queued || sent) && lately(w.path) && !w.again && !fresh.has(w.path) && w.obs.Entry.IsLeaf() && !l.view.Manifest.Entry(w.path).IsLeaf() {
 			n++
 		}
@@ -364,22 +362,15 @@ func (l *Loop) incoming(fresh pathSet) (n int) {
 	return n
 }
 
-// present counts the committed files and links.
-func (l *Loop) present() (n int) {
-	l.view.Manifest.All(func(_ manifest.Path, node manifest.Node) bool {
+// countLeaves counts the committed files and links.
+func countLeaves(committed *manifest.Manifest) (n int) {
+	committed.All(func(_ manifest.Path, node manifest.Node) bool {
 		if node.Entry.IsLeaf() {
 			n++
 		}
 		return true
 	})
 	return n
-}
-
-// stillLooking reports whether any path is due for a look, now or after its proposal
-// or step. Busy paths do not count.
-func (l *Loop) stillLooking() bool {
-	t := l.works.counted()
-	return t.due > 0 || t.again > 0
 }
 
 // describe returns the numbers as a text for operators.

@@ -67,58 +67,62 @@ func (r *repairs) vain(p manifest.Path, now time.Time) bool {
 	return was.times >= repairsMost && now.Sub(was.last) <= repairsWithin
 }
 
-// shut has the edits that are left from the time when the tree took none. They are
-// marked once everything that differs is known, so that later edits do not wait for
-// them.
-type shut struct {
-	marked bool
-	unread []manifest.Path // directories in which such edits may still be found
+// readOnlyEdits knows whether the tree takes edits, and tracks those that are left from a time when it
+// took none. They are marked once all differences are known, so that later edits do not wait for them.
+type readOnlyEdits struct {
+	mode     manifest.Edits  // Config.Edits
+	leftover bool            // State.Closed, until all such edits are held
+	marked   bool            // a complete scan has marked them (work.whileClosed)
+	unread   []manifest.Path // directories in which such edits may still be found
 }
+
+// opening reports whether the tree takes edits now, and still has some from the time when it took none.
+func (r *readOnlyEdits) opening() bool { return r.mode == manifest.EditsOffered && r.leftover }
 
 // closed reports whether the tree takes no edits, or still has some from the time when
 // it took none.
-func (l *Loop) closed() bool { return l.cfg.Edits != manifest.EditsOffered || l.state.Closed }
+func (r *readOnlyEdits) closed() bool { return r.mode != manifest.EditsOffered || r.leftover }
 
-// edits returns what happens to an edit of w's path now. Edits from the time when the
+// modeFor returns what happens to an edit of w's path now. Edits from the time when the
 // tree took none are held.
-func (l *Loop) edits(w *work) manifest.Edits {
-	if l.cfg.Edits != manifest.EditsOffered || !l.state.Closed {
-		return l.cfg.Edits
+func (r *readOnlyEdits) modeFor(w *work) manifest.Edits {
+	if !r.opening() {
+		return r.mode
 	}
-	if w.whileClosed || slices.ContainsFunc(l.shut.unread, w.path.Under) {
+	if w.whileClosed || slices.ContainsFunc(r.unread, w.path.Under) {
 		return manifest.EditsReported
 	}
 	return manifest.EditsOffered
 }
 
-// markClosed marks everything that differs after a complete scan.
-func (l *Loop) markClosed() {
-	if l.cfg.Edits != manifest.EditsOffered || !l.state.Closed {
+// mark marks everything that differs after a complete scan.
+func (r *readOnlyEdits) mark(works *workMap, unreadDirs []Trouble) {
+	if !r.opening() {
 		return
 	}
 	unread := func(dir manifest.Path) bool {
-		return slices.ContainsFunc(l.unread, func(t Trouble) bool { return t.Path == dir || dir.Under(t.Path) })
+		return slices.ContainsFunc(unreadDirs, func(t Trouble) bool { return t.Path == dir || dir.Under(t.Path) })
 	}
-	if !l.shut.marked {
-		l.shut.marked = true
-		l.works.each(func(w *work) bool { w.whileClosed = true; return true })
-		for _, t := range l.unread {
-			l.shut.unread = append(l.shut.unread, t.Path)
+	if !r.marked {
+		r.marked = true
+		works.each(func(w *work) bool { w.whileClosed = true; return true })
+		for _, t := range unreadDirs {
+			r.unread = append(r.unread, t.Path)
 		}
 		return
 	}
-	l.shut.unread = slices.DeleteFunc(l.shut.unread, func(dir manifest.Path) bool {
+	r.unread = slices.DeleteFunc(r.unread, func(dir manifest.Path) bool {
 		if unread(dir) {
 			return false
 		}
-		l.works.under(dir, func(w *work) bool { w.whileClosed = true; return true })
+		works.under(dir, func(w *work) bool { w.whileClosed = true; return true })
 		return true
 	})
 }
 
 // refuses ends the work on an edit where none are taken, and reports whether it did.
 func (l *Loop) refuses(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	switch l.edits(w).Of(manifest.Offer) {
+	switch l.readOnly.modeFor(w).Of(manifest.Offer) {
 	case manifest.Stand:
 		why := "edited here, and this node's tree takes no edits (write: never)"
 		if l.cfg.Edits == manifest.EditsOffered {
@@ -138,17 +142,12 @@ func (l *Loop) refuses(w *work, a Ancestor, d manifest.Entry, c manifest.Node) b
 	return true
 }
 
-// endClosed ends the time in which old edits are held, once all of them have come to
-// rest.
-func (l *Loop) endClosed() {
-	if !l.state.Closed || !l.shut.marked || !l.mayAct() || len(l.shut.unread) > 0 {
-		return
+// end ends the time in which old edits are held, once all of them are decided. It reports whether it did.
+func (r *readOnlyEdits) end(works *workMap) bool {
+	if !r.leftover || !r.marked || len(r.unread) > 0 {
+		return false
 	}
-	left := false
-	l.works.each(func(w *work) bool { left = w.whileClosed; return !left })
-	if left {
-		return
-	}
-	l.state.Closed = false
-	l.emit(Opened{})
+	r.leftover = false
+	works.each(func(w *work) bool { r.leftover = w.whileClosed; return !r.leftover })
+	return !r.leftover
 }

@@ -28,15 +28,15 @@ type Explanation struct {
 
 // Explain returns what is known about a path.
 func (l *Loop) Explain(p manifest.Path) Explanation {
-	e := Explanation{Settling: !l.mayAct(), RootLost: l.rootLost, Note: l.notes[p]}
+	e := Explanation{Settling: !l.mayAct(), RootLost: l.root.lostWhy, Note: l.notes.at(p)}
 	e.Ancestor, _ = l.anc.Get(p)
 	e.Committed, _ = l.view.Manifest.Get(p)
 	for dir := p.Dir(); dir != "" && e.Above == ""; dir = dir.Dir() {
-		if n, held := l.notes[dir]; held {
+		if n, held := l.notes.get(dir); held {
 			e.Above, e.AboveNote = dir, n
 		}
 	}
-	for _, t := range l.unread {
+	for _, t := range l.root.unread {
 		if p.Under(t.Path) {
 			e.Unread = t
 		}

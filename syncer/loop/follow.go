@@ -24,26 +24,26 @@ func (l *Loop) follow(w *work, a Ancestor, d manifest.Entry, c manifest.Node, wh
 		l.agree(w, Ancestor{}, false)
 		l.finish(w)
 		return
-	case c.Entry.Absent() && d.IsDir() && l.hasHeldBelow(w.path) && !l.replacedAbove(w.path):
+	case c.Entry.Absent() && d.IsDir() && l.notes.hasHeldBelow(w.path) && !l.replacedAbove(w.path):
 		// Another node deleted the directory, and a file in it is held here.
 		l.agree(w, Ancestor{}, false)
-		if n := l.notes[w.path]; n.Guard == GuardCheck && n.Entry.Same(d) {
+		if n := l.notes.at(w.path); n.Guard == GuardCheck && n.Entry.Same(d) {
 			l.finish(w) // the refused files in it can be checked again only together with it
 			return
 		}
 		l.holdBack(w, GuardLeft, "what is held back stands in it", d)
 		return
-	case d.IsDir() && !c.Entry.IsDir() && (l.steward() || l.rulings[w.path] == Restore):
+	case d.IsDir() && !c.Entry.IsDir() && (l.location.steward() || l.rulings[w.path] == Restore):
 		w.step = l.plan(l.step(w, a, d, c, ""))
 		l.wait(w)
-		l.leaving.add(w.path)
+		l.steps.leaving.add(w.path)
 		l.wakeReplaced(w.path)
 		if !c.Entry.Absent() {
 			l.wakeHeld(w.path)
 		}
 		return
 	}
-	if !l.steward() && l.rulings[w.path] != Restore {
+	if !l.location.steward() && l.rulings[w.path] != Restore {
 		l.lookForCommitted(w) // the steward writes it
 		return
 	}
@@ -64,7 +64,7 @@ func (l *Loop) follow(w *work, a Ancestor, d manifest.Entry, c manifest.Node, wh
 // goes first.
 func (l *Loop) dirComes(dir manifest.Path) bool {
 	w := l.works.get(dir)
-	if n, noted := l.notes[dir]; noted && (n.Guard == GuardMassDelete || n.Guard == GuardHidden || n.Guard == GuardCheck && n.Entry.Absent() || n.Guard.covers() || n.Guard.IsEdit() && !n.Entry.IsDir()) && (w == nil || w.state != staged && w.state != applying) {
+	if n, noted := l.notes.get(dir); noted && (n.Guard == GuardMassDelete || n.Guard == GuardHidden || n.Guard == GuardCheck && n.Entry.Absent() || n.Guard.covers() || n.Guard.IsEdit() && !n.Entry.IsDir()) && (w == nil || w.state != staged && w.state != applying) {
 		return false // it is missing or hidden, and held
 	}
 	if w == nil || w.assumed() {
@@ -74,7 +74,7 @@ func (l *Loop) dirComes(dir manifest.Path) bool {
 	if w.state == staged || w.state == applying {
 		return w.step.Op == PutDir
 	}
-	return w.seen() && w.obs.Entry.IsDir() && !l.leaving.has(dir)
+	return w.seen() && w.obs.Entry.IsDir() && !l.steps.leaving.has(dir)
 }
 
 // needDir asks for a committed directory to be materialized, because a path below it
@@ -103,7 +103,7 @@ func (l *Loop) replacedAbove(p manifest.Path) bool {
 			continue
 		}
 		w := l.works.get(dir)
-		return !e.IsDir() && w != nil && (l.leaving.has(dir) || w.state == fetching || w.state == staged || w.state == applying)
+		return !e.IsDir() && w != nil && (l.steps.leaving.has(dir) || w.state == fetching || w.state == staged || w.state == applying)
 	}
 	return false
 }
@@ -111,7 +111,7 @@ func (l *Loop) replacedAbove(p manifest.Path) bool {
 // wakeReplaced decides again the paths below dir that wait to be proposed.
 func (l *Loop) wakeReplaced(dir manifest.Path) {
 	l.works.under(dir, func(w *work) bool {
-		if w.state == waiting && !l.leaving.has(w.path) && l.replacedAbove(w.path) || l.queue.has(w.path) || l.links.has(w.path) {
+		if w.state == waiting && !l.steps.leaving.has(w.path) && l.replacedAbove(w.path) || l.proposals.small.has(w.path) || l.proposals.links.has(w.path) {
 			l.ready.add(w.path)
 		}
 		return true
@@ -122,7 +122,7 @@ func (l *Loop) wakeReplaced(dir manifest.Path) {
 // a file takes the directory's place.
 func (l *Loop) wakeHeld(dir manifest.Path) {
 	var held []manifest.Path
-	for p, n := range l.notesUnder(dir) {
+	for p, n := range l.notes.under(dir) {
 		if (!n.Entry.Absent() || n.Guard == GuardJoiner) && l.works.get(p) == nil {
 			held = append(held, p)
 		}

@@ -1,13 +1,11 @@
 package loop
 
-import (
-	"github.com/gatesync/gatesync/manifest"
-)
+import "github.com/gatesync/gatesync/manifest"
 
 // isHeldBack reports whether a guard holds the disk's edit: an earlier note about the
 // same state, or the rule for joiners.
 func (l *Loop) isHeldBack(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	n, noted := l.notes[w.path]
+	n, noted := l.notes.get(w.path)
 	if noted {
 		switch n.Guard {
 		case GuardUnread, GuardUnreadLost: // about files below it
@@ -32,7 +30,7 @@ func (l *Loop) isHeldBack(w *work, a Ancestor, d manifest.Entry, c manifest.Node
 			if n.Guard != GuardLeft && l.cfg.Edits == manifest.EditsRepaired {
 				break
 			}
-			if c.Entry.IsDir() && n.Guard == GuardMassDelete && !l.hasHeldDeletion(w.path) {
+			if c.Entry.IsDir() && n.Guard == GuardMassDelete && !l.notes.hasHeldDeletion(w.path, l.view.Manifest) {
 				break // it was held only because of its content
 			}
 			if (n.Guard == GuardLeft || n.Guard == GuardCheck) && w.dirToPropose {
@@ -47,7 +45,7 @@ func (l *Loop) isHeldBack(w *work, a Ancestor, d manifest.Entry, c manifest.Node
 	if l.undecided(w, a, d, c) {
 		return true
 	}
-	unknown := l.state.Joiner && (!l.cfg.Adopt || l.closed()) || l.unreadAbove(w.path) != ""
+	unknown := l.root.joiner() && (!l.cfg.Adopt || l.readOnly.closed()) || l.notes.unreadAbove(w.path) != ""
 	if unknown && a.Entry.Absent() && !d.Absent() {
 		l.note(w.path, Note{
 			Guard: GuardJoiner, Why: "stood here before this directory became part of the cluster", Entry: d, Base: c.Revision,
@@ -65,8 +63,8 @@ func (l *Loop) isHeldBack(w *work, a Ancestor, d manifest.Entry, c manifest.Node
 // mayBeEmptied reports whether d is an empty file that no record can tell from the damage of a power
 // cut. That is so in an approved root. After a restart such a root has ancestors and no followed revision.
 func (l *Loop) mayBeEmptied(d manifest.Entry) bool {
-	approved := l.takenOver || l.state.Followed == 0 && l.floor > 0
-	return approved && !l.state.SameBoot && d.Kind == manifest.File && d.Size == 0
+	approved := l.root.takenOver || l.progress.followed == 0 && l.progress.floor > 0
+	return approved && !l.progress.sameBoot && d.Kind == manifest.File && d.Size == 0
 }
 
 // holdUnseen applies the joiner's rule to a path that cannot be looked at now because
@@ -75,16 +73,16 @@ func (l *Loop) holdUnseen(w *work) {
 	if _, had := l.anc.Get(w.path); had {
 		return
 	}
-	if l.refill {
+	if l.root.refilling() {
 		l.rulings[w.path] = Restore
 		return
 	}
 	c, _ := l.view.Manifest.Get(w.path)
-	above := l.unreadAbove(w.path)
-	if l.cfg.Adopt && !l.closed() && !l.state.Lost && above == "" {
+	above := l.notes.unreadAbove(w.path)
+	if l.cfg.Adopt && !l.readOnly.closed() && !l.root.recovering() && above == "" {
 		return
 	}
-	if l.state.Lost || above == GuardUnreadLost {
+	if l.root.recovering() || above == GuardUnreadLost {
 		l.note(w.path, Note{Guard: GuardRecords, Why: "it could not be looked at, and this node's records of the tree were damaged", Base: c.Revision})
 		return
 	}
@@ -102,19 +100,14 @@ func (l *Loop) holdBack(w *work, g Guard, why string, d manifest.Entry) {
 
 func (l *Loop) note(p manifest.Path, n Note) {
 	n.Time = l.now.UnixNano()
-	if old, ok := l.notes[p]; ok {
+	if old, ok := l.notes.get(p); ok {
 		n.Time = old.Time
 		if old == n {
 			return
 		}
-		l.noted.drop(p, old)
 	}
-	l.notes[p] = n
-	l.noted.add(p, n)
+	l.notes.set(p, n)
 	l.refusals.noted(p, n)
-	if l.careful.drop(p); n.Guard.IsUnread() {
-		l.careful.add(p)
-	}
 	if n.Guard.covers() {
 		l.addCover(p)
 	} else {
@@ -124,17 +117,16 @@ func (l *Loop) note(p manifest.Path, n Note) {
 }
 
 func (l *Loop) forget(p manifest.Path) {
-	n, ok := l.notes[p]
-	if !ok || l.careful.has(p) {
+	n, ok := l.notes.get(p)
+	if !ok || l.notes.unreadDirs.has(p) {
 		return
 	}
-	delete(l.notes, p)
-	l.noted.drop(p, n)
+	l.notes.drop(p)
 	l.refusals.noted(p, Note{})
 	l.emit(Remember{Path: p})
 	l.dropCover(p)
 	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-		switch l.notes[dir].Guard { // the directory may have been held or left behind only because of p
+		switch l.notes.at(dir).Guard { // the directory may have been held or left behind only because of p
 		case GuardMassDelete:
 			if n.Guard.mayHoldDeletion() {
 				l.hint(dir)
@@ -146,20 +138,10 @@ func (l *Loop) forget(p manifest.Path) {
 	}
 }
 
-// hasHeldBelow reports whether a file below dir is held.
-func (l *Loop) hasHeldBelow(dir manifest.Path) bool {
-	for _, n := range l.notesUnder(dir) {
-		if !n.Entry.Absent() || n.Guard == GuardUnfit || n.Guard == GuardJoiner {
-			return true
-		}
-	}
-	return false
-}
-
 // forgetUnless drops the note of a path that agrees again. It keeps the note of
 // something that was left behind and still exists.
 func (l *Loop) forgetUnless(p manifest.Path, d manifest.Entry) {
-	if n, ok := l.notes[p]; ok && n.Guard == GuardLeft && n.Entry.Same(d) && !d.Absent() {
+	if n, ok := l.notes.get(p); ok && n.Guard == GuardLeft && n.Entry.Same(d) && !d.Absent() {
 		return
 	}
 	l.forget(p)
@@ -168,10 +150,10 @@ func (l *Loop) forgetUnless(p manifest.Path, d manifest.Entry) {
 // undecided reports whether a path is held because the records are lost that knew
 // whether the disk or the log is newer.
 func (l *Loop) undecided(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	n, noted := l.notes[w.path]
+	n, noted := l.notes.get(w.path)
 	noted = noted && n.Guard == GuardRecords
-	lost := l.state.Lost && l.state.Joiner && a.Entry.Absent() && !l.refill
-	lost = lost || a.Entry.Absent() && l.unreadAbove(w.path) == GuardUnreadLost
+	lost := l.root.recovering() && a.Entry.Absent() && !l.root.refilling()
+	lost = lost || a.Entry.Absent() && l.notes.unreadAbove(w.path) == GuardUnreadLost
 	if !noted && !lost || l.rulings[w.path] != 0 {
 		return false
 	}

@@ -3,6 +3,7 @@ package loop
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -22,16 +23,9 @@ const (
 	waitingDelay = time.Second // a safety net, because the other path wakes the one that waits
 )
 
-const (
-	// FewLooks is up to how many paths are looked at at once, before all that wait.
-	FewLooks = 16
-	// looksMost bounds a portion of the others.
-	looksMost = 4096
-)
-
+// Backoff returns first, doubled once for each earlier try but at most 16 times, and limited to most.
 func Backoff(first, most time.Duration, tries int) time.Duration {
-	d := first << min(tries, 16)
-	return min(d, most)
+	return backoff.Delay(first, most, min(tries, 16))
 }
 
 func (l *Loop) hinted(ev Hinted) {
@@ -41,7 +35,7 @@ func (l *Loop) hinted(ev Hinted) {
 		if ev.Witnessed {
 			w.witnessed()
 		}
-		w.witness.missed = w.witness.missed || l.rooted && !l.scanned
+		w.witness.missed = w.witness.missed || l.root.scan == scanOutdated
 	}
 }
 
@@ -106,14 +100,8 @@ func (l *Loop) lookNow(w *work) {
 
 // unqueue cancels what was prepared for a path, because it must be looked at again.
 func (l *Loop) unqueue(w *work) {
-	l.queue.drop(w.path)
-	l.links.drop(w.path)
-	l.bigQueue.drop(w.path)
-	l.removals.drop(w.path)
-	l.leaving.drop(w.path)
-	l.toApply.drop(w.path)
-	l.later.drop(w.path)
-	l.bigToApply.drop(w.path)
+	l.proposals.drop(w.path)
+	l.steps.drop(w.path)
 	l.deletions.drop(w.path)
 }
 
@@ -164,34 +152,13 @@ func (l *Loop) fireTimers() {
 	}
 }
 
-// sendLooks asks for the looks of this call. If there are many, as after a scan, they
-// are asked for in portions, so that what is under way takes little memory.
+// sendLooks asks for the looks of this call.
 func (l *Loop) sendLooks() {
-	if l.rootLost != "" {
+	if l.root.lost() {
 		return
 	}
-	if len(l.looks) > FewLooks {
-		for p := range l.looks {
-			l.laterLooks.add(p)
-		}
-		l.looks = l.looks.emptied()
-	}
-	if len(l.looks) > 0 {
-		l.look(l.looks.sorted())
-		l.looks = l.looks.emptied()
-	}
-	if l.laterLooks.len() == 0 || l.looking > looksMost/2 {
-		return
-	}
-	var portion []manifest.Path
-	for p := range l.laterLooks.all() {
-		if len(portion) == looksMost {
-			break
-		}
-		portion = append(portion, p)
-		l.laterLooks.drop(p)
-	}
-	l.look(portion)
+	l.look(l.looks.takeFew())
+	l.look(l.looks.takePortion())
 }
 
 // look asks for a look at those of the paths that are still due.
@@ -206,7 +173,7 @@ func (l *Loop) look(paths []manifest.Path) {
 		w.again, w.lookMark = false, l.works.mark
 		a, _ := l.anc.Get(p)
 		at := LookAt{Path: p, Was: a}
-		if l.shared() {
+		if l.location.shared() {
 			at.Want = l.view.Manifest.Entry(p)
 		}
 		if w.proposal.failed && w.obs.Result == Seen {
@@ -260,7 +227,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	case Busy, Unreadable:
 		w.trouble.why = obs.Why
 		if obs.Result == Unreadable { // it seldom ends by itself, so name it after two seconds
-			l.lookLater(w, Backoff(failDelay, failMax, int(w.trouble.tries)))
+			l.lookLater(w, backoff.Delay(failDelay, failMax, int(w.trouble.tries)))
 			w.trouble.tries += 3
 			return
 		}
@@ -273,7 +240,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 			l.lookLater(w, obs.Rest)
 			return
 		}
-		l.lookLater(w, Backoff(busyDelay, busyMax, int(w.trouble.tries)))
+		l.lookLater(w, backoff.Delay(busyDelay, busyMax, int(w.trouble.tries)))
 		w.trouble.tries++
 		return
 	case Gone:
@@ -302,13 +269,13 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	if _, had := l.anc.Get(w.path); !had {
 		return true
 	}
-	if n, held := l.notes[w.path]; held && n.Entry.Absent() && !w.seenPresent || l.rulings[w.path] != 0 {
+	if n, held := l.notes.get(w.path); held && n.Entry.Absent() && !w.seenPresent || l.rulings[w.path] != 0 {
 		return true // it has been missing for long, or an operator has decided
 	}
-	if _, covered := l.coverAbove(w.path); covered {
+	if _, covered := l.notes.coverAbove(w.path); covered {
 		return true // it is held, not deleted
 	}
-	if l.shared() && l.view.Tree != "" && l.view.Manifest.Entry(w.path).Absent() {
+	if l.location.shared() && l.view.Tree != "" && l.view.Manifest.Entry(w.path).Absent() {
 		return true // another node of the mount has reported the deletion
 	}
 	if w.missingSince.IsZero() {

@@ -44,10 +44,26 @@ func (m moves) drop(from manifest.Path) {
 	}
 }
 
+// moveFinder matches missing files with new ones. It is valid until the view changes.
+type moveFinder struct {
+	deletions *deletionGuard
+	committed *manifest.Manifest
+	anc       *AncestorMap
+	works     *workMap
+	notes     *noteMap
+	shared    bool // other nodes have the same directory
+}
+
+func (l *Loop) moveFinder() *moveFinder {
+	return &moveFinder{
+		deletions: &l.deletions, committed: l.view.Manifest, anc: l.anc, works: l.works, notes: l.notes, shared: l.location.shared(),
+	}
+}
+
 // free returns the arrivals that can still succeed a file, in path order.
-func (l *Loop) free() []place {
-	free := l.deletions.unused(maps.Keys(l.deletions.arrivals), func(content) bool { return true })
-	return slices.DeleteFunc(free, func(to place) bool { return !l.stands(to.path, to.what) })
+func (f *moveFinder) free() []place {
+	free := f.deletions.unused(maps.Keys(f.deletions.arrivals), func(content) bool { return true })
+	return slices.DeleteFunc(free, func(to place) bool { return !f.stands(to.path, to.what) })
 }
 
 // unused returns the arrivals at some paths that have succeeded no file and are wanted, in path order.
@@ -101,19 +117,19 @@ func anywhere(manifest.Path) bool { return true }
 
 // findMoves finds the successors of moved candidates, and of files that became
 // directories, and returns their paths.
-func (l *Loop) findMoves(inHand map[manifest.Path]hand) pathSet {
+func (f *moveFinder) findMoves(inHand map[manifest.Path]hand) pathSet {
 	var from []manifest.Path
 	for p, how := range inHand {
-		w := l.works.get(p)
-		if !l.deletions.moves.has(p) && how != heldBack && (how == candidate || w.obs.Entry.IsDir()) {
+		w := f.works.get(p)
+		if !f.deletions.moves.has(p) && how != heldBack && (how == candidate || w.obs.Entry.IsDir()) {
 			from = append(from, p)
 		}
 	}
 	slices.SortFunc(from, manifest.Compare)
-	fresh, free := pathSet{}, byContent(l.free())
+	fresh, free := pathSet{}, byContent(f.free())
 	for _, p := range from {
-		if to, moved := free.take(whatOf(l.view.Manifest.Entry(p)), func(to manifest.Path) bool { return l.stoodSince(to, p) }); moved {
-			l.deletions.moves.add(p, to)
+		if to, moved := free.take(whatOf(f.committed.Entry(p)), func(to manifest.Path) bool { return f.stoodSince(to, p) }); moved {
+			f.deletions.moves.add(p, to)
 			fresh.add(to.path)
 		}
 	}
@@ -121,17 +137,17 @@ func (l *Loop) findMoves(inHand map[manifest.Path]hand) pathSet {
 }
 
 // replaced returns the candidates that have a successor under another name, and it.
-func (l *Loop) replaced() map[manifest.Path]place {
-	free := l.free()
+func (f *moveFinder) replaced() map[manifest.Path]place {
+	free := f.free()
 	sameName := newSuccessors(free, func(to place) string { return to.path.Base() }, pathSet{})
 	beside := newSuccessors(free, func(to place) string { return besides(to.path) }, sameName.taken)
 	out := map[manifest.Path]place{}
 	find := func(s successors[string], key func(manifest.Path) string) {
-		for _, p := range l.deletions.candidates.sorted() {
-			if _, known := out[p]; known || l.deletions.moves.has(p) {
+		for _, p := range f.deletions.candidates.sorted() {
+			if _, known := out[p]; known || f.deletions.moves.has(p) {
 				continue
 			}
-			if to, ok := s.take(key(p), func(to manifest.Path) bool { return l.stoodSince(to, p) }); ok {
+			if to, ok := s.take(key(p), func(to manifest.Path) bool { return f.stoodSince(to, p) }); ok {
 				out[p] = to
 			}
 		}
@@ -154,41 +170,41 @@ func besides(p manifest.Path) string {
 // stoodSince reports whether a new file is known to have stood when p was missing. On a
 // disk that other machines write to, nothing reports what happened after the look, so the
 // arrival counts only for files that were missing before it.
-func (l *Loop) stoodSince(to, p manifest.Path) bool {
-	if !l.shared() {
+func (f *moveFinder) stoodSince(to, p manifest.Path) bool {
+	if !f.shared {
 		return true
 	}
-	if _, agreed := l.anc.Get(to); agreed {
+	if _, agreed := f.anc.Get(to); agreed {
 		return true
 	}
-	w := l.works.get(p)
-	return w == nil || !l.deletions.arrivals[to].at.Before(w.missingSince)
+	w := f.works.get(p)
+	return w == nil || !f.deletions.arrivals[to].at.Before(w.missingSince)
 }
 
 // stands reports whether p still has some content, as far as the loop knows. It has
 // not if the file has gone again, if the log has deleted it since, if it waits for a
 // directory to become empty, or if it loses to another file.
-func (l *Loop) stands(p manifest.Path, what content) bool {
-	w := l.works.get(p)
-	return (w == nil || !w.again) && l.stood(p, what)
+func (f *moveFinder) stands(p manifest.Path, what content) bool {
+	w := f.works.get(p)
+	return (w == nil || !w.again) && f.stood(p, what)
 }
 
 // stood is stands as of the last look, without later hints.
-func (l *Loop) stood(p manifest.Path, what content) bool {
-	a, _ := l.anc.Get(p)
+func (f *moveFinder) stood(p manifest.Path, what content) bool {
+	a, _ := f.anc.Get(p)
 	e := a.Entry
-	c := l.view.Manifest.Entry(p)
+	c := f.committed.Entry(p)
 	if whatOf(c) != what && (!c.Absent() || whatOf(e) == what) {
 		return false
 	}
-	if w := l.works.get(p); w != nil {
+	if w := f.works.get(p); w != nil {
 		if !w.missingSince.IsZero() || w.obs.Result == Gone {
 			return false
 		}
 		if w.obs.Result == Seen {
 			e = w.obs.Entry
 		}
-	} else if n, held := l.notes[p]; held && n.Entry.Absent() {
+	} else if n, held := f.notes.get(p); held && n.Entry.Absent() {
 		return false
 	}
 	return whatOf(e) == what
@@ -199,12 +215,12 @@ func (l *Loop) stood(p manifest.Path, what content) bool {
 // it does so once in Config.Burst, because it compares all of them each time.
 func (l *Loop) releaseMoves() {
 	b := &l.deletions
-	if !b.came || l.now.Sub(b.released) < l.cfg.Burst && l.stillLooking() {
+	if !b.came || l.now.Sub(b.released) < l.cfg.Burst && l.works.stillLooking() {
 		return
 	}
 	b.came, b.released = false, l.now
 	var held []manifest.Path
-	for p, n := range l.notes {
+	for p, n := range l.notes.byPath {
 		if n.Guard == GuardMassDelete && n.Entry.Absent() && l.rulings[p] == 0 {
 			held = append(held, p)
 		}
@@ -212,7 +228,7 @@ func (l *Loop) releaseMoves() {
 	if len(held) == 0 {
 		return
 	}
-	free := byContent(l.free())
+	free := byContent(l.moveFinder().free())
 	slices.SortFunc(held, manifest.Compare)
 	for _, p := range held {
 		if _, moved := free.take(whatOf(l.view.Manifest.Entry(p)), anywhere); moved {

@@ -22,21 +22,21 @@ func TestIndexSaysWhatAllNotesSay(t *testing.T) {
 			"forget": func(t *rapid.T) { l.forget(paths.Draw(t, "path")) },
 			"": func(t *rapid.T) {
 				dir, under, unknown := paths.Draw(t, "dir"), map[manifest.Path]Note{}, false
-				for p, n := range l.notes {
+				for p, n := range l.notes.byPath {
 					if p.Under(dir) {
 						under[p] = n
 					}
 					unknown = unknown || n.Guard != GuardMassDelete && n.Guard != GuardHidden
 				}
-				if got := maps.Collect(l.notesUnder(dir)); !maps.Equal(got, under) || l.UnknownHeld() != unknown {
-					t.Fatalf("of %v: %v under %q, unknown ones: %v", l.notes, got, dir, l.UnknownHeld())
+				if got := maps.Collect(l.notes.under(dir)); !maps.Equal(got, under) || l.UnknownHeld() != unknown {
+					t.Fatalf("of %v: %v under %q, unknown ones: %v", l.notes.byPath, got, dir, l.UnknownHeld())
 				}
 				by := map[Guard][]manifest.Path{}
-				for _, p := range slices.SortedFunc(maps.Keys(l.notes), manifest.Compare) {
-					by[l.notes[p].Guard] = append(by[l.notes[p].Guard], p)
+				for _, p := range slices.SortedFunc(maps.Keys(l.notes.byPath), manifest.Compare) {
+					by[l.notes.at(p).Guard] = append(by[l.notes.at(p).Guard], p)
 				}
-				if st := l.Status(); !maps.Equal(st.Notes, l.notes) || !maps.EqualFunc(st.Noted, by, slices.Equal) {
-					t.Fatalf("of %v the status has %v and %v", l.notes, st.Notes, st.Noted)
+				if st := l.Status(); !maps.Equal(st.Notes, l.notes.byPath) || !maps.EqualFunc(st.Noted, by, slices.Equal) {
+					t.Fatalf("of %v the status has %v and %v", l.notes.byPath, st.Notes, st.Noted)
 				}
 			},
 		})

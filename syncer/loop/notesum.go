@@ -23,28 +23,21 @@ type noteSum struct {
 	removed int // in a tree that takes no edits
 }
 
-// touchNoted drops the sum if p has a note. Its ancestor or its committed entry changes.
-func (l *Loop) touchNoted(p manifest.Path) {
-	if _, noted := l.notes[p]; noted {
-		l.noted.sum = nil
-	}
-}
-
 // noteSum returns the sum of the notes as they are now.
 func (l *Loop) noteSum() *noteSum {
-	if l.noted.sum == nil {
-		l.noted.sum = l.sumNotes()
+	if l.notes.sum == nil {
+		l.notes.sum = l.notes.computeSum(l.anc, l.view.Manifest)
 	}
-	return l.noted.sum
+	return l.notes.sum
 }
 
-func (l *Loop) sumNotes() *noteSum {
-	s := &noteSum{notes: maps.Clone(l.notes), byGuard: map[Guard][]manifest.Path{}}
-	for p := range l.noted.paths.all() {
-		n := l.notes[p]
+func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *noteSum {
+	s := &noteSum{notes: maps.Clone(m.byPath), byGuard: map[Guard][]manifest.Path{}}
+	for p := range m.paths.all() {
+		n := m.byPath[p]
 		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)
-		c, _ := l.view.Manifest.Get(p)
-		if a, _ := l.anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) {
+		c, _ := committed.Get(p)
+		if a, _ := anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) {
 			s.unplaced = max(s.unplaced, c.Revision)
 		}
 		if n.Guard.IsEdit() {
@@ -53,10 +46,10 @@ func (l *Loop) sumNotes() *noteSum {
 			}
 		}
 		switch {
-		case p == "" || !n.Entry.Absent() || l.view.Manifest.Entry(p).Absent():
+		case p == "" || !n.Entry.Absent() || committed.Entry(p).Absent():
 		case n.Guard.IsEdit():
 			s.removed++
-		case n.Guard == GuardMassDelete, n.Guard == GuardHidden && l.underVolume(p):
+		case n.Guard == GuardMassDelete, n.Guard == GuardHidden && m.underVolume(p, anc):
 			s.deleted++
 		}
 	}
@@ -75,10 +68,10 @@ func (s *noteSum) missing(committed int) int {
 
 // underVolume reports whether a path is hidden because another file system is mounted
 // above it than before, or none.
-func (l *Loop) underVolume(p manifest.Path) bool {
-	if a, _ := l.anc.Get(p); a.Stamp.Volume != 0 {
+func (m *noteMap) underVolume(p manifest.Path, anc *AncestorMap) bool {
+	if a, _ := anc.Get(p); a.Stamp.Volume != 0 {
 		return true // the mounted file itself is missing
 	}
-	cover, _ := l.coverAbove(p)
-	return l.notes[cover].Guard == GuardVolume
+	cover, _ := m.coverAbove(p)
+	return m.byPath[cover].Guard == GuardVolume
 }

@@ -43,7 +43,7 @@ func (l *Loop) Placement() Placement {
 	t, notes := l.works.counted(), l.noteSum()
 	p := Placement{
 		Known: l.mayAct(), Revision: l.Placed(), Held: notes.unplaced, Checksum: l.anc.sum, Changes: l.changedDirs.changes,
-		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()), HeldPaths: len(l.notes),
+		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()), HeldPaths: len(l.notes.byPath),
 	}
 	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
 		p.Refused = refused[0]
@@ -74,9 +74,9 @@ func (l *Loop) Placed() manifest.Revision {
 		placed = min(placed, l.works.byPath[p].news.pending-1)
 	}
 	if l.mayAct() {
-		l.placed = max(l.placed, placed)
+		l.progress.placed = max(l.progress.placed, placed)
 	}
-	return l.placed
+	return l.progress.placed
 }
 
 // lacksChange reports whether the disk lacks a committed change of a stuck path. A change that was

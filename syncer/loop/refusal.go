@@ -12,7 +12,7 @@ import (
 // rejects holds what the gateway beside this node has done to a version that it refuses, and
 // reports whether it did.
 func (l *Loop) rejects(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	n := l.notes[w.path]
+	n := l.notes.at(w.path)
 	known := n.Guard == GuardRejected && n.Base == c.Revision && n.Entry.SameContent(d) && n.Entry.Absent() == d.Absent()
 	if !known {
 		switch w.obs.Refusal {
@@ -36,7 +36,7 @@ func (l *Loop) rejects(w *work, a Ancestor, d manifest.Entry, c manifest.Node) b
 // lostUnlessRejected returns why the disk's content loses. It returns "" if the gateway has
 // written that content, because the history has the version that it comes from.
 func (l *Loop) lostUnlessRejected(w *work, d manifest.Entry, why string) string {
-	if n := l.notes[w.path]; n.Guard == GuardRejected && n.Entry.SameContent(d) {
+	if n := l.notes.at(w.path); n.Guard == GuardRejected && n.Entry.SameContent(d) {
 		return ""
 	}
 	return l.lost(why)

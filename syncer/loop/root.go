@@ -1,16 +1,13 @@
 package loop
 
-import (
-	"github.com/gatesync/gatesync/manifest"
-)
+import "github.com/gatesync/gatesync/manifest"
 
 // rootGone voids all looks and stops all work until the root is back.
 func (l *Loop) rootGone(why string) {
-	if l.rootLost == why {
+	if l.root.lostWhy == why {
 		return
 	}
-	l.rootLost = why
-	l.scanned = false
+	l.root.lose(why)
 	l.note("", Note{Guard: GuardRoot, Why: why})
 	l.works.each(func(w *work) bool {
 		if w.state == looking || w.seen() {
@@ -19,30 +16,25 @@ func (l *Loop) rootGone(why string) {
 		return true
 	})
 	l.deletions.void()
-	l.removals.clear()
+	l.proposals.removals.clear()
 }
 
-func (l *Loop) rootFound(fresh, aside bool) {
-	if l.rootLost == "" && !fresh {
+// rootFound continues the work in a root that is back, or begins it in a new one.
+func (l *Loop) rootFound(ev RootBack) {
+	if !l.root.lost() && !ev.Fresh {
 		return
 	}
-	l.rootLost = ""
-	l.scanned = false
 	l.forget("")
-	if fresh {
-		l.rooted, l.otherRoot = false, true
-		l.state.Begun, l.begun = false, nil
-		l.state.Joiner, l.state.Aside, l.joined = true, aside, false
-		l.refill = l.refill || aside
+	if ev.Fresh {
+		l.root.replace(ev.Aside)
 		clear(l.deletions.arrivals)
 		l.dropAncestors()
 		l.knownMount()
-		l.takeover = l.takeover && !aside
-		if l.takeover && l.view.Tree != "" {
+		if l.root.takeoverDue() && l.view.Tree != "" {
 			l.takeOver()
 		}
-	} else { // it came back by itself
-		l.refill, l.takeover = l.state.Joiner && l.state.Aside, false
+	} else {
+		l.root.regain()
 	}
 	l.emit(Rescan{})
 }
@@ -58,10 +50,10 @@ func (l *Loop) dropAncestors() {
 	if len(updates) > 0 {
 		l.emit(Record{Updates: updates})
 	}
-	l.anc, l.noted.sum = NewAncestorMap(), nil
+	l.anc, l.notes.sum = NewAncestorMap(), nil
 	l.changedDirs.all()
 	clear(l.volumes)
-	l.floor, l.told, l.placed, l.state.Followed, l.state.Reached = 0, 0, 0, 0, 0
+	l.progress.reset()
 	l.works.each(func(w *work) bool {
 		w.news.chain, w.witness.here, w.witness.looked, w.witness.missed = nil, false, false, false
 		w.otherRoot = w.state == proposed || w.state == applying
@@ -78,7 +70,7 @@ func (l *Loop) dropAncestors() {
 func (l *Loop) takeOver() {
 	var updates []Update
 	l.changedDirs.all()
-	l.noted.sum = nil
+	l.notes.sum = nil
 	l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
 		a := Ancestor{Entry: n.Entry, Revision: n.Revision, Author: n.Author, Stamp: Stamp{Racy: true}}
 		l.anc.set(p, a, l.view.Manifest.Node(p))
@@ -89,9 +81,36 @@ func (l *Loop) takeOver() {
 		l.emit(Record{Updates: updates})
 	}
 	l.emit(Joined{})
-	l.state.Joiner, l.state.Lost, l.state.Aside, l.joined = false, false, false, false
-	l.takeover, l.takenOver = false, true
+	l.root.takeOver()
 }
 
 // HasRoot reports whether the loop works in the root.
-func (l *Loop) HasRoot() bool { return l.rootLost == "" }
+func (l *Loop) HasRoot() bool { return !l.root.lost() }
+
+func (l *Loop) scanEnded(unread []Trouble) {
+	l.root.scanned(unread)
+	l.refusals.due, l.refusals.awaited = true, true
+	l.readOnly.mark(l.works, unread)
+	l.readyAll()
+}
+
+// endJoining ends the joiner's time once every file on its disk has been looked at and
+// decided.
+func (l *Loop) endJoining() {
+	if !l.root.joiner() || !l.mayAct() {
+		return
+	}
+	if l.works.counted().due > 0 || !l.holdStuck(l.works.each) {
+		return
+	}
+	if l.root.rejoining() { // a file that cannot be kept aside now must not count as an edit later
+		l.works.each(func(w *work) bool {
+			if l.rulings[w.path] == Restore && w.obs.Result == Seen {
+				l.note(w.path, Note{Guard: GuardJoiner, Why: "could not be put aside: " + w.trouble.why, Entry: w.obs.Entry})
+			}
+			return true
+		})
+	}
+	l.noteUnread()
+	l.root.endJoin()
+}

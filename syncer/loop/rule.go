@@ -1,14 +1,12 @@
 package loop
 
-import (
-	"github.com/gatesync/gatesync/manifest"
-)
+import "github.com/gatesync/gatesync/manifest"
 
 // rule carries out an operator's decision about held paths. While the root is lost, a
 // decision about all paths is also one about the next root (rootFound).
 func (l *Loop) rule(ev Ruling) {
-	if l.rootLost != "" && len(ev.Paths) == 0 {
-		l.refill, l.takeover = ev.Verb == Restore, ev.Verb == Approve
+	if l.root.lost() && len(ev.Paths) == 0 {
+		l.root.ruleNext(ev.Verb)
 	}
 	ruled := l.concerned(ev)
 	for _, p := range ruled {
@@ -30,13 +28,13 @@ func (l *Loop) rule(ev Ruling) {
 // An approved path needs the held directories above it.
 func (l *Loop) concerned(ev Ruling) []manifest.Path {
 	out := pathSet{}
-	for p, n := range l.notes {
+	for p, n := range l.notes.byPath {
 		if p == "" || !named(ev.Paths, p) || !l.rulable(p, n, ev.Verb) || ev.Verb == Restore && l.staysHidden(ev, p) {
 			continue
 		}
 		out.add(p)
 		for dir := p.Dir(); ev.Verb == Approve && dir != ""; dir = dir.Dir() {
-			if l.notes[dir].Entry.IsDir() {
+			if l.notes.at(dir).Entry.IsDir() {
 				out.add(dir)
 			}
 		}
@@ -47,8 +45,8 @@ func (l *Loop) concerned(ev Ruling) []manifest.Path {
 // staysHidden reports whether a path is below a cover that a decision to restore does not move
 // out of the way.
 func (l *Loop) staysHidden(ev Ruling, p manifest.Path) bool {
-	cover, covered := l.coverAbove(p)
-	return covered && l.rulings[cover] == 0 && !(named(ev.Paths, cover) && l.rulable(cover, l.notes[cover], ev.Verb))
+	cover, covered := l.notes.coverAbove(p)
+	return covered && l.rulings[cover] == 0 && !(named(ev.Paths, cover) && l.rulable(cover, l.notes.at(cover), ev.Verb))
 }
 
 // named reports whether p is one of paths or lies below one. No paths: all are.
@@ -78,10 +76,10 @@ func (l *Loop) rulable(p manifest.Path, n Note, verb Verb) bool {
 
 func (l *Loop) rulePath(p manifest.Path, verb Verb) {
 	switch {
-	case l.notes[p].Guard.IsUnread():
+	case l.notes.at(p).Guard.IsUnread():
 		l.forgetUnread(p)
 		return
-	case verb == Retry && l.notes[p].Guard == GuardRejected:
+	case verb == Retry && l.notes.at(p).Guard == GuardRejected:
 		l.rulings[p] = Restore // so that the gateway sees the refused version again
 	case verb == Retry:
 		l.forget(p)

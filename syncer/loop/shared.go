@@ -3,6 +3,7 @@ package loop
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -64,48 +65,22 @@ func (w *work) checkWitness(obs Observation) {
 	w.witness.looked = w.witness.here
 }
 
-// shared reports whether other nodes have this directory.
-func (l *Loop) shared() bool { return l.location.Mount != "" }
-
-// steward reports whether this node writes changes from elsewhere.
-func (l *Loop) steward() bool { return !l.shared() || l.location.Acting }
-
-// ours reports whether a commit was first seen on this disk, by this node or another
-// node of the mount.
-func (l *Loop) ours(c manifest.Commit) bool {
-	switch c.Origin.Kind {
-	case manifest.FromTree:
-		return c.ID.Node == l.cfg.Self
-	case manifest.FromMount:
-		return l.shared() && c.Origin.ID == l.location.Mount || c.ID.Node == l.cfg.Self
-	}
-	return false
-}
-
-// origin returns where this node's edits come from.
-func (l *Loop) origin() manifest.Origin {
-	if l.shared() {
-		return manifest.Origin{Kind: manifest.FromMount, ID: l.location.Mount}
-	}
-	return manifest.Origin{Kind: manifest.FromTree}
-}
-
 // locationChanged records which directory the tree is.
 func (l *Loop) locationChanged(p LocationChanged) {
-	was := l.location
-	l.location = p
+	was := l.location.LocationChanged
+	l.location.LocationChanged = p
 	uncounted := l.deletions.uncounted
 	l.deletions.uncounted = nil
 	l.countCommits(uncounted)
 	l.knownMount()
 	if was != p {
 		l.works.each(func(w *work) bool {
-			l.knowOwn(w)
+			l.location.knowOwn(w)
 			if w.state == lookDue && w.doubtful() {
 				w.shared.doubts = 0
 				l.lookNow(w)
 			}
-			if w.state == staged || w.state == fetching || w.state == waiting && l.leaving.has(w.path) {
+			if w.state == staged || w.state == fetching || w.state == waiting && l.steps.leaving.has(w.path) {
 				l.lookNow(w)
 			}
 			return true
@@ -117,22 +92,11 @@ func (l *Loop) locationChanged(p LocationChanged) {
 	l.readyAll()
 }
 
-// knowOwn marks the commits that were first seen on this mount but came before the
-// mount was known.
-func (l *Loop) knowOwn(w *work) {
-	for i, k := range w.news.chain {
-		if l.shared() && k.from != "" && (k.from == l.location.Mount || k.self) {
-			w.news.chain[i].own, w.news.chain[i].mount = true, true
-		}
-	}
-}
-
 // knownMount ends the joiner's time if another node of the mount knows the files
 // there.
 func (l *Loop) knownMount() {
-	if l.shared() && l.location.Known && l.state.Joiner {
-		l.state.Joiner, l.state.Lost, l.state.Aside, l.refill = false, false, false, false
-		l.joined = true
+	if l.location.shared() && l.location.Known && l.root.joiner() {
+		l.root.endJoin()
 	}
 }
 
@@ -160,10 +124,10 @@ func (l *Loop) believe(w *work, v manifest.Verdict, a Ancestor, d manifest.Entry
 	if w.ownOnMount(c) && l.doubt(w, repairAfter) {
 		return true
 	}
-	if !l.steward() {
+	if !l.location.steward() {
 		l.lookForCommitted(w)
 	}
-	return !l.steward()
+	return !l.location.steward()
 }
 
 // believeEdit decides about an entry that the disk has and the log has not. The node
@@ -171,18 +135,18 @@ func (l *Loop) believe(w *work, v manifest.Verdict, a Ancestor, d manifest.Entry
 // missed the event while its root was lost. Earlier content of the path may come
 // from a cache, or be late work of an earlier steward.
 func (l *Loop) believeEdit(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	_, noted := l.notes[w.path]
+	_, noted := l.notes.get(w.path)
 	switch {
-	case w.witness.here, w.dirToPropose, w.dirToMake, noted, l.state.Joiner:
+	case w.witness.here, w.dirToPropose, w.dirToMake, noted, l.root.joiner():
 		return false
-	case !l.steward() && !w.witness.missed:
+	case !l.location.steward() && !w.witness.missed:
 		l.leave(w, c)
 		return true
 	case d.SameContent(c.Entry) || !l.former(w, d):
 		return false
 	case l.location.Epoch <= 1:
 		return l.doubt(w, l.cfg.Settle)
-	case !l.steward():
+	case !l.location.steward():
 		l.leave(w, c)
 	case !l.doubt(w, repairAfter):
 		l.follow(w, a, d, c, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
@@ -215,27 +179,17 @@ func (l *Loop) leave(w *work, c manifest.Node) {
 
 // beatenBy returns why an edit on this machine loses against the log.
 func (l *Loop) beatenBy(a Ancestor) string {
-	if (l.state.Joiner || l.joined) && a.Entry.Absent() {
+	if l.root.phase != member && a.Entry.Absent() {
 		return "it was written before this node had looked at what stands in this directory"
 	}
 	return "another node's change was committed first"
-}
-
-// doubtsBelow reports whether a path below dir has been different from the log for
-// long.
-func (l *Loop) doubtsBelow(dir manifest.Path) (doubts bool) {
-	l.works.under(dir, func(w *work) bool {
-		doubts = w.shared != nil && w.shared.doubts > doubtsStuck
-		return !doubts
-	})
-	return doubts
 }
 
 // lookForCommitted looks again a little later. The committed entry may not be visible
 // yet, or the steward has yet to write it.
 func (l *Loop) lookForCommitted(w *work) {
 	w.trouble.why, w.proposal.failed = "is not yet seen here as committed", false
-	l.lookLater(w, Backoff(doubtFirst, doubtMost, w.onMount().doubts))
+	l.lookLater(w, backoff.Delay(doubtFirst, doubtMost, w.onMount().doubts))
 	w.shared.doubts++
 }
 
@@ -272,7 +226,7 @@ func (w *work) ownOnMount(c manifest.Node) bool {
 
 // settle returns how long a file must be missing.
 func (l *Loop) settle(w *work) time.Duration {
-	if l.shared() && !w.witness.here {
+	if l.location.shared() && !w.witness.here {
 		return unseenSettle * l.cfg.Settle
 	}
 	return l.cfg.Settle
@@ -280,4 +234,4 @@ func (l *Loop) settle(w *work) time.Duration {
 
 // UnknownHeld reports whether a path is held because the cluster does not know it. The
 // other nodes of a mount do not know it either.
-func (l *Loop) UnknownHeld() bool { return l.state.Joiner || l.noted.unknown > 0 }
+func (l *Loop) UnknownHeld() bool { return l.root.joiner() || l.notes.unknown > 0 }

@@ -1,6 +1,9 @@
 package loop
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // state is what happens next with a path. The package comment has the table of
 // transitions in words, and state.next has it for the program.
@@ -49,21 +52,16 @@ func (l *Loop) enter(w *work, s state) {
 		l.strayed = fmt.Sprintf("%q went from %s to %s, which the table of states does not have", w.path, w.state, s)
 	}
 	if w.state == fetching && s != fetching {
-		l.contentCame(w)
+		l.together.contentCame(w)
 	}
-	if w.state == looking {
-		l.looking--
-	}
-	if s == looking {
-		l.looking++
-	}
+	l.looks.stateChanged(w.state, s)
 	w.state = s
 	l.works.touch(w)
 }
 
 // InvalidTransition describes a change of state that the table of states does not allow. It returns
 // "" if there was none.
-func (l *Loop) InvalidTransition() string { return l.strayed }
+func (l *Loop) InvalidTransition() string { return cmp.Or(l.strayed, l.root.invalidTransition) }
 
 // Strayed is the former name of InvalidTransition.
 //

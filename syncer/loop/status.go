@@ -45,7 +45,7 @@ type Expected struct {
 // Expected returns what a scan compares the disk with.
 func (l *Loop) Expected() Expected {
 	k := Expected{Ancestors: l.anc.Clone()}
-	for p, n := range l.notes {
+	for p, n := range l.notes.byPath {
 		if p != "" && !n.Guard.IsUnread() {
 			k.Noted = append(k.Noted, p)
 		}
@@ -65,29 +65,18 @@ const troublesMost = 100
 func (l *Loop) Status() Status {
 	t, sum := l.works.counted(), l.noteSum()
 	s := Status{
-		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.rootLost, Scanned: l.scanned, Unread: l.unread, Entries: l.anc.Len(), Joiner: l.state.Joiner, Aside: l.state.Joiner && l.state.Aside,
+		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.root.lostWhy, Scanned: l.root.scan == scanCurrent, Unread: l.root.unread, Entries: l.anc.Len(), Joiner: l.root.joiner(), Aside: l.root.rejoining(),
 		Looking: t.phases[inspects], Offering: t.phases[offers], Following: t.phases[follows], Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32),
-		Busy:    l.troubles(t.busy, func(w *work) string { return w.trouble.why }),
-		Failing: l.troubles(t.failing, func(w *work) string { return w.trouble.failing }),
+		Busy:    l.works.troubles(t.busy, func(w *work) string { return w.trouble.why }),
+		Failing: l.works.troubles(t.failing, func(w *work) string { return w.trouble.failing }),
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,
 	}
-	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.state.Closed && l.cfg.Edits == manifest.EditsOffered
+	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
 	for p := range t.unsent.backwards() {
 		s.UnsentWhy = l.works.get(p).trouble.why
 		break
 	}
 	return s
-}
-
-// troubles lists the first of some paths, each with the reason why it does not continue.
-func (l *Loop) troubles(paths pathQueue, why func(*work) string) (list []Trouble) {
-	for p := range paths.all() {
-		if len(list) == troublesMost {
-			break
-		}
-		list = append(list, Trouble{p, why(l.works.get(p))})
-	}
-	return list
 }
 
 // Revision returns the newest committed revision that the loop has seen.
@@ -101,9 +90,9 @@ func (l *Loop) Applied() manifest.Revision {
 		applied = min(applied, rev-1)
 	}
 	if l.mayAct() {
-		l.told = max(l.told, applied)
+		l.progress.applied = max(l.progress.applied, applied)
 	}
-	return l.told
+	return l.progress.applied
 }
 
 // stuck reports whether a path is kept busy by a program or has failed several times,
@@ -144,7 +133,7 @@ func (l *Loop) Unsettled(mark uint32) (n int) {
 // at, and whether the guards have judged what was missing then. While the root is lost,
 // nothing is looked at. Busy paths do not count.
 func (l *Loop) Judged(mark uint32) bool {
-	if l.rootLost != "" {
+	if l.root.lost() {
 		return true
 	}
 	if !l.mayAct() {

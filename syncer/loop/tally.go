@@ -165,7 +165,7 @@ func (l *Loop) Miscounted() (wrong string) {
 	if t := l.works.tally; wrong == "" && (t.phases != sum.phases || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck || !maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
 		wrong = fmt.Sprintf("the tally is %+v and should be %+v", t, sum)
 	}
-	if kept, is := l.noteSum(), l.sumNotes(); !reflect.DeepEqual(kept, is) {
+	if kept, is := l.noteSum(), l.notes.computeSum(l.anc, l.view.Manifest); !reflect.DeepEqual(kept, is) {
 		wrong = fmt.Sprintf("the sum of the notes is %+v and should be %+v", kept, is)
 	}
 	return wrong

@@ -21,6 +21,9 @@ const (
 
 // together knows what others wait for.
 type together struct {
+	settle time.Duration // Config.Settle
+	timers *timerHeap
+
 	missing pathSet                     // committed files that are missing and not judged yet
 	held    time.Time                   // since when proposals wait for them
 	dirs    map[manifest.Path]time.Time // new directories, and when each was found
@@ -28,17 +31,20 @@ type together struct {
 
 	coming   map[manifest.Revision]int // small files whose content is fetched, by the commit that has them
 	until    manifest.Revision         // staged steps wait for content up to this revision; 0: none wait
-	gathered time.Time                 // … but not longer than this
+	deadline time.Time                 // … but not longer than this
 }
 
-func newTogether() together {
-	return together{missing: pathSet{}, dirs: map[manifest.Path]time.Time{}, coming: map[manifest.Revision]int{}}
+func newTogether(settle time.Duration, timers *timerHeap) together {
+	return together{
+		settle: settle, timers: timers,
+		missing: pathSet{}, dirs: map[manifest.Path]time.Time{}, coming: map[manifest.Revision]int{},
+	}
 }
 
 // awaitsDeletions reports whether proposals wait until the missing files are judged. In a
 // directory that other nodes have, too, their gateways have met the change already.
 func (l *Loop) awaitsDeletions() bool {
-	if l.shared() {
+	if l.location.shared() {
 		return false
 	}
 	t := &l.together
@@ -69,21 +75,20 @@ func (l *Loop) goesWithOthers(p manifest.Path) bool {
 }
 
 // foundDir notes a new directory, which may be listed only in part yet.
-func (l *Loop) foundDir(p manifest.Path) {
-	dirs := l.together.dirs
-	if l.now.Sub(l.together.swept) >= l.cfg.Settle {
-		l.together.swept = l.now
-		maps.DeleteFunc(dirs, func(_ manifest.Path, at time.Time) bool { return l.now.Sub(at) >= l.cfg.Settle })
+func (g *together) foundDir(p manifest.Path, now time.Time) {
+	if now.Sub(g.swept) >= g.settle {
+		g.swept = now
+		maps.DeleteFunc(g.dirs, func(_ manifest.Path, at time.Time) bool { return now.Sub(at) >= g.settle })
 	}
-	dirs[p] = l.now
-	l.timers.add(l.now.Add(l.cfg.Settle), "")
+	g.dirs[p] = now
+	g.timers.add(now.Add(g.settle), "")
 }
 
 // leadsToNewDir reports whether a link leads into a directory that was found less than
 // Config.Settle ago.
-func (l *Loop) leadsToNewDir(p manifest.Path, target string) bool {
+func (g *together) leadsToNewDir(p manifest.Path, target string, now time.Time) bool {
 	for dir := manifest.LeadsTo(p, target); dir != ""; dir = dir.Dir() {
-		if at, ok := l.together.dirs[dir]; ok && l.now.Before(at.Add(l.cfg.Settle)) {
+		if at, ok := g.dirs[dir]; ok && now.Before(at.Add(g.settle)) {
 			return true
 		}
 	}
@@ -91,42 +96,41 @@ func (l *Loop) leadsToNewDir(p manifest.Path, target string) bool {
 }
 
 // awaitContent notes that other steps wait for the content of w.
-func (l *Loop) awaitContent(w *work) {
-	if w.liveNews && !l.bigStep(w) {
+func (g *together) awaitContent(w *work) {
+	if w.liveNews {
 		w.gathers = true
-		l.together.coming[w.step.New.Revision]++
+		g.coming[w.step.New.Revision]++
 	}
 }
 
 // contentCame ends the wait for the content of w, also if it could not be fetched.
-func (l *Loop) contentCame(w *work) {
+func (g *together) contentCame(w *work) {
 	if !w.gathers {
 		return
 	}
 	w.gathers = false
-	coming, in := l.together.coming, w.step.New.Revision
+	coming, in := g.coming, w.step.New.Revision
 	if coming[in]--; coming[in] == 0 {
 		delete(coming, in)
 	}
 }
 
-// gathering reports whether the staged steps wait for the content of others that were
+// awaitsContent reports whether the staged steps wait for the content of others that were
 // committed before.
-func (l *Loop) gathering() bool {
-	t := &l.together
-	if t.until == 0 {
-		t.until, t.gathered = l.view.Revision, l.now.Add(gatherMost)
-		if len(t.coming) > 0 {
-			l.timers.add(t.gathered, "")
+func (g *together) awaitsContent(view manifest.Revision, staged int, now time.Time) bool {
+	if g.until == 0 {
+		g.until, g.deadline = view, now.Add(gatherMost)
+		if len(g.coming) > 0 {
+			g.timers.add(g.deadline, "")
 		}
 	}
-	if len(l.toApply) < ApplyMost && l.now.Before(t.gathered) {
-		for rev := range t.coming {
-			if rev <= t.until {
+	if staged < ApplyMost && now.Before(g.deadline) {
+		for rev := range g.coming {
+			if rev <= g.until {
 				return true
 			}
 		}
 	}
-	t.until = 0
+	g.until = 0
 	return false
 }

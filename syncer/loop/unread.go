@@ -13,43 +13,30 @@ func (g Guard) IsUnread() bool { return g == GuardUnread || g == GuardUnreadLost
 // noteUnread remembers which directories could not be read when the joiner's time
 // ended, or the time after lost records. Files below them are still treated as then.
 func (l *Loop) noteUnread() {
-	if l.cfg.Adopt && !l.closed() && !l.refill && !l.state.Lost {
+	if l.cfg.Adopt && !l.readOnly.closed() && !l.root.refilling() && !l.root.recovering() {
 		return
 	}
-	for _, t := range l.unread {
-		switch l.notes[t.Path].Guard {
+	for _, t := range l.root.unread {
+		switch l.notes.at(t.Path).Guard {
 		case GuardJoiner, GuardRecords:
 			continue // all of it is held
 		}
 		n := Note{Guard: GuardUnread, Why: "could not be read when this node joined; what is new in it is held once it can: " + t.Why}
-		if l.state.Lost {
+		if l.root.recovering() {
 			n = Note{Guard: GuardUnreadLost, Why: "could not be read, and this node's records of the tree were damaged; what differs in it is held once it can: " + t.Why}
 		}
 		l.note(t.Path, n)
 	}
 }
 
-// unreadAbove returns the guard of the unread directory above p; empty: there is none.
-func (l *Loop) unreadAbove(p manifest.Path) Guard {
-	if len(l.careful) == 0 {
-		return ""
-	}
-	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-		if l.careful.has(dir) {
-			return l.notes[dir].Guard
-		}
-	}
-	return ""
-}
-
 // endUnread forgets an unread directory once a complete scan could read it and every
 // path below it is decided.
 func (l *Loop) endUnread() {
-	if len(l.careful) == 0 || !l.mayAct() {
+	if len(l.notes.unreadDirs) == 0 || !l.mayAct() {
 		return
 	}
-	for _, dir := range l.careful.sorted() {
-		unread := slices.ContainsFunc(l.unread, func(t Trouble) bool { return t.Path == dir || t.Path.Under(dir) || dir.Under(t.Path) })
+	for _, dir := range l.notes.unreadDirs.sorted() {
+		unread := slices.ContainsFunc(l.root.unread, func(t Trouble) bool { return t.Path == dir || t.Path.Under(dir) || dir.Under(t.Path) })
 		if !unread && l.holdStuck(func(fn func(*work) bool) { l.works.under(dir, fn) }) {
 			l.forgetUnread(dir)
 		}
@@ -65,7 +52,7 @@ func (l *Loop) holdStuck(these func(func(*work) bool)) bool {
 		if w.stuck() {
 			stuck = append(stuck, w)
 		} else {
-			decided = w.state != lookDue && w.state != looking && !(l.state.Aside && l.rulings[w.path] == Restore)
+			decided = w.state != lookDue && w.state != looking && !(l.root.rejoining() && l.rulings[w.path] == Restore)
 		}
 		return decided
 	})
@@ -78,6 +65,6 @@ func (l *Loop) holdStuck(these func(func(*work) bool)) bool {
 }
 
 func (l *Loop) forgetUnread(dir manifest.Path) {
-	l.careful.drop(dir)
+	l.notes.unreadDirs.drop(dir)
 	l.forget(dir)
 }

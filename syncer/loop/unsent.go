@@ -19,11 +19,11 @@ type unsent struct {
 // directory may have been moved and deleted, or a file may have become a directory.
 func (l *Loop) judgeUnsentAgain() {
 	u := &l.deletions.unsent
-	if !l.laneFree() || u.sure || len(u.counted) == 0 || l.removals.len() > 0 && l.awaitsDeletions() {
+	if !l.proposals.laneFree(l.view.Revision) || u.sure || len(u.counted) == 0 || l.proposals.removals.len() > 0 && l.awaitsDeletions() {
 		return
 	}
 	for p := range u.counted {
-		if l.removals.has(p) {
+		if l.proposals.removals.has(p) {
 			l.takeBack(p)
 		}
 	}
@@ -35,7 +35,7 @@ func (l *Loop) judgeUnsentAgain() {
 func (l *Loop) stillPasses(p manifest.Path) bool {
 	to, moved := l.deletions.moves.to[p]
 	switch {
-	case moved && l.stood(to.path, to.what), l.deletions.unsent.counted.has(p),
+	case moved && l.moveFinder().stood(to.path, to.what), l.deletions.unsent.counted.has(p),
 		l.rulings[p] == Approve, !l.view.Manifest.Entry(p).IsLeaf():
 		return true
 	}
@@ -47,7 +47,7 @@ func (l *Loop) stillPasses(p manifest.Path) bool {
 // judgeAgain takes back judged deletions that were not proposed yet. Without a quorum
 // they would pass in small numbers and add up.
 func (l *Loop) judgeAgain() {
-	for p := range l.removals.all() {
+	for p := range l.proposals.removals.all() {
 		l.takeBack(p)
 	}
 }
@@ -55,7 +55,7 @@ func (l *Loop) judgeAgain() {
 // takeBack makes a judged deletion a candidate again.
 func (l *Loop) takeBack(p manifest.Path) {
 	if l.rulings[p] != Approve {
-		l.removals.drop(p)
+		l.proposals.removals.drop(p)
 		l.deletions.candidates.add(p)
 		l.deletions.moves.drop(p)
 	}
@@ -64,16 +64,16 @@ func (l *Loop) takeBack(p manifest.Path) {
 // noteEvent ends the guard's certainty, unless a series of full batches just goes on.
 func (l *Loop) noteEvent(ev Event) {
 	u := &l.deletions.unsent
-	u.sure = u.sure && l.lane.full && l.isProgress(ev)
+	u.sure = u.sure && l.proposals.lane.full && l.location.isProgress(ev)
 }
 
 // isProgress reports whether an event says no more than that this node's proposals succeed.
-func (l *Loop) isProgress(ev Event) bool {
+func (loc *location) isProgress(ev Event) bool {
 	switch ev := ev.(type) {
 	case Proposed:
 		return ev.Err == nil && ev.Unchecked == "" && len(ev.Result.Refused) == 0
 	case Committed:
-		return !ev.Jump && !slices.ContainsFunc(ev.Commits, func(c manifest.Commit) bool { return c.ID.Node != l.cfg.Self || !l.ours(c) })
+		return !ev.Jump && !slices.ContainsFunc(ev.Commits, func(c manifest.Commit) bool { return c.ID.Node != loc.self || !loc.ours(c) })
 	case Tick:
 		return true
 	}

@@ -65,7 +65,7 @@ func TestAFolderThatIsDeletedInTheMiddleOfItsRenameIsHeld(t *testing.T) {
 	}
 	b.renameFolder(n)
 	held := func(p manifest.Path) bool {
-		return b.view.Manifest.Entry(p).IsLeaf() && b.loop.notes[p].Guard == GuardMassDelete
+		return b.view.Manifest.Entry(p).IsLeaf() && b.loop.notes.at(p).Guard == GuardMassDelete
 	}
 	if names := manyPaths(n); !held("old/"+names[n-1]) || !held("new/"+names[0]) {
 		t.Fatal("the deletion did not come in the middle")

@@ -1,0 +1,45 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// location says which directory the root is, and which nodes share it.
+type location struct {
+	LocationChanged        // the newest
+	self            string // Config.Self
+}
+
+// shared reports whether other nodes have this directory.
+func (loc *location) shared() bool { return loc.Mount != "" }
+
+// steward reports whether this node writes changes from elsewhere.
+func (loc *location) steward() bool { return !loc.shared() || loc.Acting }
+
+// ours reports whether a commit was first seen on this disk, by this node or another
+// node of the mount.
+func (loc *location) ours(c manifest.Commit) bool {
+	switch c.Origin.Kind {
+	case manifest.FromTree:
+		return c.ID.Node == loc.self
+	case manifest.FromMount:
+		return loc.shared() && c.Origin.ID == loc.Mount || c.ID.Node == loc.self
+	}
+	return false
+}
+
+// origin returns where this node's edits come from.
+func (loc *location) origin() manifest.Origin {
+	if loc.shared() {
+		return manifest.Origin{Kind: manifest.FromMount, ID: loc.Mount}
+	}
+	return manifest.Origin{Kind: manifest.FromTree}
+}
+
+// knowOwn marks the commits that were first seen on this mount but came before the
+// mount was known.
+func (loc *location) knowOwn(w *work) {
+	for i, k := range w.news.chain {
+		if loc.shared() && k.from != "" && (k.from == loc.Mount || k.self) {
+			w.news.chain[i].own, w.news.chain[i].mount = true, true
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// progress tracks how far the disk has followed the log.
+type progress struct {
+	floor       manifest.Revision // State.Floor, which the view must have reached
+	followed    manifest.Revision // State.Followed
+	applied     manifest.Revision // the newest revision that Loop.Applied has returned
+	placed      manifest.Revision // the same for Loop.Placed
+	mountsKnown bool              // State.MountsKnown
+
+	afterPowerLoss bool // this run began after a loss of power, so the log may still have proposals from before it
+	damageMarked   bool // the paths that differed after it are marked (work.afterPowerLoss)
+	sameBoot       bool // State.SameBoot: there was no loss of power, or all these paths are decided
+}
+
+func newProgress(st State) progress {
+	return progress{floor: st.Floor(), followed: st.Followed, mountsKnown: st.MountsKnown, afterPowerLoss: !st.SameBoot, sameBoot: st.SameBoot}
+}
+
+// reset is for a new root, which has no revision yet.
+func (p *progress) reset() { p.floor, p.followed, p.applied, p.placed = 0, 0, 0, 0 }
+
+// advance returns the Follow to save, if there is one. The followed revision moves only when no path
+// has work left. allRead is true if the last scan could read every directory.
+func (p *progress) advance(view manifest.Revision, works *workMap, allRead bool) (Follow, bool) {
+	if !p.sameBoot && (!allRead || !p.powerLossResolved(works)) {
+		return Follow{}, false
+	}
+	if works.len() == 0 && (view > p.followed || !p.sameBoot || !p.mountsKnown) {
+		p.followed = view
+	} else if p.sameBoot {
+		return Follow{}, false
+	}
+	p.sameBoot, p.mountsKnown = true, true
+	return Follow{Revision: p.followed}, true
+}
+
+// powerLossResolved reports whether each path that a loss of power may have damaged was decided once.
+// These are the paths that differed after the first complete scan, so later edits do not delay it.
+func (p *progress) powerLossResolved(works *workMap) bool {
+	left := false
+	works.each(func(w *work) bool {
+		if !p.damageMarked {
+			w.afterPowerLoss = true
+		}
+		left = left || w.afterPowerLoss
+		return !left || !p.damageMarked
+	})
+	p.damageMarked = true
+	return !left
+}

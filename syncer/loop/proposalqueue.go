@@ -1,0 +1,83 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// proposalQueue holds the local edits that are on their way to the log.
+type proposalQueue struct {
+	small    pathQueue // files and directories for the next batch
+	links    pathQueue // links for the next batch, once their targets are proposed
+	removals pathQueue // judged deletions for the next batch
+	big      pathSet   // each for a batch of its own, so that small changes do not wait
+
+	batches   map[uint64][]manifest.Path // proposed and not answered
+	answered  pathSet                    // proposed and answered; the view does not show it yet
+	lastBatch uint64
+	lane      lane
+}
+
+// lane limits small changes to one batch at a time.
+type lane struct {
+	batch  uint64            // the batch that is proposed; 0: none
+	full   bool              // the last batch was full
+	awaits manifest.Revision // the answer to a full batch
+}
+
+func newProposalQueue(order manifest.Order) proposalQueue {
+	return proposalQueue{
+		small: newPathQueue(order), links: newPathQueue(manifest.Order{}), removals: newPathQueue(manifest.Order{}), big: pathSet{},
+		batches: map[uint64][]manifest.Path{}, answered: pathSet{},
+	}
+}
+
+// drop cancels the queued change of p.
+func (q *proposalQueue) drop(p manifest.Path) {
+	q.small.drop(p)
+	q.links.drop(p)
+	q.big.drop(p)
+	q.removals.drop(p)
+}
+
+// laneFree reports whether the next small batch may be proposed. The rest of a series waits until the view
+// has the part before. Otherwise files would not find their new directories, and removals would overtake them.
+func (q *proposalQueue) laneFree(view manifest.Revision) bool {
+	return q.lane.batch == 0 && view >= q.lane.awaits
+}
+
+// hasSmall reports whether any change waits for a small batch.
+func (q *proposalQueue) hasSmall() bool { return q.small.len()+q.links.len()+q.removals.len() > 0 }
+
+// begin records a batch as proposed, and returns its number.
+func (q *proposalQueue) begin(changes []manifest.Change) uint64 {
+	q.lastBatch++
+	for _, c := range changes {
+		q.batches[q.lastBatch] = append(q.batches[q.lastBatch], c.Path)
+	}
+	return q.lastBatch
+}
+
+// end records the answer to a batch, and returns its paths. ok is false for an unknown batch.
+func (q *proposalQueue) end(ev Proposed) (paths []manifest.Path, ok bool) {
+	if paths, ok = q.batches[ev.Batch]; !ok {
+		return nil, false
+	}
+	delete(q.batches, ev.Batch)
+	if q.lane.batch == ev.Batch {
+		if q.lane.batch = 0; q.lane.full {
+			q.lane.awaits = max(ev.Result.Revision, ev.Result.AsOf)
+		}
+	}
+	return paths, true
+}
+
+// releaseAnswered adds the paths to ready whose answers the view shows by now.
+func (q *proposalQueue) releaseAnswered(works *workMap, view manifest.Revision, ready pathSet) {
+	for p := range q.answered {
+		w := works.get(p)
+		if w == nil || w.state != proposed || !w.proposal.answered {
+			q.answered.drop(p)
+		} else if view >= w.proposal.awaits {
+			q.answered.drop(p)
+			ready.add(p)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// stepQueue holds the steps that are on their way to the disk.
+type stepQueue struct {
+	works   *workMap // has the steps themselves
+	bigFile int64    // Config.BigFile
+
+	small     pathSet         // staged for the next Apply
+	inOrder   []manifest.Path // small in the order of its steps, when it was sorted last
+	running   int             // steps in the running Apply of small steps
+	big       pathSet         // staged, each for an Apply of its own, so that small steps do not wait
+	bigComing pathSet         // big files that are committed, and not known to be in place
+	deferred  pathSet         // staged, but the link's target or the file's new name is still to come
+	leaving   pathSet         // directories to be deleted or replaced once they are empty
+}
+
+func newStepQueue(works *workMap, bigFile int64) stepQueue {
+	return stepQueue{
+		works: works, bigFile: bigFile,
+		small: pathSet{}, big: pathSet{}, bigComing: pathSet{}, deferred: pathSet{}, leaving: pathSet{},
+	}
+}
+
+// add queues the staged step of w.
+func (q *stepQueue) add(w *work) {
+	switch {
+	case q.isBig(w):
+		q.big.add(w.path)
+	case w.step.Op == PutSymlink, q.removesBigFile(w):
+		q.deferred.add(w.path)
+	default:
+		q.small.add(w.path)
+	}
+}
+
+// drop cancels the step of p.
+func (q *stepQueue) drop(p manifest.Path) {
+	q.leaving.drop(p)
+	q.small.drop(p)
+	q.deferred.drop(p)
+	q.big.drop(p)
+}
+
+// started removes the steps of an Apply from the queue.
+func (q *stepQueue) started(steps []Step) {
+	for _, s := range steps {
+		q.small.drop(s.Path)
+		q.big.drop(s.Path)
+	}
+	if len(q.small) == 0 && len(q.inOrder) == 0 { // after a join, both have memory for all paths
+		q.small, q.inOrder = pathSet{}, nil
+	}
+}
+
+// next returns the steps of the next Apply. All staged steps are put in order
+// once, and then used up, because there can be hundreds of thousands.
+func (q *stepQueue) next(order manifest.Order) []Step {
+	next := make([]Step, 0, min(len(q.small), ApplyMost))
+	for len(next) == 0 { // small is not empty
+		if len(q.inOrder) == 0 {
+			q.inOrder = q.sort(order)
+		}
+		n := min(len(q.inOrder), ApplyMost)
+		if 1 < n && n < len(q.inOrder) && Renames(q.stepAt(q.inOrder[n-1]), q.stepAt(q.inOrder[n])) {
+			n-- // both names belong into one Apply
+		}
+		for _, p := range q.inOrder[:n] {
+			if q.small.has(p) {
+				next = append(next, q.works.get(p).step.full(p))
+			}
+		}
+		q.inOrder = q.inOrder[n:]
+	}
+	Arrange(next, order) // some may have become other steps
+	return next
+}
+
+// stepAt returns the step of a path, or the zero Step if it has none by now.
+func (q *stepQueue) stepAt(p manifest.Path) Step {
+	if w := q.works.get(p); w != nil && w.step != nil {
+		return w.step.full(p)
+	}
+	return Step{}
+}
+
+func (q *stepQueue) sort(order manifest.Order) []manifest.Path {
+	steps := make([]Step, 0, len(q.small))
+	for _, p := range q.small.sorted() {
+		steps = append(steps, q.works.get(p).step.full(p))
+	}
+	paths := make([]manifest.Path, len(steps))
+	for i, p := range arrange(steps, order) {
+		paths[i] = steps[p.step].Path
+	}
+	return paths
+}
+
+// isBig reports whether w's step takes so long that other steps must not wait for
+// it.
+func (q *stepQueue) isBig(w *work) bool {
+	return w.step.Op == PutFile && w.step.New.Entry.Size >= q.bigFile
+}
+
+// isUnplaced reports whether a committed file is on its way to the disk, and is not among
+// the steps that can be applied now.
+func (q *stepQueue) isUnplaced(w *work, committed *manifest.Manifest) bool {
+	return w.news.pending != 0 && !w.stuck() && !w.trouble.noRoom && !q.small.has(w.path) && committed.Entry(w.path).Kind == manifest.File
+}
+
+// releaseDeferred makes the deferred steps ready that need not wait any longer. It also defers the
+// removal of the old targets of links that still wait.
+func (q *stepQueue) releaseDeferred(committed *manifest.Manifest) {
+	if len(q.deferred) == 0 {
+		return
+	}
+	ledTo := pathSet{} // by links that are to be replaced
+	waits := func(p manifest.Path) bool {
+		w := q.works.get(p)
+		if w.step.Op == PutSymlink {
+			return q.works.linkTargetHas(p, w.step.New.Entry.Target, func(to *work) bool { return q.isUnplaced(to, committed) })
+		}
+		return q.awaitsNewName(w, committed) || manifest.AtOrUnderAny(p, ledTo)
+	}
+	for _, links := range []bool{true, false} {
+		for _, p := range q.deferred.sorted() {
+			w := q.works.get(p)
+			if links != (w.step.Op == PutSymlink) {
+				continue
+			}
+			if !waits(p) {
+				q.deferred.drop(p)
+				q.small.add(p)
+			} else if old := w.step.Expect.Entry; links && old.Kind == manifest.Symlink {
+				ledTo.add(manifest.LeadsTo(p, old.Target))
+			}
+		}
+	}
+	if len(ledTo) == 0 {
+		return
+	}
+	for p := range q.small {
+		if q.works.get(p).step.Op == Remove && manifest.AtOrUnderAny(p, ledTo) {
+			q.small.drop(p)
+			q.deferred.add(p)
+		}
+	}
+}
+
+func (q *stepQueue) removesBigFile(w *work) bool {
+	old := w.step.Expect.Entry
+	return w.step.Op == Remove && old.Kind == manifest.File && old.Size >= q.bigFile
+}
+
+// awaitsNewName reports whether the content that w removes is still to come under another
+// name. Small files come with the removal, and big ones take their time.
+func (q *stepQueue) awaitsNewName(w *work, committed *manifest.Manifest) bool {
+	if !q.removesBigFile(w) {
+		return false
+	}
+	for p := range q.bigComing {
+		to := q.works.get(p)
+		if to == nil || !q.isUnplaced(to, committed) {
+			q.bigComing.drop(p)
+		} else if committed.Entry(p).SameContent(w.step.Expect.Entry) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,119 @@
+package loop
+
+import (
+	"maps"
+
+	"github.com/tidwall/btree"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// workMap holds works in path order.
+type workMap struct {
+	tree    *btree.BTreeG[workItem]
+	byPath  map[manifest.Path]*work // the same works; most questions are for one path
+	most    int                     // works that byPath has had at a time
+	hint    btree.PathHint          // where the last change was, because most come in path order
+	mark    uint32                  // the newest, see Loop.Mark
+	tally   tally
+	touched []*work // to be counted again
+}
+
+type workItem struct {
+	path manifest.Path
+	work *work
+}
+
+func newWorkMap() *workMap {
+	return &workMap{tally: newTally(), byPath: map[manifest.Path]*work{}, tree: btree.NewBTreeGOptions(
+		func(a, b workItem) bool { return manifest.Compare(a.path, b.path) < 0 },
+		btree.Options{NoLocks: true, Degree: 32},
+	)}
+}
+
+func (m *workMap) get(p manifest.Path) *work {
+	w := m.byPath[p]
+	m.touch(w)
+	return w
+}
+
+func (m *workMap) ensure(p manifest.Path) *work {
+	if w := m.get(p); w != nil {
+		return w
+	}
+	w := &work{path: p, unsettledSince: m.mark, obs: &unseen}
+	m.tree.SetHint(workItem{p, w}, &m.hint)
+	m.byPath[p] = w
+	m.most = max(m.most, len(m.byPath))
+	m.touch(w)
+	return w
+}
+
+func (m *workMap) drop(p manifest.Path) {
+	if it, had := m.tree.DeleteHint(workItem{path: p}, &m.hint); had {
+		m.tally.replace(p, it.work.counted, count{})
+		it.work.dropped = true
+		delete(m.byPath, p)
+	}
+	if m.most > 1000 && len(m.byPath) < m.most/8 { // a map keeps the memory of deleted entries
+		m.byPath, m.most = maps.Collect(maps.All(m.byPath)), len(m.byPath)
+	}
+}
+
+func (m *workMap) len() int { return m.tree.Len() }
+
+// each calls fn for each work until it returns false. Here and in under, fn changes the
+// state of a work with Loop.enter alone, which counts it again.
+func (m *workMap) each(fn func(*work) bool) {
+	m.tree.Scan(func(it workItem) bool { return fn(it.work) })
+}
+
+func (m *workMap) under(dir manifest.Path, fn func(*work) bool) {
+	m.tree.AscendHint(workItem{path: dir}, func(it workItem) bool {
+		return it.path == dir || it.path.Under(dir) && fn(it.work)
+	}, &m.hint)
+}
+
+// linkTargetHas reports whether unfinished is true for a work at or below the target of the link at p.
+// Releases and certificates are switched by a link, so a link must come after its target.
+func (m *workMap) linkTargetHas(p manifest.Path, target string, unfinished func(*work) bool) (found bool) {
+	to := manifest.LeadsTo(p, target)
+	if to == "" || to == p || p.Under(to) || to.Under(p) {
+		return false
+	}
+	if w := m.get(to); w != nil && unfinished(w) {
+		return true
+	}
+	m.under(to, func(w *work) bool { found = unfinished(w); return !found })
+	return found
+}
+
+// stillLooking reports whether any path is due for a look, now or after its proposal
+// or step. Busy paths do not count.
+func (m *workMap) stillLooking() bool {
+	t := m.counted()
+	return t.due > 0 || t.again > 0
+}
+
+// doubtsBelow reports whether a path below dir has been different from the log for
+// long.
+func (m *workMap) doubtsBelow(dir manifest.Path) (doubts bool) {
+	m.under(dir, func(w *work) bool {
+		doubts = w.shared != nil && w.shared.doubts > doubtsStuck
+		return !doubts
+	})
+	return doubts
+}
+
+func (m *workMap) allStuck() bool { return m.counted().stuck == m.len() }
+
+// troubles lists the first of some paths, each with the reason why it does not continue.
+func (m *workMap) troubles(paths pathQueue, why func(*work) string) (list []Trouble) {
+	for p := range paths.all() {
+		if len(list) == troublesMost {
+			break
+		}
+		list = append(list, Trouble{p, why(m.get(p))})
+	}
+	return list
+}
