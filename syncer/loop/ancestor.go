@@ -163,6 +163,11 @@ func (a Ancestor) Node() manifest.Node {
 	return manifest.Node{Entry: a.Entry, Revision: a.Revision, Author: a.Author}
 }
 
+// ancestorOf returns the ancestor for a committed node that the disk has with this stamp.
+func ancestorOf(n manifest.Node, stamp Stamp) Ancestor {
+	return Ancestor{Entry: n.Entry, Revision: n.Revision, Author: n.Author, Stamp: stamp}
+}
+
 // meet compares the map with the committed manifest, and calls differs for each path with
 // another node. It returns the map with the committed nodes where they are equal.
 func (m *AncestorMap) meet(committed *manifest.Manifest, differs func(p manifest.Path, is manifest.Node)) *AncestorMap {

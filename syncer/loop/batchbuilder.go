@@ -144,9 +144,8 @@ func (o *offering) parentStands(p manifest.Path, b *batch) bool {
 
 // replacesDir reports whether w takes the place of a committed directory.
 func (o *offering) replacesDir(w *work) bool {
-	a, _ := o.l.anc.Get(w.path)
-	d, _ := o.l.disk(w, a)
-	return !d.IsDir() && o.l.view.Manifest.Entry(w.path).IsDir()
+	s := o.l.sides(w)
+	return !s.disk.IsDir() && s.committed.Entry.IsDir()
 }
 
 // cleared reports whether the committed directory at p can be replaced with or after
@@ -235,8 +234,6 @@ func (o *offering) unproposed(w *work, b *batch) bool {
 
 // change returns w's difference as a change for the log.
 func (o *offering) change(w *work) manifest.Change {
-	c, _ := o.l.view.Manifest.Get(w.path)
-	a, _ := o.l.anc.Get(w.path)
-	d, _ := o.l.disk(w, a)
-	return manifest.Change{Path: w.path, Expect: c.Revision, New: d}
+	s := o.l.sides(w)
+	return manifest.Change{Path: w.path, Expect: s.committed.Revision, New: s.disk}
 }

@@ -1,10 +1,6 @@
 package loop
 
-import (
-	"fmt"
-
-	"github.com/gatesync/gatesync/manifest"
-)
+import "github.com/gatesync/gatesync/manifest"
 
 // A cover is something at the path of a committed directory that hides what the
 // log has below it: a link that leads out of the tree, a FIFO, a socket, or
@@ -63,73 +59,19 @@ func (l *Loop) dropCover(dir manifest.Path) {
 	}
 }
 
-// holdHidden ends the work on a path below a cover, and reports whether it did.
-// Differences from the log are held. Nothing is recorded as agreed, because
-// another file may come back when the cover goes.
-func (l *Loop) holdHidden(w *work, d manifest.Entry, c manifest.Node) bool {
-	cover, covered := l.notes.coverAbove(w.path)
-	if !covered || l.rulings[w.path] == Approve || l.rulings[w.path] == Restore && l.rulings[cover] != 0 {
-		return false
-	}
+// skipCovered handles a path below a cover that needs no hold, or needs a look first, and reports whether
+// it did. Nothing is recorded as agreed, because another file may come back when the cover goes.
+func (l *Loop) skipCovered(w *work, f *pathFacts) bool {
 	switch {
-	case w.assumed():
+	case !isCovered(*f) || isUnfit(*f):
+		return false
+	case !f.seen():
 		l.lookNow(w)
-	case d.Same(c.Entry):
-		w.news.pending = 0
-		if !l.notes.at(w.path).Guard.asks() {
+	case f.disk.Same(f.committed.Entry):
+		if !f.note.Guard.asks() {
 			l.forget(w.path)
 		}
 		l.finish(w)
-	default:
-		l.holdBack(w, GuardHidden, fmt.Sprintf("%q above it is held: %s", cover, l.notes.at(cover).Why), d)
-	}
-	return true
-}
-
-// holdVolume holds a directory on which another file system is mounted than was
-// agreed on, and reports whether it did. The directory may be gone together with its
-// volume, as in a container that was made anew without it.
-func (l *Loop) holdVolume(w *work, a Ancestor, d manifest.Entry, c manifest.Node, found Stamp) bool {
-	if !d.IsDir() && !(d.Absent() && c.Entry.IsDir()) {
-		return false
-	}
-	if !w.seen() || !a.Entry.IsDir() || found.SameVolume(a.Stamp) || l.rulings[w.path] != 0 || l.root.takenOver {
-		return false
-	}
-	why := "another file system is mounted here than before"
-	switch {
-	case found.Volume == 0:
-		why = "the file system that was mounted here is not mounted"
-	case a.Stamp.Volume == 0:
-		why = "a file system was mounted over this directory"
-	}
-	first := !l.notes.covers.has(w.path)
-	l.note(w.path, Note{Guard: GuardVolume, Why: why})
-	if first {
-		l.hintBelow(w)
-	}
-	w.news.pending = 0
-	l.finish(w)
-	return true
-}
-
-// holdMount holds a file that differs from the log because a single file was mounted over
-// it, or is not mounted any more, and reports whether it did. What is found there now was not
-// edited. If another file is mounted than before, that is an edit: editors and container
-// platforms replace the file that they mount.
-func (l *Loop) holdMount(w *work, a Ancestor, d manifest.Entry, c manifest.Node, found Stamp) bool {
-	if !w.seen() || a.Entry.Kind != manifest.File || d.IsDir() || d.Same(a.Entry) || d.Same(c.Entry) || !c.Entry.IsLeaf() {
-		return false
-	}
-	if l.rulings[w.path] != 0 || l.root.takenOver || l.cfg.Edits == manifest.EditsRepaired {
-		return false
-	}
-	known := l.progress.mountsKnown && a.Stamp.CTime != 0 // otherwise the stamp is of no look
-	switch {
-	case a.Stamp.Volume != 0 && found.Volume == 0:
-		l.holdBack(w, GuardHidden, "the file that was mounted here is not mounted", d)
-	case a.Stamp.Volume == 0 && found.Volume != 0 && known:
-		l.holdBack(w, GuardHidden, "a file was mounted over this one", d)
 	default:
 		return false
 	}
@@ -177,33 +119,6 @@ func (l *Loop) hidesAnything(cover manifest.Path) (hides bool) {
 		}
 	}
 	return false
-}
-
-// overrules reports whether an operator has decided about something that cannot
-// be replicated and stands where the log has an entry. Approve deletes that entry.
-// Restore puts it back, and only a link can be moved out of its way.
-func (l *Loop) overrules(w *work) bool {
-	if l.view.Manifest.Entry(w.path).Absent() {
-		return false
-	}
-	switch l.rulings[w.path] {
-	case Approve:
-		return true
-	case Restore:
-		if w.obs.Entry.Kind == manifest.Symlink {
-			link := *w.obs
-			link.Result, w.obs = Seen, &link
-			return true
-		}
-	}
-	return false
-}
-
-// approvedHidden reports whether an operator has approved what was hidden, knowing the committed
-// entry. Then the disk's side wins, although another node may have changed the path meanwhile.
-func (l *Loop) approvedHidden(w *work, c manifest.Node) bool {
-	n := l.notes.at(w.path)
-	return l.rulings[w.path] == Approve && n.Guard == GuardHidden && n.Base == c.Revision
 }
 
 // lookAbove looks once at each directory above the missing files before they are

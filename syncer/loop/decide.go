@@ -28,17 +28,6 @@ func (l *Loop) decideReady() {
 	l.applySteps()
 }
 
-// disk returns what exists at w's path, as far as the loop knows.
-func (l *Loop) disk(w *work, a Ancestor) (manifest.Entry, Stamp) {
-	if w.assumed() {
-		return a.Entry, a.Stamp
-	}
-	if w.obs.Result == Seen {
-		return w.obs.Entry, w.obs.Stamp
-	}
-	return manifest.Entry{}, Stamp{}
-}
-
 // decide compares ancestor, disk and log for one path and starts what makes them
 // equal.
 func (l *Loop) decide(w *work) {
@@ -58,69 +47,68 @@ func (l *Loop) decide(w *work) {
 	default:
 		return
 	}
-	if w.seen() && w.obs.Result == Unfit && !l.overrules(w) {
-		l.note(w.path, Note{Guard: GuardUnfit, Why: w.obs.Why, Entry: w.obs.Entry})
-		l.finish(w)
+	if l.rulings[w.path] == Restore && !l.view.Manifest.Entry(w.path).Absent() {
+		w.treatUnfitLinkAsSeen()
+	}
+	f := l.facts(w)
+	if l.skipCovered(w, &f) || l.applyGuards(beforeComparison, w, &f) {
 		return
 	}
-	a, _ := l.anc.Get(w.path)
-	c, _ := l.view.Manifest.Get(w.path)
-	d, stamp := l.disk(w, a)
-	if l.holdHidden(w, d, c) || l.holdVolume(w, a, d, c, stamp) || l.holdMount(w, a, d, c, stamp) {
+	verdict := w.reconcile(f.sides)
+	if l.location.shared() && l.believe(w, verdict, f.sides) {
 		return
 	}
-	verdict := manifest.Reconcile(manifest.Views{
-		Ancestor: a.Node(), Disk: d, Committed: c, Since: w.since(), Own: w.own(a, c) || w.ownOnMount(c), Undone: w.undone(a),
-	})
-	if l.location.shared() && l.believe(w, verdict, a, d, c) {
+	if verdict == manifest.Materialize && l.ownCommitReverted(w, f.sides) {
+		l.recordOwnCommit(w, f.committed)
 		return
 	}
-	if verdict == manifest.Materialize && l.ownCommitReverted(w, a, c) {
-		l.recordOwnCommit(w, c)
-		return
-	}
-	if l.approvedHidden(w, c) && !d.Same(c.Entry) {
+	if f.approvedHidden() && !f.disk.Same(f.committed.Entry) {
 		verdict = manifest.Offer
 	}
 	switch verdict {
 	case manifest.Nothing:
-		w.news.pending = 0
-		_, noted := l.notes.get(w.path)
-		switch {
-		case !w.seen():
-		case !d.Absent() && stamp != a.Stamp:
-			// It was written again, perhaps with the same content, which may not be
-			// flushed.
-			a.Stamp = stamp
-			l.agree(w, a, true)
-		case d.Absent() && noted:
-			l.agree(w, a, true) // or a power cut brings back what was held, without its note
-		}
-		l.forgetUnless(w.path, d)
-		l.finish(w)
+		l.decideUnchanged(w, f.sides)
 	case manifest.Agree:
-		w.news.pending = 0
-		l.agree(w, Ancestor{Entry: c.Entry, Revision: c.Revision, Author: c.Author, Stamp: stamp}, w.seen() && (!l.location.shared() || w.witness.here))
+		l.agree(w, ancestorOf(f.committed, f.stamp), w.seen() && (!l.location.shared() || w.witness.here))
 		l.forgetUnless(w.path, manifest.Entry{})
 		l.finish(w)
 	case manifest.Materialize:
-		l.follow(w, a, d, c, "")
+		l.follow(w, f.sides, "")
 	case manifest.Collide:
-		if l.undecided(w, a, d, c) {
-			l.finish(w)
-			return
-		}
-		if n := l.notes.at(w.path); n.Guard == GuardRecords && l.rulings[w.path] == Approve {
-			l.offer(w, a, d, c)
-			return
-		}
-		if l.isEarlierRevision(w, a, d) {
-			l.follow(w, a, d, c, "")
-			return
-		}
-		l.follow(w, a, d, c, l.lostUnlessRejected(w, d, "another node's change was committed first"))
+		l.decideConflict(w, &f)
 	case manifest.Offer:
-		l.offer(w, a, d, c)
+		l.offer(w, &f)
+	}
+}
+
+// decideUnchanged ends the work on a path whose three sides are equal.
+func (l *Loop) decideUnchanged(w *work, s sides) {
+	_, noted := l.notes.get(w.path)
+	switch {
+	case !w.seen():
+	case !s.disk.Absent() && s.stamp != s.ancestor.Stamp:
+		// The file was written again, perhaps with the same content, which may not be flushed.
+		s.ancestor.Stamp = s.stamp
+		l.agree(w, s.ancestor, true)
+	case s.disk.Absent() && noted:
+		l.agree(w, s.ancestor, true) // or a power cut brings back the held file without its note
+	}
+	l.forgetUnless(w.path, s.disk)
+	l.finish(w)
+}
+
+// decideConflict handles a path that has changed both on the disk and in the log.
+func (l *Loop) decideConflict(w *work, f *pathFacts) {
+	if l.applyGuards(onConflict, w, f) {
+		return
+	}
+	switch {
+	case f.note.Guard == GuardRecords && f.ruling == Approve:
+		l.offer(w, f)
+	case l.isEarlierRevision(w, f.sides):
+		l.follow(w, f.sides, "")
+	default:
+		l.follow(w, f.sides, l.conflictReason(w, f.disk, "another node's change was committed first"))
 	}
 }
 
@@ -129,15 +117,15 @@ func (l *Loop) decide(w *work) {
 // the way back is the newer edit. It is false for commits from before this run or from
 // another root, because that disk may have been restored together with its records. But a
 // file that was deleted in this run was there before.
-func (l *Loop) ownCommitReverted(w *work, a Ancestor, c manifest.Node) bool {
+func (l *Loop) ownCommitReverted(w *work, s sides) bool {
 	deleted := w.seenPresent && w.obs.Result == Gone
-	return !l.location.shared() && !l.root.joiner() && !l.root.replaced && l.rulings[w.path] != Restore && w.own(a, c) && (w.news.chain[0].live || deleted)
+	return !l.location.shared() && !l.root.joiner() && !l.root.replaced && l.rulings[w.path] != Restore && w.own(s.ancestor, s.committed) && (w.news.chain[0].live || deleted)
 }
 
 // recordOwnCommit makes this node's own commit the ancestor, as its answer would have
 // done. If the disk has other content by now, that is the next edit.
 func (l *Loop) recordOwnCommit(w *work, c manifest.Node) {
-	l.agree(w, Ancestor{Entry: c.Entry, Revision: c.Revision, Author: c.Author, Stamp: Stamp{Racy: true}}, true)
+	l.agree(w, ancestorOf(c, Stamp{Racy: true}), true)
 	w.news.pending = 0
 	l.lookNow(w)
 }
@@ -145,8 +133,8 @@ func (l *Loop) recordOwnCommit(w *work, c manifest.Node) {
 // isEarlierRevision reports whether a joiner, or a root that is a copy, has content
 // that the history has for this path. Such a file is outdated and not edited. This
 // also holds for a while after the joiner's time is over.
-func (l *Loop) isEarlierRevision(w *work, a Ancestor, d manifest.Entry) bool {
-	return l.root.phase != member && !l.root.recovering() && !w.witness.here && a.Entry.Absent() && l.former(w, d)
+func (l *Loop) isEarlierRevision(w *work, s sides) bool {
+	return l.root.phase != member && !l.root.recovering() && !w.witness.here && s.ancestor.Entry.Absent() && l.former(w, s.disk)
 }
 
 // former reports whether the path held this file or link in an earlier revision.
@@ -251,100 +239,4 @@ func (l *Loop) wakeBelow(dir *work) {
 func (l *Loop) wait(w *work) {
 	l.enter(w, waiting)
 	l.decideLater(w, waitingDelay)
-}
-
-// offer prepares the disk's entry for a proposal, unless a guard holds it.
-func (l *Loop) offer(w *work, a Ancestor, d manifest.Entry, c manifest.Node) {
-	if w.seen() && w.obs.Ignored {
-		l.finish(w)
-		return
-	}
-	if l.root.refilling() && l.root.joiner() && a.Entry.Absent() {
-		l.rulings[w.path] = Restore // kept until it succeeds, for this path alone
-	}
-	if l.rulings[w.path] == Restore {
-		l.follow(w, a, d, c, l.lostUnlessRejected(w, d, "restored to what is committed"))
-		return
-	}
-	if l.replacedAbove(w.path) {
-		l.follow(w, a, d, c, "its directory was replaced by another node")
-		return
-	}
-	if w.dirToMake && !d.IsDir() {
-		// The log has something below it, so the directory comes back.
-		l.follow(w, a, d, c, "another node's change was committed below it")
-		return
-	}
-	if l.rulings[w.path] != Approve {
-		if l.rejects(w, a, d, c) || l.isHeldBack(w, a, d, c) {
-			l.finish(w)
-			return
-		}
-		if l.refuses(w, a, d, c) {
-			return
-		}
-	}
-	if d.Absent() {
-		switch {
-		case l.proposals.removals.has(w.path): // already judged
-		case l.rulings[w.path] == Approve:
-			l.proposals.removals.add(w.path)
-		default:
-			l.deletions.add(w.path, l.now)
-		}
-		return
-	}
-	l.unqueue(w)
-	if l.enqueue(w, d, c) && (a.Entry.Absent() || a.Entry.IsDir()) {
-		l.deletions.arrived(w.path, d, l.now)
-	}
-}
-
-// enqueue adds d to the next batch, after the directories that it needs. It reports
-// false if d must wait for one of them or is held with it.
-func (l *Loop) enqueue(w *work, d manifest.Entry, c manifest.Node) bool {
-	if parent := w.path.Dir(); parent != "" && !l.view.Manifest.Entry(parent).IsDir() {
-		if !l.wantDir(parent) {
-			l.note(w.path, Note{Guard: l.notes.at(parent).Guard, Why: "its directory is held", Entry: d, Base: c.Revision})
-			l.finish(w)
-			return false
-		}
-		if !l.proposals.small.has(parent) {
-			l.wait(w)
-			return false
-		}
-	}
-	if d.IsDir() && c.Entry.Absent() {
-		l.together.foundDir(w.path, l.now)
-		l.wakeBelow(w) // they go in the same batch
-	}
-	switch {
-	case d.Kind == manifest.Symlink:
-		l.proposals.links.add(w.path)
-	case w.obs.Entry.Kind == manifest.File && w.obs.Entry.Size >= l.cfg.BigFile:
-		l.proposals.big.add(w.path)
-	default:
-		l.proposals.small.add(w.path)
-	}
-	return true
-}
-
-// wantDir asks for a directory to be proposed, because a path below it is to be. It
-// reports false if the directory is held.
-func (l *Loop) wantDir(dir manifest.Path) bool {
-	if n, held := l.notes.get(dir); held && n.Guard.asks() && l.rulings[dir] != Approve {
-		return false
-	}
-	w := l.works.get(dir)
-	if w == nil {
-		w = l.works.ensure(dir)
-		w.dirToPropose = true
-		l.lookNow(w)
-		return true
-	}
-	if !w.dirToPropose {
-		w.dirToPropose = true
-		l.ready.add(dir)
-	}
-	return true
 }

@@ -120,28 +120,6 @@ func (r *readOnlyEdits) mark(works *workMap, unreadDirs []Trouble) {
 	})
 }
 
-// refuses ends the work on an edit where none are taken, and reports whether it did.
-func (l *Loop) refuses(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	switch l.readOnly.modeFor(w).Of(manifest.Offer) {
-	case manifest.Stand:
-		why := "edited here, and this node's tree takes no edits (write: never)"
-		if l.cfg.Edits == manifest.EditsOffered {
-			why = "edited here while this node's tree took no edits (write: never)"
-		}
-		l.holdBack(w, GuardWrite, why, d)
-	case manifest.Collide:
-		if l.repairs.vain(w.path, l.now) {
-			l.holdBack(w, GuardRewritten, "edited here again each time it was put back, and this node's tree takes no edits (write: never)", d)
-			return true
-		}
-		w.repair = true
-		l.follow(w, a, d, c, "edited on a node whose tree takes no edits (write: never)")
-	default:
-		return false
-	}
-	return true
-}
-
 // end ends the time in which old edits are held, once all of them are decided. It reports whether it did.
 func (r *readOnlyEdits) end(works *workMap) bool {
 	if !r.leftover || !r.marked || len(r.unread) > 0 {

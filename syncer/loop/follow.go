@@ -6,9 +6,9 @@ import "github.com/gatesync/gatesync/manifest"
 
 // follow makes the disk equal to the committed entry. If why is not empty, the disk's
 // content loses and is kept aside for that reason.
-func (l *Loop) follow(w *work, a Ancestor, d manifest.Entry, c manifest.Node, why string) {
+func (l *Loop) follow(w *work, s sides, why string) {
 	l.unqueue(w)
-	if err := c.Entry.ValidateAt(w.path); err != nil && !c.Entry.Absent() {
+	if err := s.committed.Entry.ValidateAt(w.path); err != nil && !s.committed.Entry.Absent() {
 		// The machine refuses such entries. If one was committed anyway, it is not
 		// written to a disk, and other paths do not wait for it.
 		l.note(w.path, Note{Guard: GuardUnfit, Why: "what is committed there is no entry for a tree: " + err.Error()})
@@ -16,29 +16,29 @@ func (l *Loop) follow(w *work, a Ancestor, d manifest.Entry, c manifest.Node, wh
 		return
 	}
 	switch {
-	case c.Entry.Absent() && d.IsDir() && w.dirToPropose && !l.replacedAbove(w.path):
+	case s.committed.Entry.Absent() && s.disk.IsDir() && w.dirToPropose && !l.replacedAbove(w.path):
 		// Another node deleted the directory, and this node has a new file in it.
-		l.enqueue(w, d, c)
+		l.enqueue(w, s)
 		return
-	case c.Entry.Absent() && d.Absent():
+	case s.committed.Entry.Absent() && s.disk.Absent():
 		l.agree(w, Ancestor{}, false)
 		l.finish(w)
 		return
-	case c.Entry.Absent() && d.IsDir() && l.notes.hasHeldBelow(w.path) && !l.replacedAbove(w.path):
+	case s.committed.Entry.Absent() && s.disk.IsDir() && l.notes.hasHeldBelow(w.path) && !l.replacedAbove(w.path):
 		// Another node deleted the directory, and a file in it is held here.
 		l.agree(w, Ancestor{}, false)
-		if n := l.notes.at(w.path); n.Guard == GuardCheck && n.Entry.Same(d) {
+		if n := l.notes.at(w.path); n.Guard == GuardCheck && n.Entry.Same(s.disk) {
 			l.finish(w) // the refused files in it can be checked again only together with it
 			return
 		}
-		l.holdBack(w, GuardLeft, "what is held back stands in it", d)
+		l.holdBack(w, GuardLeft, "what is held back stands in it", s.disk)
 		return
-	case d.IsDir() && !c.Entry.IsDir() && (l.location.steward() || l.rulings[w.path] == Restore):
-		w.step = l.plan(l.step(w, a, d, c, ""))
+	case s.disk.IsDir() && !s.committed.Entry.IsDir() && (l.location.steward() || l.rulings[w.path] == Restore):
+		w.step = l.plan(l.step(w, s, ""))
 		l.wait(w)
 		l.steps.leaving.add(w.path)
 		l.wakeReplaced(w.path)
-		if !c.Entry.Absent() {
+		if !s.committed.Entry.Absent() {
 			l.wakeHeld(w.path)
 		}
 		return
@@ -47,14 +47,14 @@ func (l *Loop) follow(w *work, a Ancestor, d manifest.Entry, c manifest.Node, wh
 		l.lookForCommitted(w) // the steward writes it
 		return
 	}
-	if parent := w.path.Dir(); parent != "" && !c.Entry.Absent() && !l.dirComes(parent) {
+	if parent := w.path.Dir(); parent != "" && !s.committed.Entry.Absent() && !l.dirComes(parent) {
 		l.needDir(parent)
 		l.wait(w)
 		return
 	}
-	w.step = l.plan(l.step(w, a, d, c, why))
+	w.step = l.plan(l.step(w, s, why))
 	if w.step.Op == PutFile {
-		l.fetch(w, c.Entry.Blob())
+		l.fetch(w, s.committed.Entry.Blob())
 		return
 	}
 	l.stage(w)
@@ -132,21 +132,21 @@ func (l *Loop) wakeHeld(dir manifest.Path) {
 	}
 }
 
-// step returns the step that changes the disk from d to c.
-func (l *Loop) step(w *work, a Ancestor, d manifest.Entry, c manifest.Node, why string) Step {
-	s := Step{Path: w.path, New: c, Ordered: l.rulings[w.path] == Restore, Repair: w.repair, Volume: l.volumeAbove(w.path)}
+// step returns the step that changes the disk's entry into the committed one.
+func (l *Loop) step(w *work, s sides, why string) Step {
+	step := Step{Path: w.path, New: s.committed, Ordered: l.rulings[w.path] == Restore, Repair: w.repair, Volume: l.volumeAbove(w.path)}
 	if w.assumed() {
-		s.Expect = a
-	} else if !d.Absent() {
-		s.Expect = Ancestor{Entry: d, Stamp: w.obs.Stamp}
+		step.Expect = s.ancestor
+	} else if !s.disk.Absent() {
+		step.Expect = Ancestor{Entry: s.disk, Stamp: w.obs.Stamp}
 	}
-	if s.Op = OpFor(d, c.Entry); s.Op == Remove {
-		s.New.Revision = l.view.Revision
+	if step.Op = OpFor(s.disk, s.committed.Entry); step.Op == Remove {
+		step.New.Revision = l.view.Revision
 	}
-	if why != "" && d.IsLeaf() {
-		s.Aside = &Aside{Lost: d, Winner: c.Revision, Why: why}
+	if why != "" && s.disk.IsLeaf() {
+		step.Aside = &Aside{Lost: s.disk, Winner: s.committed.Revision, Why: why}
 	}
-	return s
+	return step
 }
 
 // OpFor returns the operation that changes one entry into another.
@@ -162,4 +162,16 @@ func OpFor(from, to manifest.Entry) Op {
 		return SetMode
 	}
 	return PutFile
+}
+
+// conflictReason returns why the disk's content is saved as a conflict. It returns "" if the gateway wrote
+// that content after it rejected a version, because the history has the version that it comes from.
+func (l *Loop) conflictReason(w *work, d manifest.Entry, why string) string {
+	if n := l.notes.at(w.path); n.Guard == GuardRejected && n.Entry.SameContent(d) {
+		return ""
+	}
+	if l.root.rejoining() {
+		return "it stood here before this node rejoined, and the cluster does not hold it"
+	}
+	return why
 }

@@ -1,164 +1,225 @@
 package loop
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"fmt"
 
-// isHeldBack reports whether a guard holds the disk's edit: an earlier note about the
-// same state, or the rule for joiners.
-func (l *Loop) isHeldBack(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	n, noted := l.notes.get(w.path)
-	if noted {
-		switch n.Guard {
-		case GuardUnread, GuardUnreadLost: // about files below it
-		case GuardJoiner, GuardRecords:
-			if !d.Absent() {
-				l.note(w.path, Note{Guard: n.Guard, Why: n.Why, Entry: d, Base: c.Revision})
-				return true
-			}
-		case GuardWrite, GuardRewritten:
-			if n.Guard == GuardWrite && l.cfg.Edits == manifest.EditsRepaired {
-				break
-			}
-			l.note(w.path, Note{Guard: n.Guard, Why: n.Why, Entry: d, Base: c.Revision})
-			return true
-		case GuardUnfit:
-			if d.Absent() && c.Entry.IsLeaf() && l.cfg.Edits != manifest.EditsRepaired {
-				// Whoever removes a link or a FIFO does not mean the file that was there before.
-				l.note(w.path, Note{Guard: GuardHidden, Why: "something that cannot be replicated stood in its place, and was removed", Base: c.Revision})
-				return true
-			}
-		case GuardMassDelete, GuardHidden, GuardRefused, GuardCheck, GuardLeft:
-			if n.Guard != GuardLeft && l.cfg.Edits == manifest.EditsRepaired {
-				break
-			}
-			if c.Entry.IsDir() && n.Guard == GuardMassDelete && !l.notes.hasHeldDeletion(w.path, l.view.Manifest) {
-				break // it was held only because of its content
-			}
-			if (n.Guard == GuardLeft || n.Guard == GuardCheck) && w.dirToPropose {
-				break // a file in it is to be proposed
-			}
-			if n.Entry.Same(d) && n.Base == c.Revision {
-				return true
-			}
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// A guard keeps a difference between disk and log from being replicated or overwritten. It is a
+// predicate over the facts of one path, and returns the note that the held path gets. Guards change
+// nothing. Two guards judge many paths at once and are elsewhere: deletions.go and check.go.
+type guard struct {
+	stage guardStage
+	holds func(pathFacts) bool
+	note  func(pathFacts) Note
+}
+
+// guardStage is the point in the decision of a path at which a guard is asked.
+type guardStage uint8
+
+const (
+	beforeComparison guardStage = iota // the disk may not show the real content of the path
+	onConflict                         // disk and log have both changed
+	onHeldEdit                         // only the disk has changed; an earlier note still counts
+	onNewEdit                          // only the disk has changed; an earlier note was dropped
+)
+
+// firstHold returns the note of the first guard of a stage that holds the path.
+func firstHold(stage guardStage, f pathFacts) (Note, bool) {
+	guards := [...]guard{
+		{beforeComparison, isUnfit, unfitNote},
+		{beforeComparison, isCovered, coveredNote},
+		{beforeComparison, isOtherVolume, volumeNote},
+		{beforeComparison, isOtherMountedFile, mountedFileNote},
+
+		{onConflict, lacksRecords, recordsNote},
+
+		{onHeldEdit, isRejectedByGateway, rejectedNote},
+		{onHeldEdit, awaitsOperator, renewedNote},
+		{onHeldEdit, wasReplacedByUnfit, replacedNote},
+		{onHeldEdit, isUnchangedSinceHeld, sameNote},
+
+		{onNewEdit, lacksRecords, recordsNote},
+		{onNewEdit, predatesJoin, joinerNote},
+		{onNewEdit, mayBeEmptied, emptiedNote},
+		{onNewEdit, isReadOnlyEdit, readOnlyNote},
+		{onNewEdit, isRewrittenAfterRepair, rewrittenNote},
+	}
+	for _, g := range guards {
+		if g.stage == stage && g.holds(f) {
+			return g.note(f), true
 		}
-		l.forget(w.path)
 	}
-	if l.undecided(w, a, d, c) {
+	return Note{}, false
+}
+
+// isUnfit reports whether the disk has something that cannot be replicated. An operator can approve
+// that the committed entry in its place is deleted.
+func isUnfit(f pathFacts) bool {
+	return f.look.Result == Unfit && (f.ruling != Approve || f.committed.Entry.Absent())
+}
+
+func unfitNote(f pathFacts) Note {
+	return Note{Guard: GuardUnfit, Why: f.look.Why, Entry: f.look.Entry}
+}
+
+// isCovered reports whether the path is below a cover (cover.go), and no operator's decision applies.
+// A restore applies only if the cover is moved out of the way, too.
+func isCovered(f pathFacts) bool {
+	return f.cover.path != "" && f.ruling != Approve && (f.ruling != Restore || !f.cover.ruled)
+}
+
+func coveredNote(f pathFacts) Note {
+	return f.hold(GuardHidden, fmt.Sprintf("%q above it is held: %s", f.cover.path, f.cover.why))
+}
+
+// isOtherVolume reports whether a directory has another file system than its ancestor. The directory
+// may be gone together with its volume, as in a container that was created again without it.
+func isOtherVolume(f pathFacts) bool {
+	dir := f.disk.IsDir() || f.disk.Absent() && f.committed.Entry.IsDir()
+	return dir && f.seen() && f.ancestor.Entry.IsDir() && !f.stamp.SameVolume(f.ancestor.Stamp) && f.ruling == 0 && !f.takenOver
+}
+
+func volumeNote(f pathFacts) Note {
+	why := "another file system is mounted here than before"
+	switch {
+	case f.stamp.Volume == 0:
+		why = "the file system that was mounted here is not mounted"
+	case f.ancestor.Stamp.Volume == 0:
+		why = "a file system was mounted over this directory"
+	}
+	return Note{Guard: GuardVolume, Why: why}
+}
+
+// isOtherMountedFile reports whether a file differs because a single file was mounted over it, or is not
+// mounted any more. If another file is mounted than before, that is an edit, because editors and container
+// platforms replace the file that they mount.
+func isOtherMountedFile(f pathFacts) bool {
+	if !f.seen() || f.ancestor.Entry.Kind != manifest.File || f.disk.IsDir() || !f.committed.Entry.IsLeaf() {
+		return false
+	}
+	if f.disk.Same(f.ancestor.Entry) || f.disk.Same(f.committed.Entry) || f.ruling != 0 || f.takenOver || f.repairsEdits() {
+		return false
+	}
+	if f.ancestor.Stamp.Volume != 0 {
+		return f.stamp.Volume == 0
+	}
+	return f.stamp.Volume != 0 && f.mountsKnown && f.ancestor.Stamp.CTime != 0 // a stamp without CTime is not from a look
+}
+
+func mountedFileNote(f pathFacts) Note {
+	if f.stamp.Volume == 0 {
+		return f.hold(GuardHidden, "the file that was mounted here is not mounted")
+	}
+	return f.hold(GuardHidden, "a file was mounted over this one")
+}
+
+// lacksRecords reports whether the records are lost that said whether the disk or the log is newer.
+func lacksRecords(f pathFacts) bool {
+	lost := f.ancestor.Entry.Absent() && (f.recordsLost || f.unreadAbove == GuardUnreadLost)
+	return f.ruling == 0 && (lost || f.note.Guard == GuardRecords)
+}
+
+func recordsNote(f pathFacts) Note {
+	return f.hold(GuardRecords, "it is not what is committed, and this node's records of the tree were damaged")
+}
+
+// isRejectedByGateway reports whether the local gateway made the edit because it refused the committed
+// version. Such a gateway renames the file, and writes back the version that it still runs.
+func isRejectedByGateway(f pathFacts) bool {
+	n := f.note
+	if n.Guard == GuardRejected && n.Base == f.committed.Revision && n.Entry.SameContent(f.disk) && n.Entry.Absent() == f.disk.Absent() {
 		return true
 	}
-	unknown := l.root.joiner() && (!l.cfg.Adopt || l.readOnly.closed()) || l.notes.unreadAbove(w.path) != ""
-	if unknown && a.Entry.Absent() && !d.Absent() {
-		l.note(w.path, Note{
-			Guard: GuardJoiner, Why: "stood here before this directory became part of the cluster", Entry: d, Base: c.Revision,
-		})
-		return true
+	if f.look.Refusal == SetBack {
+		return !f.ownAncestor // the author of a version may have reverted it
 	}
-	if l.mayBeEmptied(d) {
-		why := "is empty after a restart of the machine, so a power cut may have damaged it"
-		l.note(w.path, Note{Guard: GuardJoiner, Why: why, Entry: d, Base: c.Revision})
-		return true
+	return f.look.Refusal == BackedUp || f.look.Refusal == Reprinted
+}
+
+func rejectedNote(f pathFacts) Note {
+	did := "runs an earlier one, which it has written back"
+	if f.disk.Absent() {
+		did = "has renamed it to .back"
+	}
+	return f.hold(GuardRejected, fmt.Sprintf("the gateway here refused revision %d and %s", f.committed.Revision, did))
+}
+
+// awaitsOperator reports whether an earlier hold lasts until an operator decides, even if the file has changed.
+func awaitsOperator(f pathFacts) bool {
+	switch f.note.Guard {
+	case GuardJoiner, GuardRecords:
+		return !f.disk.Absent()
+	case GuardWrite:
+		return !f.repairsEdits()
+	}
+	return f.note.Guard == GuardRewritten
+}
+
+func renewedNote(f pathFacts) Note { return f.hold(f.note.Guard, f.note.Why) }
+
+// wasReplacedByUnfit reports whether a committed file is missing because a link or a FIFO took its place
+// and was removed. Removing that does not mean deleting the file.
+func wasReplacedByUnfit(f pathFacts) bool {
+	return f.note.Guard == GuardUnfit && f.disk.Absent() && f.committed.Entry.IsLeaf() && !f.repairsEdits()
+}
+
+func replacedNote(f pathFacts) Note {
+	return f.hold(GuardHidden, "something that cannot be replicated stood in its place, and was removed")
+}
+
+// isUnchangedSinceHeld reports whether disk and log are as they were when the path was held, and the reason remains.
+func isUnchangedSinceHeld(f pathFacts) bool {
+	if !f.note.Entry.Same(f.disk) || f.note.Base != f.committed.Revision {
+		return false
+	}
+	switch f.note.Guard {
+	case GuardLeft:
+		return !f.dirToPropose
+	case GuardCheck:
+		return !f.dirToPropose && !f.repairsEdits()
+	case GuardMassDelete: // a directory is held only because of its content
+		return (!f.committed.Entry.IsDir() || f.heldDeletionBelow) && !f.repairsEdits()
+	case GuardHidden, GuardRefused:
+		return !f.repairsEdits()
 	}
 	return false
 }
 
-// mayBeEmptied reports whether d is an empty file that no record can tell from the damage of a power
-// cut. That is so in an approved root. After a restart such a root has ancestors and no followed revision.
-func (l *Loop) mayBeEmptied(d manifest.Entry) bool {
-	approved := l.root.takenOver || l.progress.followed == 0 && l.progress.floor > 0
-	return approved && !l.progress.sameBoot && d.Kind == manifest.File && d.Size == 0
+func sameNote(f pathFacts) Note { return f.note }
+
+// predatesJoin reports whether a file was there before the directory became part of the cluster.
+func predatesJoin(f pathFacts) bool {
+	return (f.holdsUnknown || f.unreadAbove != "") && f.ancestor.Entry.Absent() && !f.disk.Absent()
 }
 
-// holdUnseen applies the joiner's rule to a path that cannot be looked at now because
-// a program keeps it busy.
-func (l *Loop) holdUnseen(w *work) {
-	if _, had := l.anc.Get(w.path); had {
-		return
-	}
-	if l.root.refilling() {
-		l.rulings[w.path] = Restore
-		return
-	}
-	c, _ := l.view.Manifest.Get(w.path)
-	above := l.notes.unreadAbove(w.path)
-	if l.cfg.Adopt && !l.readOnly.closed() && !l.root.recovering() && above == "" {
-		return
-	}
-	if l.root.recovering() || above == GuardUnreadLost {
-		l.note(w.path, Note{Guard: GuardRecords, Why: "it could not be looked at, and this node's records of the tree were damaged", Base: c.Revision})
-		return
-	}
-	l.note(w.path, Note{Guard: GuardJoiner, Why: "stood here before this directory became part of the cluster", Base: c.Revision})
+const whyJoiner = "stood here before this directory became part of the cluster"
+
+func joinerNote(f pathFacts) Note { return f.hold(GuardJoiner, whyJoiner) }
+
+// mayBeEmptied reports whether a file is empty, and no record can tell that from the damage of a power cut.
+func mayBeEmptied(f pathFacts) bool {
+	return f.approvedAfterPowerLoss && f.disk.Kind == manifest.File && f.disk.Size == 0
 }
 
-// holdBack records why a guard holds a path, and ends the work on it.
-func (l *Loop) holdBack(w *work, g Guard, why string, d manifest.Entry) {
-	c, _ := l.view.Manifest.Get(w.path)
-	l.note(w.path, Note{Guard: g, Why: why, Entry: d, Base: c.Revision})
-	l.unqueue(w)
-	w.news.pending = 0
-	l.finish(w)
+func emptiedNote(f pathFacts) Note {
+	return f.hold(GuardJoiner, "is empty after a restart of the machine, so a power cut may have damaged it")
 }
 
-func (l *Loop) note(p manifest.Path, n Note) {
-	n.Time = l.now.UnixNano()
-	if old, ok := l.notes.get(p); ok {
-		n.Time = old.Time
-		if old == n {
-			return
-		}
+// isReadOnlyEdit reports whether the edit was made while the tree took none, and is only reported.
+func isReadOnlyEdit(f pathFacts) bool { return f.pathEdits.Of(manifest.Offer) == manifest.Stand }
+
+func readOnlyNote(f pathFacts) Note {
+	if f.treeEdits == manifest.EditsOffered {
+		return f.hold(GuardWrite, "edited here while this node's tree took no edits (write: never)")
 	}
-	l.notes.set(p, n)
-	l.refusals.noted(p, n)
-	if n.Guard.covers() {
-		l.addCover(p)
-	} else {
-		l.dropCover(p)
-	}
-	l.emit(Remember{Path: p, Note: &n})
+	return f.hold(GuardWrite, "edited here, and this node's tree takes no edits (write: never)")
 }
 
-func (l *Loop) forget(p manifest.Path) {
-	n, ok := l.notes.get(p)
-	if !ok || l.notes.unreadDirs.has(p) {
-		return
-	}
-	l.notes.drop(p)
-	l.refusals.noted(p, Note{})
-	l.emit(Remember{Path: p})
-	l.dropCover(p)
-	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
-		switch l.notes.at(dir).Guard { // the directory may have been held or left behind only because of p
-		case GuardMassDelete:
-			if n.Guard.mayHoldDeletion() {
-				l.hint(dir)
-			}
-		case GuardLeft:
-			l.rulings[dir] = Restore
-			l.hint(dir)
-		}
-	}
-}
+// isRewrittenAfterRepair reports whether the edit should be undone, but has come back after each repair.
+func isRewrittenAfterRepair(f pathFacts) bool { return f.needsRepair() && f.repairFutile }
 
-// forgetUnless drops the note of a path that agrees again. It keeps the note of
-// something that was left behind and still exists.
-func (l *Loop) forgetUnless(p manifest.Path, d manifest.Entry) {
-	if n, ok := l.notes.get(p); ok && n.Guard == GuardLeft && n.Entry.Same(d) && !d.Absent() {
-		return
-	}
-	l.forget(p)
-}
-
-// undecided reports whether a path is held because the records are lost that knew
-// whether the disk or the log is newer.
-func (l *Loop) undecided(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	n, noted := l.notes.get(w.path)
-	noted = noted && n.Guard == GuardRecords
-	lost := l.root.recovering() && a.Entry.Absent() && !l.root.refilling()
-	lost = lost || a.Entry.Absent() && l.notes.unreadAbove(w.path) == GuardUnreadLost
-	if !noted && !lost || l.rulings[w.path] != 0 {
-		return false
-	}
-	l.note(w.path, Note{
-		Guard: GuardRecords, Why: "it is not what is committed, and this node's records of the tree were damaged", Entry: d, Base: c.Revision,
-	})
-	return true
+func rewrittenNote(f pathFacts) Note {
+	return f.hold(GuardRewritten, "edited here again each time it was put back, and this node's tree takes no edits (write: never)")
 }

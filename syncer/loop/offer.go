@@ -7,6 +7,113 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
+// offer prepares the disk's entry for a proposal, unless a guard holds it.
+func (l *Loop) offer(w *work, f *pathFacts) {
+	if w.seen() && w.obs.Ignored {
+		l.finish(w)
+		return
+	}
+	if l.root.refilling() && l.root.joiner() && f.ancestor.Entry.Absent() {
+		l.rulings[w.path] = Restore // kept until it succeeds, for this path alone
+	}
+	if l.rulings[w.path] == Restore {
+		l.follow(w, f.sides, l.conflictReason(w, f.disk, "restored to what is committed"))
+		return
+	}
+	if l.replacedAbove(w.path) {
+		l.follow(w, f.sides, "its directory was replaced by another node")
+		return
+	}
+	if w.dirToMake && !f.disk.IsDir() {
+		// The log has something below it, so the directory comes back.
+		l.follow(w, f.sides, "another node's change was committed below it")
+		return
+	}
+	if f.ruling != Approve && l.holdOrRepairEdit(w, f) {
+		return
+	}
+	if f.disk.Absent() {
+		switch {
+		case l.proposals.removals.has(w.path): // already judged
+		case l.rulings[w.path] == Approve:
+			l.proposals.removals.add(w.path)
+		default:
+			l.deletions.add(w.path, l.now)
+		}
+		return
+	}
+	l.unqueue(w)
+	if l.enqueue(w, f.sides) && (f.ancestor.Entry.Absent() || f.ancestor.Entry.IsDir()) {
+		l.deletions.arrived(w.path, f.disk, l.now)
+	}
+}
+
+// holdOrRepairEdit asks the guards about a local edit, and undoes the edit if the tree repairs edits.
+// It reports false if the edit may be proposed.
+func (l *Loop) holdOrRepairEdit(w *work, f *pathFacts) bool {
+	if l.applyGuards(onHeldEdit, w, f) {
+		return true
+	}
+	l.forget(w.path)
+	f.note = l.notes.at(w.path)
+	if l.applyGuards(onNewEdit, w, f) {
+		return true
+	}
+	if w.repair = f.needsRepair(); w.repair {
+		l.follow(w, f.sides, "edited on a node whose tree takes no edits (write: never)")
+	}
+	return w.repair
+}
+
+// enqueue adds the disk's entry to the next batch, after the directories that it needs. It reports
+// false if the entry must wait for one of them or is held with it.
+func (l *Loop) enqueue(w *work, s sides) bool {
+	if parent := w.path.Dir(); parent != "" && !l.view.Manifest.Entry(parent).IsDir() {
+		if !l.wantDir(parent) {
+			l.note(w.path, Note{Guard: l.notes.at(parent).Guard, Why: "its directory is held", Entry: s.disk, Base: s.committed.Revision})
+			l.finish(w)
+			return false
+		}
+		if !l.proposals.small.has(parent) {
+			l.wait(w)
+			return false
+		}
+	}
+	if s.disk.IsDir() && s.committed.Entry.Absent() {
+		l.together.foundDir(w.path, l.now)
+		l.wakeBelow(w) // they go in the same batch
+	}
+	switch {
+	case s.disk.Kind == manifest.Symlink:
+		l.proposals.links.add(w.path)
+	case w.obs.Entry.Kind == manifest.File && w.obs.Entry.Size >= l.cfg.BigFile:
+		l.proposals.big.add(w.path)
+	default:
+		l.proposals.small.add(w.path)
+	}
+	return true
+}
+
+// wantDir asks for a directory to be proposed, because a path below it is to be. It
+// reports false if the directory is held.
+func (l *Loop) wantDir(dir manifest.Path) bool {
+	if n, held := l.notes.get(dir); held && n.Guard.asks() && l.rulings[dir] != Approve {
+		return false
+	}
+	w := l.works.get(dir)
+	if w == nil {
+		w = l.works.ensure(dir)
+		w.dirToPropose = true
+		l.lookNow(w)
+		return true
+	}
+	if !w.dirToPropose {
+		w.dirToPropose = true
+		l.ready.add(dir)
+	}
+	return true
+}
+
 // offerBatches proposes what is queued. Small changes share a batch, and only one such
 // batch is proposed at a time. A big file has a batch of its own. The old name of a file
 // goes in the batch that has the new one.

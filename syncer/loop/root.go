@@ -72,7 +72,7 @@ func (l *Loop) takeOver() {
 	l.changedDirs.all()
 	l.notes.sum = nil
 	l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
-		a := Ancestor{Entry: n.Entry, Revision: n.Revision, Author: n.Author, Stamp: Stamp{Racy: true}}
+		a := ancestorOf(n, Stamp{Racy: true})
 		l.anc.set(p, a, l.view.Manifest.Node(p))
 		updates = append(updates, Update{Path: p, Ancestor: &a})
 		return true

@@ -102,8 +102,8 @@ func (l *Loop) knownMount() {
 
 // believe decides about a difference on a shared disk. It reports whether nothing more
 // is to be done about the verdict.
-func (l *Loop) believe(w *work, v manifest.Verdict, a Ancestor, d manifest.Entry, c manifest.Node) bool {
-	l.keepBeaten(w, d, c)
+func (l *Loop) believe(w *work, v manifest.Verdict, s sides) bool {
+	l.keepBeaten(w, s)
 	if v == manifest.Nothing || v == manifest.Agree {
 		w.noDoubt()
 		return false
@@ -112,16 +112,16 @@ func (l *Loop) believe(w *work, v manifest.Verdict, a Ancestor, d manifest.Entry
 		return false // an operator has decided
 	}
 	if v == manifest.Offer {
-		return l.believeEdit(w, a, d, c)
+		return l.believeEdit(w, s)
 	}
 	if w.assumed() {
 		l.lookNow(w)
 		return true
 	}
 	if w.witness.here && v == manifest.Collide {
-		l.keep(w, d, c.Revision, l.beatenBy(a))
+		l.keep(w, s.disk, s.committed.Revision, l.beatenBy(s.ancestor))
 	}
-	if w.ownOnMount(c) && l.doubt(w, repairAfter) {
+	if w.ownOnMount(s.committed) && l.doubt(w, repairAfter) {
 		return true
 	}
 	if !l.location.steward() {
@@ -134,22 +134,22 @@ func (l *Loop) believe(w *work, v manifest.Verdict, a Ancestor, d manifest.Entry
 // that saw the write proposes it. If there is none, the steward does, or a node that
 // missed the event while its root was lost. Earlier content of the path may come
 // from a cache, or be late work of an earlier steward.
-func (l *Loop) believeEdit(w *work, a Ancestor, d manifest.Entry, c manifest.Node) bool {
+func (l *Loop) believeEdit(w *work, s sides) bool {
 	_, noted := l.notes.get(w.path)
 	switch {
 	case w.witness.here, w.dirToPropose, w.dirToMake, noted, l.root.joiner():
 		return false
 	case !l.location.steward() && !w.witness.missed:
-		l.leave(w, c)
+		l.leave(w, s.committed)
 		return true
-	case d.SameContent(c.Entry) || !l.former(w, d):
+	case s.disk.SameContent(s.committed.Entry) || !l.former(w, s.disk):
 		return false
 	case l.location.Epoch <= 1:
 		return l.doubt(w, l.cfg.Settle)
 	case !l.location.steward():
-		l.leave(w, c)
+		l.leave(w, s.committed)
 	case !l.doubt(w, repairAfter):
-		l.follow(w, a, d, c, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
+		l.follow(w, s, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
 	}
 	return true
 }
@@ -170,7 +170,7 @@ func (l *Loop) doubt(w *work, span time.Duration) bool {
 // revision is recorded as agreed, because this disk has had it.
 func (l *Loop) leave(w *work, c manifest.Node) {
 	if len(w.news.chain) > 0 {
-		at := Ancestor{Entry: c.Entry, Revision: c.Revision, Author: c.Author, Stamp: Stamp{Racy: true}}
+		at := ancestorOf(c, Stamp{Racy: true})
 		l.agree(w, at, false)
 	}
 	w.news.pending = 0
@@ -195,14 +195,14 @@ func (l *Loop) lookForCommitted(w *work) {
 
 // keepBeaten keeps content aside that this node proposed and another node of the mount
 // replaced before it was committed. No other node may have it.
-func (l *Loop) keepBeaten(w *work, d manifest.Entry, c manifest.Node) {
+func (l *Loop) keepBeaten(w *work, s sides) {
 	if w.shared == nil || !w.shared.beaten.HasContent() || !w.seen() {
 		return
 	}
 	lost := w.shared.beaten
 	w.shared.beaten = manifest.Entry{}
-	if !lost.SameContent(d) && !lost.SameContent(c.Entry) {
-		l.keep(w, lost, c.Revision, "another gateway wrote the same file on the mount at the same time")
+	if !lost.SameContent(s.disk) && !lost.SameContent(s.committed.Entry) {
+		l.keep(w, lost, s.committed.Revision, "another gateway wrote the same file on the mount at the same time")
 	}
 }
 

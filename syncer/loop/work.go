@@ -105,6 +105,23 @@ type link struct {
 	back     manifest.Revision // the first revision that a rollout took back with it; 0: none
 }
 
+// reconcile compares the three sides of the path.
+func (w *work) reconcile(s sides) manifest.Verdict {
+	return manifest.Reconcile(manifest.Views{
+		Ancestor: s.ancestor.Node(), Disk: s.disk, Committed: s.committed,
+		Since: w.since(), Own: w.own(s.ancestor, s.committed) || w.ownOnMount(s.committed), Undone: w.undone(s.ancestor),
+	})
+}
+
+// treatUnfitLinkAsSeen lets a restore replace a link that cannot be replicated. Other such files stay,
+// because only a link can be saved as a conflict.
+func (w *work) treatUnfitLinkAsSeen() {
+	if w.obs.Result == Unfit && w.obs.Entry.Kind == manifest.Symlink {
+		obs := *w.obs
+		obs.Result, w.obs = Seen, &obs
+	}
+}
+
 // since lists the entries that the path had in the log since its ancestor. It includes
 // the entry that the first of them replaced, because a disk that died before it
 // recorded that entry is late, not edited.

@@ -1,0 +1,107 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// committed takes new revisions and finds the paths that they changed.
+func (l *Loop) committed(ev Committed) {
+	if ev.View.Revision < max(l.view.Revision, l.progress.floor, l.progress.followed) {
+		return // old, or from a log that has not reached what this disk agreed on
+	}
+	was, first := l.view, l.view.Tree == ""
+	live := !ev.Jump && !first
+	l.view = ev.View
+	if ev.Jump || len(ev.Commits) > 0 {
+		l.refusals.changed()
+	}
+	if first && l.root.takeoverDue() {
+		l.takeOver()
+	}
+	if !live {
+		l.compareViews(was, ev.Jump)
+	}
+	if first {
+		l.countCommits(ev.Lately)
+	} else {
+		l.countCommits(ev.Commits)
+	}
+	othersDeleted := ev.Jump // another node has deleted something, or may have
+	for _, c := range ev.Commits {
+		fromHere := l.location.ours(c) && c.ID.Node == l.cfg.Self
+		for _, ch := range c.Changes {
+			othersDeleted = othersDeleted || live && ch.Old.Entry.IsLeaf() && !ch.New.IsLeaf() && !fromHere
+			l.takeChange(c, ch, live)
+		}
+	}
+	if othersDeleted {
+		l.judgeAgain() // the waiting deletions may now be all that is left
+	}
+	l.proposals.releaseAnswered(l.works, l.view.Revision, l.ready)
+	if first {
+		l.readyAll()
+	}
+}
+
+// compareViews marks the paths that differ from the view before. It compares the first view with the ancestors.
+func (l *Loop) compareViews(was manifest.View, jump bool) {
+	changed := func(p manifest.Path, is manifest.Node) {
+		rev := is.Revision
+		if is.Entry.Absent() {
+			rev = l.view.Revision
+		}
+		if jump || l.root.joiner() { // no commits say which earlier revisions changed p, too
+			rev = min(rev, max(was.Revision, l.progress.followed)+1)
+		}
+		l.concern(p, rev)
+	}
+	if was.Tree == "" {
+		l.anc = l.anc.meet(l.view.Manifest, changed)
+	} else {
+		manifest.Diff(was.Manifest, l.view.Manifest, func(p manifest.Path, _, is manifest.Node) { changed(p, is) })
+	}
+	l.notes.sum = nil
+}
+
+// takeChange adds one change of a commit to the work on its path. live is true if this run followed the log at that time.
+func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
+	l.notes.touch(ch.Path)
+	a, agreed := l.anc.Get(ch.Path)
+	if agreed && c.Revision <= a.Revision {
+		return // the disk is past it, which was recorded after the last Follow
+	}
+	if !live && l.works.get(ch.Path) == nil {
+		if _, committed := l.view.Manifest.Get(ch.Path); agreed || committed || c.Revision <= l.progress.followed {
+			return // the comparison has found that it agrees
+		}
+		// The path was created and deleted while this node did not look. An old file there must not bring it back.
+		l.lookNow(l.works.ensure(ch.Path))
+	}
+	w := l.works.ensure(ch.Path)
+	w.liveNews = w.liveNews || live
+	rev := link{
+		entry: ch.New, revision: c.Revision, old: ch.Old.Revision,
+		live: live, from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack,
+	}
+	if old := ch.Old.Entry; !old.Absent() {
+		rev.was = &old
+	}
+	if l.location.ours(c) {
+		rev.mount = c.Origin.Kind == manifest.FromMount && l.location.shared()
+		// After a loss of power only later proposals count as this disk's.
+		rev.own = rev.mount || !l.progress.afterPowerLoss || w.proposal.entry != nil && w.proposal.entry.Same(ch.New)
+	}
+	w.news.chain = append(w.news.chain, rev)
+	l.concern(ch.Path, c.Revision)
+}
+
+// concern marks a path that the log has changed.
+func (l *Loop) concern(p manifest.Path, rev manifest.Revision) {
+	w := l.works.ensure(p)
+	if w.news.pending == 0 || rev < w.news.pending {
+		w.news.pending = rev
+	}
+	if w.state == lookDue && w.doubtful() {
+		w.shared.doubts = 0
+		l.lookNow(w)
+	}
+	l.ready.add(p)
+}

@@ -1,0 +1,98 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// applyGuards asks the guards of a stage. If one holds the path, it notes why, ends the work and reports true.
+func (l *Loop) applyGuards(stage guardStage, w *work, f *pathFacts) bool {
+	n, held := firstHold(stage, *f)
+	if !held {
+		return false
+	}
+	newVolume := n.Guard == GuardVolume && !l.notes.covers.has(w.path)
+	l.note(w.path, n)
+	if newVolume {
+		l.hintBelow(w)
+	}
+	l.finish(w)
+	return true
+}
+
+// holdUnseen applies the joiner's rule to a path that cannot be looked at now because
+// a program keeps it busy.
+func (l *Loop) holdUnseen(w *work) {
+	if _, had := l.anc.Get(w.path); had {
+		return
+	}
+	if l.root.refilling() {
+		l.rulings[w.path] = Restore
+		return
+	}
+	c, _ := l.view.Manifest.Get(w.path)
+	above := l.notes.unreadAbove(w.path)
+	if l.cfg.Adopt && !l.readOnly.closed() && !l.root.recovering() && above == "" {
+		return
+	}
+	if l.root.recovering() || above == GuardUnreadLost {
+		l.note(w.path, Note{Guard: GuardRecords, Why: "it could not be looked at, and this node's records of the tree were damaged", Base: c.Revision})
+		return
+	}
+	l.note(w.path, Note{Guard: GuardJoiner, Why: whyJoiner, Base: c.Revision})
+}
+
+// holdBack records why a guard holds a path, and ends the work on it.
+func (l *Loop) holdBack(w *work, g Guard, why string, d manifest.Entry) {
+	c, _ := l.view.Manifest.Get(w.path)
+	l.note(w.path, Note{Guard: g, Why: why, Entry: d, Base: c.Revision})
+	l.unqueue(w)
+	w.news.pending = 0
+	l.finish(w)
+}
+
+func (l *Loop) note(p manifest.Path, n Note) {
+	n.Time = l.now.UnixNano()
+	if old, ok := l.notes.get(p); ok {
+		n.Time = old.Time
+		if old == n {
+			return
+		}
+	}
+	l.notes.set(p, n)
+	l.refusals.noted(p, n)
+	if n.Guard.covers() {
+		l.addCover(p)
+	} else {
+		l.dropCover(p)
+	}
+	l.emit(Remember{Path: p, Note: &n})
+}
+
+func (l *Loop) forget(p manifest.Path) {
+	n, ok := l.notes.get(p)
+	if !ok || l.notes.unreadDirs.has(p) {
+		return
+	}
+	l.notes.drop(p)
+	l.refusals.noted(p, Note{})
+	l.emit(Remember{Path: p})
+	l.dropCover(p)
+	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
+		switch l.notes.at(dir).Guard { // the directory may have been held or left behind only because of p
+		case GuardMassDelete:
+			if n.Guard.mayHoldDeletion() {
+				l.hint(dir)
+			}
+		case GuardLeft:
+			l.rulings[dir] = Restore
+			l.hint(dir)
+		}
+	}
+}
+
+// forgetUnless drops the note of a path that agrees again. It keeps the note of
+// something that was left behind and still exists.
+func (l *Loop) forgetUnless(p manifest.Path, d manifest.Entry) {
+	if n, ok := l.notes.get(p); ok && n.Guard == GuardLeft && n.Entry.Same(d) && !d.Absent() {
+		return
+	}
+	l.forget(p)
+}
