@@ -192,7 +192,9 @@ func TestListenTokens(t *testing.T) {
 		served := make(chan error, 1)
 		go func() { served <- r.Serve(context.Background(), there) }()
 		_, err := target.Push(context.Background(), here, src, target.Options{Trees: []string{""}, Delete: target.DeleteHeld, Secret: c.secret})
-		<-served
+		if served := <-served; (served == nil) != c.ok {
+			t.Errorf("secret %x: the target returns %v", c.secret, served)
+		}
 		var no *target.RefusedError
 		if c.ok && err != nil || !c.ok && (!errors.As(err, &no) || no.Code != target.CodeToken) {
 			t.Errorf("secret %x: %v", c.secret, err)
