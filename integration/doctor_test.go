@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // diagnosis is the output of `doctor --json`.
@@ -97,10 +99,8 @@ func TestDoctor(t *testing.T) {
 		t.Fatal(err)
 	}
 	finds("an empty directory in its place", "has no marker", "members: gw3", "no further voter may fail")
-	if err := os.Remove(n.tree); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(hidden, n.tree); err != nil {
+	// The daemon creates its staging directory in the empty one at any time, so that one cannot be removed.
+	if err := unix.Renameat2(unix.AT_FDCWD, hidden, unix.AT_FDCWD, n.tree, unix.RENAME_EXCHANGE); err != nil {
 		t.Fatal(err)
 	}
 	n.kill()
