@@ -154,8 +154,8 @@ func (b *bed) underLoad(app, what string, work func()) {
 	}
 }
 
-// replaceAndDeploy makes 100 replacements of applications. Then it deploys and undeploys 20
-// others, while another application must continue to answer.
+// replaceAndDeploy replaces applications many times. Then it deploys and undeploys others,
+// while another application must continue to answer.
 func (b *bed) replaceAndDeploy() {
 	b.t.Helper()
 	apps := make([]string, b.kind.together)
@@ -175,9 +175,9 @@ func (b *bed) replaceAndDeploy() {
 	for range 50 {
 		b.serves(apps[0], 1)
 	}
-	replacements, deployments := 100, 20
-	if testing.Short() {
-		replacements, deployments = 20, 10
+	replacements, deployments := 20, 10
+	if os.Getenv("GATESYNC_LONG") != "" {
+		replacements, deployments = 100, 20
 	}
 	b.underLoad(apps[0], fmt.Sprintf("%d replacements", replacements), func() {
 		for i := range replacements / len(apps) {
