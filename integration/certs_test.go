@@ -28,7 +28,7 @@ type certs struct {
 
 func (n *node) certs() (c certs) {
 	n.t.Helper()
-	if err := json.Unmarshal([]byte(n.must("status", "--json")), &c); err != nil {
+	if err := json.Unmarshal([]byte(n.mustWithLeader("status", "--json")), &c); err != nil {
 		n.t.Fatal(err)
 	}
 	return c

@@ -99,7 +99,7 @@ func TestPromise_NoLoss_DamagedPack(t *testing.T) {
 		}
 		return nil
 	})
-	if s := b.must("status"); strings.Contains(s, "CONTENT LOST") || !strings.Contains(s, "check the disk") {
+	if s := b.mustWithLeader("status"); strings.Contains(s, "CONTENT LOST") || !strings.Contains(s, "check the disk") {
 		t.Errorf("status: %s", s)
 	}
 	c.waitTree(30*time.Second, want)
@@ -186,8 +186,8 @@ func TestPromise_NoSurpriseDelete_DamagedRecords(t *testing.T) {
 				}
 				return nil
 			})
-			if !strings.Contains(b.must("status"), "server.db.damaged-") {
-				t.Errorf("status does not name the damaged file: %s", b.must("status"))
+			if !strings.Contains(b.mustWithLeader("status"), "server.db.damaged-") {
+				t.Errorf("status does not name the damaged file: %s", b.mustWithLeader("status"))
 			}
 			c.waitTree(10*time.Second, before, a, c.nodes[1])
 			if now := revision(); now != was {

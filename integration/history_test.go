@@ -279,7 +279,7 @@ func TestPublishWhatACheckRefuses(t *testing.T) {
 	checked.settings("    preset:", `    hooks: {check: "sh -c '! grep -rh bad {dir}'"}`+"\n    preset:")
 	checked.term()
 	checked.start()
-	checked.must("wait")
+	checked.waits()
 	from := filepath.Join(c.dir, "release")
 	write(t, from, "conf/routes.xml", "bad\n")
 	write(t, from, "conf/new.xml", "new\n")

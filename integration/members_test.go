@@ -27,7 +27,7 @@ func TestPromise_Available_TwoGatewaysAndAWitness(t *testing.T) {
 	for _, n := range c.nodes {
 		n.tells("members", "witness", "1 more voter may fail")
 	}
-	if s := witness.must("status"); !strings.Contains(s, "this node is a witness") {
+	if s := witness.mustWithLeader("status"); !strings.Contains(s, "this node is a witness") {
 		t.Errorf("status of the witness:\n%s", s)
 	}
 	c.waitEqual(30 * time.Second)

@@ -55,7 +55,7 @@ func TestPromise_Available_OnePortProxyAndNAT(t *testing.T) {
 		f.must("join", join...)
 		f.start()
 		c.requireReplicates(f, "proxy")
-		out := f.must("status")
+		out := f.mustWithLeader("status")
 		if !strings.Contains(out, "through the proxy http://"+addr) || strings.Contains(out, "s3cret") {
 			t.Errorf("status says\n%s", out)
 		}

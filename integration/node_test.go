@@ -62,13 +62,13 @@ func (n *node) must(verb string, args ...string) string {
 	return a.stdout
 }
 
-// mustWithLeader is like must, for `verify` and `doctor`, which rightly fail during an election.
+// mustWithLeader is like must, for `status`, `verify` and `doctor`, which rightly fail during an election.
 // A busy machine can cause an election at any time, so it repeats a command that says so.
-func (n *node) mustWithLeader(verb string) string {
+func (n *node) mustWithLeader(verb string, args ...string) string {
 	n.t.Helper()
 	var a answer
 	eventually(n.t, patience, n.name+" has a leader during "+verb, func() error {
-		a = n.ask(verb)
+		a = n.ask(verb, args...)
 		if a.code == 5 || a.code == 1 && strings.Contains(a.stdout, "no leader") {
 			return errors.New(a.stdout + a.stderr)
 		}

@@ -264,5 +264,5 @@ func TestPushOfACluster(t *testing.T) {
 	}
 	n.waits()
 	push(0)
-	fmt.Fprintln(io.Discard, n.must("status"))
+	fmt.Fprintln(io.Discard, n.mustWithLeader("status"))
 }

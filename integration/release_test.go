@@ -240,7 +240,7 @@ func noRolloutsBesideOldMembers(t *testing.T, c *cluster, upgraded *node, old []
 	upgraded.term()
 	upgraded.start()
 	c.spreads(upgraded, "not-step-by-step")
-	if s := upgraded.must("status"); !strings.Contains(s, "its rollout has no effect") {
+	if s := upgraded.mustWithLeader("status"); !strings.Contains(s, "its rollout has no effect") {
 		t.Errorf("the status does not say that the setting has no effect:\n%s", s)
 	}
 	upgraded.settings("    rollout: {health_for: 1h}\n", "")

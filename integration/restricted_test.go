@@ -142,7 +142,7 @@ func TestPromise_Converge_IPv6(t *testing.T) {
 			t.Errorf("%s is at %s", m.Name, m.Address)
 		}
 	}
-	if out := c.nodes[0].must("status"); !strings.Contains(out, "[::1]:") {
+	if out := c.nodes[0].mustWithLeader("status"); !strings.Contains(out, "[::1]:") {
 		t.Errorf("status shows no address:\n%s", out)
 	}
 	c.nodes[2].mustWithLeader("doctor")

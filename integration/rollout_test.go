@@ -195,7 +195,7 @@ func TestRolloutCommands(t *testing.T) {
 	if a := other.ask("wait", "--timeout", "5s"); a.code != 1 || !strings.Contains(a.stderr, "rollout") {
 		t.Errorf("a wait during a rollout: %+v", a)
 	}
-	if s := author.must("status"); !strings.Contains(s, "let me look") {
+	if s := author.mustWithLeader("status"); !strings.Contains(s, "let me look") {
 		t.Errorf("the status does not say why: %s", s)
 	}
 	if err := checkFile(other.tree, "routes.xml", "good"); err != nil {

@@ -186,7 +186,8 @@ func TestTargetsAreKeptCurrent(t *testing.T) {
 			return err
 		})
 	}
-	if out := first.must("targets", "list", "--json"); strings.Contains(out, tls.tls.token) || strings.Contains(first.must("status", "--json"), "gs1-") {
+	if out := first.must("targets", "list", "--json"); strings.Contains(out, tls.tls.token) ||
+		strings.Contains(first.mustWithLeader("status", "--json"), "gs1-") {
 		t.Error("the token is shown")
 	}
 	if v, err := first.metric(`gatesync_target_current{target="gw9"}`); err != nil || v != 1 {

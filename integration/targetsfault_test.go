@@ -121,7 +121,7 @@ func TestTargetsInTrouble(t *testing.T) {
 			return err
 		})
 	}
-	if out := first.must("status"); !strings.Contains(out, "target full (refused)") {
+	if out := first.mustWithLeader("status"); !strings.Contains(out, "target full (refused)") {
 		t.Errorf("status says nothing of it:\n%s", out)
 	}
 	// All faults end.

@@ -64,10 +64,15 @@ func (n *node) start() {
 	})
 }
 
+// ask runs a command on the node.
+func (n *node) ask(verb string, args ...string) (stdout, stderr string, code int) {
+	return daemontest.Run(exec.Command(gatesync, append([]string{verb, "--data-dir", n.data}, args...)...))
+}
+
 // must runs a command on the node and returns its standard output.
 func (n *node) must(verb string, args ...string) string {
 	n.t.Helper()
-	stdout, stderr, code := daemontest.Run(exec.Command(gatesync, append([]string{verb, "--data-dir", n.data}, args...)...))
+	stdout, stderr, code := n.ask(verb, args...)
 	if code != 0 {
 		n.t.Fatalf("%s: gatesync %s: exit code %d\n%s%s", n.name, verb, code, stdout, stderr)
 	}

@@ -116,8 +116,9 @@ func (c checked) serves(version int) {
 func (c checked) waitForStatus(text string) {
 	c.t.Helper()
 	eventually(c.t, patience, c.name+" says: "+text, func() error {
-		if status := c.must("status"); !strings.Contains(status, text) {
-			return errors.New(status)
+		// The exit code is not 0 during an election, which a busy machine can cause at any time.
+		if status, stderr, code := c.ask("status"); code != 0 || !strings.Contains(status, text) {
+			return fmt.Errorf("exit code %d:\n%s%s", code, status, stderr)
 		}
 		return nil
 	})
