@@ -13,6 +13,8 @@ import (
 
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -66,9 +68,9 @@ node, and content that conflicts have kept aside there.`,
 			word = "checked"
 		}
 		fmt.Fprintf(a.Stdout, "%s %s: cluster %s at revision %d, %s (%s), by %s at %s\n",
-			word, file, sum.Cluster, sum.Revision, plural(sum.Blobs, "blob"), size(sum.Bytes), sum.Node, stamp(sum.TimeNS))
+			word, file, sum.Cluster, sum.Revision, text.Plural(sum.Blobs, "blob"), text.Size(sum.Bytes), sum.Node, stamp(sum.TimeNS))
 		if sum.Lacking > 0 {
-			fmt.Fprintf(a.Stdout, "%s of the history are not in it, because that node did not have them\n", plural(sum.Lacking, "blob"))
+			fmt.Fprintf(a.Stdout, "%s of the history are not in it, because that node did not have them\n", text.Plural(sum.Lacking, "blob"))
 		}
 		if !check {
 			fmt.Fprintln(a.Stdout, "it contains the key of the cluster's CA: keep it safe")
@@ -84,7 +86,7 @@ func (a *app) writeBackup(ctx context.Context, out io.Writer) error {
 		bar := a.newProgress("backup")
 		defer bar.end()
 		stream, err := c.Backup(ctx, &pb.BackupRequest{})
-		return each(stream, err, func(m *pb.BackupChunk) error {
+		return client.Each(stream, err, func(m *pb.BackupChunk) error {
 			if m.GetProgress() != nil {
 				bar.show(m.GetProgress())
 			}
@@ -226,7 +228,7 @@ Files that are in the directories of the trees but not in the backup are held
 			}{made, sum})
 		}
 		fmt.Fprintf(a.Stdout, "made cluster %s again, as of revision %d, with its first node %s (%s)\n", made.Cluster, sum.Revision, cfg.Name, made.Node)
-		a.sayWhereNodesDial(made)
+		a.printAddress(made)
 		fmt.Fprintf(a.Stdout, `
 next:
   %s     # start the daemon; it fills the trees

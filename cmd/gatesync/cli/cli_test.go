@@ -18,6 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -138,7 +140,7 @@ func TestUsageErrors(t *testing.T) {
 	tree := "server=" + filepath.Join(dir, "tree")
 	for _, c := range []struct {
 		args []string
-		says string
+		want string
 	}{
 		{[]string{"stauts"}, `did you mean "status"?`},
 		{[]string{"deploy", "--tree", "server", "a.xml"}, `unknown command "deploy"` + "\nrun `gatesync -h` for the commands that there are"},
@@ -169,8 +171,8 @@ func TestUsageErrors(t *testing.T) {
 		{[]string{"resync", "--from", "https://host"}, `--from: "https://host" is no HOST:PORT`},
 	} {
 		r := run(t, append(c.args, "--data-dir", filepath.Join(dir, "data"))...)
-		if r.code != exitUsage || !strings.Contains(r.stderr, c.says) || !strings.Contains(r.stderr, "-h`") {
-			t.Errorf("%q: exit code %d, stderr %q; want 2 and %q", c.args, r.code, r.stderr, c.says)
+		if r.code != exitUsage || !strings.Contains(r.stderr, c.want) || !strings.Contains(r.stderr, "-h`") {
+			t.Errorf("%q: exit code %d, stderr %q; want 2 and %q", c.args, r.code, r.stderr, c.want)
 		}
 	}
 }
@@ -198,7 +200,7 @@ func TestWithoutNode(t *testing.T) {
 		os.WriteFile(filepath.Join(remains, "node.json"), nil, 0o600), os.WriteFile(filepath.Join(pushedTo, "receive.lock"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	for data, says := range map[string]string{
+	for data, want := range map[string]string{
 		filepath.Join(dir, "nowhere"): "nowhere does not exist: make a node there with `gatesync up`",
 		dir:                           dir + " holds no node (no gatesync.yaml): make a node there",
 		file:                          "file is no directory: make a node there",
@@ -210,7 +212,7 @@ func TestWithoutNode(t *testing.T) {
 			{"promote", "gw2"}, {"transfer"}, {"rotate-ca"}, {"resync"}, {"recover"}, {"doctor"}, {"backup", "-"}, {"materialize", "--to", "x"}, {"push", "ssh://h/x", "--tree", "server"},
 		} {
 			r := run(t, append(args, "--data-dir", data)...)
-			if r.code != exitFailed || r.out != "" || !strings.Contains(r.stderr, says) {
+			if r.code != exitFailed || r.out != "" || !strings.Contains(r.stderr, want) {
 				t.Errorf("%q of %s: exit code %d, stdout %q, stderr %q", args, data, r.code, r.out, r.stderr)
 			}
 		}
@@ -234,7 +236,7 @@ func TestExitCodes(t *testing.T) {
 		{context.Canceled, exitFailed},
 		{&usageError{command: "x", err: errors.New("y")}, exitUsage},
 		{fmt.Errorf("x: %w", silent(errDifferences)), exitDifferences},
-		{silent(errHeld), exitHeld},
+		{silent(client.ErrHeld), exitHeld},
 		{fmt.Errorf("propose: %w", cluster.ErrNoQuorum), exitNoQuorum},
 	} {
 		if got := exitCode(c.err); got != c.code {
@@ -309,11 +311,11 @@ func TestStatusForPeople(t *testing.T) {
 
 func TestNumbersForPeople(t *testing.T) {
 	for have, want := range map[string]string{
-		count(0): "0", count(999): "999", count(1000): "1,000", count(-1234567): "-1,234,567",
-		size(0): "0 B", size(1023): "1023 B", size(1536): "1.5 KB", size(5 << 30): "5.0 GB", size(200 << 20): "200 MB",
-		plural(1, "file"): "1 file", plural(2, "file"): "2 files",
-		duration(1500 * time.Microsecond): "2ms", duration(2500 * time.Millisecond): "2.5s", duration(90 * time.Second): "1m30s", duration(72 * time.Hour): "3 days",
-		showPath("a/b c.xml"): "a/b c.xml", showPath("a\x1b[2J"): `"a\x1b[2J"`, showPath("\xff"): `"\xff"`,
+		text.Count(0): "0", text.Count(999): "999", text.Count(1000): "1,000", text.Count(-1234567): "-1,234,567",
+		text.Size(0): "0 B", text.Size(1023): "1023 B", text.Size(1536): "1.5 KB", text.Size(5 << 30): "5.0 GB", text.Size(200 << 20): "200 MB",
+		text.Plural(1, "file"): "1 file", text.Plural(2, "file"): "2 files",
+		text.Duration(1500 * time.Microsecond): "2ms", text.Duration(2500 * time.Millisecond): "2.5s", text.Duration(90 * time.Second): "1m30s", text.Duration(72 * time.Hour): "3 days",
+		text.Path("a/b c.xml"): "a/b c.xml", text.Path("a\x1b[2J"): `"a\x1b[2J"`, text.Path("\xff"): `"\xff"`,
 	} {
 		if have != want {
 			t.Errorf("have %q, want %q", have, want)
@@ -340,7 +342,7 @@ func TestResyncReport(t *testing.T) {
 	if _, err := report(false, sum(0)); err != nil {
 		t.Errorf("nothing differs: %v", err)
 	}
-	if _, err := report(false, sum(2)); !errors.Is(err, errHeld) {
+	if _, err := report(false, sum(2)); !errors.Is(err, client.ErrHeld) {
 		t.Errorf("held: %v", err)
 	}
 	out, err := report(false, diff, sum(0))
@@ -371,7 +373,7 @@ func TestVerifyReport(t *testing.T) {
 	for _, c := range []struct {
 		json bool
 		evs  []*pb.VerifyEvent
-		says string
+		want string
 		err  error
 	}{
 		{false, []*pb.VerifyEvent{sum}, "3 B of content verified, no drift at revision 7\n", nil},
@@ -383,8 +385,8 @@ func TestVerifyReport(t *testing.T) {
 		{false, []*pb.VerifyEvent{drift, past}, "drift of 1 path at revision 7\n", errDifferences},
 	} {
 		out, err := report(c.json, c.evs...)
-		if !strings.Contains(out, c.says) || !errors.Is(err, c.err) {
-			t.Errorf("it says %q, %v; want %q, %v", out, err, c.says, c.err)
+		if !strings.Contains(out, c.want) || !errors.Is(err, c.err) {
+			t.Errorf("it says %q, %v; want %q, %v", out, err, c.want, c.err)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -54,7 +55,7 @@ since, the command says what is not in force yet.`,
 		if !all {
 			fmt.Fprintln(a.Stdout, "\nall others have their default (--all)")
 		}
-		a.sayWaiting(s)
+		a.printPendingSettings(s)
 		return nil
 	}
 	cmd.AddCommand(a.configCheckCmd(), a.configSetCmd(), a.configReloadCmd())
@@ -65,11 +66,11 @@ func showValue(v string) string {
 	if v == "" {
 		return `""`
 	}
-	return showPath(v)
+	return text.Path(v)
 }
 
-// sayWaiting names what gatesync.yaml says and the daemon does not do yet.
-func (a *app) sayWaiting(s status.Settings) {
+// printPendingSettings names what gatesync.yaml says and the daemon does not do yet.
+func (a *app) printPendingSettings(s status.Settings) {
 	if soon := slices.DeleteFunc(slices.Clone(s.Waiting), func(k string) bool { return slices.Contains(s.Restart, k) }); len(soon) > 0 {
 		fmt.Fprintf(a.Stdout, "changed since, and in force after `gatesync config reload`: %s\n", strings.Join(soon, ", "))
 	}
@@ -120,11 +121,11 @@ FILE, the one of this node is checked. Nothing is changed.`,
 		if len(args) > 0 {
 			file = args[0]
 		}
-		text, err := os.ReadFile(file)
+		content, err := os.ReadFile(file)
 		if err != nil {
 			return err
 		}
-		_, all, err := config.Check(text, file, a.dataDir, config.Source{})
+		_, all, err := config.Check(content, file, a.dataDir, config.Source{})
 		if err != nil {
 			return err
 		}
@@ -132,7 +133,7 @@ FILE, the one of this node is checked. Nothing is changed.`,
 			return a.printJSON(list(all))
 		}
 		set := slices.DeleteFunc(all, func(s config.Setting) bool { return s.From == config.FromDefault })
-		fmt.Fprintf(a.Stdout, "%s can be used; it sets %s\n", showPath(file), plural(len(set), "key"))
+		fmt.Fprintf(a.Stdout, "%s can be used; it sets %s\n", text.Path(file), text.Plural(len(set), "key"))
 		return nil
 	}
 	return a.jsonFlag(cmd)
@@ -167,14 +168,14 @@ needs a restart. Settings of trees are changed in the file itself.`,
 		if a.json {
 			return a.printJSON(s)
 		}
-		a.sayOutcome(key, s, running)
+		a.printSetResult(key, s, running)
 		return nil
 	}
 	return a.jsonFlag(cmd)
 }
 
-// sayOutcome says whether a key that was written to the file is in force.
-func (a *app) sayOutcome(key string, s status.Settings, running bool) {
+// printSetResult says whether a key that was written to the file is in force.
+func (a *app) printSetResult(key string, s status.Settings, running bool) {
 	i := slices.IndexFunc(s.InForce, func(x config.Setting) bool { return x.Key == key })
 	switch {
 	case !running || i < 0:
@@ -209,7 +210,7 @@ nothing changes.`,
 		if len(s.Applied) > 0 {
 			fmt.Fprintf(a.Stdout, "in force now: %s\n", strings.Join(s.Applied, ", "))
 		}
-		a.sayWaiting(s)
+		a.printPendingSettings(s)
 		if len(s.Applied)+len(s.Waiting) == 0 {
 			fmt.Fprintln(a.Stdout, "nothing has changed")
 		}

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -45,7 +47,7 @@ that is in the tree instead.`,
 			}
 			return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 				stream, err := c.Content(cmd.Context(), &pb.ContentRequest{Conflict: args[0]})
-				return each(stream, err, func(m *pb.ContentChunk) error {
+				return client.Each(stream, err, func(m *pb.ContentChunk) error {
 					_, err := unescaped(a.Stdout).Write(m.GetData())
 					return err
 				})
@@ -88,7 +90,7 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 				fmt.Fprintln(a.Stdout, "no conflicts")
 			}
 			for _, x := range res.GetConflicts() {
-				fmt.Fprintf(a.Stdout, "%s %s  %s\n", done, x.GetId(), showPath(string(x.GetPath())))
+				fmt.Fprintf(a.Stdout, "%s %s  %s\n", done, x.GetId(), text.Path(string(x.GetPath())))
 			}
 			return nil
 		})
@@ -115,8 +117,8 @@ func (a *app) listConflicts(cmd *cobra.Command) error {
 		}
 		rows := [][]string{{"ID", "TREE", "TIME", "WINNER", "SIZE", "PATH"}}
 		for _, x := range all {
-			rows = append(rows, []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), "revision " + count(x.GetWinner()),
-				size(x.GetLost().GetSize()), showPath(string(x.GetPath()))})
+			rows = append(rows, []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), "revision " + text.Count(x.GetWinner()),
+				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))})
 		}
 		table(a.Stdout, rows)
 		fmt.Fprintf(a.Stderr, "\n`gatesync conflicts show ID` prints the content; `restore ID` puts it back as a new edit; `drop ID` deletes it\n")

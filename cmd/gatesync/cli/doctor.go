@@ -15,7 +15,9 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/doctor/probe"
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -139,8 +141,8 @@ func (a *app) gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Fact
 // It returns nil when the daemon has stopped answering.
 func (a *app) compareWithStatus(ctx context.Context, c *doctor.Cluster) *status.Status {
 	var s status.Status
-	err := a.withLocal(ctx, func(client pb.LocalClient) (err error) {
-		s, err = askStatus(ctx, client)
+	err := a.withLocal(ctx, func(conn pb.LocalClient) (err error) {
+		s, err = client.Status(ctx, conn)
 		return err
 	})
 	if err != nil {
@@ -162,7 +164,7 @@ func (a *app) showChecks(checks []doctor.Check) {
 		word := "fine"
 		for _, sev := range []doctor.Severity{doctor.Problem, doctor.Warning, doctor.Note} {
 			if n := doctor.Count([]doctor.Check{c}, sev); n > 0 {
-				word = plural(n, string(sev))
+				word = text.Plural(n, string(sev))
 				break
 			}
 		}
@@ -170,7 +172,7 @@ func (a *app) showChecks(checks []doctor.Check) {
 		for _, x := range c.Findings {
 			subject := ""
 			if x.Subject != "" && !strings.HasPrefix(x.What, x.Subject+" ") && !strings.HasPrefix(x.What, x.Subject+":") {
-				subject = showPath(x.Subject) + ": "
+				subject = text.Path(x.Subject) + ": "
 			}
 			fmt.Fprintf(a.Stdout, "  %-8s %s%s\n", x.Severity, subject, strings.ReplaceAll(x.What, "\n", "\n           "))
 			if x.Remedy != "" {
@@ -183,5 +185,5 @@ func (a *app) showChecks(checks []doctor.Check) {
 		fmt.Fprintln(a.Stdout, "all is well")
 		return
 	}
-	fmt.Fprintf(a.Stdout, "%s, %s\n", plural(problems, "problem"), plural(warnings, "warning"))
+	fmt.Fprintf(a.Stdout, "%s, %s\n", text.Plural(problems, "problem"), text.Plural(warnings, "warning"))
 }

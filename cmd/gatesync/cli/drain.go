@@ -16,7 +16,7 @@ import (
 
 func (a *app) drainCmd() *cobra.Command {
 	var stay, undo bool
-	within := 10 * time.Second
+	delay := 10 * time.Second
 	cmd := &cobra.Command{
 		Use:   "drain",
 		Short: "Take this gateway out of its balancer, then stop the daemon",
@@ -32,19 +32,19 @@ is interrupted, /readyz answers as before.`,
   gatesync drain --data-dir /var/lib/gatesync --undo`,
 		Args: noArgs,
 	}
-	durationVar(cmd.Flags(), &within, "for", "time that balancers have to notice")
+	durationVar(cmd.Flags(), &delay, "for", "time that balancers have to notice")
 	cmd.Flags().BoolVar(&stay, "stay", false, "do not stop the daemon")
 	cmd.Flags().BoolVar(&undo, "undo", false, "let balancers send requests again")
 	cmd.MarkFlagsMutuallyExclusive("stay", "undo")
 	cmd.MarkFlagsMutuallyExclusive("for", "stay")
 	cmd.MarkFlagsMutuallyExclusive("for", "undo")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if within < 0 {
+		if delay < 0 {
 			return usage(cmd, errors.New("--for must not be less than zero"))
 		}
 		begun := time.Now()
 		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			_, err := c.Drain(cmd.Context(), &pb.DrainRequest{ForNs: int64(within), Stay: stay, Undo: undo})
+			_, err := c.Drain(cmd.Context(), &pb.DrainRequest{ForNs: int64(delay), Stay: stay, Undo: undo})
 			return err
 		})
 		switch {
@@ -53,7 +53,7 @@ is interrupted, /readyz answers as before.`,
 		case stay && err == nil:
 			fmt.Fprintln(a.Stdout, "/readyz answers 503 until `gatesync drain --undo`")
 		}
-		cut := status.Code(err) == codes.Unavailable && time.Since(begun) >= within // the daemon has ended before its answer came
+		cut := status.Code(err) == codes.Unavailable && time.Since(begun) >= delay // the daemon has ended before its answer came
 		if stay || undo || err != nil && !cut {
 			return err
 		}

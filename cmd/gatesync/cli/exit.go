@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
 )
 
 // The exit codes, documented in the root command's help.
@@ -28,8 +29,6 @@ var (
 	// errDifferences means that the command worked, found differences and printed
 	// them.
 	errDifferences = errors.New("differences found")
-	// errHeld means that the command worked, but guards hold something back.
-	errHeld = errors.New("held by a guard")
 )
 
 // usageError is a wrong command line.
@@ -71,7 +70,7 @@ func exitCode(err error) int {
 		return exitUsage
 	case errors.Is(err, errDifferences):
 		return exitDifferences
-	case errors.Is(err, errHeld):
+	case errors.Is(err, client.ErrHeld):
 		return exitHeld
 	case errors.Is(err, cluster.ErrNoQuorum):
 		return exitNoQuorum
@@ -203,4 +202,12 @@ func atMostOne(what string) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// silentIfHeld marks client.ErrHeld as printed, for commands whose output lists the held changes.
+func silentIfHeld(err error) error {
+	if errors.Is(err, client.ErrHeld) {
+		return silent(err)
+	}
+	return err
 }

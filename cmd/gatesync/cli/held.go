@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -46,9 +47,9 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 		fmt.Fprintln(a.Stdout, "nothing is held")
 		return nil
 	}
-	depth := deepest
+	depth := maxDepth
 	groups := heldByPath(items, depth)
-	for ; !all && depth > 0 && len(groups) > shown; groups = heldByPath(items, depth) {
+	for ; !all && depth > 0 && len(groups) > maxListed; groups = heldByPath(items, depth) {
 		depth = min(depth, 16) - 1
 	}
 	rows, unfit, others := [][]string{{"TREE", "GUARD", "CHANGE", "SINCE", "PATH", "WHY"}}, false, false
@@ -59,7 +60,7 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 	}
 	table(a.Stdout, rows)
 	if len(groups) < len(items) {
-		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", plural(len(items), "path"))
+		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
 	if others {
 		fmt.Fprintf(a.Stderr, "\n`gatesync restore [PATH…]` puts the cluster's files back here, and saves the local ones as conflicts.\n"+
@@ -87,8 +88,8 @@ func (a *app) printHeldJSON(items []*pb.HeldItem) error {
 	return a.printJSON(rows)
 }
 
-// deepest is more than the number of elements of any path in a tree.
-const deepest = 1 << 10
+// maxDepth is more than the number of elements of any path in a tree.
+const maxDepth = 1 << 10
 
 // heldGroup is what one guard holds back in one directory.
 type heldGroup struct {
@@ -101,13 +102,13 @@ func (g heldGroup) path() string {
 	path := string(g.first.GetPath())
 	switch {
 	case g.n > 1 && g.dir == "":
-		return "(" + plural(g.n, "path") + " of the tree)"
+		return "(" + text.Plural(g.n, "path") + " of the tree)"
 	case g.n > 1:
-		return showPath(g.dir) + "/ (" + plural(g.n, "path") + ")"
+		return text.Path(g.dir) + "/ (" + text.Plural(g.n, "path") + ")"
 	case path == "":
 		return "(the whole tree)"
 	}
-	return showPath(path)
+	return text.Path(path)
 }
 
 // heldByPath groups held changes whose paths begin with the same elements, as many as

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -46,11 +47,11 @@ A tree does not go back to an earlier revision.`,
 			}
 			switch {
 			case !end:
-				fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; `gatesync hold --end %s` ends that\n", tree, count(res.GetRevision()), tree)
+				fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; `gatesync hold --end %s` ends that\n", tree, text.Count(res.GetRevision()), tree)
 			case res.GetRevision() == 0:
 				fmt.Fprintf(a.Stdout, "tree %s was not held\n", tree)
 			default:
-				fmt.Fprintf(a.Stdout, "tree %s takes all changes again; it was held at revision %s\n", tree, count(res.GetRevision()))
+				fmt.Fprintf(a.Stdout, "tree %s takes all changes again; it was held at revision %s\n", tree, text.Count(res.GetRevision()))
 			}
 			return nil
 		})

@@ -31,7 +31,7 @@ The settings are written to gatesync.yaml in the data directory.`,
 		if a.json {
 			return a.printJSON(made)
 		}
-		a.sayMade(made)
+		a.printCreated(made)
 		fmt.Fprintf(a.Stdout, `
 next:
   %s     # start the daemon
@@ -51,14 +51,14 @@ func (a *app) init(cmd *cobra.Command, f *nodeFlags) (offline.Made, error) {
 	return offline.Init(cmd.Context(), ignoreEditors(cfg))
 }
 
-func (a *app) sayMade(made offline.Made) {
+func (a *app) printCreated(made offline.Made) {
 	fmt.Fprintf(a.Stdout, "made cluster %s with its first node %s (%s)\n", made.Cluster, made.Name, made.Node)
-	a.sayWhereNodesDial(made)
+	a.printAddress(made)
 }
 
-// sayWhereNodesDial prints the address of the node and the directories that were
+// printAddress prints the address of the node and the directories that were
 // created.
-func (a *app) sayWhereNodesDial(made offline.Made) {
+func (a *app) printAddress(made offline.Made) {
 	fmt.Fprintf(a.Stdout, "other nodes reach it at %s", made.Address)
 	if made.Guessed {
 		fmt.Fprint(a.Stdout, " (if that is wrong, set `advertise` in gatesync.yaml)")

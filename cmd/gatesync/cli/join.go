@@ -91,7 +91,7 @@ trees, its content and the settings in gatesync.yaml, so --name, --listen and
 		if f.witness {
 			what = "the content of all trees"
 		}
-		a.sayJoined(made)
+		a.printJoined(made)
 		fmt.Fprintf(a.Stdout, "\nnext:\n  %s     # start the daemon; it fetches %s\n", config.StartCommand(a.dataDir), what)
 		return nil
 	}
@@ -108,7 +108,7 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 		Via: via, Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")),
 		Adopt: f.adopt, Again: f.again, Follower: f.observer, Version: a.Version,
 	}
-	cfg, err := a.joiner(cmd, f, o)
+	cfg, err := a.joinConfig(cmd, f, o)
 	if err != nil {
 		return made, err
 	}
@@ -116,9 +116,9 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 	return offline.Join(cmd.Context(), cfg, o)
 }
 
-// joiner returns the settings of a node that joins. They come from the flags, or with
+// joinConfig returns the settings of a node that joins. They come from the flags, or with
 // --again from its settings file. Flags that contradict each other are refused.
-func (a *app) joiner(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions) (cfg config.Config, err error) {
+func (a *app) joinConfig(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions) (cfg config.Config, err error) {
 	if f.witness && len(f.trees) > 0 {
 		return cfg, usage(cmd, errors.New("a witness has no tree: leave out --witness or --tree"))
 	}
@@ -142,13 +142,13 @@ func (a *app) joiner(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions) (c
 	return cfg, nil
 }
 
-func (a *app) sayJoined(made offline.Made) {
+func (a *app) printJoined(made offline.Made) {
 	as := ""
 	if made.Follower {
 		as = ", an observer"
 	}
 	fmt.Fprintf(a.Stdout, "joined cluster %s as %s (%s)%s\n", made.Cluster, made.Name, made.Node, as)
-	a.sayWhereNodesDial(made)
+	a.printAddress(made)
 	for _, t := range made.Found {
 		fmt.Fprintf(a.Stdout, "tree %s is in %s, as on that member\n", t.Name, t.Path)
 	}

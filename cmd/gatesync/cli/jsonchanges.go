@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -42,10 +43,10 @@ func (e *changesEncoder) encode(v any, indent, without string) string {
 }
 
 // object writes head with the compared changes in its last field, which must be an empty list.
-func (e *changesEncoder) object(ctx context.Context, c past, head any, indent string, changes []manifest.Committed) error {
+func (e *changesEncoder) object(ctx context.Context, c client.Client, head any, indent string, changes []manifest.Committed) error {
 	e.write(e.encode(head, indent, "]\n"+indent+"}"))
 	separator := ""
-	err := c.compare(ctx, changes, func(d difference) error {
+	err := c.Compare(ctx, changes, func(d client.Difference) error {
 		e.write(separator + "\n" + indent + "    ")
 		e.change(d, indent+"    ")
 		separator = ","
@@ -61,7 +62,7 @@ func (e *changesEncoder) object(ctx context.Context, c past, head any, indent st
 	return nil
 }
 
-func (e *changesEncoder) change(d difference, indent string) {
+func (e *changesEncoder) change(d client.Difference, indent string) {
 	closing := "\n" + indent + "}"
 	e.write(e.encode(newJSONDifference(d), indent, closing))
 	if d.Text != "" {
@@ -89,7 +90,7 @@ func (e *changesEncoder) end() error {
 }
 
 // printCompared prints one document: head, with the compared changes. See changesEncoder.object.
-func (a *app) printCompared(ctx context.Context, c past, head any, changes []manifest.Committed) error {
+func (a *app) printCompared(ctx context.Context, c client.Client, head any, changes []manifest.Committed) error {
 	out := a.changesEncoder()
 	if err := out.object(ctx, c, head, "", changes); err != nil {
 		return err

@@ -2,17 +2,12 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-
-	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/node/local"
-	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -38,37 +33,11 @@ func (a *app) noNode(err error) error {
 	return err
 }
 
-// askStatus asks the daemon for its status.
-func askStatus(ctx context.Context, c pb.LocalClient) (status.Status, error) {
-	return readStatus(c.Status(ctx, &pb.StatusRequest{}))
-}
-
-// readStatus decodes the daemon's answer.
-func readStatus(res *pb.StatusResponse, err error) (s status.Status, _ error) {
-	if err != nil {
-		return s, err
+// client wraps a connection to the daemon. Its notices go to standard error.
+func (a *app) client(conn pb.LocalClient) client.Client {
+	c := client.Client{LocalClient: conn, Notice: func(message string) { fmt.Fprintln(a.Stderr, message) }}
+	if !a.json {
+		c.Waiting = func(what string) { fmt.Fprintln(a.Stderr, "still waiting for", what) }
 	}
-	if err := json.Unmarshal(res.GetJson(), &s); err != nil {
-		return s, fmt.Errorf("the daemon's status cannot be read; if it has another version, restart it: %w", err)
-	}
-	return s, nil
-}
-
-// each calls fn for every message of a stream.
-func each[M any](stream grpc.ServerStreamingClient[M], err error, fn func(*M) error) error {
-	if err != nil {
-		return err
-	}
-	for {
-		m, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if err := fn(m); err != nil {
-			return err
-		}
-	}
+	return c
 }

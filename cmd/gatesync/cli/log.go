@@ -9,13 +9,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func (a *app) logCmd() *cobra.Command {
 	var tree, since string
-	l := logLines{app: a}
+	l := logPrinter{app: a}
 	limit := uint32(20)
 	cmd := &cobra.Command{
 		Use:   "log [PATH…]",
@@ -51,42 +53,42 @@ With PATH the list has only what changed at or below it.
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			if len(args) > 0 || since != "" {
-				at, err := past{c}.locate(cmd.Context(), tree, args, history.Point{})
+				at, err := a.client(c).Find(cmd.Context(), tree, args, history.Point{})
 				if err != nil {
 					return err
 				}
-				req.Tree = at.tree
-				for _, p := range at.paths {
+				req.Tree = at.Tree
+				for _, p := range at.Paths {
 					req.Under = append(req.Under, []byte(p))
 				}
 				if len(args) == 0 {
 					req.Tree = tree
 				}
 			}
-			return l.list(cmd.Context(), past{c}, req)
+			return l.list(cmd.Context(), a.client(c), req)
 		})
 	}
 	return a.jsonFlag(cmd)
 }
 
-// logLines prints revisions, one after the other.
-type logLines struct {
+// logPrinter prints revisions, one after the other.
+type logPrinter struct {
 	app          *app
 	paths, patch bool
 }
 
-func (l logLines) list(ctx context.Context, c past, req *pb.LogRequest) error {
+func (l logPrinter) list(ctx context.Context, c client.Client, req *pb.LogRequest) error {
 	a := l.app
 	header := isTerminal(a.Stdout) && !a.json // scripts read the lines
-	s, err := askStatus(ctx, c)
+	s, err := client.Status(ctx, c)
 	if err != nil {
 		return err
 	}
 	names := memberNames(s)
-	rows, out := a.changesEncoder(), a.differences()
+	rows, out := a.changesEncoder(), a.diffPrinter()
 	separator := "["
 	seen := false
-	err = c.commits(ctx, req, func(commit manifest.Commit) error {
+	err = c.Commits(ctx, req, func(commit manifest.Commit) error {
 		seen = true
 		if a.json {
 			row := newJSONCommit(commit, names)
@@ -107,7 +109,7 @@ func (l logLines) list(ctx context.Context, c past, req *pb.LogRequest) error {
 		if !l.patch {
 			return nil
 		}
-		err := c.compare(ctx, commit.Changes, out.show)
+		err := c.Compare(ctx, commit.Changes, out.show)
 		fmt.Fprintln(a.Stdout)
 		return err
 	})
@@ -127,17 +129,17 @@ func (l logLines) list(ctx context.Context, c past, req *pb.LogRequest) error {
 
 func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool) {
 	author := nameOr(names, c.ID.Node)
-	fmt.Fprintf(a.Stdout, "%-8s %s  %-12s %-10s %s", count(uint64(c.Revision)), stamp(c.Time), author, c.Tree, summarize(c.Changes, paths))
+	fmt.Fprintf(a.Stdout, "%-8s %s  %-12s %-10s %s", text.Count(uint64(c.Revision)), stamp(c.Time), author, c.Tree, summarize(c.Changes, paths))
 	if c.Message != "" {
 		fmt.Fprintf(a.Stdout, "  %q", c.Message)
 	}
 	if who := c.Origin.Person(); who != "" {
-		fmt.Fprintf(a.Stdout, "  by %s", showPath(who))
+		fmt.Fprintf(a.Stdout, "  by %s", text.Path(who))
 	}
 	fmt.Fprintln(a.Stdout)
 	if paths {
 		for _, ch := range c.Changes {
-			fmt.Fprintf(a.Stdout, "         %s %s\n", sign(ch), showPath(string(ch.Path)))
+			fmt.Fprintf(a.Stdout, "         %s %s\n", sign(ch), text.Path(string(ch.Path)))
 		}
 	}
 }
@@ -146,7 +148,7 @@ func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool)
 // first path when all paths follow.
 func summarize(changes []manifest.Committed, pathsFollow bool) string {
 	if len(changes) == 1 && !pathsFollow {
-		return sign(changes[0]) + " " + showPath(string(changes[0].Path))
+		return sign(changes[0]) + " " + text.Path(string(changes[0].Path))
 	}
 	n := map[string]int{}
 	for _, c := range changes {
@@ -154,9 +156,9 @@ func summarize(changes []manifest.Committed, pathsFollow bool) string {
 	}
 	first := ""
 	if !pathsFollow {
-		first = ", first " + showPath(string(changes[0].Path))
+		first = ", first " + text.Path(string(changes[0].Path))
 	}
-	return fmt.Sprintf("%s: +%d ~%d -%d%s", plural(len(changes), "path"), n["+"], n["~"], n["-"], first)
+	return fmt.Sprintf("%s: +%d ~%d -%d%s", text.Plural(len(changes), "path"), n["+"], n["~"], n["-"], first)
 }
 
 // sign returns + for an addition, ~ for a change and - for a deletion.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
@@ -117,7 +119,7 @@ func (a *app) materialize(ctx context.Context, cfg config.Config, req *pb.Materi
 func (a *app) streamMaterialize(ctx context.Context, cfg config.Config, req *pb.MaterializeRequest, take func(*pb.MaterializeEvent) error) error {
 	err := a.withLocal(ctx, func(c pb.LocalClient) error {
 		stream, err := c.Materialize(ctx, req)
-		return each(stream, err, take)
+		return client.Each(stream, err, take)
 	})
 	var stopped *local.NotRunningError
 	if !errors.As(err, &stopped) {
@@ -154,8 +156,8 @@ type jsonMissing struct {
 	Size   int64  `json:"size"`
 }
 
-// errVoid ends a file whose content is damaged.
-var errVoid = errors.New("damaged")
+// errDamaged ends a file whose content is damaged.
+var errDamaged = errors.New("damaged")
 
 func (m *materialization) take(ev *pb.MaterializeEvent) error {
 	switch of := ev.GetOf().(type) {
@@ -181,7 +183,7 @@ func (m *materialization) take(ev *pb.MaterializeEvent) error {
 		if of.Whole {
 			return m.end(nil)
 		}
-		if err := m.end(errVoid); !errors.Is(err, errVoid) {
+		if err := m.end(errDamaged); !errors.Is(err, errDamaged) {
 			return err
 		}
 	}
@@ -203,7 +205,7 @@ func (m *materialization) begin(t *pb.TreeNode) error {
 		if err := m.dir.Put(m.path, n.Entry, nil); err != nil {
 			return err
 		}
-		m.count()
+		m.countEntry()
 		return nil
 	}
 	r, w := io.Pipe()
@@ -224,12 +226,12 @@ func (m *materialization) end(err error) error {
 	_ = m.pipe.CloseWithError(err) // always nil; nil is EOF
 	m.pipe = nil
 	if err = <-m.put; err == nil {
-		m.count()
+		m.countEntry()
 	}
 	return err
 }
 
-func (m *materialization) count() {
+func (m *materialization) countEntry() {
 	switch {
 	case m.entry.IsDir():
 		m.dirs++
@@ -267,7 +269,7 @@ func (m *materialization) finish() error {
 	var end error
 	switch {
 	case !m.written:
-		end = fmt.Errorf("the content of %s of tree %s cannot be fetched, so nothing was written. Start members that are off and this node's daemon, or write the other files with --partial", plural(len(m.missing), "path"), m.tree)
+		end = fmt.Errorf("the content of %s of tree %s cannot be fetched, so nothing was written. Start members that are off and this node's daemon, or write the other files with --partial", text.Plural(len(m.missing), "path"), m.tree)
 	case len(m.missing) > 0:
 		end = silent(errDifferences)
 	}
@@ -291,22 +293,22 @@ func (m *materialization) finish() error {
 		return end
 	}
 	for _, x := range first(m.missing) {
-		fmt.Fprintf(a.Stdout, "missing: %s (%s, %.16s…)\n", showPath(x.Path), size(x.Size), x.Digest)
+		fmt.Fprintf(a.Stdout, "missing: %s (%s, %.16s…)\n", text.Path(x.Path), text.Size(x.Size), x.Digest)
 	}
 	more(a.Stdout, len(m.missing))
 	if m.written {
-		fmt.Fprintf(a.Stdout, "tree %s as of revision %s is in %s: %s, %s, %s\n", m.tree, count(h.GetRevision()), m.dir.Path(),
-			plural(m.files, "file"), size(m.bytes), plural(m.links, "symlink"))
+		fmt.Fprintf(a.Stdout, "tree %s as of revision %s is in %s: %s, %s, %s\n", m.tree, text.Count(h.GetRevision()), m.dir.Path(),
+			text.Plural(m.files, "file"), text.Size(m.bytes), text.Plural(m.links, "symlink"))
 	}
 	switch {
 	case h.GetRevision() <= h.GetKnown():
 	case h.GetKnown() == 0:
 		fmt.Fprintln(a.Stdout, "the daemon ended before it saved how far its log is committed, so the latest revisions may not be")
 	default:
-		fmt.Fprintf(a.Stdout, "revisions after %s are only in this node's log, and may not have been committed when its daemon ended; --revision %d leaves them out\n", count(h.GetKnown()), h.GetKnown())
+		fmt.Fprintf(a.Stdout, "revisions after %s are only in this node's log, and may not have been committed when its daemon ended; --revision %d leaves them out\n", text.Count(h.GetKnown()), h.GetKnown())
 	}
 	if !h.GetCurrent() && h.GetRevision() == h.GetNewest() {
-		fmt.Fprintf(a.Stdout, "revision %s is the newest of this node; without a majority, it is unknown whether the cluster has a newer one\n", count(h.GetNewest()))
+		fmt.Fprintf(a.Stdout, "revision %s is the newest of this node; without a majority, it is unknown whether the cluster has a newer one\n", text.Count(h.GetNewest()))
 	}
 	return end
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -23,7 +25,7 @@ chosen (promote, demote) is marked; all others are chosen by the cluster.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			s, err := askStatus(cmd.Context(), c)
+			s, err := client.Status(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
@@ -44,7 +46,7 @@ chosen (promote, demote) is marked; all others are chosen by the cluster.`,
 
 func contentCell(m status.MemberStatus) string {
 	if m.Missing > 0 {
-		return fmt.Sprintf("%s, lacks %s", count(m.Content), plural(m.Missing, "blob"))
+		return fmt.Sprintf("%s, lacks %s", text.Count(m.Content), text.Plural(m.Missing, "blob"))
 	}
-	return count(m.Content)
+	return text.Count(m.Content)
 }

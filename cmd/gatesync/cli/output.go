@@ -5,14 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
-	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 )
 
 // printJSON prints one document, indented for people who read it.
@@ -54,51 +52,8 @@ func newJSONPath(p []byte) jsonPath {
 	return j
 }
 
-// showPath quotes a path with characters that could change the terminal.
-func showPath(p string) string {
-	if !utf8.ValidString(p) || strings.ContainsFunc(p, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return strconv.Quote(p)
-	}
-	return p
-}
-
-// count formats a number for people: 12,345.
-func count[N ~int | ~int64 | ~uint64 | ~uint32](n N) string {
-	s := strconv.FormatInt(int64(n), 10)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
-// plural returns a number with its noun: "1 file", "2 files".
-func plural[N ~int | ~int64 | ~uint64](n N, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return count(n) + " " + what + "s"
-}
-
-// size formats a number of bytes for people.
-func size[N ~int | ~int64 | ~uint64](n N) string { return config.Size(n).Rounded() }
-
-// duration formats a duration for people, rounded by its length.
-func duration(d time.Duration) string {
-	switch {
-	case d < time.Millisecond:
-		return d.Round(time.Microsecond).String()
-	case d < time.Second:
-		return d.Round(time.Millisecond).String()
-	case d < time.Minute:
-		return fmt.Sprintf("%.1fs", d.Seconds())
-	case d < 48*time.Hour:
-		return d.Round(time.Second).String()
-	}
-	return fmt.Sprintf("%d days", int(d.Hours()/24))
-}
-
 // ago formats the time since an event: "5m0s ago".
-func ago(d time.Duration) string { return duration(d.Round(time.Second)) + " ago" }
+func ago(d time.Duration) string { return text.Duration(d.Round(time.Second)) + " ago" }
 
 // stamp formats a time in the local time zone.
 func stamp(ns int64) string {

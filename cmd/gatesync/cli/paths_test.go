@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -19,51 +16,5 @@ func TestEmptyPathsAreRefused(t *testing.T) {
 		if r.code != exitUsage || !strings.Contains(r.stderr, "is empty") {
 			t.Errorf("%s: %+v", line, r)
 		}
-	}
-}
-
-func TestDotPaths(t *testing.T) {
-	top := t.TempDir()
-	at := func(path string) string { return filepath.Join(top, path) }
-	err := errors.Join(
-		os.MkdirAll(at("real/api/v1"), 0o755), os.Mkdir(at("other"), 0o755), os.Mkdir(at("outside"), 0o755),
-		os.Symlink("real", at("root")), os.Symlink("real/api", at("shortcut")),
-		os.Symlink("api/v1", at("real/latest")), os.Symlink("../outside", at("real/exit")),
-	)
-	server, errServer := os.Stat(at("root"))
-	other, errOther := os.Stat(at("other"))
-	if err := errors.Join(err, errServer, errOther); err != nil {
-		t.Fatal(err)
-	}
-	dirs := treeDirs{{"server", at("root"), server}, {"other", at("other"), other}}
-	for _, c := range []struct{ cwd, tree, typed, want string }{
-		{"root", "", ".", "server:."},
-		{"root/api", "", ".", "server:api"},
-		{"real/api", "server", "./gone/x", "server:api/gone/x"},
-		{"shortcut", "", "../x", "server:x"},
-		{"root/api/v1", "", "..", "server:api"},
-		{"root/api", "", "x", ":x"},
-		{"root/api", "", ".hidden", ":.hidden"},
-		{"root", "", "./latest", "server:latest"},
-		{"root", "", "./latest/../x", "server:api/x"},
-		{"root", "", "../other/x", "other:x"},
-		{"outside", "", "./x", ":./x"},
-		{"root", "", "..", "in no tree"},
-		{"root/exit", "", ".", "in no tree"},
-		{"root/api", "other", ".", "not in tree other"},
-	} {
-		t.Chdir(at(c.cwd))
-		tree, paths, err := dirs.resolve(c.tree, []string{c.typed})
-		if err != nil && !strings.Contains(err.Error(), c.want) || err == nil && tree+":"+paths[0] != c.want {
-			t.Errorf("%s in %s: %s:%s, %v; want %s", c.typed, c.cwd, tree, paths, err, c.want)
-		}
-	}
-
-	t.Chdir(at("root/api/v1"))
-	if err := os.Remove(at("real/api/v1")); err != nil {
-		t.Fatal(err)
-	}
-	if _, paths, err := dirs.resolve("", []string{"."}); err != nil || paths[0] != "api/v1" {
-		t.Errorf("in a deleted directory: %q, %v", paths, err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -167,12 +168,12 @@ func (a *app) showPresetSwitch(s presetSwitch) {
 
 // showPaths prints the first paths of a list, below a heading with their number.
 func (a *app) showPaths(heading string, paths []jsonPath) {
-	fmt.Fprintf(a.Stdout, "%s: %s\n", heading, plural(len(paths), "path"))
+	fmt.Fprintf(a.Stdout, "%s: %s\n", heading, text.Plural(len(paths), "path"))
 	for i, p := range paths {
-		if i == shown {
-			fmt.Fprintf(a.Stdout, "  … and %s (--json lists them)\n", plural(len(paths)-i, "more path"))
+		if i == maxListed {
+			fmt.Fprintf(a.Stdout, "  … and %s (--json lists them)\n", text.Plural(len(paths)-i, "more path"))
 			break
 		}
-		fmt.Fprintf(a.Stdout, "  %s\n", showPath(p.Path))
+		fmt.Fprintf(a.Stdout, "  %s\n", text.Path(p.Path))
 	}
 }

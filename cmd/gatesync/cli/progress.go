@@ -10,6 +10,7 @@ import (
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 
+	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/web/overview"
 	"github.com/gatesync/gatesync/work"
@@ -56,12 +57,12 @@ func (s jsonProgress) sent() string {
 	if s.Wire == 0 {
 		return ""
 	}
-	return ", " + size(s.Wire) + " on the wire"
+	return ", " + text.Size(s.Wire) + " on the wire"
 }
 
-// lineEvery is the time between two lines about a tree. It keeps the logs of pipelines
+// lineInterval is the time between two lines about a tree. It keeps the logs of pipelines
 // short.
-const lineEvery = 3 * time.Second
+const lineInterval = 3 * time.Second
 
 // newProgress shows the progress of a command on standard error.
 func (a *app) newProgress(what string) *progress { return newProgress(a.Stderr, what, a.json) }
@@ -118,7 +119,7 @@ func (p *progress) set(what, tree string, done, total work.Amount, wire int64) {
 }
 
 func (p *progress) line(tree string, t *treeProgress, now time.Time) {
-	if now.Sub(t.line) < lineEvery {
+	if now.Sub(t.line) < lineInterval {
 		return
 	}
 	t.line = now

@@ -52,7 +52,7 @@ func TestProgressOnATerminalEnds(t *testing.T) {
 	p := newProgress(tty, "resync", false)
 	p.show(&pb.Progress{Tree: "server", Done: 3, Total: 10})
 	p.show(&pb.Progress{Tree: "server", Done: 4, Total: 12})
-	ends(t, p.end)
+	requireReturns(t, p.end)
 	if got := text(); !strings.Contains(got, "server") {
 		t.Errorf("%q", got)
 	}
@@ -62,13 +62,13 @@ func TestProgressOnATerminalEnds(t *testing.T) {
 	for _, phase := range []string{"look", "send", "apply"} {
 		q.show(target.Progress{Tree: "tenants", Phase: phase, Done: 1, Total: 5, Bytes: 1 << 20, Of: 5 << 20, Wire: 1000})
 	}
-	ends(t, func() { q.end() })
+	requireReturns(t, func() { q.end() })
 	if got := text(); !strings.Contains(got, "send content (tenants)") {
 		t.Errorf("%q", got)
 	}
 }
 
-func ends(t *testing.T, fn func()) {
+func requireReturns(t *testing.T, fn func()) {
 	t.Helper()
 	done := make(chan struct{})
 	go func() { defer close(done); fn() }()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -115,7 +116,7 @@ func (a *app) push(cmd *cobra.Command, f *pushFlags) error {
 	}
 	if f.from == "" {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			src, err := committed(cmd.Context(), c, f.trees, &o)
+			src, err := client.NewSource(cmd.Context(), c, f.trees, &o)
 			if err != nil {
 				return err
 			}
@@ -151,16 +152,16 @@ func parseLimit(s string) (int64, error) {
 	return int64(n), nil
 }
 
-// collectLess lets the heap of a process grow to 64 MB before garbage is collected, until done
+// deferGC lets the heap of a process grow to 64 MB before garbage is collected, until done
 // is called. Most pushes end before that.
-func collectLess() (done func()) {
+func deferGC() (done func()) {
 	room := make([]byte, 32<<20) // takes no memory, because nothing writes to it, and counts as used
 	return func() { runtime.KeepAlive(room) }
 }
 
 // pushOver connects to the target, pushes, and prints the result.
 func (a *app) pushOver(cmd *cobra.Command, r *route, src target.Source, o target.Options) error {
-	defer collectLess()()
+	defer deferGC()()
 	bar := a.newPushProgress()
 	o.Progress = bar.show
 	o.TokenID, o.Secret = r.secret.ID, r.secret.Secret

@@ -11,8 +11,8 @@ import (
 
 const (
 	pushedFolder = "pushed-"
-	// forgetAfter is how long the cache remembers a folder that is not pushed any more.
-	forgetAfter = 90 * 24 * time.Hour
+	// cacheTTL is how long the cache remembers a folder that is not pushed any more.
+	cacheTTL = 90 * 24 * time.Hour
 )
 
 // digestsOf returns the file in the user's cache that remembers the digests of a folder, ""
@@ -42,7 +42,7 @@ func forgetOldFolders(used string, now time.Time) {
 			_ = os.Chtimes(path, time.Time{}, now)
 			continue
 		}
-		if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), pushedFolder) && now.Sub(info.ModTime()) > forgetAfter {
+		if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), pushedFolder) && now.Sub(info.ModTime()) > cacheTTL {
 			_ = os.RemoveAll(path)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 func TestFoldersThatAreNotPushedAnyMoreAreForgotten(t *testing.T) {
 	dir, now := t.TempDir(), time.Now()
 	for name, age := range map[string]time.Duration{
-		"pushed-a": 2 * forgetAfter, "pushed-a.root": 2 * forgetAfter, // this one is pushed now
-		"pushed-b": 2 * forgetAfter, "pushed-b.blocks/x": 2 * forgetAfter,
-		"pushed-c": forgetAfter / 2, "other": 2 * forgetAfter,
+		"pushed-a": 2 * cacheTTL, "pushed-a.root": 2 * cacheTTL, // this one is pushed now
+		"pushed-b": 2 * cacheTTL, "pushed-b.blocks/x": 2 * cacheTTL,
+		"pushed-c": cacheTTL / 2, "other": 2 * cacheTTL,
 	} {
 		path := filepath.Join(dir, name)
 		err := os.MkdirAll(filepath.Dir(path), 0o700)
@@ -27,7 +27,7 @@ func TestFoldersThatAreNotPushedAnyMoreAreForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, at := range []time.Time{now, now.Add(forgetAfter / 4)} {
+	for _, at := range []time.Time{now, now.Add(cacheTTL / 4)} {
 		forgetOldFolders(filepath.Join(dir, "pushed-a"), at)
 		left, err := filepath.Glob(filepath.Join(dir, "*"))
 		if err != nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 )
 
 // pushReport prints the result of a push.
@@ -59,7 +61,7 @@ func (r pushReport) finish(done []target.Summary) error {
 	case failed > 0:
 		return silent(errNotAll)
 	case held > 0:
-		return silent(errHeld)
+		return silent(client.ErrHeld)
 	}
 	return nil
 }
@@ -94,33 +96,33 @@ func (r pushReport) trees(done []target.Summary) error {
 			if l.Why != "" {
 				why = " (" + l.Why + ")"
 			}
-			fmt.Fprintf(w, "%-7s %s: %s%s\n", l.What, s.Tree, showPath(string(l.Path)), why)
+			fmt.Fprintf(w, "%-7s %s: %s%s\n", l.What, s.Tree, text.Path(string(l.Path)), why)
 		}
 		if r.dryRun {
-			fmt.Fprintf(w, "%s: %s, %s unchanged\n", s.Tree, plural(s.Differences(), "difference"), count(s.Unchanged))
+			fmt.Fprintf(w, "%s: %s, %s unchanged\n", s.Tree, text.Plural(s.Differences(), "difference"), text.Count(s.Unchanged))
 			continue
 		}
-		fmt.Fprintf(w, "%s: %s\n", s.Tree, pushWords(s, r.took))
+		fmt.Fprintf(w, "%s: %s\n", s.Tree, pushSummary(s, r.took))
 	}
 	return nil
 }
 
-// pushWords describes the result for one tree.
-func pushWords(s target.Summary, took time.Duration) string {
-	parts := []string{fmt.Sprintf("%s added, %s changed, %s deleted, %s unchanged", count(s.Added), count(s.Changed), count(s.Deleted), count(s.Unchanged))}
+// pushSummary describes the result for one tree.
+func pushSummary(s target.Summary, took time.Duration) string {
+	parts := []string{fmt.Sprintf("%s added, %s changed, %s deleted, %s unchanged", text.Count(s.Added), text.Count(s.Changed), text.Count(s.Deleted), text.Count(s.Unchanged))}
 	if n := s.Held(); n > 0 {
-		parts = append(parts, plural(n, "path")+" held")
+		parts = append(parts, text.Plural(n, "path")+" held")
 	}
 	if n := s.Failed(); n > 0 {
-		parts = append(parts, plural(n, "path")+" failed")
+		parts = append(parts, text.Plural(n, "path")+" failed")
 	}
 	wire := s.Sent + s.Received
-	sent := fmt.Sprintf("the wire carried %s for %s of content in %s", size(wire), size(s.Content), duration(took))
+	sent := fmt.Sprintf("the wire carried %s for %s of content in %s", text.Size(wire), text.Size(s.Content), text.Duration(took))
 	if saved := s.Total - wire; s.Total > 0 && saved > 0 {
-		sent += fmt.Sprintf(", %.1f %% of the tree's %s saved", 100*float64(saved)/float64(s.Total), size(s.Total))
+		sent += fmt.Sprintf(", %.1f %% of the tree's %s saved", 100*float64(saved)/float64(s.Total), text.Size(s.Total))
 	}
 	if s.Resumed > 0 {
-		sent += fmt.Sprintf("; %s had arrived before", size(s.Resumed))
+		sent += fmt.Sprintf("; %s had arrived before", text.Size(s.Resumed))
 	}
 	return strings.Join(append(parts, sent), "; ")
 }

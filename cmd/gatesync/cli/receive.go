@@ -61,8 +61,8 @@ once are held, and so are files that were created here (see push --delete).`,
 			return usage(cmd, fmt.Errorf("--free-reserve: %w", err))
 		}
 		cfg.Reserve = int64(free)
-		told := cmd.Flags().Changed("data-dir") || a.env("DATA_DIR", "") != ""
-		if err := a.receiveTrees(&cfg, trees, told, stdio); err != nil {
+		dataDirSet := cmd.Flags().Changed("data-dir") || a.env("DATA_DIR", "") != ""
+		if err := a.receiveTrees(&cfg, trees, dataDirSet, stdio); err != nil {
 			return usage(cmd, err)
 		}
 		if _, err := os.Stat(config.Path(cfg.DataDir)); err == nil {
@@ -78,7 +78,7 @@ once are held, and so are files that were created here (see push --delete).`,
 
 // receiveTrees reads the --tree flags, by the rules of a node's settings. Unless the data
 // directory was given, it also chooses one.
-func (a *app) receiveTrees(cfg *target.ReceiverConfig, trees []string, told, stdio bool) error {
+func (a *app) receiveTrees(cfg *target.ReceiverConfig, trees []string, dataDirSet, stdio bool) error {
 	if len(trees) == 0 {
 		return errors.New("--tree is missing; name a directory that can be pushed to, for example --tree server=/opt/gateway/conf")
 	}
@@ -92,7 +92,7 @@ func (a *app) receiveTrees(cfg *target.ReceiverConfig, trees []string, told, std
 		check.Trees = append(check.Trees, t)
 	}
 	switch {
-	case told:
+	case dataDirSet:
 	case stdio:
 		cfg.DataDir = a.stdioDataDir(check.Trees)
 	default:
@@ -122,16 +122,16 @@ func (a *app) stdioDataDir(trees []config.Tree) string {
 
 // receiveStdio serves one push. Standard output belongs to the protocol.
 func (a *app) receiveStdio(ctx context.Context, cfg target.ReceiverConfig) error {
-	defer collectLess()()
+	defer deferGC()()
 	cfg.Log, cfg.Late = slog.New(slog.DiscardHandler), true
 	conn := stdio{a.Stdin, unescaped(a.Stdout)}
 	// Use polled descriptors. Otherwise Close could not interrupt a Read, which would
 	// wait until the other end sends something.
 	if in, ok := a.Stdin.(*os.File); ok {
-		conn.Reader = polled(in)
+		conn.Reader = pollable(in)
 	}
 	if out, ok := conn.Writer.(*os.File); ok {
-		conn.Writer = polled(out)
+		conn.Writer = pollable(out)
 	}
 	r, err := target.OpenReceiver(cfg)
 	if err != nil {
@@ -140,7 +140,7 @@ func (a *app) receiveStdio(ctx context.Context, cfg target.ReceiverConfig) error
 	return errors.Join(r.Serve(ctx, conn), r.Close())
 }
 
-func polled(f *os.File) *os.File {
+func pollable(f *os.File) *os.File {
 	fd := int(f.Fd())
 	if unix.SetNonblock(fd, true) != nil {
 		return f

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/offline"
 )
 
@@ -125,19 +126,19 @@ func (a *app) showRecovery(f offline.RecoveryFacts) {
 	table(a.Stdout, rows)
 	fmt.Fprintln(a.Stdout)
 	for _, t := range f.Trees {
-		fmt.Fprintf(a.Stdout, "tree %s: %s, root digest %.16s…\n", t.Name, plural(t.Entries, "path"), t.RootDigest)
+		fmt.Fprintf(a.Stdout, "tree %s: %s, root digest %.16s…\n", t.Name, text.Plural(t.Entries, "path"), t.RootDigest)
 	}
 	if n := len(f.Uncertain); n > 0 {
-		fmt.Fprintf(a.Stdout, "\n%s may not have been committed (the daemon last knew it of the log up to %d) and would be:\n", plural(n, "revision"), f.KnownCommitted)
+		fmt.Fprintf(a.Stdout, "\n%s may not have been committed (the daemon last knew it of the log up to %d) and would be:\n", text.Plural(n, "revision"), f.KnownCommitted)
 		for _, u := range first(f.Uncertain) {
-			fmt.Fprintf(a.Stdout, "  revision %d of %s by %s: %s, first %s\n", u.Revision, u.Tree, u.Author, plural(u.Changes, "change"), showPath(u.First))
+			fmt.Fprintf(a.Stdout, "  revision %d of %s by %s: %s, first %s\n", u.Revision, u.Tree, u.Author, text.Plural(u.Changes, "change"), text.Path(u.First))
 		}
 		more(a.Stdout, n)
 	}
 	if n := len(f.Missing); n > 0 {
-		fmt.Fprintf(a.Stdout, "\nWOULD BE LOST: the content of %s is not on this node. Unless another survivor that rejoins has it, these stay away:\n", plural(n, "path"))
+		fmt.Fprintf(a.Stdout, "\nWOULD BE LOST: the content of %s is not on this node. Unless another survivor that rejoins has it, these stay away:\n", text.Plural(n, "path"))
 		for _, m := range first(f.Missing) {
-			fmt.Fprintf(a.Stdout, "  %s: %s (%s, %.16s…)\n", m.Tree, showPath(m.Path), size(m.Size), m.Digest)
+			fmt.Fprintf(a.Stdout, "  %s: %s (%s, %.16s…)\n", m.Tree, text.Path(m.Path), text.Size(m.Size), m.Digest)
 		}
 		more(a.Stdout, n)
 	} else {
@@ -153,13 +154,13 @@ func (a *app) showRecovery(f offline.RecoveryFacts) {
 	fmt.Fprintln(a.Stdout, "\nIf another node has survived, compare: `gatesync recover --dry-run` on each, and recover where the log goes furthest.")
 }
 
-const shown = 20
+const maxListed = 20
 
-func first[T any](all []T) []T { return all[:min(len(all), shown)] }
+func first[T any](all []T) []T { return all[:min(len(all), maxListed)] }
 
 func more(w io.Writer, n int) {
-	if n > shown {
-		fmt.Fprintf(w, "  and %s more (--json has all)\n", count(n-shown))
+	if n > maxListed {
+		fmt.Fprintf(w, "  and %s more (--json has all)\n", text.Count(n-maxListed))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -37,10 +38,10 @@ not have all content.`,
 				return err
 			}
 			if open := res.GetOpenTokens(); open > 0 {
-				fmt.Fprintf(a.Stderr, "%s made before can still let a node in, because members of an older version cannot revoke them: `gatesync token list` says until when\n", plural(int(open), "join token"))
+				fmt.Fprintf(a.Stderr, "%s made before can still let a node in, because members of an older version cannot revoke them: `gatesync token list` says until when\n", text.Plural(int(open), "join token"))
 			}
 			if untrusted {
-				if err := a.endOldCA(cmd.Context(), c); err != nil {
+				if err := a.client(c).ReplaceCA(cmd.Context()); err != nil {
 					return fmt.Errorf("%s is removed, but its key of the CA is still good: %w", args[0], err)
 				}
 			}

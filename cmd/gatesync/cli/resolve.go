@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -41,9 +43,9 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 	cmd.Flags().StringVar(&tree, "tree", "", "only in this tree")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var unresolved error // reported after the mistakes that need no daemon to be seen
-		if slices.ContainsFunc(args, startsWithDot) {
+		if slices.ContainsFunc(args, client.StartsWithDot) {
 			unresolved = a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-				in, paths, err := past{c}.shellPaths(cmd.Context(), tree, args)
+				in, paths, err := a.client(c).ShellPaths(cmd.Context(), tree, args)
 				if err == nil {
 					tree, args = in, paths
 				}
@@ -95,7 +97,7 @@ func (a *app) showResolved(res *pb.ResolveResponse, done string) error {
 		}{res.GetResolved(), res.GetAgain()}))
 	}
 	if res.GetResolved() > 0 {
-		fmt.Fprintf(a.Stdout, "%s %s\n", done, plural(res.GetResolved(), "path"))
+		fmt.Fprintf(a.Stdout, "%s %s\n", done, text.Plural(res.GetResolved(), "path"))
 	}
 	for _, hooks := range res.GetAgain() {
 		fmt.Fprintf(a.Stdout, "started again in %s; `gatesync wait` reports the result\n", hooks)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -74,7 +76,7 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, from string, ta
 			fmt.Fprintln(a.Stderr, "a daemon runs here and does it; it knows the members, so --from has no effect")
 		}
 		stream, err := c.Resync(ctx, req)
-		return each(stream, err, take)
+		return client.Each(stream, err, take)
 	})
 	var off *local.NotRunningError
 	if !errors.As(err, &off) {
@@ -87,12 +89,12 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, from string, ta
 	if !a.json {
 		fmt.Fprintln(a.Stderr, "no daemon runs here, so this command does it")
 	}
-	var log *slog.Logger
+	var logger *slog.Logger
 	if a.env("LOG_LEVEL", "") != "" { // without the variable a command does not log
-		log = a.logger(cfg.Log, &slog.LevelVar{})
+		logger = a.logger(cfg.Log, &slog.LevelVar{})
 	}
 	return node.Resync(ctx, cfg, node.ResyncOptions{
-		DryRun: req.GetDryRun(), Trees: req.GetTrees(), From: from, Version: a.Version, Log: log,
+		DryRun: req.GetDryRun(), Trees: req.GetTrees(), From: from, Version: a.Version, Log: logger,
 	}, take)
 }
 
@@ -139,7 +141,7 @@ type jsonDifference struct {
 func (r *resyncReport) take(ev *pb.ResyncEvent) error {
 	switch {
 	case ev.GetDifference() != nil:
-		r.difference(ev.GetDifference())
+		r.addDifference(ev.GetDifference())
 	case ev.GetProgress() != nil:
 		r.bar.show(ev.GetProgress())
 	case ev.GetSummary() != nil:
@@ -152,14 +154,14 @@ func (r *resyncReport) take(ev *pb.ResyncEvent) error {
 	return nil
 }
 
-func (r *resyncReport) difference(d *pb.Difference) {
+func (r *resyncReport) addDifference(d *pb.Difference) {
 	r.diffs = append(r.diffs, jsonDifference{d.GetTree(), newJSONPath(d.GetPath()), d.GetWhat(), d.GetLocal(), d.GetSize(), d.GetWhy()})
 	if !r.app.json {
 		arrow := "<-" // from the cluster
 		if d.GetLocal() {
 			arrow = "->"
 		}
-		fmt.Fprintf(r.app.Stdout, "%s %-8s %s: %s%s\n", arrow, d.GetWhat(), d.GetTree(), showPath(string(d.GetPath())), because(d.GetWhy()))
+		fmt.Fprintf(r.app.Stdout, "%s %-8s %s: %s%s\n", arrow, d.GetWhat(), d.GetTree(), text.Path(string(d.GetPath())), because(d.GetWhy()))
 	}
 }
 
@@ -176,7 +178,7 @@ func (r *resyncReport) finish() error {
 			return err
 		}
 	} else {
-		fmt.Fprintln(r.app.Stdout, r.words())
+		fmt.Fprintln(r.app.Stdout, r.summaryLine())
 		for _, why := range s.GetUnloaded() {
 			fmt.Fprintln(r.app.Stderr, why)
 		}
@@ -185,39 +187,39 @@ func (r *resyncReport) finish() error {
 	case len(r.diffs) > 0:
 		return silent(errDifferences)
 	case s.GetHeld() > 0:
-		return silent(errHeld)
+		return silent(client.ErrHeld)
 	}
 	return nil
 }
 
-func (r *resyncReport) words() string {
+func (r *resyncReport) summaryLine() string {
 	s := r.summary
 	held := ""
 	if s.GetHeld() > 0 {
-		held = fmt.Sprintf("; %s held, see `gatesync held`", plural(s.GetHeld(), "path"))
+		held = fmt.Sprintf("; %s held, see `gatesync held`", text.Plural(s.GetHeld(), "path"))
 	}
 	switch {
 	case r.dryRun && len(r.diffs) == 0:
-		return fmt.Sprintf("nothing to do at revision %s%s", count(s.GetRevision()), held)
+		return fmt.Sprintf("nothing to do at revision %s%s", text.Count(s.GetRevision()), held)
 	case r.dryRun:
-		return fmt.Sprintf("%s at revision %s (<- from the cluster, -> from this disk)%s", plural(len(r.diffs), "difference"), count(s.GetRevision()), held)
+		return fmt.Sprintf("%s at revision %s (<- from the cluster, -> from this disk)%s", text.Plural(len(r.diffs), "difference"), text.Count(s.GetRevision()), held)
 	}
 	conflicts := ""
 	if s.GetConflicts() > 0 {
-		conflicts = fmt.Sprintf("; %s kept aside, see `gatesync conflicts`", plural(s.GetConflicts(), "conflict"))
+		conflicts = fmt.Sprintf("; %s kept aside, see `gatesync conflicts`", text.Plural(s.GetConflicts(), "conflict"))
 	}
-	return fmt.Sprintf("in sync at revision %s%s%s%s", count(s.GetRevision()), held, conflicts, carried(s))
+	return fmt.Sprintf("in sync at revision %s%s%s%s", text.Count(s.GetRevision()), held, conflicts, transferSummary(s))
 }
 
-// carried says how many bytes were transferred, and how many were saved.
-func carried(s *pb.Summary) string {
+// transferSummary says how many bytes were transferred, and how many were saved.
+func transferSummary(s *pb.Summary) string {
 	content, wire := s.GetReceivedContent()+s.GetSentContent(), s.GetReceivedWire()+s.GetSentWire()
 	if content == 0 && wire == 0 {
 		return ""
 	}
-	words := fmt.Sprintf("; %s transferred for %s of content", size(int64(wire)), size(int64(content)))
+	summaryLine := fmt.Sprintf("; %s transferred for %s of content", text.Size(int64(wire)), text.Size(int64(content)))
 	if content > wire {
-		words += fmt.Sprintf(", %.1f %% saved", 100*float64(content-wire)/float64(content))
+		summaryLine += fmt.Sprintf(", %.1f %% saved", 100*float64(content-wire)/float64(content))
 	}
-	return words
+	return summaryLine
 }

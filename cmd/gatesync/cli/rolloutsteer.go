@@ -11,13 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func (a *app) steerRolloutCmd(action, short, long string) *cobra.Command {
-	o := steering{app: a, action: action, within: 30 * time.Second}
+	o := rolloutAction{app: a, action: action, timeout: 30 * time.Second}
 	cmd := &cobra.Command{
 		Use: action, Short: short, Long: long, Args: noArgs,
 		Example: "  gatesync rollout " + action + " --data-dir /var/lib/gatesync",
@@ -25,23 +26,23 @@ func (a *app) steerRolloutCmd(action, short, long string) *cobra.Command {
 	cmd.Flags().StringVar(&o.tree, "tree", "", "the tree (needed if several have a rollout)")
 	cmd.Flags().StringVarP(&o.message, "message", "m", "", "why; the others see it")
 	if action == "abort" {
-		durationVar(cmd.Flags(), &o.within, "timeout", "how long to wait until the change is taken back")
+		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait until the change is taken back")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return o.run(cmd.Context(), past{c}) })
+		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return o.run(cmd.Context(), a.client(c)) })
 	}
 	return a.jsonFlag(cmd)
 }
 
-// steering is a person's decision about a rollout.
-type steering struct {
+// rolloutAction is a person's decision about a rollout.
+type rolloutAction struct {
 	app                   *app
 	action, tree, message string
-	within                time.Duration
+	timeout               time.Duration
 }
 
-func (o steering) run(ctx context.Context, daemon past) error {
-	s, err := askStatus(ctx, daemon)
+func (o rolloutAction) run(ctx context.Context, daemon client.Client) error {
+	s, err := client.Status(ctx, daemon)
 	if err != nil {
 		return err
 	}
@@ -59,9 +60,9 @@ func (o steering) run(ctx context.Context, daemon past) error {
 	if o.action != "abort" {
 		return o.say(r, 0, map[string]string{"pause": "the rollout of %s is paused", "resume": "the rollout of %s goes on", "finish": "all nodes get %s now"}[o.action])
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.within)
+	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	back, err := daemon.rolledOut(ctx, r.Tree, manifest.Revision(r.From), o.within)
+	back, err := daemon.AwaitRolloutEnd(ctx, r.Tree, manifest.Revision(r.From), o.timeout)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s will be taken back, which has not happened yet: %w", revisionsOf(r), err)
@@ -72,7 +73,7 @@ func (o steering) run(ctx context.Context, daemon past) error {
 }
 
 // say reports what was done. revision is the one that took the change back.
-func (o steering) say(r status.RolloutStatus, revision uint64, text string) error {
+func (o rolloutAction) say(r status.RolloutStatus, revision uint64, text string) error {
 	if o.app.json {
 		return o.app.printJSON(map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": o.action, "revision": revision})
 	}

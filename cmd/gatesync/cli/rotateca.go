@@ -1,16 +1,11 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -44,7 +39,7 @@ again.`,
 				return err
 			}
 			if timeout > 0 {
-				if err := a.waitCA(cmd.Context(), c, timeout); err != nil {
+				if err := a.client(c).AwaitCA(cmd.Context(), timeout); err != nil {
 					return err
 				}
 			}
@@ -60,37 +55,4 @@ again.`,
 		})
 	}
 	return a.jsonFlag(cmd)
-}
-
-// waitCA waits for the end of the replacement, and prints each step.
-func (a *app) waitCA(ctx context.Context, c pb.LocalClient, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	var last *status.CAChange
-	for {
-		s, err := askStatus(ctx, c)
-		switch {
-		case ctx.Err() != nil && last != nil:
-			return fmt.Errorf("not complete within %s: %s; it continues by itself, see `gatesync status`", timeout, caStep(last))
-		case err != nil:
-			return err
-		case s.CA.Replacing == nil:
-			return nil
-		}
-		now := s.CA.Replacing
-		if last == nil || last.Step != now.Step || !slices.Equal(last.Dead, now.Dead) {
-			fmt.Fprintln(a.Stderr, caStep(now))
-		}
-		last = now
-		if now.Step == "renew" && len(now.Waits) == 0 && len(now.Dead) > 0 {
-			return errors.New("every member that answers has a certificate of the new CA; the old one stays trusted for " + strings.Join(now.Dead, ", ") +
-				", which is down: start its daemon, or `gatesync rotate-ca --finish` (it then has to come back with `gatesync join … --again`)")
-		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
-	}
 }

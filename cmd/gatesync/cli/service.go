@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -28,8 +29,8 @@ const (
 	serviceUnit = "gatesync.service"
 	// serviceTrees is the part of the unit that depends on this node's trees.
 	serviceTrees = "/etc/systemd/system/" + serviceUnit + ".d/trees.conf"
-	// startWithin is how long a service may take until its daemon answers.
-	startWithin = 30 * time.Second
+	// serviceStartTimeout is how long a service may take until its daemon answers.
+	serviceStartTimeout = 30 * time.Second
 )
 
 // startService hands the node to the systemd service and starts that, or starts it again
@@ -156,11 +157,11 @@ func unitPath(path string) string {
 
 // awaitDaemon returns when the daemon of the service answers, or why it does not.
 func (a *app) awaitDaemon(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startWithin)
+	ctx, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
 	for {
 		err := a.withLocal(ctx, func(c pb.LocalClient) error {
-			_, err := askStatus(ctx, c)
+			_, err := client.Status(ctx, c)
 			return err
 		})
 		if err == nil {

@@ -3,10 +3,13 @@ package cli
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -29,44 +32,44 @@ that is not later.
 		Args: someArgs("REV"),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		at, err := point(args[0])
+		at, err := parsePoint(args[0])
 		if err != nil {
 			return usage(cmd, err)
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return a.showRevision(cmd.Context(), past{c}, at, args[1:])
+			return a.showRevision(cmd.Context(), a.client(c), at, args[1:])
 		})
 	}
 	return a.jsonFlag(cmd)
 }
 
-func (a *app) showRevision(ctx context.Context, c past, at history.Point, paths []string) error {
-	l, err := c.locate(ctx, "", nil, at)
+func (a *app) showRevision(ctx context.Context, c client.Client, at history.Point, paths []string) error {
+	l, err := c.Find(ctx, "", nil, at)
 	if err != nil {
 		return err
 	}
 	var commit manifest.Commit
-	err = c.commits(ctx, &pb.LogRequest{From: uint64(l.revision), Limit: 1, Paths: true}, func(m manifest.Commit) error {
+	err = c.Commits(ctx, &pb.LogRequest{From: uint64(l.Revision), Limit: 1, Paths: true}, func(m manifest.Commit) error {
 		commit = m
 		return nil
 	})
 	switch {
 	case err != nil:
 		return err
-	case commit.Revision == 0 || commit.Revision != l.revision:
-		return fmt.Errorf("the history does not have revision %d any more: `gatesync log` lists those that are kept", l.revision)
+	case commit.Revision == 0 || commit.Revision != l.Revision:
+		return fmt.Errorf("the history does not have revision %d any more: `gatesync log` lists those that are kept", l.Revision)
 	}
 	if len(paths) > 0 {
-		in, err := c.locate(ctx, commit.Tree, paths, history.Point{})
+		in, err := c.Find(ctx, commit.Tree, paths, history.Point{})
 		if err != nil {
 			return err
 		}
 		var ok bool
-		if commit, ok = history.Touching(commit, in.paths); !ok {
-			return fmt.Errorf("revision %d changed nothing there", l.revision)
+		if commit, ok = history.Touching(commit, in.Paths); !ok {
+			return fmt.Errorf("revision %d changed nothing there", l.Revision)
 		}
 	}
-	s, err := askStatus(ctx, c)
+	s, err := client.Status(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -78,13 +81,13 @@ func (a *app) showRevision(ctx context.Context, c past, at history.Point, paths 
 	fmt.Fprintf(a.Stdout, "revision %d of tree %s\n", commit.Revision, commit.Tree)
 	fmt.Fprintf(a.Stdout, "time:    %s\nnode:    %s\n", stamp(commit.Time), row.Name)
 	if row.Author != "" {
-		fmt.Fprintf(a.Stdout, "by:      %s\n", showPath(row.Author))
+		fmt.Fprintf(a.Stdout, "by:      %s\n", text.Path(row.Author))
 	}
 	if row.Message != "" {
-		fmt.Fprintf(a.Stdout, "message: %s\n", showPath(row.Message))
+		fmt.Fprintf(a.Stdout, "message: %s\n", text.Path(row.Message))
 	}
 	fmt.Fprintf(a.Stdout, "changes: %s\n\n", summarize(commit.Changes, true))
-	return c.compare(ctx, commit.Changes, a.differences().show)
+	return c.Compare(ctx, commit.Changes, a.diffPrinter().show)
 }
 
 func (a *app) diffCmd() *cobra.Command {
@@ -112,26 +115,26 @@ digests. The exit code is 3 if anything differs.`,
 			return usage(cmd, err)
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return a.diff(cmd.Context(), past{c}, tree, from, to, args[1:])
+			return a.diff(cmd.Context(), a.client(c), tree, from, to, args[1:])
 		})
 	}
 	return a.jsonFlag(cmd)
 }
 
-func (a *app) diff(ctx context.Context, c past, tree string, from, to history.Point, paths []string) error {
-	begin, err := c.locateTree(ctx, tree, paths, from)
+func (a *app) diff(ctx context.Context, c client.Client, tree string, from, to history.Point, paths []string) error {
+	begin, err := c.FindTree(ctx, tree, paths, from)
 	if err != nil {
 		return err
 	}
-	end, err := c.locate(ctx, begin.tree, nil, to)
+	end, err := c.Find(ctx, begin.Tree, nil, to)
 	if err != nil {
 		return err
 	}
-	was, err := c.view(ctx, begin.tree, begin.revision, begin.paths)
+	was, err := c.View(ctx, begin.Tree, begin.Revision, begin.Paths)
 	if err != nil {
 		return err
 	}
-	is, err := c.view(ctx, begin.tree, end.revision, begin.paths)
+	is, err := c.View(ctx, begin.Tree, end.Revision, begin.Paths)
 	if err != nil {
 		return err
 	}
@@ -142,9 +145,9 @@ func (a *app) diff(ctx context.Context, c past, tree string, from, to history.Po
 			From    uint64       `json:"from"`
 			To      uint64       `json:"to"`
 			Changes []jsonChange `json:"changes"`
-		}{begin.tree, uint64(begin.revision), uint64(end.revision), []jsonChange{}}, changes)
+		}{begin.Tree, uint64(begin.Revision), uint64(end.Revision), []jsonChange{}}, changes)
 	} else {
-		err = c.compare(ctx, changes, a.differences().show)
+		err = c.Compare(ctx, changes, a.diffPrinter().show)
 	}
 	if err != nil {
 		return err
@@ -153,4 +156,11 @@ func (a *app) diff(ctx context.Context, c past, tree string, from, to history.Po
 		return silent(errDifferences)
 	}
 	return nil
+}
+
+// parsePoint reads a revision or a time that was typed.
+func parsePoint(typed string) (history.Point, error) { return history.ParsePoint(typed, time.Now()) }
+
+func parseRange(typed string) (from, to history.Point, err error) {
+	return history.ParseRange(typed, time.Now())
 }

@@ -11,15 +11,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/web/overview"
 )
 
-// watchEvery is the interval of `status --watch`.
-const watchEvery = time.Second
+// watchInterval is the interval of `status --watch`.
+const watchInterval = time.Second
 
 func (a *app) statusCmd() *cobra.Command {
 	var watch bool
@@ -43,7 +45,7 @@ field "findings" lists what needs attention, each with a stable code.`,
 			return a.watchStatus(cmd.Context())
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			s, err := askStatus(cmd.Context(), c)
+			s, err := client.Status(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
@@ -83,11 +85,11 @@ func (a *app) watchStatus(ctx context.Context) error {
 	if isTerminal(a.Stdout) && !a.json {
 		clear = "\x1b[H\x1b[2J"
 	}
-	tick := time.NewTicker(watchEvery)
+	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
 	for {
 		err := a.withLocal(ctx, func(c pb.LocalClient) error {
-			s, err := askStatus(ctx, c)
+			s, err := client.Status(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -119,12 +121,12 @@ func (a *app) watchStatus(ctx context.Context) error {
 func writeStatus(w io.Writer, s status.Status, now time.Time) {
 	names, findings := memberNames(s), diagnosis.Diagnose(s, now)
 	head := [][]string{
-		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, roleForPeople(s.Node.Role), duration(now.Sub(s.Node.Started).Round(time.Second)))},
+		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, roleForPeople(s.Node.Role), text.Duration(now.Sub(s.Node.Started).Round(time.Second)))},
 		{"version", s.Node.Version},
 		{"cluster", s.Cluster},
 		{"leader", leaderName(s, names)},
 		{"quorum", quorumLine(s)},
-		{"revision", count(s.Revision)},
+		{"revision", text.Count(s.Revision)},
 	}
 	if line := readyLine(s, findings); line != "" {
 		head = append(head, []string{"traffic", line})
@@ -154,7 +156,7 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 
 	for _, m := range s.Members {
 		for _, job := range m.Work {
-			fmt.Fprintf(w, "%s is busy: %s\n", m.Name, printable(overview.Job(job)))
+			fmt.Fprintf(w, "%s is busy: %s\n", m.Name, text.Printable(overview.Job(job)))
 		}
 	}
 
@@ -193,7 +195,7 @@ func readyLine(s status.Status, findings []status.Finding) string {
 	}
 	line := "NO (/readyz): " + s.Unready[0]
 	if more := len(s.Unready) - 1; more > 0 {
-		line += fmt.Sprintf("; and %s", plural(more, "more reason"))
+		line += fmt.Sprintf("; and %s", text.Plural(more, "more reason"))
 	}
 	return line
 }
@@ -206,8 +208,8 @@ func writeTrees(w io.Writer, s status.Status) {
 	trees := [][]string{{"TREE", "FILES", "SIZE", "APPLIED", "HELD", "CONFLICTS", "REJECTED", "BUSY", "PATH"}}
 	for _, t := range s.Trees {
 		trees = append(trees, []string{
-			t.Name, count(t.Files), size(t.Bytes), count(t.Applied),
-			count(t.Held), count(t.Conflicts), count(t.Rejected), count(t.Busy), showPath(t.Path),
+			t.Name, text.Count(t.Files), text.Size(t.Bytes), text.Count(t.Applied),
+			text.Count(t.Held), text.Count(t.Conflicts), text.Count(t.Rejected), text.Count(t.Busy), text.Path(t.Path),
 		})
 	}
 	table(w, trees)
@@ -261,7 +263,7 @@ func directionLine(t status.TreeStatus) string {
 	}
 	line := fmt.Sprintf("%s: takes no edits (write: never, edits: %s)", t.Name, t.Edits)
 	if t.Repaired > 0 {
-		line += fmt.Sprintf("; %s undone since the start, see `gatesync conflicts`", plural(t.Repaired, "edit"))
+		line += fmt.Sprintf("; %s undone since the start, see `gatesync conflicts`", text.Plural(t.Repaired, "edit"))
 	}
 	return line
 }
@@ -270,22 +272,22 @@ func directionLine(t status.TreeStatus) string {
 func shareLine(c status.CarrierStatus, now time.Time) string {
 	since := ""
 	if c.Since != nil {
-		since = " for " + duration(now.Sub(*c.Since))
+		since = " for " + text.Duration(now.Sub(*c.Since))
 	}
 	switch {
 	case !c.Well:
-		return fmt.Sprintf("%s: not used%s, content is pushed", showPath(c.Path), since)
+		return fmt.Sprintf("%s: not used%s, content is pushed", text.Path(c.Path), since)
 	case len(c.Members) == 0:
-		return showPath(c.Path) + ": no other member is known to see it, so content is pushed"
+		return text.Path(c.Path) + ": no other member is known to see it, so content is pushed"
 	case len(c.Members) == 1:
-		return fmt.Sprintf("%s: only %s sees it, too, so content is pushed, which is the shorter way for one member", showPath(c.Path), c.Members[0])
+		return fmt.Sprintf("%s: only %s sees it, too, so content is pushed, which is the shorter way for one member", text.Path(c.Path), c.Members[0])
 	}
-	return fmt.Sprintf("%s: in use%s with %s", showPath(c.Path), since, strings.Join(c.Members, ", "))
+	return fmt.Sprintf("%s: in use%s with %s", text.Path(c.Path), since, strings.Join(c.Members, ", "))
 }
 
 // certificateLine describes this node's certificate and the CA.
 func certificateLine(s status.Status, now time.Time) string {
-	line := "ends in " + duration(s.Node.CertificateExpires.Sub(now))
+	line := "ends in " + text.Duration(s.Node.CertificateExpires.Sub(now))
 	if past := now.Sub(s.Node.CertificateExpires); past > 0 {
 		line = "ended " + ago(past)
 	}
@@ -293,24 +295,9 @@ func certificateLine(s status.Status, now time.Time) string {
 		line += fmt.Sprintf("; CA %.16s…", s.CA.Fingerprint)
 	}
 	if c := s.CA.Replacing; c != nil {
-		line += fmt.Sprintf("; %.16s… replaces %.16s…: %s", c.To, c.From, caStep(c))
+		line += fmt.Sprintf("; %.16s… replaces %.16s…: %s", c.To, c.From, client.CAStep(c))
 	}
 	return line
-}
-
-// caStep says how far the replacement of the CA has come.
-func caStep(c *status.CAChange) string {
-	what := "members take over the new CA"
-	if c.Step == "renew" {
-		what = "members get certificates of the new CA"
-	}
-	if len(c.Waits) > 0 {
-		what += ", waiting for " + strings.Join(c.Waits, ", ")
-	}
-	if len(c.Dead) > 0 {
-		what += ", down: " + strings.Join(c.Dead, ", ")
-	}
-	return what
 }
 
 func memberRow(s status.Status, m status.MemberStatus, now time.Time) []string {
@@ -327,15 +314,15 @@ func memberRow(s status.Status, m status.MemberStatus, now time.Time) []string {
 		case m.LastSeen != nil:
 			alive = "no, seen " + ago(now.Sub(*m.LastSeen))
 		case m.DeadSince != nil:
-			alive = "no, not within " + duration(now.Sub(*m.DeadSince).Round(time.Second))
+			alive = "no, not within " + text.Duration(now.Sub(*m.DeadSince).Round(time.Second))
 		}
 	}
-	applied := count(m.Applied)
+	applied := text.Count(m.Applied)
 	if !m.Alive && m.Version == "" {
 		applied = "?" // it has not been heard since this daemon started
 	}
 	if m.Alive && m.Applied < s.Revision {
-		applied += fmt.Sprintf(" (-%s)", count(s.Revision-m.Applied))
+		applied += fmt.Sprintf(" (-%s)", text.Count(s.Revision-m.Applied))
 	}
 	if m.Alive && m.Loading {
 		applied += ", loading"
@@ -377,11 +364,11 @@ func quorumLine(s status.Status) string {
 	}
 	tolerance := ""
 	if s.Quorum && s.Tolerance > 0 {
-		tolerance = fmt.Sprintf("; %s may fail", plural(s.Tolerance, "more voter"))
+		tolerance = fmt.Sprintf("; %s may fail", text.Plural(s.Tolerance, "more voter"))
 	} else if s.Quorum {
 		tolerance = "; no further voter may fail"
 	}
-	return fmt.Sprintf("%s: %d of %s alive%s", word, s.VotersAlive, plural(s.Voters, "voter"), tolerance)
+	return fmt.Sprintf("%s: %d of %s alive%s", word, s.VotersAlive, text.Plural(s.Voters, "voter"), tolerance)
 }
 
 // memberNames maps the ids of the nodes to their names.

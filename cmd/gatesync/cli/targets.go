@@ -11,6 +11,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -140,7 +142,7 @@ answer).`,
 
 func (a *app) listTargets(cmd *cobra.Command) error {
 	return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-		s, err := askStatus(cmd.Context(), c)
+		s, err := client.Status(cmd.Context(), c)
 		if err != nil {
 			return err
 		}
@@ -166,12 +168,12 @@ func writeTargets(w io.Writer, list []status.TargetStatus, now time.Time) {
 	for _, t := range list {
 		state, pusher := t.State, t.Pusher
 		if t.Since != nil {
-			state += " for " + duration(max(0, now.Sub(*t.Since)).Round(time.Second))
+			state += " for " + text.Duration(max(0, now.Sub(*t.Since)).Round(time.Second))
 		}
 		if pusher == "" {
 			pusher = "-"
 		}
-		rows = append(rows, []string{t.Name, pusher, state, count(t.Revision), count(t.Held), t.Address})
+		rows = append(rows, []string{t.Name, pusher, state, text.Count(t.Revision), text.Count(t.Held), t.Address})
 	}
 	table(w, rows)
 }

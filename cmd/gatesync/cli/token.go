@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -45,7 +47,7 @@ command for the new machine goes to standard error, and --json has both.`,
 			if !a.json {
 				fmt.Fprintln(a.Stdout, res.GetToken())
 			}
-			s, err := askStatus(cmd.Context(), c)
+			s, err := client.Status(cmd.Context(), c)
 			line := joinLine(s, res.GetToken())
 			if a.json {
 				facts := map[string]any{"token": res.GetToken(), "expires": time.Unix(0, res.GetExpiresNs()).UTC(), "uses": uses}
@@ -63,7 +65,7 @@ command for the new machine goes to standard error, and --json has both.`,
 				then = "It runs there as a service, with its directories at the same paths as here."
 			}
 			fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
-				plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
+				text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
 			return nil
 		})
 	}
@@ -80,18 +82,10 @@ func joinLine(s status.Status, token string) string {
 		if t.Preset != "" {
 			tree += ",preset=" + t.Preset
 		}
-		line = append(line, "--tree "+shellWord(tree))
+		line = append(line, "--tree "+text.Quote(tree))
 	}
 	if len(s.Trees) == 0 { // a witness does not know the paths
 		line = append(line, "--tree TREE=PATH")
 	}
 	return strings.Join(line, " \\\n    ")
-}
-
-// shellWord puts a word in quotation marks if a shell would change it.
-func shellWord(s string) string {
-	if strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./=,:@%+") == "" {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -17,7 +17,7 @@ import (
 
 // How long and for how many nodes the token in a --token-file is valid.
 const (
-	fileTokenLife = 30 * 24 * time.Hour
+	fileTokenTTL  = 30 * 24 * time.Hour
 	fileTokenUses = 100
 )
 
@@ -47,7 +47,7 @@ func (a *app) offerToken(ctx context.Context, file string) error {
 	for {
 		token := ""
 		err := a.withLocal(ctx, func(c pb.LocalClient) error {
-			res, err := c.Token(ctx, &pb.TokenRequest{TtlNs: int64(fileTokenLife), Uses: fileTokenUses})
+			res, err := c.Token(ctx, &pb.TokenRequest{TtlNs: int64(fileTokenTTL), Uses: fileTokenUses})
 			token = res.GetToken()
 			return err
 		})

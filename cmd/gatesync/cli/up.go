@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -122,7 +123,7 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 	}
 	made, err := a.init(cmd, &f.nodeFlags)
 	if err == nil {
-		a.sayMade(made)
+		a.printCreated(made)
 		fmt.Fprintf(a.Stdout, "for the next node: gatesync token%s\n\n", a.dataDirFlag())
 	}
 	return err
@@ -140,7 +141,7 @@ func (a *app) dataDirFlag() string {
 	if a.dataDir == defaultDataDir {
 		return ""
 	}
-	return " --data-dir " + shellWord(a.dataDir)
+	return " --data-dir " + text.Quote(a.dataDir)
 }
 
 // self returns the name and the addresses of this node, as a list of members may have them.
@@ -188,7 +189,7 @@ func (a *app) joinAny(cmd *cobra.Command, f *upFlags, members []string) error {
 	for _, m := range members {
 		made, err := a.join(cmd, &f.joinFlags, m)
 		if err == nil {
-			a.sayJoined(made)
+			a.printJoined(made)
 			fmt.Fprintln(a.Stdout)
 			return nil
 		}
@@ -199,14 +200,14 @@ func (a *app) joinAny(cmd *cobra.Command, f *upFlags, members []string) error {
 
 // readToken reads the token of a file. With patient set it waits for a file that does not
 // exist yet.
-func (a *app) readToken(cmd *cobra.Command, file string, patient bool) (string, error) {
+func (a *app) readToken(cmd *cobra.Command, file string, await bool) (string, error) {
 	for said := false; ; {
 		b, err := os.ReadFile(file)
 		token := strings.TrimSpace(string(b))
 		switch {
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return "", fmt.Errorf("--token-file: %w", err)
-		case token != "" || !patient:
+		case token != "" || !await:
 			return token, nil
 		case !said:
 			said = true

@@ -179,3 +179,11 @@ func TestVariablesOfContainers(t *testing.T) {
 		}
 	}
 }
+
+func freeAddr() (string, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	return l.Addr().String(), l.Close()
+}

@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -30,7 +32,7 @@ there is no quorum and so the cluster may have newer revisions.`,
 		r := &verifyReport{app: a, drifts: []jsonDrift{}, bar: a.newProgress("verify")}
 		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			stream, err := c.Verify(cmd.Context(), &pb.VerifyRequest{Trees: trees})
-			return each(stream, err, r.take)
+			return client.Each(stream, err, r.take)
 		})
 		r.bar.end()
 		if err != nil {
@@ -63,7 +65,7 @@ func (r *verifyReport) take(ev *pb.VerifyEvent) error {
 		d := ev.GetDrift()
 		r.drifts = append(r.drifts, jsonDrift{d.GetTree(), newJSONPath(d.GetPath()), d.GetWhat(), d.GetSize(), d.GetWhy()})
 		if !r.app.json {
-			fmt.Fprintf(r.app.Stdout, "%-10s %s: %s%s\n", d.GetWhat(), d.GetTree(), showPath(string(d.GetPath())), because(d.GetWhy()))
+			fmt.Fprintf(r.app.Stdout, "%-10s %s: %s%s\n", d.GetWhat(), d.GetTree(), text.Path(string(d.GetPath())), because(d.GetWhy()))
 		}
 	case ev.GetProgress() != nil:
 		r.bar.show(ev.GetProgress())
@@ -87,15 +89,15 @@ func (r *verifyReport) finish() error {
 	} else {
 		drift := "no drift"
 		if n := len(r.drifts); n > 0 {
-			drift = "drift of " + plural(n, "path")
+			drift = "drift of " + text.Plural(n, "path")
 		}
-		fmt.Fprintf(r.app.Stdout, "%s of content verified, %s at revision %s\n", size(r.summary.GetBytes()), drift, count(r.summary.GetRevision()))
+		fmt.Fprintf(r.app.Stdout, "%s of content verified, %s at revision %s\n", text.Size(r.summary.GetBytes()), drift, text.Count(r.summary.GetRevision()))
 	}
 	switch {
 	case len(r.drifts) > 0:
 		return silent(errDifferences)
 	case r.summary.GetPast():
-		return fmt.Errorf("%w: the cluster may have a newer revision than %s", cluster.ErrNoQuorum, count(r.summary.GetRevision()))
+		return fmt.Errorf("%w: the cluster may have a newer revision than %s", cluster.ErrNoQuorum, text.Count(r.summary.GetRevision()))
 	}
 	return nil
 }

@@ -3,16 +3,15 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	gproto "google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -60,34 +59,17 @@ held, and 5 when there is no quorum.`,
 		}
 		a.awaitSocket(cmd.Context(), timeout)
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := a.waitAloud(cmd.Context(), c, &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets})
+			res, err := a.client(c).Await(cmd.Context(), &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets})
 			if err != nil {
 				return err
 			}
 			if err := a.showWait(res); err != nil {
 				return err
 			}
-			return waitError(res, timeout)
+			return silentIfHeld(client.WaitError(res, timeout))
 		})
 	}
 	return a.jsonFlag(cmd)
-}
-
-// waitError returns nil if the gateways run the revision, and nothing is held.
-func waitError(res *pb.WaitResponse, timeout time.Duration) error {
-	switch names := strings.Join(late(res), ", "); {
-	case names != "" && res.GetEarly():
-		return fmt.Errorf("revision %d cannot be applied by %s: %s", res.GetRevision(), names, whyLate(res))
-	case names != "":
-		return fmt.Errorf("revision %d was not applied within %s by %s: %s", res.GetRevision(), timeout, names, whyLate(res))
-	case res.GetRollout() != "":
-		return errors.New(res.GetRollout())
-	case len(res.GetFailed()) > 0:
-		return fmt.Errorf("the files are there, but a hook has failed:\n  %s", strings.Join(res.GetFailed(), "\n  "))
-	case len(res.GetHeld()) > 0:
-		return silent(errHeld)
-	}
-	return nil
 }
 
 const (
@@ -95,8 +77,6 @@ const (
 	// data directory. daemonOpenTimeout bounds the rest of its start in a wait without a limit.
 	daemonStartTimeout = 2 * time.Second
 	daemonOpenTimeout  = 5 * time.Minute
-	// waitReportInterval is how often a waiting command says what it waits for.
-	waitReportInterval = 10 * time.Second
 )
 
 // awaitSocket gives a daemon that is just starting time to open its socket.
@@ -111,76 +91,22 @@ func (a *app) awaitSocket(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// waitAloud calls Wait, and says from time to time what it is waiting for.
-func (a *app) waitAloud(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) (*pb.WaitResponse, error) {
-	defer a.reportWaiting(ctx, c, req)()
-	return c.Wait(ctx, req)
-}
-
-// reportWaiting says from time to time what a request would wait for, until stop is called.
-func (a *app) reportWaiting(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) (stop func()) {
-	reporting, cancel := context.WithCancel(ctx)
-	var reporter sync.WaitGroup
-	reporter.Go(func() {
-		for !a.json && wait.For(reporting, waitReportInterval) == nil {
-			if what := awaited(reporting, c, req); reporting.Err() == nil {
-				fmt.Fprintln(a.Stderr, "still waiting for", what)
-			}
-		}
-	})
-	return func() {
-		cancel()
-		reporter.Wait()
-	}
-}
-
-// awaited says what a call of Wait is waiting for at the moment.
-func awaited(ctx context.Context, c pb.LocalClient, req *pb.WaitRequest) string {
-	now := gproto.CloneOf(req)
-	now.TimeoutNs = int64(time.Second)
-	if s, err := askStatus(ctx, c); err == nil && now.GetRevision() == 0 {
-		now.Revision = s.Revision
-	}
-	switch res, err := c.Wait(ctx, now); {
-	case err != nil:
-		return "the cluster: " + err.Error()
-	case len(late(res)) > 0:
-		return strings.Join(late(res), ", ") + ": " + whyLate(res)
-	case res.GetRollout() != "":
-		return "the rollout: `gatesync rollout status` shows how far it is"
-	}
-	return "the edits on this node to be committed"
-}
-
-// late names the members and targets that do not have the revision yet.
-func late(res *pb.WaitResponse) []string {
-	return append(list(res.GetLate()), res.GetLateTargets()...)
-}
-
-// whyLate says why members and targets are late, as far as it is known.
-func whyLate(res *pb.WaitResponse) string {
-	if len(res.GetWhy()) == 0 {
-		return "`gatesync status` there says why"
-	}
-	return strings.Join(res.GetWhy(), "; ")
-}
-
 func (a *app) showWait(res *pb.WaitResponse) error {
 	if a.json {
 		return a.printJSON(struct {
-			Revision    uint64        `json:"revision"`
-			Applied     []string      `json:"applied"`
-			Dead        []string      `json:"dead"`
-			Late        []string      `json:"late"`
-			Targets     []string      `json:"targets"`
-			LateTargets []string      `json:"late_targets"`
-			Why         []string      `json:"why"`
-			Held        []string      `json:"held"`
-			Failed      []string      `json:"failed"`
-			Hooks       []treeHookRun `json:"hooks"`
+			Revision    uint64               `json:"revision"`
+			Applied     []string             `json:"applied"`
+			Dead        []string             `json:"dead"`
+			Late        []string             `json:"late"`
+			Targets     []string             `json:"targets"`
+			LateTargets []string             `json:"late_targets"`
+			Why         []string             `json:"why"`
+			Held        []string             `json:"held"`
+			Failed      []string             `json:"failed"`
+			Hooks       []client.TreeHookRun `json:"hooks"`
 		}{
 			res.GetRevision(), list(res.GetApplied()), list(res.GetDead()), list(res.GetLate()),
-			list(res.GetTargets()), list(res.GetLateTargets()), list(res.GetWhy()), list(res.GetHeld()), list(res.GetFailed()), list(hooksOf(res)),
+			list(res.GetTargets()), list(res.GetLateTargets()), list(res.GetWhy()), list(res.GetHeld()), list(res.GetFailed()), list(client.HookRuns(res)),
 		})
 	}
 	by := "no live member"
@@ -188,7 +114,7 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 		by = strings.Join(res.GetApplied(), ", ")
 	}
 	if res.GetRollout() == "" {
-		fmt.Fprintf(a.Stdout, "revision %s is applied by %s\n", count(res.GetRevision()), by)
+		fmt.Fprintf(a.Stdout, "revision %s is applied by %s\n", text.Count(res.GetRevision()), by)
 	}
 	if at := res.GetTargets(); len(at) > 0 {
 		fmt.Fprintf(a.Stdout, "and by the targets %s\n", strings.Join(at, ", "))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -32,7 +33,7 @@ The command works on any node, and changes nothing.
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "tree of the path; needed if several trees could be meant")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			tree, paths, err := past{c}.shellPaths(cmd.Context(), req.GetTree(), args)
+			tree, paths, err := a.client(c).ShellPaths(cmd.Context(), req.GetTree(), args)
 			if err != nil {
 				return err
 			}
@@ -57,10 +58,10 @@ The command works on any node, and changes nothing.
 
 // writeWhy prints the answers of all nodes for people.
 func writeWhy(w io.Writer, r why.Report) {
-	fmt.Fprintf(w, "%s in tree %s\n", showPath(r.Path), r.Tree)
+	fmt.Fprintf(w, "%s in tree %s\n", text.Path(r.Path), r.Tree)
 	from := ""
 	if r.Revision > 0 {
-		from = fmt.Sprintf(" (revision %s, from %s)", count(r.Revision), r.Author)
+		from = fmt.Sprintf(" (revision %s, from %s)", text.Count(r.Revision), r.Author)
 	}
 	fmt.Fprintf(w, "the cluster has: %s%s\n", r.Committed, from)
 	somewhere := r.Revision > 0

@@ -1,4 +1,4 @@
-package cli
+package client
 
 import (
 	"context"
@@ -9,30 +9,30 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// daemonSource asks the daemon of this machine. It is an overview.Source.
-type daemonSource struct{ pb.LocalClient }
+// OverviewSource asks the daemon of this machine. It is an overview.Source.
+type OverviewSource struct{ pb.LocalClient }
 
 // Status implements overview.Source.
-func (d daemonSource) Status(ctx context.Context) (status.Status, error) {
+func (d OverviewSource) Status(ctx context.Context) (status.Status, error) {
 	return readStatus(d.LocalClient.Status(ctx, &pb.StatusRequest{LastHour: true}))
 }
 
 // Held implements overview.Source.
-func (d daemonSource) Held(ctx context.Context) ([]*pb.HeldItem, error) {
+func (d OverviewSource) Held(ctx context.Context) ([]*pb.HeldItem, error) {
 	res, err := d.LocalClient.Held(ctx, &pb.HeldRequest{})
 	return res.GetItems(), err
 }
 
 // Conflicts implements overview.Source.
-func (d daemonSource) Conflicts(ctx context.Context) ([]*pb.Conflict, error) {
+func (d OverviewSource) Conflicts(ctx context.Context) ([]*pb.Conflict, error) {
 	res, err := d.LocalClient.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
 	return res.GetConflicts(), err
 }
 
 // Latest implements overview.Source.
-func (d daemonSource) Latest(ctx context.Context, limit int) (list []manifest.Commit, err error) {
+func (d OverviewSource) Latest(ctx context.Context, limit int) (list []manifest.Commit, err error) {
 	stream, err := d.Log(ctx, &pb.LogRequest{Limit: uint32(limit), Paths: true})
-	err = each(stream, err, func(m *pb.Commit) error {
+	err = Each(stream, err, func(m *pb.Commit) error {
 		c, err := proto.ToCommit(m)
 		list = append(list, c)
 		return err

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/testkit/gen"
@@ -23,22 +24,22 @@ import (
 
 // demo is a cluster of real processes of this program.
 type demo struct {
-	app    *app
-	dir    string
-	exe    []string
-	params gen.Params
-	nodes  []*demoNode
+	options Options
+	dir     string
+	exe     []string
+	params  gen.Params
+	nodes   []*node
 }
 
-// demoNode is a gateway with its data directory, its tree and its daemon.
-type demoNode struct {
+// node is a gateway with its data directory, its tree and its daemon.
+type node struct {
 	name, data, tree, addr string
 	daemon                 *exec.Cmd
 	ended                  chan struct{} // closed when the daemon has ended
 }
 
-func newDemo(a *app, params gen.Params) (*demo, error) {
-	exe := a.Executable
+func newDemo(o Options) (*demo, error) {
+	exe := o.Executable
 	if exe == nil {
 		self, err := os.Executable()
 		if err != nil {
@@ -50,13 +51,14 @@ func newDemo(a *app, params gen.Params) (*demo, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &demo{app: a, dir: dir, exe: exe, params: params}
+	params := gen.Params{Seed: 1, Configs: o.Files, Archives: 4, Archive: 512 << 10}
+	d := &demo{options: o, dir: dir, exe: exe, params: params}
 	for _, name := range []string{"gw1", "gw2", "gw3"} {
 		addr, err := freeAddr()
 		if err != nil {
 			return nil, errors.Join(err, os.RemoveAll(dir))
 		}
-		n := &demoNode{name: name, data: filepath.Join(dir, name, "data"), tree: filepath.Join(dir, name, "tree"), addr: addr}
+		n := &node{name: name, data: filepath.Join(dir, name, "data"), tree: filepath.Join(dir, name, "tree"), addr: addr}
 		if err := os.MkdirAll(n.tree, 0o755); err != nil {
 			return nil, errors.Join(err, os.RemoveAll(dir))
 		}
@@ -73,7 +75,7 @@ func freeAddr() (string, error) {
 	return l.Addr().String(), l.Close()
 }
 
-func (n *demoNode) flags() []string {
+func (n *node) flags() []string {
 	return []string{"--data-dir", n.data, "--name", n.name, "--listen", n.addr, "--http", "127.0.0.1:0", "--tree", "server=" + n.tree}
 }
 
@@ -81,7 +83,7 @@ func (n *demoNode) flags() []string {
 func (d *demo) command(ctx context.Context, args ...string) *exec.Cmd {
 	all := append(append([]string(nil), d.exe[1:]...), args...)
 	cmd := exec.CommandContext(ctx, d.exe[0], all...)
-	for _, kv := range d.app.Environ {
+	for _, kv := range d.options.Environ {
 		if !strings.HasPrefix(kv, config.EnvPrefix) {
 			cmd.Env = append(cmd.Env, kv)
 		}
@@ -91,7 +93,7 @@ func (d *demo) command(ctx context.Context, args ...string) *exec.Cmd {
 
 // gatesync runs a command to its end and returns what it printed.
 func (d *demo) gatesync(ctx context.Context, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, demoWithin)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var out, errs bytes.Buffer
 	cmd := d.command(ctx, args...)
@@ -103,7 +105,7 @@ func (d *demo) gatesync(ctx context.Context, args ...string) (string, error) {
 }
 
 // start starts the daemon of a node and waits until it answers.
-func (d *demo) start(ctx context.Context, n *demoNode) error {
+func (d *demo) start(ctx context.Context, n *node) error {
 	log, err := os.OpenFile(n.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -121,7 +123,7 @@ func (d *demo) start(ctx context.Context, n *demoNode) error {
 		_ = cmd.Wait() // how it ended is in its log
 		close(n.ended)
 	}()
-	return d.until(ctx, 25*time.Millisecond, func() error {
+	return d.poll(ctx, 25*time.Millisecond, func() error {
 		select {
 		case <-n.ended:
 			return fmt.Errorf("the daemon of %s ended at its start", n.name)
@@ -132,12 +134,12 @@ func (d *demo) start(ctx context.Context, n *demoNode) error {
 	})
 }
 
-func (n *demoNode) log() string             { return filepath.Join(filepath.Dir(n.data), "log") }
-func (n *demoNode) file(path string) string { return filepath.Join(n.tree, filepath.FromSlash(path)) }
-func (n *demoNode) signal(sig os.Signal)    { _ = n.daemon.Process.Signal(sig) } // it may have ended
-func (n *demoNode) kill()                   { n.signal(syscall.SIGKILL); <-n.ended; n.daemon = nil }
+func (n *node) log() string             { return filepath.Join(filepath.Dir(n.data), "log") }
+func (n *node) file(path string) string { return filepath.Join(n.tree, filepath.FromSlash(path)) }
+func (n *node) signal(sig os.Signal)    { _ = n.daemon.Process.Signal(sig) } // it may have ended
+func (n *node) kill()                   { n.signal(syscall.SIGKILL); <-n.ended; n.daemon = nil }
 
-func (n *demoNode) write(path string, data []byte) error {
+func (n *node) write(path string, data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(n.file(path)), 0o755); err != nil {
 		return err
 	}
@@ -145,7 +147,7 @@ func (n *demoNode) write(path string, data []byte) error {
 }
 
 // digest reads the tree from the disk, and so does not rely on what gatesync reports.
-func (n *demoNode) digest() (d manifest.Digest, files int, err error) {
+func (n *node) digest() (d manifest.Digest, files int, err error) {
 	h := manifest.NewHasher()
 	err = filepath.WalkDir(n.tree, func(path string, e fs.DirEntry, err error) error {
 		if err != nil {
@@ -169,7 +171,7 @@ func (n *demoNode) digest() (d manifest.Digest, files int, err error) {
 	return h.Digest(), files, err
 }
 
-func (d *demo) status(ctx context.Context, n *demoNode) (status.Status, error) {
+func (d *demo) status(ctx context.Context, n *node) (status.Status, error) {
 	var s status.Status
 	out, err := d.gatesync(ctx, "status", "--json", "--data-dir", n.data)
 	if out == "" {
@@ -178,8 +180,8 @@ func (d *demo) status(ctx context.Context, n *demoNode) (status.Status, error) {
 	return s, json.Unmarshal([]byte(out), &s)
 }
 
-// voters returns an error unless there are a leader and this number of living voters.
-func (d *demo) voters(ctx context.Context, want int) error {
+// checkVoters returns an error unless there are a leader and this number of living voters.
+func (d *demo) checkVoters(ctx context.Context, want int) error {
 	s, err := d.status(ctx, d.nodes[0])
 	if err != nil {
 		return err
@@ -190,23 +192,23 @@ func (d *demo) voters(ctx context.Context, want int) error {
 	return nil
 }
 
-// heard waits until the first node knows that the others have all revisions with their
+// awaitReports waits until the first node knows that the others have all revisions with their
 // content. The nodes exchange that once a second.
-func (d *demo) heard(ctx context.Context) error {
-	return d.until(ctx, 100*time.Millisecond, func() error {
+func (d *demo) awaitReports(ctx context.Context) error {
+	return d.poll(ctx, 100*time.Millisecond, func() error {
 		s, err := d.status(ctx, d.nodes[0])
 		for _, m := range s.Members {
 			if err == nil && (m.Applied < s.Revision || m.Missing > 0) {
-				err = fmt.Errorf("%s has applied revision %d and lacks %s of content, as %s has heard", m.Name, m.Applied, plural(int(m.Missing), "piece"), d.nodes[0].name)
+				err = fmt.Errorf("%s has applied revision %d and lacks %s of content, as %s has heard", m.Name, m.Applied, text.Plural(int(m.Missing), "piece"), d.nodes[0].name)
 			}
 		}
 		return err
 	})
 }
 
-// equal waits until the trees of these nodes are equal.
-func (d *demo) equal(ctx context.Context, nodes ...*demoNode) error {
-	return d.until(ctx, 25*time.Millisecond, func() error {
+// awaitEqual waits until the trees of these nodes are equal.
+func (d *demo) awaitEqual(ctx context.Context, nodes ...*node) error {
+	return d.poll(ctx, 25*time.Millisecond, func() error {
 		first, _, err := nodes[0].digest()
 		for _, n := range nodes[1:] {
 			if err != nil {
@@ -221,24 +223,24 @@ func (d *demo) equal(ctx context.Context, nodes ...*demoNode) error {
 	})
 }
 
-// visible waits until a file has this content on all given nodes.
-func (d *demo) visible(ctx context.Context, path string, want []byte, nodes ...*demoNode) error {
-	return d.until(ctx, time.Millisecond, func() error {
+// awaitFile waits until a file has this content on all given nodes.
+func (d *demo) awaitFile(ctx context.Context, path string, want []byte, nodes ...*node) error {
+	return d.poll(ctx, time.Millisecond, func() error {
 		for _, n := range nodes {
 			if have, err := os.ReadFile(n.file(path)); err != nil || !bytes.Equal(have, want) {
-				return fmt.Errorf("%s does not have %s (%v)", n.name, path, err)
+				return errors.Join(fmt.Errorf("%s does not have %s", n.name, path), err)
 			}
 		}
 		return nil
 	})
 }
 
-// until calls ok at this interval until it returns nil. Checks that read whole trees use
+// poll calls ok at this interval until it returns nil. Checks that read whole trees use
 // longer intervals, so that they do not slow down what they measure.
-func (d *demo) until(ctx context.Context, every time.Duration, ok func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, demoWithin)
+func (d *demo) poll(ctx context.Context, interval time.Duration, ok func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		err := ok()
@@ -253,18 +255,18 @@ func (d *demo) until(ctx context.Context, every time.Duration, ok func() error) 
 	}
 }
 
-func (d *demo) say(format string, args ...any) { fmt.Fprintf(d.app.Stdout, format+"\n", args...) }
+func (d *demo) printf(format string, args ...any) { fmt.Fprintf(d.options.Out, format+"\n", args...) }
 
 func (d *demo) step(what string, took time.Duration) {
 	if took > 0 {
-		d.say("%9s  %s", duration(took), what)
+		d.printf("%9s  %s", text.Duration(took), what)
 		return
 	}
-	d.say("%9s  %s", "", what)
+	d.printf("%9s  %s", "", what)
 }
 
-// explain adds the last lines of the daemons' logs to an error.
-func (d *demo) explain(err error) error {
+// withLogs adds the last lines of the daemons' logs to an error.
+func (d *demo) withLogs(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
@@ -288,7 +290,7 @@ func (d *demo) cleanUp() error {
 		if n.daemon == nil {
 			continue
 		}
-		timer := time.NewTimer(demoWithin)
+		timer := time.NewTimer(stepTimeout)
 		select {
 		case <-n.ended:
 			if code := n.daemon.ProcessState.ExitCode(); code != 0 {

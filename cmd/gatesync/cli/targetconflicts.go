@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/text"
 )
 
 // listKept lists the content that pushes have displaced at a target.
@@ -30,7 +31,7 @@ func (a *app) listKept() error {
 	}
 	rows := [][]string{{"ID", "TREE", "TIME", "SIZE", "PATH", "WHY"}}
 	for _, k := range list {
-		rows = append(rows, []string{k.ID, k.Tree, stamp(k.Time), size(k.Lost.Size), showPath(string(k.Path)), k.Why})
+		rows = append(rows, []string{k.ID, k.Tree, stamp(k.Time), text.Size(k.Lost.Size), text.Path(string(k.Path)), k.Why})
 	}
 	table(a.Stdout, rows)
 	fmt.Fprintf(a.Stderr, "\n`gatesync conflicts show ID` prints the content; `drop ID` deletes it\n")
@@ -49,7 +50,7 @@ func (a *app) dropKept(action string, ids []string, all bool) error {
 	}
 	paths := map[string]string{}
 	for _, k := range list {
-		paths[k.ID] = showPath(string(k.Path))
+		paths[k.ID] = text.Path(string(k.Path))
 		if all {
 			ids = append(ids, k.ID)
 		}

@@ -1,4 +1,4 @@
-package cli
+package client
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 )
 
 // The old CA is dropped by force only if no living member still needs it.
-func TestOnlyTheDeadWait(t *testing.T) {
+func TestOnlyOfflineRemain(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		now  *status.CAChange
@@ -18,7 +18,7 @@ func TestOnlyTheDeadWait(t *testing.T) {
 		{"the new CA does not sign yet", &status.CAChange{Step: "trust", Dead: []string{"gw2"}}, false},
 		{"only a member that is down", &status.CAChange{Step: "renew", Dead: []string{"gw2"}}, true},
 	} {
-		if got := onlyTheDeadWait(tt.now); got != tt.want {
+		if got := onlyOfflineRemain(tt.now); got != tt.want {
 			t.Errorf("%s: %v", tt.name, got)
 		}
 	}

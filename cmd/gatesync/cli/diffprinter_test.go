@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -32,20 +33,20 @@ func (v version) side() history.Side {
 	return history.Side{Entry: e, Content: strings.NewReader(v.content)}
 }
 
-func compared(t *testing.T, name string, old, new version) difference {
+func compared(t *testing.T, name string, old, new version) client.Difference {
 	t.Helper()
 	d, err := history.Compare(manifest.Path(name), old.side(), new.side())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return difference{Difference: d}
+	return client.Difference{Difference: d}
 }
 
 // checkPatch gives the printed differences to patch and to git, and compares the files afterwards.
 func checkPatch(t *testing.T, files map[string][2]version) {
 	t.Helper()
 	var printed bytes.Buffer
-	out := (&app{Program: Program{Stdout: escapingWriter{&printed}}}).differences()
+	out := (&app{Program: Program{Stdout: escapingWriter{&printed}}}).diffPrinter()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := out.show(compared(t, name, files[name][0], files[name][1])); err != nil {
 			t.Fatal(err)

@@ -1,8 +1,8 @@
-package cli
+package top
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"io"
 	"os"
 	"strings"
@@ -32,11 +32,7 @@ const (
 )
 
 // openScreen takes over a terminal. The key q calls quit.
-func openScreen(in io.Reader, out io.Writer, quit func()) (*screen, error) {
-	file, ok := unescaped(out).(*os.File)
-	if !ok {
-		return nil, fmt.Errorf("the output is no terminal")
-	}
+func openScreen(in io.Reader, file *os.File, quit func()) (*screen, error) {
 	s := &screen{out: file, keys: make(chan byte, 16)}
 	if f, ok := in.(*os.File); ok {
 		s.readKeys(int(f.Fd()), quit)
@@ -67,7 +63,7 @@ func (s *screen) readKeys(fd int, quit func()) {
 		for ctx.Err() == nil {
 			n, err := unix.Read(fd, key)
 			switch {
-			case err != nil && err != unix.EINTR:
+			case err != nil && !errors.Is(err, unix.EINTR):
 				return
 			case n < 1:
 				continue
@@ -110,7 +106,7 @@ func (s *screen) show(ctx context.Context, tick <-chan time.Time) error {
 }
 
 func (s *screen) print() error {
-	width, height := plainTop, 24
+	width, height := defaultWidth, 24
 	if size, err := unix.IoctlGetWinsize(int(s.out.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 && size.Row > 0 {
 		width, height = int(size.Col), int(size.Row)
 	}

@@ -1,9 +1,8 @@
-package cli
+package top
 
 import (
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/mattn/go-runewidth"
 
@@ -12,136 +11,19 @@ import (
 	"github.com/gatesync/gatesync/web/overview"
 )
 
-// style is the parameter of an escape sequence that colours text. The colours are those of
-// the terminal's own palette, which fit its background.
-type style string
+// maxMembers is how many members top lists. Of more, it lists those that differ.
+const maxMembers = 12
 
-const (
-	plain   style = ""
-	bold    style = "1"
-	quiet   style = "2"
-	command style = "36"
-)
-
-var levelStyle = map[overview.Level]style{overview.Well: "32", overview.Warning: "33", overview.Problem: "1;31"}
-
-var levelSign = map[overview.Level]string{overview.Well: "✓", overview.Warning: "!", overview.Problem: "✗"}
-
-// span is text in one style.
-type span struct {
-	text  string
-	style style
-}
-
-// line is one line of the screen.
-type line []span
-
-// paint returns the line for a terminal, or as plain text. Nothing that a name holds can
-// reach the terminal as a command.
-func (l line) paint(colours bool) string {
-	var b strings.Builder
-	for _, s := range l {
-		text := printable(s.text)
-		if colours && s.style != plain && text != "" {
-			text = "\x1b[" + string(s.style) + "m" + text + "\x1b[0m"
-		}
-		b.WriteString(text)
-	}
-	return strings.TrimRight(b.String(), " ")
-}
-
-// printable returns a text in which nothing commands a terminal.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return unicode.ReplacementChar
-	}, s)
-}
-
-// cut returns the part of a line that has room in a width.
-func (l line) cut(width int) (out line) {
-	for _, s := range l {
-		s.text = printable(s.text)
-		have := runewidth.StringWidth(s.text)
-		switch {
-		case have <= width:
-			out, width = append(out, s), width-have
-		case width > 0:
-			return append(out, span{runewidth.Truncate(s.text, width, "…"), s.style})
-		default:
-			return out
-		}
-	}
-	return out
-}
-
-// wrap fills lines with the words of a text. Commands in it are between backticks.
-func wrap(indent, text string, in style, width int) (lines []line) {
-	for paragraph := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
-		words := strings.TrimLeft(paragraph, " ")
-		w := wrapper{indent: indent + paragraph[:len(paragraph)-len(words)], width: width}
-		for _, p := range overview.Pieces(words) {
-			s := in
-			if p.Command {
-				s = command
-			}
-			for i, part := range strings.Split(p.Text, " ") {
-				if i > 0 {
-					w.endWord()
-				}
-				w.word = append(w.word, span{part, s})
-			}
-		}
-		w.endWord()
-		lines = append(lines, append(w.lines, w.line)...)
-	}
-	return lines
-}
-
-// wrapper fills one paragraph.
-type wrapper struct {
-	indent string
-	width  int
-	lines  []line
-	line   line // the one under way
-	used   int  // columns of it
-	word   line // of one or more styles
-}
-
-func (w *wrapper) endWord() {
-	have := 0
-	for _, s := range w.word {
-		have += runewidth.StringWidth(s.text)
-	}
-	if have > 0 {
-		if w.line != nil && w.used+1+have > w.width {
-			w.lines, w.line = append(w.lines, w.line), nil
-		}
-		if w.line == nil {
-			w.line, w.used = line{{w.indent, plain}}, len(w.indent)
-		} else {
-			w.line, w.used = append(w.line, span{" ", plain}), w.used+1
-		}
-		w.line, w.used = append(w.line, w.word...), w.used+have
-	}
-	w.word = nil
-}
-
-// membersShown is how many members top lists. Of more, it lists those that differ.
-const membersShown = 12
-
-// topView draws an overview for a terminal.
-type topView struct {
+// view draws an overview for a terminal.
+type view struct {
 	*overview.Overview
 	width int
 	lines []line
 }
 
-// drawTop returns the lines of an overview.
-func drawTop(o *overview.Overview, width int) []line {
-	v := &topView{Overview: o, width: width}
+// draw returns the lines of an overview.
+func draw(o *overview.Overview, width int) []line {
+	v := &view{Overview: o, width: width}
 	v.verdict()
 	v.members()
 	v.trees()
@@ -151,18 +33,18 @@ func drawTop(o *overview.Overview, width int) []line {
 	return v.lines
 }
 
-func (v *topView) add(spans ...span) { v.lines = append(v.lines, spans) }
+func (v *view) add(spans ...span) { v.lines = append(v.lines, spans) }
 
-func (v *topView) text(indent, text string, in style) {
+func (v *view) text(indent, text string, in style) {
 	v.lines = append(v.lines, wrap(indent, text, in, v.width)...)
 }
 
-func (v *topView) head(title string) {
+func (v *view) head(title string) {
 	v.add()
 	v.add(span{title, quiet})
 }
 
-func (v *topView) verdict() {
+func (v *view) verdict() {
 	c := v.Verdict
 	v.add(span{levelSign[c.Level] + " ", levelStyle[c.Level]}, span{c.Title, bold}, span{"  " + overview.Name(v.Status.Node.Name), quiet})
 	if c.Text != "" {
@@ -177,16 +59,16 @@ func (v *topView) verdict() {
 	}
 }
 
-func (v *topView) members() {
+func (v *view) members() {
 	v.head("MEMBERS")
 	var shown []status.MemberStatus
 	for _, m := range v.Status.Members {
 		own := m.ID == v.Status.Node.ID || m.ID == v.Status.Leader
-		if len(v.Status.Members) <= membersShown || own || v.Member(m).Level != overview.Well {
+		if len(v.Status.Members) <= maxMembers || own || v.Member(m).Level != overview.Well {
 			shown = append(shown, m)
 		}
 	}
-	shown = shown[:min(len(shown), 2*membersShown)]
+	shown = shown[:min(len(shown), 2*maxMembers)]
 	names, states := 0, 0
 	for _, m := range shown {
 		names, states = max(names, runewidth.StringWidth(overview.Name(m.Name))), max(states, len(v.Member(m).Says))
@@ -212,7 +94,7 @@ func (v *topView) members() {
 	}
 }
 
-func (v *topView) trees() {
+func (v *view) trees() {
 	v.head("TREES")
 	for _, t := range v.Status.Trees {
 		state := v.Tree(t)
@@ -235,7 +117,7 @@ func (v *topView) trees() {
 	}
 }
 
-func (v *topView) waiting(w overview.Waiting) {
+func (v *view) waiting(w overview.Waiting) {
 	level := overview.Problem
 	if w.What == "conflict" || w.What == "blocked" {
 		level = overview.Warning
@@ -254,7 +136,7 @@ func (v *topView) waiting(w overview.Waiting) {
 	}
 }
 
-func (v *topView) lastHour() {
+func (v *view) lastHour() {
 	series := v.LastHour()
 	if series == nil {
 		return
@@ -284,7 +166,7 @@ func sparks(s overview.Series, columns int) string {
 	return string(out)
 }
 
-func (v *topView) latest() {
+func (v *view) latest() {
 	v.head("LATEST REVISIONS")
 	for _, r := range v.Latest {
 		end := "  " + overview.Name(r.Node) + ", " + v.Ago(r.Time)
@@ -298,7 +180,7 @@ func (v *topView) latest() {
 	}
 }
 
-func (v *topView) findings() {
+func (v *view) findings() {
 	findings := v.Findings()
 	if len(findings) == 0 {
 		return

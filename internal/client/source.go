@@ -1,4 +1,4 @@
-package cli
+package client
 
 import (
 	"bytes"
@@ -19,9 +19,9 @@ import (
 // committedSource is the committed trees of the cluster, which the local daemon reads.
 type committedSource struct{ c pb.LocalClient }
 
-// committed asks the daemon for its trees. It sets the options that name the cluster.
-func committed(ctx context.Context, c pb.LocalClient, only []string, o *target.Options) (*committedSource, error) {
-	s, err := askStatus(ctx, c)
+// NewSource asks the daemon for its trees. It sets the options that name the cluster.
+func NewSource(ctx context.Context, c pb.LocalClient, only []string, o *target.Options) (target.Source, error) {
+	s, err := Status(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func committed(ctx context.Context, c pb.LocalClient, only []string, o *target.O
 func (s *committedSource) Tree(ctx context.Context, name string) (*manifest.Manifest, []target.Line, error) {
 	m := manifest.New()
 	stream, err := s.c.ReadTree(ctx, &pb.ReadTreeRequest{Tree: name})
-	err = each(stream, err, func(res *pb.ReadTreeResponse) error {
+	err = Each(stream, err, func(res *pb.ReadTreeResponse) error {
 		for _, n := range res.GetNodes() {
 			p, err := manifest.ParsePath(string(n.GetPath()))
 			if err != nil {

@@ -8,39 +8,41 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// differences prints compared paths for people. patch reads its output, too.
-type differences struct {
+// diffPrinter prints compared paths for people. patch reads its output, too.
+type diffPrinter struct {
 	w        *bufio.Writer
 	patch    history.Patch
 	terminal bool // control characters are replaced
 	colours  bool
 }
 
-func (a *app) differences() *differences {
+func (a *app) diffPrinter() *diffPrinter {
 	terminal := isTerminal(a.Stdout)
 	plain := false
 	for _, kv := range a.Environ {
 		plain = plain || kv == "TERM=dumb" || strings.HasPrefix(kv, "NO_COLOR=") && kv != "NO_COLOR="
 	}
-	return &differences{w: bufio.NewWriter(unescaped(a.Stdout)), terminal: terminal, colours: terminal && !plain}
+	return &diffPrinter{w: bufio.NewWriter(unescaped(a.Stdout)), terminal: terminal, colours: terminal && !plain}
 }
 
 // likePatch matches names that patch or git would take for their own syntax at the start of a line.
 var likePatch = regexp.MustCompile(`^[ X]*([-+*@\\]|(diff|index|old|new|deleted|rename|copy) |Index|Prereq)`)
 
 // show prints one path.
-func (o *differences) show(d difference) error {
-	name := showPath(string(d.Path))
+func (o *diffPrinter) show(d client.Difference) error {
+	name := text.Path(string(d.Path))
 	if likePatch.MatchString(name) {
 		name = strconv.Quote(name)
 	}
 	for _, fact := range d.Facts() {
 		o.line(name+": "+fact, "\x1b[1m")
 	}
-	if d.lost {
+	if d.Lost {
 		o.line(name+": content is not kept any more, so it cannot be compared", "")
 	}
 	for _, m := range d.Members {
@@ -66,13 +68,13 @@ func (o *differences) show(d difference) error {
 func memberLine(m history.Member) string {
 	switch {
 	case m.Old < 0:
-		return fmt.Sprintf("+ %s (%s)", showPath(m.Name), plural(m.New, "byte"))
+		return fmt.Sprintf("+ %s (%s)", text.Path(m.Name), text.Plural(m.New, "byte"))
 	case m.New < 0:
-		return "- " + showPath(m.Name)
+		return "- " + text.Path(m.Name)
 	case m.Old == m.New:
-		return fmt.Sprintf("~ %s (%s)", showPath(m.Name), plural(m.New, "byte"))
+		return fmt.Sprintf("~ %s (%s)", text.Path(m.Name), text.Plural(m.New, "byte"))
 	}
-	return fmt.Sprintf("~ %s (%s, before %s)", showPath(m.Name), plural(m.New, "byte"), count(m.Old))
+	return fmt.Sprintf("~ %s (%s, before %s)", text.Path(m.Name), text.Plural(m.New, "byte"), text.Count(m.Old))
 }
 
 func lineColour(line string) string {
@@ -90,7 +92,7 @@ func lineColour(line string) string {
 }
 
 // line prints one line. A file's content must not be able to control the terminal.
-func (o *differences) line(s, colour string) {
+func (o *diffPrinter) line(s, colour string) {
 	if o.terminal {
 		s = escapeControls(strings.TrimSuffix(s, "\r"))
 	}
@@ -126,9 +128,9 @@ type jsonMember struct {
 }
 
 // newJSONDifference returns the JSON of a compared path, but for the diff of a text.
-func newJSONDifference(d difference) jsonChange {
+func newJSONDifference(d client.Difference) jsonChange {
 	j := newJSONChange(manifest.Committed{Path: d.Path, Old: manifest.Node{Entry: d.Old}, New: d.New})
-	j.Lost, j.Skipped = d.lost, d.Skipped
+	j.Lost, j.Skipped = d.Lost, d.Skipped
 	if !d.Old.Absent() {
 		old := newJSONEntry(d.Old)
 		j.Old = &old

@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/client"
+)
+
+// hooksText is what follows in the line of a node.
+func hooksText(runs []client.HookRun) string {
+	if failed := client.FailedHooks(runs); len(failed) > 0 {
+		return ", but " + strings.Join(failed, ", and ")
+	}
+	var names []string
+	for _, r := range runs {
+		names = append(names, r.Hook)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return ", and " + strings.Join(names, " and ") + " succeeded"
+}
+
+var stateTexts = map[string]string{
+	"applied": "has it",
+	"late":    "does not have it yet",
+	"held":    "does not run it, because a guard holds a change there",
+	"away":    "does not answer, and gets it when it returns",
+}
+
+// showReplication prints a line for each node.
+func (a *app) showReplication(s client.Replication) {
+	var rows [][]string
+	known := false
+	for _, n := range s.Nodes {
+		line := stateTexts[n.State] + hooksText(n.Hooks)
+		if len(n.Why) > 0 {
+			line, known = line+": "+strings.Join(n.Why, "; "), true
+		}
+		rows = append(rows, []string{"  " + n.Name, line})
+	}
+	table(a.Stdout, rows)
+	if known {
+		return
+	}
+	reasons := s.Why
+	if len(s.In("held")) > 0 { // else guards hold something else
+		reasons = append(list(reasons), s.Held...)
+	}
+	for _, reason := range reasons {
+		fmt.Fprintln(a.Stderr, "  "+reason)
+	}
+}

@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// replaceCATimeout bounds how long `remove --untrusted` waits for the members that
+// are alive to get a certificate of the new CA.
+const replaceCATimeout = 2 * time.Minute
+
+// ReplaceCA replaces the cluster's CA and ends the trust in the old one. Every data
+// directory holds the CA's key, so a removed node could sign certificates with it.
+// Members that are down do not delay the end.
+func (c Client) ReplaceCA(ctx context.Context) error {
+	s, err := Status(ctx, c)
+	if err != nil {
+		return err
+	}
+	if s.CA.Replacing != nil { // the removed node knows that new CA, too
+		if err := c.finishCA(ctx); err != nil {
+			return err
+		}
+	}
+	if _, err := c.RotateCA(ctx, &pb.RotateCARequest{}); err != nil {
+		return err
+	}
+	return c.finishCA(ctx)
+}
+
+// finishCA waits for the end of the replacement. If only members that are down
+// still need the old CA, finishCA removes it.
+func (c Client) finishCA(ctx context.Context) error {
+	waited := c.AwaitCA(ctx, replaceCATimeout)
+	if waited == nil {
+		return nil
+	}
+	s, err := Status(ctx, c)
+	if err != nil {
+		return errors.Join(waited, err)
+	}
+	if !onlyOfflineRemain(s.CA.Replacing) {
+		return waited
+	}
+	if _, err := c.RotateCA(ctx, &pb.RotateCARequest{Finish: true}); err != nil {
+		return err
+	}
+	for _, name := range s.CA.Replacing.Dead {
+		c.Notice(name + " is down and has no certificate of the new CA: it comes back with `gatesync join … --again`")
+	}
+	return c.AwaitCA(ctx, replaceCATimeout)
+}
+
+func onlyOfflineRemain(r *status.CAChange) bool {
+	return r != nil && r.Step == "renew" && len(r.Waits) == 0 && len(r.Dead) > 0
+}
+
+// AwaitCA waits for the end of the replacement, and reports each step.
+func (c Client) AwaitCA(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	tick := time.NewTicker(200 * time.Millisecond)
+	defer tick.Stop()
+	var last *status.CAChange
+	for {
+		s, err := Status(ctx, c)
+		switch {
+		case ctx.Err() != nil && last != nil:
+			return fmt.Errorf("not complete within %s: %s; it continues by itself, see `gatesync status`", timeout, CAStep(last))
+		case err != nil:
+			return err
+		case s.CA.Replacing == nil:
+			return nil
+		}
+		now := s.CA.Replacing
+		if last == nil || last.Step != now.Step || !slices.Equal(last.Dead, now.Dead) {
+			c.Notice(CAStep(now))
+		}
+		last = now
+		if onlyOfflineRemain(now) {
+			return errors.New("every member that answers has a certificate of the new CA; the old one stays trusted for " + strings.Join(now.Dead, ", ") +
+				", which is down: start its daemon, or `gatesync rotate-ca --finish` (it then has to come back with `gatesync join … --again`)")
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+	}
+}
+
+// CAStep says how far the replacement of the CA has come.
+func CAStep(c *status.CAChange) string {
+	what := "members take over the new CA"
+	if c.Step == "renew" {
+		what = "members get certificates of the new CA"
+	}
+	if len(c.Waits) > 0 {
+		what += ", waiting for " + strings.Join(c.Waits, ", ")
+	}
+	if len(c.Dead) > 0 {
+		what += ", down: " + strings.Join(c.Dead, ", ")
+	}
+	return what
+}

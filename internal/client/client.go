@@ -1,0 +1,59 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"google.golang.org/grpc"
+
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// Client is a connection to the daemon of this machine.
+type Client struct {
+	pb.LocalClient
+	// Notice receives warnings and progress messages for the user. It must not be nil.
+	Notice func(message string)
+	// Waiting, if it is not nil, is told periodically what a long wait is waiting for.
+	// It is called from another goroutine.
+	Waiting func(what string)
+}
+
+// Status asks the daemon for its status.
+func Status(ctx context.Context, c pb.LocalClient) (status.Status, error) {
+	return readStatus(c.Status(ctx, &pb.StatusRequest{}))
+}
+
+// readStatus decodes the daemon's answer.
+func readStatus(res *pb.StatusResponse, err error) (s status.Status, _ error) {
+	if err != nil {
+		return s, err
+	}
+	if err := json.Unmarshal(res.GetJson(), &s); err != nil {
+		return s, fmt.Errorf("the daemon's status cannot be read; if it has another version, restart it: %w", err)
+	}
+	return s, nil
+}
+
+// Each calls fn for every message of a stream.
+func Each[M any](stream grpc.ServerStreamingClient[M], err error, fn func(*M) error) error {
+	if err != nil {
+		return err
+	}
+	for {
+		m, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := fn(m); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package client
+
+import (
+	"strings"
+
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// HookRun is how apply or health ended on a node. Its fields are named as in `status --json`.
+type HookRun struct {
+	Hook     string  `json:"hook"`
+	OK       bool    `json:"ok"`
+	Why      string  `json:"why,omitempty"`
+	Output   string  `json:"output,omitempty"`
+	Seconds  float64 `json:"seconds"`
+	Revision uint64  `json:"revision"`
+}
+
+// TreeHookRun also says where that was.
+type TreeHookRun struct {
+	Node string `json:"node"`
+	Tree string `json:"tree"`
+	HookRun
+}
+
+// HookRuns lists what the hooks of the nodes said.
+func HookRuns(res *pb.WaitResponse) (runs []TreeHookRun) {
+	for _, h := range res.GetHooks() {
+		for _, r := range h.GetRuns() {
+			runs = append(runs, TreeHookRun{h.GetNode(), h.GetTree(), HookRun{
+				r.GetHook(), r.GetOk(), r.GetWhy(), strings.Join(r.GetOutput(), "\n"), r.GetSeconds(), r.GetRevision(),
+			}})
+		}
+	}
+	return runs
+}
+
+// FailedHooks says which hooks have failed, and why.
+func FailedHooks(runs []HookRun) (texts []string) {
+	for _, r := range runs {
+		if !r.OK {
+			why := r.Why
+			if r.Output != "" {
+				why += ": " + strings.ReplaceAll(r.Output, "\n", "; ")
+			}
+			texts = append(texts, r.Hook+" has failed: "+why)
+		}
+	}
+	return texts
+}

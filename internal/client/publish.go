@@ -1,0 +1,272 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// PublishOptions say where files come from and where in a tree they go.
+type PublishOptions struct {
+	Tree     string
+	From, To string   // the source directory, and the directory in the tree
+	Remove   []string // paths of the tree to delete
+	Expect   uint64   // refuse if a file has changed after this revision; 0 does not check
+	Rollout  Rollout
+	// Ignores has the ignore rules of each tree. If it is nil, the daemon refuses ignored paths.
+	Ignores map[string]*manifest.Ignore
+}
+
+// publisher plans one publish.
+type publisher struct {
+	PublishOptions
+	daemon Client
+	in     Location // the tree, with the paths to delete
+	files  []sourceFile
+}
+
+// Publish prepares the edit that puts files and directories into a tree.
+func (c Client) Publish(ctx context.Context, files []string, o PublishOptions) (Edit, error) {
+	p := &publisher{PublishOptions: o, daemon: c}
+	if err := p.prepare(ctx, files); err != nil {
+		return Edit{}, err
+	}
+	sources := make(map[manifest.Path]sourceFile, len(p.files))
+	for _, f := range p.files {
+		sources[f.path] = f
+	}
+	content := func(ch manifest.Committed) io.Reader { return &stableReader{sourceFile: sources[ch.Path]} }
+	return Edit{Tree: p.in.Tree, Summary: "published", rollout: o.Rollout, plan: p.plan, content: content}, nil
+}
+
+// sourceFile is a file, directory or link outside of the tree.
+type sourceFile struct {
+	path manifest.Path // in the tree
+	name string        // on this machine
+	info fs.FileInfo
+}
+
+func (p *publisher) prepare(ctx context.Context, args []string) (err error) {
+	if args, err = p.resolveDots(ctx, args); err != nil {
+		return err
+	}
+	if p.in, err = p.daemon.FindTree(ctx, p.Tree, p.Remove, history.Point{Revision: manifest.Revision(p.Expect)}); err != nil {
+		return err
+	}
+	if len(p.Remove) > 0 && len(p.in.Paths) == 0 {
+		return fmt.Errorf("--remove %s is the whole tree %s: name the files or folders to delete", text.Path(p.Remove[0]), p.in.Tree)
+	}
+	p.files, err = p.collect(args)
+	return err
+}
+
+// resolveDots gives --to and the files the meaning that they have in the shell, inside a tree. A
+// file of the tree that is named as ./x keeps its path, unless --from or --to says otherwise.
+func (p *publisher) resolveDots(ctx context.Context, args []string) ([]string, error) {
+	if p.To != "" {
+		tree, to, err := p.daemon.ShellPaths(ctx, p.Tree, []string{p.To})
+		if err != nil {
+			return nil, err
+		}
+		p.Tree, p.To = tree, to[0]
+		return args, nil
+	}
+	if p.From != "" || len(args) == 0 || slices.ContainsFunc(args, func(arg string) bool { return !StartsWithDot(arg) }) {
+		return args, nil
+	}
+	dirs, err := p.daemon.treeDirs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tree, paths, err := dirs.resolve("", args)
+	if err != nil || tree == "" || p.Tree != "" && p.Tree != tree { // not in a tree, or a copy into another one
+		return args, err
+	}
+	p.Tree, p.From = tree, dirs[slices.IndexFunc(dirs, func(d treeDir) bool { return d.name == tree })].path
+	return paths, nil
+}
+
+// collect finds the files that the arguments name.
+func (p *publisher) collect(args []string) ([]sourceFile, error) {
+	ignored := func(manifest.Path, bool) bool { return false }
+	if p.Ignores != nil {
+		ignored = p.Ignores[p.in.Tree].Match
+	}
+	from, err := filepath.Abs(p.From)
+	if err == nil {
+		from, err = filepath.EvalSymlinks(from)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var found []sourceFile
+	left := 0
+	for _, arg := range args {
+		name := arg
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(from, name)
+		}
+		if rel, err := filepath.Rel(from, name); err != nil || !filepath.IsLocal(rel) {
+			return nil, fmt.Errorf("%s is not below %s: say with --from in which directory the files are", arg, from)
+		}
+		err := filepath.WalkDir(name, func(file string, d fs.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			rel, err := filepath.Rel(from, file)
+			if err != nil {
+				return err
+			}
+			path := filepath.Join(p.To, rel)
+			if path == "." {
+				return nil
+			}
+			at, err := manifest.ParsePath(path)
+			if err != nil {
+				return err
+			}
+			if file != name && ignored(at, d.IsDir()) || d.Name() == manifest.MarkerDir {
+				left++
+				if d.IsDir() {
+					return fs.SkipDir
+				}
+				return nil
+			}
+			info, err := d.Info()
+			found = append(found, sourceFile{at, file, info})
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if left > 0 {
+		p.daemon.Notice(fmt.Sprintf("left out %s that the tree ignores", text.Plural(left, "path")))
+	}
+	if len(found) == 0 && len(args) > 0 {
+		return nil, fmt.Errorf("there is no file to publish in %s", from)
+	}
+	slices.SortFunc(found, func(a, b sourceFile) int { return manifest.Compare(a.path, b.path) })
+	return slices.CompactFunc(found, func(a, b sourceFile) bool { return a.path == b.path }), nil
+}
+
+// plan returns what has to change in the tree.
+func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
+	is, err := p.daemon.readReplicated(ctx, p.in.Tree, 0)
+	if err != nil {
+		return nil, err
+	}
+	want := is.Clone()
+	for _, path := range p.in.Paths {
+		var below []manifest.Path
+		want.Under(path, func(q manifest.Path, _ manifest.Node) bool { below = append(below, q); return true })
+		for _, q := range append(below, path) {
+			want.Delete(q)
+		}
+	}
+	for _, f := range p.files {
+		if err := f.put(is, want); err != nil {
+			return nil, err
+		}
+	}
+	changes := history.Changes(is, want)
+	if p.Expect == 0 {
+		return changes, nil
+	}
+	was, err := p.daemon.readReplicated(ctx, p.in.Tree, manifest.Revision(p.Expect))
+	if err != nil {
+		return nil, err
+	}
+	for _, ch := range changes {
+		if then, _ := was.Get(ch.Path); then.Revision != ch.Old.Revision {
+			return nil, fmt.Errorf("nothing was committed: %s has changed after revision %d (`gatesync log -p %s`)", text.Path(string(ch.Path)), p.Expect, text.Quote(string(ch.Path)))
+		}
+	}
+	return changes, nil
+}
+
+// put adds a file to the wanted state of the tree, with the directories above it.
+func (f sourceFile) put(is, want *manifest.Manifest) error {
+	for dir := f.path.Dir(); dir != ""; dir = dir.Dir() {
+		switch e := want.Entry(dir); {
+		case e.Absent():
+			want.Set(dir, manifest.Node{Entry: manifest.Entry{Kind: manifest.Dir, Mode: 0o755}})
+		case !e.IsDir():
+			return fmt.Errorf("%s is a %s in the tree: to replace it, add --remove %s", text.Path(string(dir)), e.Kind, text.Quote(string(dir)))
+		}
+	}
+	before := is.Entry(f.path)
+	e, err := f.entry(before)
+	if err != nil {
+		return err
+	}
+	if now := want.Entry(f.path); now.IsDir() != e.IsDir() && !now.Absent() {
+		return fmt.Errorf("%s is a %s in the tree: to replace it, add --remove %s", text.Path(string(f.path)), now.Kind, text.Quote(string(f.path)))
+	}
+	if before.Kind == e.Kind {
+		e.Mode = before.Mode
+	}
+	want.Set(f.path, manifest.Node{Entry: e})
+	return nil
+}
+
+// entry reads what the tree should have. The daemon computes the digest of a file whose
+// size differs already.
+func (f sourceFile) entry(before manifest.Entry) (manifest.Entry, error) {
+	e := manifest.Entry{Mode: uint32(f.info.Mode().Perm()), Size: f.info.Size()}
+	switch f.info.Mode().Type() {
+	case 0:
+		e.Kind = manifest.File
+		if !before.HasContent() || before.Size != e.Size {
+			return e, nil
+		}
+		h := manifest.NewHasher()
+		_, err := io.Copy(h, &stableReader{sourceFile: f})
+		e.Digest = h.Digest()
+		return e, err
+	case fs.ModeDir:
+		return manifest.Entry{Kind: manifest.Dir, Mode: e.Mode}, nil
+	case fs.ModeSymlink:
+		target, err := os.Readlink(f.name)
+		return manifest.Entry{Kind: manifest.Symlink, Mode: 0o777, Target: target, Size: int64(len(target)), Digest: manifest.DigestOf([]byte(target))}, err
+	}
+	return e, fmt.Errorf("%s is neither a file, a directory nor a link", f.name)
+}
+
+// stableReader reads a file, and fails if that is written at the same time.
+type stableReader struct {
+	sourceFile
+	file *os.File
+}
+
+// Read implements io.Reader. At the end of the file it closes it.
+func (r *stableReader) Read(b []byte) (int, error) {
+	if r.file == nil {
+		f, err := os.Open(r.name)
+		if err != nil {
+			return 0, err
+		}
+		r.file = f
+	}
+	n, err := r.file.Read(b)
+	if err == nil {
+		return n, nil
+	}
+	now, failed := r.file.Stat()
+	if failed == nil && (now.Size() != r.info.Size() || !now.ModTime().Equal(r.info.ModTime())) {
+		failed = fmt.Errorf("%s was written while it was read: try again when it is complete", r.name)
+	}
+	if failed = errors.Join(failed, r.file.Close()); failed != nil {
+		return n, failed
+	}
+	return n, err
+}

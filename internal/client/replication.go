@@ -1,0 +1,150 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/node/why"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// Replication describes which nodes have a revision.
+type Replication struct {
+	Nodes   []NodeState
+	Why     []string // the reasons why nodes are late
+	Held    []string // the changes that guards hold
+	early   bool     // the wait has ended because waiting cannot help
+	rollout string   // why the rollout did not complete
+}
+
+// NodeState is whether a node has a revision.
+type NodeState struct {
+	Name  string `json:"name"`
+	State string `json:"state"` // applied, late, held, away
+	// Why has the reasons of a node that does not have it, by the example of one path.
+	Why []string `json:"why,omitempty"`
+	// Hooks has how apply and health ended there.
+	Hooks []HookRun `json:"hooks,omitempty"`
+}
+
+// AwaitNodes waits until the nodes have a revision, or the timeout has passed.
+func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revision, o CommitOptions) (Replication, error) {
+	if o.Wait == "none" {
+		return Replication{}, nil
+	}
+	for end := time.Now().Add(o.Timeout); ; {
+		req := &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(max(time.Until(end), time.Millisecond))}
+		res, err := c.Await(ctx, req)
+		if err != nil {
+			return Replication{}, fmt.Errorf("revision %d is committed, but which nodes have it is not known: %w", rev, err)
+		}
+		if o.Wait != "all" || len(res.GetDead()) == 0 || res.GetEarly() || time.Until(end) < time.Second {
+			s, err := Status(ctx, c)
+			return Replication{nodeStates(s, res, tree), res.GetWhy(), res.GetHeld(), res.GetEarly(), res.GetRollout()}, err
+		}
+		if err := wait.For(ctx, time.Second); err != nil { // they may return
+			return Replication{}, err
+		}
+	}
+}
+
+func nodeStates(s status.Status, res *pb.WaitResponse, tree string) (states []NodeState) {
+	ran := HookRuns(res)
+	for _, m := range s.Members {
+		state := "held"
+		switch {
+		case slices.Contains(res.GetApplied(), m.Name):
+			state = "applied"
+		case slices.Contains(res.GetLate(), m.Name):
+			state = "late"
+		case slices.Contains(res.GetDead(), m.Name):
+			state = "away"
+		}
+		is := NodeState{Name: m.Name, State: state}
+		for _, run := range ran {
+			if run.Node == m.Name && run.Tree == tree {
+				is.Hooks = append(is.Hooks, run.HookRun)
+			}
+		}
+		for _, h := range res.GetHooks() {
+			if h.GetDue() && h.GetNode() == m.Name && h.GetTree() == tree {
+				is.Why = []string{"the files are there, and the hooks still run"}
+			}
+		}
+		states = append(states, is)
+	}
+	return states
+}
+
+// ExplainDelay asks the nodes that lack the changes for their reasons, and adds them to at.
+// It ignores errors, because the reasons are optional.
+func (c Client) ExplainDelay(ctx context.Context, tree string, at Replication, changes []manifest.Committed) {
+	if len(changes) == 0 || len(at.In("late")) == 0 && len(at.In("held")) == 0 {
+		return
+	}
+	example := changes[0]
+	if i := slices.IndexFunc(changes, func(ch manifest.Committed) bool { return ch.New.IsLeaf() }); i >= 0 {
+		example = changes[i]
+	}
+	res, err := c.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(example.Path)})
+	var report why.Report
+	if err != nil || json.Unmarshal(res.GetJson(), &report) != nil {
+		return
+	}
+	for i, n := range at.Nodes {
+		for _, answer := range report.Nodes {
+			if answer.Node != n.Name || n.State == "applied" || len(n.Why) > 0 {
+				continue
+			}
+			for _, reason := range answer.Reasons {
+				at.Nodes[i].Why = append(at.Nodes[i].Why, reason.Text)
+			}
+		}
+	}
+}
+
+// In returns the names of the nodes in a state.
+func (s Replication) In(state string) (names []string) {
+	for _, n := range s.Nodes {
+		if n.State == state {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// Err returns an error if a node that was waited for lacks the revision, or a hook has failed
+// there.
+func (s Replication) Err(rev manifest.Revision, o CommitOptions) error {
+	missing := s.In("late")
+	if o.Wait == "all" {
+		missing = append(missing, s.In("away")...)
+	}
+	switch {
+	case len(missing) > 0 && s.early:
+		return fmt.Errorf("revision %d is committed, but %s cannot take it", rev, strings.Join(s.In("late"), ", "))
+	case len(missing) == 0 && s.rollout != "":
+		return fmt.Errorf("revision %d is committed, but %s", rev, s.rollout)
+	case len(missing) > 0:
+		return fmt.Errorf("revision %d is committed, but %s did not have it within %s", rev, strings.Join(missing, ", "), o.Timeout)
+	case len(s.In("held")) > 0:
+		return ErrHeld
+	}
+	var failed []string
+	for _, n := range s.Nodes {
+		if n.State == "applied" && len(FailedHooks(n.Hooks)) > 0 {
+			failed = append(failed, n.Name)
+		}
+	}
+	if len(failed) > 0 {
+		return fmt.Errorf("revision %d is committed, but a hook has failed on %s", rev, strings.Join(failed, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,99 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// rollback plans the return of a tree to an earlier state.
+type rollback struct {
+	daemon  Client
+	timeout time.Duration
+	to      Location // the earlier state
+}
+
+// Rollback prepares the edit that restores a tree, or some paths of it, as of a revision or a time.
+// timeout bounds the wait for a quorum.
+func (c Client) Rollback(ctx context.Context, tree string, at history.Point, paths []string, timeout time.Duration) (Edit, error) {
+	to, err := c.FindTree(ctx, tree, paths, at)
+	if err != nil {
+		return Edit{}, err
+	}
+	r := &rollback{c, timeout, to}
+	summary := fmt.Sprintf("rolled back to revision %d", to.Revision)
+	return Edit{Tree: to.Tree, Summary: summary, To: to.Revision, rollout: Rollout{AtOnce: true}, plan: r.plan}, nil
+}
+
+// plan returns the changes that lead back, whose content this node has.
+func (r *rollback) plan(ctx context.Context) ([]manifest.Committed, error) {
+	reading, cancel := context.WithTimeout(ctx, r.timeout) // it waits for a quorum
+	defer cancel()
+	is, err := r.daemon.readReplicated(reading, r.to.Tree, 0)
+	if err != nil {
+		return nil, err
+	}
+	changes, lost, err := r.back(ctx, is, r.to.Revision)
+	if err == nil && lost != nil {
+		err = r.missingContentError(ctx, is, lost)
+	}
+	return changes, err
+}
+
+// back returns the changes that lead to a revision, and those of them whose content no
+// member has any more.
+func (r *rollback) back(ctx context.Context, is *manifest.Manifest, rev manifest.Revision) (changes, lost []manifest.Committed, err error) {
+	was, err := r.daemon.readReplicated(ctx, r.to.Tree, rev)
+	if err != nil {
+		return nil, nil, err
+	}
+	if was.Len() == 0 && is.Len() > 0 && len(r.to.Paths) == 0 {
+		return nil, nil, fmt.Errorf("tree %s was empty at revision %d: name the paths that should be deleted", r.to.Tree, rev)
+	}
+	if changes, err = history.Back(was, is, r.to.Paths); err != nil {
+		return nil, nil, fmt.Errorf("revision %d: %w", rev, err)
+	}
+	lost, err = r.daemon.fetchFor(ctx, changes)
+	return changes, lost, err
+}
+
+// missingContentError explains that content is not kept any more, and names the oldest revision to
+// which a rollback is possible.
+func (r *rollback) missingContentError(ctx context.Context, is *manifest.Manifest, lost []manifest.Committed) error {
+	what := lostContent(lost, r.to.Revision)
+	later := map[manifest.Path][]manifest.Revision{} // the newest first
+	req := &pb.LogRequest{Tree: r.to.Tree, Limit: math.MaxInt32, Paths: true}
+	err := r.daemon.Commits(ctx, req, func(c manifest.Commit) error {
+		for _, ch := range c.Changes {
+			later[ch.Path] = append(later[ch.Path], c.Revision)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	rev := r.to.Revision
+	for len(lost) > 0 && err == nil {
+		// Until each lost file has changed, the same content is needed.
+		from := rev
+		for _, ch := range lost {
+			next := r.to.Newest
+			for _, change := range later[ch.Path] {
+				if change > from {
+					next = change
+				}
+			}
+			rev = max(rev, next)
+		}
+		_, lost, err = r.back(ctx, is, rev)
+	}
+	if err != nil {
+		return fmt.Errorf("%s; while looking for a later one: %w", what, err)
+	}
+	return fmt.Errorf("%s, so nothing was changed: the oldest revision that can be had is %d", what, rev)
+}

@@ -1,0 +1,71 @@
+package top
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/web/overview"
+)
+
+const (
+	refreshInterval = time.Second
+	answerTimeout   = 8 * time.Second
+	defaultWidth    = 100 // columns, if the output has no width
+)
+
+// Source asks the daemon for the current overview.
+type Source func(context.Context) (*overview.Overview, error)
+
+func (s Source) read(ctx context.Context) (*overview.Overview, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	return s(ctx)
+}
+
+// Print writes one overview as plain text, for pipes and files.
+func Print(ctx context.Context, source Source, w io.Writer) error {
+	o, err := source.read(ctx)
+	if err != nil {
+		return err
+	}
+	for _, l := range draw(o, defaultWidth) {
+		fmt.Fprintln(w, l.paint(false))
+	}
+	return nil
+}
+
+// Watch shows the overview until the user presses q or ctx ends. It continues when the daemon restarts.
+func Watch(ctx context.Context, source Source, keyboard io.Reader, terminal *os.File, colours bool) error {
+	ctx, quit := context.WithCancel(ctx)
+	defer quit()
+	s, err := openScreen(keyboard, terminal, quit)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	s.colours = colours
+	tick := time.NewTicker(refreshInterval)
+	defer tick.Stop()
+	for {
+		o, err := source.read(ctx)
+		var stopped *local.NotRunningError
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil:
+			s.draw = func(width int) []line { return draw(o, width) }
+		case errors.As(err, &stopped) || errors.Is(err, context.DeadlineExceeded):
+			s.draw = func(width int) []line { return wrap("", err.Error(), levelStyle[overview.Problem], width) }
+		default:
+			return err
+		}
+		if err := s.show(ctx, tick.C); err != nil || ctx.Err() != nil {
+			return err
+		}
+	}
+}
