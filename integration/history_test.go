@@ -174,7 +174,7 @@ func TestRollbackWithoutTheContent(t *testing.T) {
 		n.start()
 	}
 	c.leader(30 * time.Second)
-	want := fmt.Sprintf("the oldest revision that can be had is %d", second)
+	want := fmt.Sprintf("the oldest available revision is %d", second)
 	for _, ask := range [][]string{{"cat", fmt.Sprintf("%d:big", first)}, {"rollback", fmt.Sprint(first)}, {"rollback", "--dry-run", fmt.Sprint(first)}} {
 		if a := c.nodes[1].ask(ask[0], ask[1:]...); a.code != 1 || !strings.Contains(a.stderr, want) {
 			t.Errorf("%v: %+v, want %q", ask, a, want)

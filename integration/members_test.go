@@ -211,7 +211,7 @@ func TestPromise_Available_MembersByHand(t *testing.T) {
 			if to != nil {
 				words = append(words, to.name)
 			}
-			if out := old.must("transfer", words...); to != nil && !strings.Contains(out, to.name+" leads") {
+			if out := old.must("transfer", words...); to != nil && !strings.Contains(out, to.name+" is the leader") {
 				t.Errorf("transfer: %s", out)
 			}
 			if got = c.leader(30 * time.Second); ok(got) {

@@ -121,7 +121,7 @@ func TestPromise_NoLoss_RecoverTwoOfFive(t *testing.T) {
 	write(t, behind.tree, "waits-too.xml", "edited while it was down\n")
 
 	out := behind.must("recover", "--dry-run")
-	if want := "the log of " + ahead.name + " goes further"; !strings.Contains(out, want) {
+	if want := "the log of " + ahead.name + " is longer"; !strings.Contains(out, want) {
 		t.Errorf("recover on the one that lags does not say %q: %s", want, out)
 	}
 	behind.start()

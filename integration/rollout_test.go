@@ -71,7 +71,7 @@ func never(t *testing.T, text string, nodes ...*node) (check func()) {
 	}
 }
 
-// rolledOut waits until no rollout is under way and all nodes have a file with a text.
+// rolledOut waits until no rollout is in progress and all nodes have a file with a text.
 func (c *cluster) rolledOut(file, text string) {
 	c.t.Helper()
 	eventually(c.t, time.Minute, "the rollout ends with the file as "+text, func() error {
@@ -79,7 +79,7 @@ func (c *cluster) rolledOut(file, text string) {
 			if err := checkFile(n.tree, file, text); err != nil {
 				return err
 			}
-			if s := n.ask("rollout", "status"); !strings.Contains(s.stdout, "no rollout is under way") {
+			if s := n.ask("rollout", "status"); !strings.Contains(s.stdout, "no rollout is in progress") {
 				return fmt.Errorf("%s: %s", n.name, s.stdout)
 			}
 		}
@@ -155,7 +155,7 @@ func TestPublishStepByStep(t *testing.T) {
 	}
 	write(t, from, "new.xml", "BAD")
 	check := never(t, "BAD", c.except(first)...)
-	if a := first.ask("publish", "--from", from, "."); a.code != 1 || !strings.Contains(a.stderr, "was taken back on all nodes") {
+	if a := first.ask("publish", "--from", from, "."); a.code != 1 || !strings.Contains(a.stderr, "was rolled back on all nodes") {
 		t.Errorf("%+v", a)
 	}
 	check()
@@ -204,12 +204,12 @@ func TestRolloutCommands(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(author.tree, "own.xml")); !os.IsNotExist(err) {
 		t.Errorf("an edit of a node that waits has spread: %v", err)
 	}
-	if a := author.ask("rollout", "abort"); a.code != 0 || !strings.Contains(a.stdout, "taken back on all nodes") {
+	if a := author.ask("rollout", "abort"); a.code != 0 || !strings.Contains(a.stdout, "rolled back on all nodes") {
 		t.Errorf("%+v", a)
 	}
 	c.rolledOut("routes.xml", "good")
 	eventually(t, time.Minute, "the edit that has waited spreads", func() error { return checkFile(author.tree, "own.xml", "an edit") })
-	if a := author.ask("rollout", "abort", "--tree", "none"); a.code != 1 || !strings.Contains(a.stderr, "no rollout is under way") {
+	if a := author.ask("rollout", "abort", "--tree", "none"); a.code != 1 || !strings.Contains(a.stderr, "no rollout is in progress") {
 		t.Errorf("%+v", a)
 	}
 }

@@ -22,7 +22,7 @@ func TestBadConfiguration(t *testing.T) {
 			underLoad(t, nodes, "failing by hand, taken back", func() {
 				two.write(s.page, s.failing)
 				two.fails()
-				two.over("last taken back")
+				two.over("last rolled back")
 				two.recovers()
 			}, two)
 			for _, end := range ends {
@@ -36,7 +36,7 @@ func TestBadConfiguration(t *testing.T) {
 				}
 			})
 			underLoad(t, nodes, "failing and published, taken back", func() {
-				if out, err := one.publish(s.failing); err == nil || !strings.Contains(out, "was taken back on all nodes") {
+				if out, err := one.publish(s.failing); err == nil || !strings.Contains(out, "was rolled back on all nodes") {
 					t.Errorf("publish of a failing page: %v\n%s", err, out)
 				}
 				one.recovers()
@@ -92,12 +92,12 @@ func (c checked) recovers() {
 	}
 }
 
-// over waits until no rollout is under way, and the status contains a text.
+// over waits until no rollout is in progress, and the status contains a text.
 func (c checked) over(text string) {
 	c.t.Helper()
 	eventually(c.t, patience, "the rollout ends", func() error {
 		out := c.must("rollout") + c.must("log", "--limit", "1")
-		if !strings.Contains(out, "no rollout is under way") || !strings.Contains(strings.ToLower(out), text) {
+		if !strings.Contains(out, "no rollout is in progress") || !strings.Contains(strings.ToLower(out), text) {
 			return errors.New(out)
 		}
 		return nil

@@ -53,7 +53,7 @@ func (c Client) finishCA(ctx context.Context) error {
 		return err
 	}
 	for _, name := range s.CA.Replacing.Dead {
-		c.Notice(name + " is down and has no certificate of the new CA: it comes back with `gatesync join … --again`")
+		c.Notice(name + " is offline and has no certificate of the new CA: it must rejoin with `gatesync join … --again`")
 	}
 	return c.AwaitCA(ctx, replaceCATimeout)
 }
@@ -73,7 +73,7 @@ func (c Client) AwaitCA(ctx context.Context, timeout time.Duration) error {
 		s, err := Status(ctx, c)
 		switch {
 		case ctx.Err() != nil && last != nil:
-			return fmt.Errorf("not complete within %s: %s; it continues by itself, see `gatesync status`", timeout, CAStep(last))
+			return fmt.Errorf("not complete within %s: %s; it continues in the background, see `gatesync status`", timeout, CAStep(last))
 		case err != nil:
 			return err
 		case s.CA.Replacing == nil:
@@ -85,8 +85,9 @@ func (c Client) AwaitCA(ctx context.Context, timeout time.Duration) error {
 		}
 		last = now
 		if onlyOfflineRemain(now) {
-			return errors.New("every member that answers has a certificate of the new CA; the old one stays trusted for " + strings.Join(now.Dead, ", ") +
-				", which is down: start its daemon, or `gatesync rotate-ca --finish` (it then has to come back with `gatesync join … --again`)")
+			return errors.New("every reachable member has a certificate of the new CA; the old one stays trusted for " +
+				strings.Join(now.Dead, ", ") +
+				", which is offline: start its daemon, or run `gatesync rotate-ca --finish` (it must then rejoin with `gatesync join … --again`)")
 		}
 		select {
 		case <-ctx.Done():
@@ -95,17 +96,17 @@ func (c Client) AwaitCA(ctx context.Context, timeout time.Duration) error {
 	}
 }
 
-// CAStep says how far the replacement of the CA has come.
+// CAStep describes the current step of a CA rotation.
 func CAStep(c *status.CAChange) string {
-	what := "members take over the new CA"
+	what := "members are adding the new CA"
 	if c.Step == "renew" {
-		what = "members get certificates of the new CA"
+		what = "members are renewing their certificates"
 	}
 	if len(c.Waits) > 0 {
 		what += ", waiting for " + strings.Join(c.Waits, ", ")
 	}
 	if len(c.Dead) > 0 {
-		what += ", down: " + strings.Join(c.Dead, ", ")
+		what += ", offline: " + strings.Join(c.Dead, ", ")
 	}
 	return what
 }

@@ -61,7 +61,7 @@ func (c Client) missingContentError(ctx context.Context, l Location) error {
 	if err != nil {
 		return err
 	}
-	what := fmt.Sprintf("no member that answers has the content of %s as of revision %d any more", text.Path(string(l.Paths[0])), l.Revision)
+	what := fmt.Sprintf("no reachable member has the content of %s as of revision %d", text.Path(string(l.Paths[0])), l.Revision)
 	for i := len(later) - 1; i >= 0; i-- {
 		e := later[i].Changes[0].New
 		if !e.HasContent() {
@@ -72,7 +72,7 @@ func (c Client) missingContentError(ctx context.Context, l Location) error {
 			return err
 		}
 		if !gone[e.Digest] {
-			return fmt.Errorf("%s: the oldest revision that can be had is %d", what, later[i].Revision)
+			return fmt.Errorf("%s: the oldest available revision is %d", what, later[i].Revision)
 		}
 	}
 	return errors.New(what)

@@ -56,7 +56,7 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 	case errors.Is(err, cluster.ErrNoQuorum):
 		return Result{}, err
 	case err != nil:
-		c.Notice(fmt.Sprintf("edits on this node that are not committed yet may come after this: %v", err))
+		c.Notice(fmt.Sprintf("uncommitted edits on this node may be committed after this change: %v", err))
 	}
 	for attempt := 1; ; attempt++ {
 		changes, err := e.plan(ctx)
@@ -92,7 +92,7 @@ func (c Client) propose(ctx context.Context, e Edit, o CommitOptions, changes []
 	}
 	res, err := local.Propose(ctx, c, proposal)
 	if err != nil && !errors.Is(err, cluster.ErrNotCommitted) {
-		err = fmt.Errorf("it is not known whether this was committed; `gatesync log --limit 1` tells: %w", err)
+		err = fmt.Errorf("it is not known whether this was committed; check with `gatesync log --limit 1`: %w", err)
 	}
 	return res, err
 }
@@ -143,7 +143,7 @@ func (c Client) settle(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-// readReplicated reads what a tree replicates, as of a revision. 0 is the newest, with
+// readReplicated reads the paths of a tree that are not ignored, as of a revision. 0 is the newest, with
 // everything that was committed before this call.
 func (c Client) readReplicated(ctx context.Context, tree string, rev manifest.Revision) (*manifest.Manifest, error) {
 	return c.read(ctx, &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Linearizable: rev == 0, Unignored: true})

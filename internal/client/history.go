@@ -64,7 +64,7 @@ func (c Client) FindTree(ctx context.Context, tree string, paths []string, at hi
 	for _, t := range s.Trees {
 		names = append(names, t.Name)
 	}
-	return l, fmt.Errorf("say with --tree which one is meant: %s", strings.Join(names, ", "))
+	return l, fmt.Errorf("choose a tree with --tree: %s", strings.Join(names, ", "))
 }
 
 // View reads a tree as of a revision, or only what exists at and below the paths.
@@ -97,10 +97,10 @@ func (c Client) Commits(ctx context.Context, req *pb.LogRequest, fn func(manifes
 	})
 }
 
-// maxFetchBatch is how many contents one call fetches.
+// maxFetchBatch is how many blobs one call fetches.
 const maxFetchBatch = 5000
 
-// fetch brings the content of entries to this node, and returns what no member has.
+// fetch copies the content of entries to this node, and returns the digests that no member has.
 func (c Client) fetch(ctx context.Context, entries []manifest.Entry) (map[manifest.Digest]bool, error) {
 	gone := map[manifest.Digest]bool{}
 	req := &pb.FetchContentRequest{}
@@ -145,13 +145,13 @@ func (c Client) fetchFor(ctx context.Context, changes []manifest.Committed) (los
 	return lost, err
 }
 
-// lostContent describes what fetchFor has returned for the files of a revision.
+// lostContent returns the message for the changes that fetchFor has reported as lost.
 func lostContent(lost []manifest.Committed, rev manifest.Revision) string {
 	what := text.Path(string(lost[0].Path))
 	if len(lost) > 1 {
 		what += " and " + text.Plural(len(lost)-1, "other file")
 	}
-	return fmt.Sprintf("no member that answers has the content of %s as of revision %d any more", what, rev)
+	return fmt.Sprintf("no reachable member has the content of %s as of revision %d", what, rev)
 }
 
 // copyContent writes the content of an entry, which fetch has brought to this node.
@@ -166,7 +166,7 @@ func (c Client) copyContent(ctx context.Context, e manifest.Entry, w io.Writer) 
 // maxInMemorySize is the size of the largest content that is compared in memory.
 const maxInMemorySize = 8 << 20
 
-// openSide opens an entry for a comparison. close frees what it takes.
+// openSide opens an entry for a comparison. closeSide releases its resources.
 func (c Client) openSide(ctx context.Context, e manifest.Entry) (s history.Side, closeSide func(), err error) {
 	s.Entry = e
 	if e.Size <= maxInMemorySize {
@@ -179,7 +179,7 @@ func (c Client) openSide(ctx context.Context, e manifest.Entry) (s history.Side,
 	if err != nil {
 		return s, func() {}, err
 	}
-	closeSide = func() { _ = f.Close() } // it has no name any more, and nobody reads it again
+	closeSide = func() { _ = f.Close() } // the file is deleted and is not read again
 	s.Content = f
 	return s, closeSide, errors.Join(os.Remove(f.Name()), c.copyContent(ctx, e, f))
 }

@@ -6,7 +6,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// HookRun is how apply or health ended on a node. Its fields are named as in `status --json`.
+// HookRun is the result of an apply or health hook on a node. Its fields are named as in `status --json`.
 type HookRun struct {
 	Hook     string  `json:"hook"`
 	OK       bool    `json:"ok"`
@@ -16,14 +16,14 @@ type HookRun struct {
 	Revision uint64  `json:"revision"`
 }
 
-// TreeHookRun also says where that was.
+// TreeHookRun is a HookRun with its node and tree.
 type TreeHookRun struct {
 	Node string `json:"node"`
 	Tree string `json:"tree"`
 	HookRun
 }
 
-// HookRuns lists what the hooks of the nodes said.
+// HookRuns lists the hook results of all nodes.
 func HookRuns(res *pb.WaitResponse) (runs []TreeHookRun) {
 	for _, h := range res.GetHooks() {
 		for _, r := range h.GetRuns() {

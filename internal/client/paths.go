@@ -90,9 +90,9 @@ func (dirs treeDirs) resolve(tree string, paths []string) (string, []string, err
 		in, rel, ok := dirs.find(abs)
 		switch {
 		case !ok:
-			return "", nil, fmt.Errorf("%s is %s, which is in no tree of this node", text.Path(typed), text.Path(abs))
+			return "", nil, fmt.Errorf("%s is %s, which is not in any tree of this node", text.Path(typed), text.Path(abs))
 		case tree != "" && tree != in.name:
-			return "", nil, fmt.Errorf("%s is in tree %s, not in tree %s: write the path from that tree's directory, without the dots",
+			return "", nil, fmt.Errorf("%s is in tree %s, not in tree %s: give the path relative to that tree's directory",
 				text.Path(typed), in.name, tree)
 		}
 		tree, paths[i] = in.name, rel

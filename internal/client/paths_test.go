@@ -34,8 +34,8 @@ func TestDotPaths(t *testing.T) {
 		{"root", "", "./latest/../x", "server:api/x"},
 		{"root", "", "../other/x", "other:x"},
 		{"outside", "", "./x", ":./x"},
-		{"root", "", "..", "in no tree"},
-		{"root/exit", "", ".", "in no tree"},
+		{"root", "", "..", "not in any tree"},
+		{"root/exit", "", ".", "not in any tree"},
 		{"root/api", "other", ".", "not in tree other"},
 	} {
 		t.Chdir(at(c.cwd))

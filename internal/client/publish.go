@@ -116,7 +116,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 			name = filepath.Join(from, name)
 		}
 		if rel, err := filepath.Rel(from, name); err != nil || !filepath.IsLocal(rel) {
-			return nil, fmt.Errorf("%s is not below %s: say with --from in which directory the files are", arg, from)
+			return nil, fmt.Errorf("%s is not below %s: set the source directory with --from", arg, from)
 		}
 		err := filepath.WalkDir(name, func(file string, d fs.DirEntry, err error) error {
 			if err != nil {
@@ -150,7 +150,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 		}
 	}
 	if left > 0 {
-		p.daemon.Notice(fmt.Sprintf("left out %s that the tree ignores", text.Plural(left, "path")))
+		p.daemon.Notice(fmt.Sprintf("skipped %s that the tree ignores", text.Plural(left, "path")))
 	}
 	if len(found) == 0 && len(args) > 0 {
 		return nil, fmt.Errorf("there is no file to publish in %s", from)
@@ -159,7 +159,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 	return slices.CompactFunc(found, func(a, b sourceFile) bool { return a.path == b.path }), nil
 }
 
-// plan returns what has to change in the tree.
+// plan returns the changes that the tree needs.
 func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	is, err := p.daemon.readReplicated(ctx, p.in.Tree, 0)
 	if err != nil {
@@ -188,7 +188,8 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	}
 	for _, ch := range changes {
 		if then, _ := was.Get(ch.Path); then.Revision != ch.Old.Revision {
-			return nil, fmt.Errorf("nothing was committed: %s has changed after revision %d (`gatesync log -p %s`)", text.Path(string(ch.Path)), p.Expect, text.Quote(string(ch.Path)))
+			return nil, fmt.Errorf("nothing was committed: %s has changed after revision %d (`gatesync log -p %s`)",
+				text.Path(string(ch.Path)), p.Expect, text.Quote(string(ch.Path)))
 		}
 	}
 	return changes, nil
@@ -210,7 +211,8 @@ func (f sourceFile) put(is, want *manifest.Manifest) error {
 		return err
 	}
 	if now := want.Entry(f.path); now.IsDir() != e.IsDir() && !now.Absent() {
-		return fmt.Errorf("%s is a %s in the tree: to replace it, add --remove %s", text.Path(string(f.path)), now.Kind, text.Quote(string(f.path)))
+		return fmt.Errorf("%s is a %s in the tree: to replace it, add --remove %s",
+			text.Path(string(f.path)), now.Kind, text.Quote(string(f.path)))
 	}
 	if before.Kind == e.Kind {
 		e.Mode = before.Mode
@@ -219,7 +221,7 @@ func (f sourceFile) put(is, want *manifest.Manifest) error {
 	return nil
 }
 
-// entry reads what the tree should have. The daemon computes the digest of a file whose
+// entry returns the manifest entry for the file. The daemon computes the digest of a file whose
 // size differs already.
 func (f sourceFile) entry(before manifest.Entry) (manifest.Entry, error) {
 	e := manifest.Entry{Mode: uint32(f.info.Mode().Perm()), Size: f.info.Size()}
@@ -237,12 +239,13 @@ func (f sourceFile) entry(before manifest.Entry) (manifest.Entry, error) {
 		return manifest.Entry{Kind: manifest.Dir, Mode: e.Mode}, nil
 	case fs.ModeSymlink:
 		target, err := os.Readlink(f.name)
-		return manifest.Entry{Kind: manifest.Symlink, Mode: 0o777, Target: target, Size: int64(len(target)), Digest: manifest.DigestOf([]byte(target))}, err
+		digest := manifest.DigestOf([]byte(target))
+		return manifest.Entry{Kind: manifest.Symlink, Mode: 0o777, Target: target, Size: int64(len(target)), Digest: digest}, err
 	}
 	return e, fmt.Errorf("%s is neither a file, a directory nor a link", f.name)
 }
 
-// stableReader reads a file, and fails if that is written at the same time.
+// stableReader reads a file, and fails if the file changes during the read.
 type stableReader struct {
 	sourceFile
 	file *os.File

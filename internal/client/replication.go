@@ -24,13 +24,13 @@ type Replication struct {
 	rollout string   // why the rollout did not complete
 }
 
-// NodeState is whether a node has a revision.
+// NodeState describes whether a node has a revision.
 type NodeState struct {
 	Name  string `json:"name"`
 	State string `json:"state"` // applied, late, held, away
-	// Why has the reasons of a node that does not have it, by the example of one path.
+	// Why lists the reasons why the node lacks the revision, for one sample path.
 	Why []string `json:"why,omitempty"`
-	// Hooks has how apply and health ended there.
+	// Hooks lists the results of the apply and health hooks on the node.
 	Hooks []HookRun `json:"hooks,omitempty"`
 }
 
@@ -129,7 +129,7 @@ func (s Replication) Err(rev manifest.Revision, o CommitOptions) error {
 	}
 	switch {
 	case len(missing) > 0 && s.early:
-		return fmt.Errorf("revision %d is committed, but %s cannot take it", rev, strings.Join(s.In("late"), ", "))
+		return fmt.Errorf("revision %d is committed, but %s cannot apply it", rev, strings.Join(s.In("late"), ", "))
 	case len(missing) == 0 && s.rollout != "":
 		return fmt.Errorf("revision %d is committed, but %s", rev, s.rollout)
 	case len(missing) > 0:

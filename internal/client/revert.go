@@ -62,9 +62,9 @@ func (r *Revert) load(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	case kept < wanted:
-		return fmt.Errorf("the history does not have revision %d any more: `gatesync log` lists those that are kept", r.Span.First)
+		return fmt.Errorf("the history does not have revision %d any more: `gatesync log` lists the available revisions", r.Span.First)
 	case r.Tree == "" && len(trees) > 1:
-		return fmt.Errorf("%s changed several trees: say with --tree which one is meant: %s", r.Revisions(), strings.Join(trees, ", "))
+		return fmt.Errorf("%s changed several trees: choose a tree with --tree: %s", r.Revisions(), strings.Join(trees, ", "))
 	case r.Tree == "":
 		r.Tree = trees[0]
 	case !slices.Contains(trees, r.Tree):

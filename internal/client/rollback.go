@@ -30,7 +30,7 @@ func (c Client) Rollback(ctx context.Context, tree string, at history.Point, pat
 	return Edit{Tree: to.Tree, Summary: summary, To: to.Revision, rollout: Rollout{AtOnce: true}, plan: r.plan}, nil
 }
 
-// plan returns the changes that lead back, whose content this node has.
+// plan returns the changes that restore the earlier state, and fetches their content.
 func (r *rollback) plan(ctx context.Context) ([]manifest.Committed, error) {
 	reading, cancel := context.WithTimeout(ctx, r.timeout) // it waits for a quorum
 	defer cancel()
@@ -95,5 +95,5 @@ func (r *rollback) missingContentError(ctx context.Context, is *manifest.Manifes
 	if err != nil {
 		return fmt.Errorf("%s; while looking for a later one: %w", what, err)
 	}
-	return fmt.Errorf("%s, so nothing was changed: the oldest revision that can be had is %d", what, rev)
+	return fmt.Errorf("%s, so nothing was changed: the oldest available revision is %d", what, rev)
 }

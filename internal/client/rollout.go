@@ -13,11 +13,11 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// maxRollbackSearch is how many revisions are searched for one that took others back.
+// maxRollbackSearch is how many revisions are searched for the rollback of a rollout.
 const maxRollbackSearch = 1000
 
-// RolledBackBy returns the revision that took back a revision, or the newest one that took any
-// back. It returns nil if there is none.
+// RolledBackBy returns the commit that rolled back rev, or the newest such commit if rev
+// is 0. It returns nil if there is none.
 func (c Client) RolledBackBy(ctx context.Context, tree string, rev manifest.Revision) (found *manifest.Commit, err error) {
 	err = c.Commits(ctx, &pb.LogRequest{Tree: tree, Limit: maxRollbackSearch}, func(commit manifest.Commit) error {
 		if commit.TakesBack != 0 && (rev == 0 && found == nil || rev != 0 && commit.TakesBack <= rev && rev < commit.Revision) {
@@ -28,8 +28,8 @@ func (c Client) RolledBackBy(ctx context.Context, tree string, rev manifest.Revi
 	return found, err
 }
 
-// AwaitRolloutEnd waits for the end of the rollout of a revision. It returns the revision that took it
-// back, or nil if all nodes may take it. Each step may take as long as the rules say, plus
+// AwaitRolloutEnd waits for the end of the rollout of a revision. It returns the commit that rolled it
+// back, or nil if all nodes may apply it. Each step may take as long as the rules say, plus
 // the timeout.
 func (c Client) AwaitRolloutEnd(ctx context.Context, tree string, rev manifest.Revision, timeout time.Duration) (*manifest.Commit, error) {
 	last, newest, since := "", uint64(0), time.Now()
@@ -57,10 +57,10 @@ func (c Client) AwaitRolloutEnd(ctx context.Context, tree string, rev manifest.R
 			last, since = now, time.Now()
 		}
 		switch unchanged := time.Since(since); {
-		case r.State == manifest.RolloutPaused.String() && unchanged > time.Second: // this node may not know yet that it goes on
+		case r.State == manifest.RolloutPaused.String() && unchanged > time.Second: // this node may not know yet that it has resumed
 			return nil, fmt.Errorf("the rollout is paused: %s", r.Why)
 		case unchanged > timeout+time.Duration(r.HealthFor*float64(time.Second)):
-			return nil, errors.New("the rollout does not go on: see `gatesync rollout status`")
+			return nil, errors.New("the rollout is stuck: see `gatesync rollout status`")
 		}
 		if err := wait.For(ctx, 500*time.Millisecond); err != nil {
 			return nil, err
@@ -91,7 +91,7 @@ func (c Client) AwaitRollout(ctx context.Context, tree string, rev manifest.Revi
 	case err != nil:
 		return fmt.Errorf("revision %d is committed, and not all nodes have it: %w", rev, err)
 	case back != nil:
-		return fmt.Errorf("revision %d was taken back on all nodes by revision %d: %s", rev, back.Revision, back.Message)
+		return fmt.Errorf("revision %d was rolled back on all nodes by revision %d: %s", rev, back.Revision, back.Message)
 	}
 	return nil
 }

@@ -35,13 +35,13 @@ func WaitError(res *pb.WaitResponse, timeout time.Duration) error {
 	return nil
 }
 
-// Await calls Wait, and says from time to time what it is waiting for.
+// Await calls Wait, and periodically reports what it is waiting for.
 func (c Client) Await(ctx context.Context, req *pb.WaitRequest) (*pb.WaitResponse, error) {
 	defer c.reportWaiting(ctx, req)()
 	return c.Wait(ctx, req)
 }
 
-// reportWaiting says from time to time what a request would wait for, until stop is called.
+// reportWaiting periodically reports what a request is waiting for, until stop is called.
 func (c Client) reportWaiting(ctx context.Context, req *pb.WaitRequest) (stop func()) {
 	reporting, cancel := context.WithCancel(ctx)
 	var reporter sync.WaitGroup
@@ -84,7 +84,7 @@ func late(res *pb.WaitResponse) []string {
 // whyLate says why members and targets are late, as far as it is known.
 func whyLate(res *pb.WaitResponse) string {
 	if len(res.GetWhy()) == 0 {
-		return "`gatesync status` there says why"
+		return "run `gatesync status` on those nodes for details"
 	}
 	return strings.Join(res.GetWhy(), "; ")
 }

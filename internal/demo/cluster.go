@@ -126,7 +126,7 @@ func (d *demo) start(ctx context.Context, n *node) error {
 	return d.poll(ctx, 25*time.Millisecond, func() error {
 		select {
 		case <-n.ended:
-			return fmt.Errorf("the daemon of %s ended at its start", n.name)
+			return fmt.Errorf("the daemon of %s exited during startup", n.name)
 		default:
 		}
 		_, err := d.status(ctx, n)
@@ -187,7 +187,7 @@ func (d *demo) checkVoters(ctx context.Context, want int) error {
 		return err
 	}
 	if alive := s.VotersAlive; alive != want || s.Leader == "" {
-		return fmt.Errorf("%d of %d voters are there", alive, want)
+		return fmt.Errorf("%d of %d voters are online", alive, want)
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (d *demo) awaitReports(ctx context.Context) error {
 		s, err := d.status(ctx, d.nodes[0])
 		for _, m := range s.Members {
 			if err == nil && (m.Applied < s.Revision || m.Missing > 0) {
-				err = fmt.Errorf("%s has applied revision %d and lacks %s of content, as %s has heard", m.Name, m.Applied, text.Plural(int(m.Missing), "piece"), d.nodes[0].name)
+				err = fmt.Errorf("%s reports revision %d and lacks %s", m.Name, m.Applied, text.Plural(m.Missing, "blob"))
 			}
 		}
 		return err

@@ -92,7 +92,8 @@ func (d *demo) fillTree(ctx context.Context) error {
 	if err := d.awaitEqual(ctx, d.nodes...); err != nil {
 		return err
 	}
-	d.step(fmt.Sprintf("a gateway's tree appears on gw1 (%s, %s), and the others have all of it", text.Plural(count, "file"), text.Size(bytes)), time.Since(start))
+	d.step(fmt.Sprintf("a gateway's tree appears on gw1 (%s, %s), and the others have all of it",
+		text.Plural(count, "file"), text.Size(bytes)), time.Since(start))
 	return nil
 }
 
@@ -133,7 +134,7 @@ func (d *demo) collide(ctx context.Context) error {
 	kept := ""
 	for _, n := range d.nodes[:2] {
 		if out, err := d.gatesync(ctx, "conflicts", "--data-dir", n.data); err == nil && strings.Contains(out, path) {
-			kept = ", and the other text is kept aside on " + n.name
+			kept = ", and the other version is saved as a conflict on " + n.name
 		}
 	}
 	d.step(fmt.Sprintf("gw1 and gw2 write the same file at the same time: all nodes get the text of %s%s", winner, kept), took)

@@ -33,8 +33,9 @@ func exampleOverview() *overview.Overview {
 			Trees:    []status.TreeStatus{{Name: "server", Path: "/opt/gateway/conf", Files: 2314, Bytes: 61 << 20, Applied: 1204, Held: 32}},
 			LastHour: &status.LastHour{StepSeconds: 30},
 		},
-		Waiting: []overview.Waiting{{Tree: "server", What: "held", Why: "32 files were deleted within a minute", Count: 32, Paths: []string{"api/a\x1b[2J.xml", "api/b.xml"},
-			Ways: []overview.Way{{Command: "gatesync restore --tree server", Does: "puts the cluster's files back here"}}}},
+		Waiting: []overview.Waiting{{Tree: "server", What: "held", Why: "32 files were deleted within a minute", Count: 32,
+			Paths: []string{"api/a\x1b[2J.xml", "api/b.xml"},
+			Ways:  []overview.Way{{Command: "gatesync restore --tree server", Does: "puts the cluster's files back here"}}}},
 		Remarks: []overview.Remark{{Severity: doctor.Warning, Subject: "tree server", Text: "a remark of the caller"}},
 		Latest: []overview.Revision{
 			{Number: 1204, Time: now.Add(-3 * time.Minute), Node: "gw2", Changed: 1, Paths: []overview.Path{{Sign: "~", Name: "api/orders.xml"}}},
@@ -42,7 +43,8 @@ func exampleOverview() *overview.Overview {
 		},
 	}
 	for i := range 60 {
-		o.Status.LastHour.Steps = append(o.Status.LastHour.Steps, status.HourStep{ReceivedBytes: uint64(i % 20 * 1e5), LagSeconds: float64(i / 50)})
+		o.Status.LastHour.Steps = append(o.Status.LastHour.Steps,
+			status.HourStep{ReceivedBytes: uint64(i % 20 * 1e5), LagSeconds: float64(i / 50)})
 	}
 	o.Verdict = overview.Judge(o.Status, o.Remarks, o.At)
 	return o

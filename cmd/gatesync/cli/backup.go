@@ -24,25 +24,24 @@ func (a *app) backupCmd() *cobra.Command {
 	var check, force bool
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Write the whole cluster into one file, or check such a file",
-		Long: `Write the committed trees, the history and the identity of the cluster into one
-file, from which "restore-cluster" creates the cluster again. Any member can do
-it, also while its daemon runs. "-" writes to standard output.
+		Short: "Back up the cluster to a file, or check a backup",
+		Long: `Write the committed trees, the history and the identity of the cluster to one
+file. "restore-cluster" restores the cluster from it. You can run this on any
+member, whether or not its daemon is running. "-" writes to standard output.
 
-The file contains the key of the cluster's CA and everything in the trees. It
-gets mode 0600; keep it as safe as the gateways themselves. It gets its name
-only when it is complete and has been read back. An existing file is replaced
-only with --force.
+The backup contains the private key of the cluster's CA and all files in the
+trees. It is created with mode 0600; protect it like the gateways themselves.
+FILE appears only after the backup is complete and verified. An existing file is
+replaced only with --force.
 
-It does not contain edits that are not committed yet, changes that are held on a
-node, and content that conflicts have kept aside there.`,
+The backup does not contain uncommitted edits, held changes or saved conflicts.`,
 		Example: `  gatesync backup --data-dir /var/lib/gatesync /backup/gatesync-$(date +%F)
   gatesync backup --check /backup/gatesync-2026-01-31
   gatesync backup - | ssh backup@host 'cat > gatesync.backup'`,
 		Args: exactArgs("FILE"),
 	}
-	cmd.Flags().BoolVar(&check, "check", false, "only read FILE and verify it")
-	cmd.Flags().BoolVar(&force, "force", false, "replace FILE if it exists, once the new one is complete")
+	cmd.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it")
+	cmd.Flags().BoolVar(&force, "force", false, "replace FILE if it exists")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, file := cmd.Context(), args[0]
 		var sum backup.Summary
@@ -70,10 +69,11 @@ node, and content that conflicts have kept aside there.`,
 		fmt.Fprintf(a.Stdout, "%s %s: cluster %s at revision %d, %s (%s), by %s at %s\n",
 			word, file, sum.Cluster, sum.Revision, text.Plural(sum.Blobs, "blob"), text.Size(sum.Bytes), sum.Node, stamp(sum.TimeNS))
 		if sum.Lacking > 0 {
-			fmt.Fprintf(a.Stdout, "%s of the history are not in it, because that node did not have them\n", text.Plural(sum.Lacking, "blob"))
+			fmt.Fprintf(a.Stdout, "%s of the history are missing from the backup, because that node did not have them\n",
+				text.Plural(sum.Lacking, "blob"))
 		}
 		if !check {
-			fmt.Fprintln(a.Stdout, "it contains the key of the cluster's CA: keep it safe")
+			fmt.Fprintln(a.Stdout, "the backup contains the key of the cluster's CA: keep it safe")
 		}
 		return nil
 	}
@@ -104,7 +104,8 @@ func (a *app) writeBackup(ctx context.Context, out io.Writer) error {
 	}
 	skipped, err := offline.Backup(ctx, cfg, a.Version, out)
 	if err == nil && skipped > 0 {
-		fmt.Fprintf(a.Stderr, "gatesync: the last %d entries of this node's log may not be committed, so they are not in the backup; with a running daemon they would be\n", skipped)
+		fmt.Fprintf(a.Stderr, "gatesync: the last %d entries of this node's log may not be committed, so they are not in the backup; "+
+			"start the daemon to include them\n", skipped)
 	}
 	return err
 }
@@ -123,7 +124,7 @@ func (a *app) backupTo(ctx context.Context, file string, force bool) (sum backup
 	if err != nil {
 		var at *fs.PathError
 		if errors.As(err, &at) {
-			err = at.Err // the temporary name means nothing to people
+			err = at.Err // the temporary name would confuse the user
 		}
 		return sum, fmt.Errorf("create a file in %s: %w", filepath.Dir(file), err)
 	}
@@ -136,7 +137,7 @@ func (a *app) backupTo(ctx context.Context, file string, force bool) (sum backup
 		return sum, err
 	}
 	if sum, err = checkBackup(f.Name()); err != nil {
-		return sum, fmt.Errorf("read back what was written: %w", err)
+		return sum, fmt.Errorf("verify the backup: %w", err)
 	}
 	if err := mayWrite(file, force); err != nil { // the file may have been created meanwhile
 		return sum, err
@@ -162,7 +163,7 @@ func mayWrite(file string, force bool) error {
 	case info.IsDir():
 		return fmt.Errorf("%s is a directory: name a file in it", file)
 	case !force:
-		return fmt.Errorf("%s exists: choose another name, or give --force to replace it", file)
+		return fmt.Errorf("%s exists: choose another name, or use --force to replace it", file)
 	}
 	return nil
 }
@@ -184,17 +185,17 @@ func (a *app) restoreClusterCmd() *cobra.Command {
 	var f nodeFlags
 	cmd := &cobra.Command{
 		Use:   "restore-cluster FILE",
-		Short: "Create the cluster again from a backup, with this node as its first member",
-		Long: `Create the cluster again from a backup, on a new machine: its trees, its history
-and its identity, with this node as the only member. The other nodes then join
-with tokens, as after init. "-" reads standard input.
+		Short: "Restore a cluster from a backup, with this node as its first member",
+		Long: `Restore the trees, the history and the identity of a cluster from a backup, on a
+new machine. This node becomes the only member. The other nodes then join with
+tokens, as after init. "-" reads from standard input.
 
-The members of the old cluster are no members of the new one, and its tokens are
-invalid. Make sure that no node of the old cluster runs, because it would go on
-as the old cluster.
+The old members do not belong to the restored cluster, and old tokens are
+invalid. Stop all old nodes first, or they will keep running as a separate
+cluster.
 
-Files that are in the directories of the trees but not in the backup are held
-(gatesync held).`,
+Files that are in the tree directories but not in the backup are held for your
+decision (see ` + "`gatesync held`" + `).`,
 		Example: `  gatesync restore-cluster /backup/gatesync-2026-01-31 --data-dir /var/lib/gatesync \
     --name gw1 --listen 10.0.0.1:7946 --tree server=/opt/apim/repository/deployment/server,preset=wso2`,
 		Args: exactArgs("FILE"),
@@ -227,15 +228,16 @@ Files that are in the directories of the trees but not in the backup are held
 				Backup backup.Summary `json:"backup"`
 			}{made, sum})
 		}
-		fmt.Fprintf(a.Stdout, "made cluster %s again, as of revision %d, with its first node %s (%s)\n", made.Cluster, sum.Revision, cfg.Name, made.Node)
+		fmt.Fprintf(a.Stdout, "restored cluster %s at revision %d, with its first node %s (%s)\n",
+			made.Cluster, sum.Revision, cfg.Name, made.Node)
 		a.printAddress(made)
 		fmt.Fprintf(a.Stdout, `
 next:
   %s     # start the daemon; it fills the trees
-  gatesync token%s     # then: a token, with which the next node joins
+  gatesync token%s     # create a token for the next node
 on a machine that still has a data directory of the old cluster, add --again to `+"`gatesync join`"+`
 `, config.StartCommand(a.dataDir), a.dataDirFlag())
-		fmt.Fprintln(a.Stderr, "\nmake sure that no node of the old cluster runs any more: it would go on as the old cluster")
+		fmt.Fprintln(a.Stderr, "\nmake sure that all nodes of the old cluster are stopped, or they keep running as a separate cluster")
 		return nil
 	}
 	return a.jsonFlag(cmd)

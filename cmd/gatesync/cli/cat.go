@@ -13,16 +13,16 @@ func (a *app) catCmd() *cobra.Command {
 	var tree string
 	cmd := &cobra.Command{
 		Use:   "cat REV:PATH",
-		Short: "Print a file as of any kept revision",
-		Long: `Print a file as it was at a revision, or at a time. PATH alone prints the newest
-revision that is committed. Nothing changes.
+		Short: "Print a file as of a revision or a time",
+		Long: `Print a file as it was at a revision or a time. With only PATH, print the newest
+committed version.
 
 ` + pathHelp,
 		Example: `  gatesync cat --data-dir /var/lib/gatesync 1234:conf/routes.xml
   gatesync cat --data-dir /var/lib/gatesync '1 hour ago:conf/routes.xml' > before.xml`,
 		Args: exactArgs("REV:PATH"),
 	}
-	cmd.Flags().StringVar(&tree, "tree", "", "the tree, if several could be meant")
+	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, path := history.SplitPath(args[0], time.Now())
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {

@@ -143,15 +143,15 @@ func TestUsageErrors(t *testing.T) {
 		want string
 	}{
 		{[]string{"stauts"}, `did you mean "status"?`},
-		{[]string{"deploy", "--tree", "server", "a.xml"}, `unknown command "deploy"` + "\nrun `gatesync -h` for the commands that there are"},
+		{[]string{"deploy", "--tree", "server", "a.xml"}, `unknown command "deploy"` + "\nrun `gatesync -h` for a list of commands"},
 		{[]string{"publish", "--tree", "server"}, "name the files, or . for all"},
-		{[]string{"publish", "--wait", "some", "a.xml"}, `--wait "some": give it live, all or none`},
+		{[]string{"publish", "--wait", "some", "a.xml"}, `--wait "some": use live, all or none`},
 		{[]string{"rollback", "now"}, "name an earlier revision or time"},
 		{[]string{"frobnicate"}, `unknown command "frobnicate"` + "\n"},
 		{[]string{"help", "stauts"}, `did you mean "status"?`},
 		{[]string{"conflicts", "shwo", "--al"}, `did you mean "show"?`},
 		{[]string{"help", "conflicts", "shwo"}, `did you mean "show"?`},
-		{[]string{"wait", "--revision", "-1"}, `--revision "-1": give it a number from 0 on`},
+		{[]string{"wait", "--revision", "-1"}, `--revision "-1": expected a non-negative integer`},
 		{[]string{"transfer", "a", "b"}, "transfer takes at most one NODE"},
 		{[]string{"status", "--jsno"}, "unknown flag: --jsno"},
 		{[]string{"status", "now"}, "takes no arguments"},
@@ -163,11 +163,11 @@ func TestUsageErrors(t *testing.T) {
 		{[]string{"init", "--name", "gw1", "--tree", tree + ",preset=wso3"}, `trees[0].preset: "wso3" is not one of envoy, haproxy, nginx, plain, tomcat, wso2`},
 		{[]string{"init", "--name", "gw1", "--tree", tree + ",ignore=[a"}, `trees[0].ignore[0]: "[a" is no well-formed pattern`},
 		{[]string{"join", "h:1", "--name", "gw1", "--tree", tree}, "--token is missing"},
-		{[]string{"token", "--uses", "0"}, "must be more than zero"},
-		{[]string{"conflicts", "drop"}, "or give --all"},
+		{[]string{"token", "--uses", "0"}, "must be greater than zero"},
+		{[]string{"conflicts", "drop"}, "or use --all"},
 		{[]string{"approve", "../passwd"}, "relative to the tree's root"},
 		{[]string{"wait", "--timeout", "soon"}, `--timeout: "soon" is no duration: write it like 90s`},
-		{[]string{"wait", "--timeout", "-5s"}, "--timeout -5s: it must not be less than zero"},
+		{[]string{"wait", "--timeout", "-5s"}, "--timeout -5s: it must not be negative"},
 		{[]string{"resync", "--from", "https://host"}, `--from: "https://host" is no HOST:PORT`},
 	} {
 		r := run(t, append(c.args, "--data-dir", filepath.Join(dir, "data"))...)
@@ -314,7 +314,8 @@ func TestNumbersForPeople(t *testing.T) {
 		text.Count(0): "0", text.Count(999): "999", text.Count(1000): "1,000", text.Count(-1234567): "-1,234,567",
 		text.Size(0): "0 B", text.Size(1023): "1023 B", text.Size(1536): "1.5 KB", text.Size(5 << 30): "5.0 GB", text.Size(200 << 20): "200 MB",
 		text.Plural(1, "file"): "1 file", text.Plural(2, "file"): "2 files",
-		text.Duration(1500 * time.Microsecond): "2ms", text.Duration(2500 * time.Millisecond): "2.5s", text.Duration(90 * time.Second): "1m30s", text.Duration(72 * time.Hour): "3 days",
+		text.Duration(1500 * time.Microsecond): "2ms", text.Duration(2500 * time.Millisecond): "2.5s",
+		text.Duration(90 * time.Second): "1m30s", text.Duration(72 * time.Hour): "3 days",
 		text.Path("a/b c.xml"): "a/b c.xml", text.Path("a\x1b[2J"): `"a\x1b[2J"`, text.Path("\xff"): `"\xff"`,
 	} {
 		if have != want {

@@ -24,23 +24,23 @@ func (o *commitFlags) flags(cmd *cobra.Command) {
 	o.Timeout = 30 * time.Second
 	fl := cmd.Flags()
 	fl.BoolVar(&o.DryRun, "dry-run", false, "only list what would change")
-	fl.StringVarP(&o.Message, "message", "m", "", "why; the log shows it")
-	fl.StringVar(&o.Author, "author", "", "who (default: the login name)")
-	fl.StringVar(&o.Wait, "wait", "live", "until which nodes have it: live, all (also those that are away), none")
-	durationVar(fl, &o.Timeout, "timeout", "how long to try, and then how long to wait")
+	fl.StringVarP(&o.Message, "message", "m", "", "message to record in the log")
+	fl.StringVar(&o.Author, "author", "", "author to record in the log (default: the login name)")
+	fl.StringVar(&o.Wait, "wait", "live", "which nodes to wait for: live, all (including offline nodes), none")
+	durationVar(fl, &o.Timeout, "timeout", "time limit for the commit, and again for the wait")
 }
 
 func (o *commitFlags) check(cmd *cobra.Command) error {
 	switch {
 	case o.Wait != "none" && o.Wait != "live" && o.Wait != "all":
-		return usage(cmd, fmt.Errorf("--wait %q: give it live, all or none", o.Wait))
+		return usage(cmd, fmt.Errorf("--wait %q: use live, all or none", o.Wait))
 	case o.Timeout <= 0:
-		return usage(cmd, fmt.Errorf("--timeout %s: it must be more than zero", o.Timeout))
+		return usage(cmd, fmt.Errorf("--timeout %s: it must be greater than zero", o.Timeout))
 	}
 	return nil
 }
 
-// person returns who runs the command. With sudo that is the one who typed it.
+// person returns the login name of the user. With sudo it is the user who ran sudo.
 func (a *app) person() string {
 	for _, kv := range a.Environ {
 		if name, ok := strings.CutPrefix(kv, "SUDO_USER="); ok && name != "" {
@@ -127,8 +127,8 @@ type jsonEdit struct {
 	Revision uint64             `json:"revision"` // 0 if nothing was committed
 	Changes  []jsonChange       `json:"changes"`
 	Nodes    []client.NodeState `json:"nodes"`
-	Why      []string           `json:"why"`  // nodes are late
-	Held     []string           `json:"held"` // by guards
+	Why      []string           `json:"why"`  // why nodes are late
+	Held     []string           `json:"held"` // changes that guards hold
 }
 
 func (e editCommand) print(rev manifest.Revision, changes []manifest.Committed, at client.Replication) error {

@@ -27,12 +27,12 @@ func (a *app) configCmd() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "config",
-		Short: "Show the settings that are in force, check a file, or change a value",
-		Long: `Show the settings of this node, and where each value comes from: a line of
-gatesync.yaml, a variable, or a flag. With --all, also those that have their default.
+		Short: "Show, check or change the settings",
+		Long: `Show the settings of this node and the source of each value: a line of
+gatesync.yaml, an environment variable or a flag. --all includes the defaults.
 
-The settings are those that the running daemon uses. If gatesync.yaml has changed
-since, the command says what is not in force yet.`,
+These are the settings that the running daemon uses. If gatesync.yaml has changed
+since it was loaded, the command also lists the changes that are not in effect yet.`,
 		Example: "  gatesync config\n  gatesync config check /tmp/gatesync.yaml\n  gatesync config set log.level debug",
 		Args:    noArgs,
 	}
@@ -53,7 +53,7 @@ since, the command says what is not in force yet.`,
 		}
 		table(a.Stdout, rows)
 		if !all {
-			fmt.Fprintln(a.Stdout, "\nall others have their default (--all)")
+			fmt.Fprintln(a.Stdout, "\nall other settings have their default values (see --all)")
 		}
 		a.printPendingSettings(s)
 		return nil
@@ -69,13 +69,13 @@ func showValue(v string) string {
 	return text.Path(v)
 }
 
-// printPendingSettings names what gatesync.yaml says and the daemon does not do yet.
+// printPendingSettings lists the changes in gatesync.yaml that are not in effect yet.
 func (a *app) printPendingSettings(s status.Settings) {
 	if soon := slices.DeleteFunc(slices.Clone(s.Waiting), func(k string) bool { return slices.Contains(s.Restart, k) }); len(soon) > 0 {
-		fmt.Fprintf(a.Stdout, "changed since, and in force after `gatesync config reload`: %s\n", strings.Join(soon, ", "))
+		fmt.Fprintf(a.Stdout, "changed, takes effect after `gatesync config reload`: %s\n", strings.Join(soon, ", "))
 	}
 	if len(s.Restart) > 0 {
-		fmt.Fprintf(a.Stdout, "changed since, and in force after a restart (`%s`): %s\n", restartDaemon, strings.Join(s.Restart, ", "))
+		fmt.Fprintf(a.Stdout, "changed, takes effect after a restart (`%s`): %s\n", restartDaemon, strings.Join(s.Restart, ", "))
 	}
 }
 
@@ -92,7 +92,7 @@ func (a *app) settings(ctx context.Context, reload bool) (s status.Settings, err
 	var off *local.NotRunningError
 	old := grpcstatus.Code(err) == codes.Unimplemented
 	if old && reload {
-		return s, fmt.Errorf("the daemon has an older version, which cannot do this: restart it (`%s`)", restartDaemon)
+		return s, fmt.Errorf("the daemon has an older version, which cannot reload its settings: restart it (`%s`)", restartDaemon)
 	}
 	if reload || !old && !errors.As(err, &off) {
 		return s, err
@@ -105,9 +105,9 @@ func (a *app) settings(ctx context.Context, reload bool) (s status.Settings, err
 func (a *app) configCheckCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [FILE]",
-		Short: "Say whether a settings file can be used, and what is wrong in which line",
-		Long: `Read a settings file as the daemon would, and name each fault with its line. Without
-FILE, the one of this node is checked. Nothing is changed.`,
+		Short: "Check a settings file for errors",
+		Long: `Read a settings file as the daemon would, and report each error with its line
+number. Without FILE, check the settings file of this node.`,
 		Example: "  gatesync config check\n  gatesync config check /tmp/gatesync.yaml",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 {
@@ -133,7 +133,7 @@ FILE, the one of this node is checked. Nothing is changed.`,
 			return a.printJSON(list(all))
 		}
 		set := slices.DeleteFunc(all, func(s config.Setting) bool { return s.From == config.FromDefault })
-		fmt.Fprintf(a.Stdout, "%s can be used; it sets %s\n", text.Path(file), text.Plural(len(set), "key"))
+		fmt.Fprintf(a.Stdout, "%s is valid; it sets %s\n", text.Path(file), text.Plural(len(set), "key"))
 		return nil
 	}
 	return a.jsonFlag(cmd)
@@ -142,13 +142,13 @@ FILE, the one of this node is checked. Nothing is changed.`,
 func (a *app) configSetCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set KEY VALUE",
-		Short: "Change a value in gatesync.yaml, and in the running daemon where that is possible",
-		Long: `Change one value in gatesync.yaml. Comments and everything else in the file stay, and
-a value that cannot be used is refused. Lists are separated by commas, and "" empties
-a value.
+		Short: "Change a setting in gatesync.yaml and in the running daemon",
+		Long: `Change one value in gatesync.yaml. The rest of the file, including comments, is
+preserved. An invalid value is refused. Separate list items with commas, and use
+"" to clear a value.
 
-A running daemon takes over at once what it can, and the command says if the value
-needs a restart. Settings of trees are changed in the file itself.`,
+A running daemon applies the change at once if it can. Otherwise the command tells
+you to restart it. To change the settings of a tree, edit the file.`,
 		Example: `  gatesync config set log.level debug
   gatesync config set limit "10 MB/s"
   gatesync config set history.keep "60 days"`,
@@ -163,7 +163,7 @@ needs a restart. Settings of trees are changed in the file itself.`,
 		var off *local.NotRunningError
 		running := !errors.As(err, &off)
 		if err != nil && running {
-			return fmt.Errorf("gatesync.yaml is changed, but: %w", err)
+			return fmt.Errorf("gatesync.yaml was changed, but the daemon did not reload it: %w", err)
 		}
 		if a.json {
 			return a.printJSON(s)
@@ -174,7 +174,7 @@ needs a restart. Settings of trees are changed in the file itself.`,
 	return a.jsonFlag(cmd)
 }
 
-// printSetResult says whether a key that was written to the file is in force.
+// printSetResult reports whether a key that was written to the file is in effect.
 func (a *app) printSetResult(key string, s status.Settings, running bool) {
 	i := slices.IndexFunc(s.InForce, func(x config.Setting) bool { return x.Key == key })
 	switch {
@@ -192,10 +192,10 @@ func (a *app) printSetResult(key string, s status.Settings, running bool) {
 func (a *app) configReloadCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reload",
-		Short: "Have the daemon read gatesync.yaml again",
-		Long: `Have the daemon read gatesync.yaml again, as ` + "`systemctl reload gatesync`" + ` does. The
-command says what has changed, and what needs a restart. If the file has a fault,
-nothing changes.`,
+		Short: "Make the daemon reload gatesync.yaml",
+		Long: `Make the daemon reload gatesync.yaml, like ` + "`systemctl reload gatesync`" + `. The command
+lists the settings that have changed and those that need a restart. If the file
+has an error, nothing changes.`,
 		Example: "  gatesync config reload",
 		Args:    noArgs,
 	}
@@ -208,7 +208,7 @@ nothing changes.`,
 			return a.printJSON(s)
 		}
 		if len(s.Applied) > 0 {
-			fmt.Fprintf(a.Stdout, "in force now: %s\n", strings.Join(s.Applied, ", "))
+			fmt.Fprintf(a.Stdout, "now in effect: %s\n", strings.Join(s.Applied, ", "))
 		}
 		a.printPendingSettings(s)
 		if len(s.Applied)+len(s.Waiting) == 0 {

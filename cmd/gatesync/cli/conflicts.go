@@ -16,12 +16,13 @@ import (
 func (a *app) conflictsCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "conflicts",
-		Short: "List, show, restore or drop what lost a conflict",
-		Long: `When two nodes change one path at the same moment, the change that is committed
-first wins on all nodes. The other content is kept aside on the node where it
-was written, outside of the tree, until you restore or drop it. With the data
-directory of a target (gatesync receive), the command lists what pushes have
-displaced there.`,
+		Short: "List, show, restore or drop saved conflicts",
+		Long: `When two nodes change the same path at the same time, the change that is committed
+first wins on all nodes. The other version is saved as a conflict on the node where
+it was written, outside the tree, until you restore or drop it.
+
+In the data directory of a push target (see ` + "`gatesync receive`" + `), the conflicts are
+the local files that pushes have replaced.`,
 		Example: `  gatesync conflicts --data-dir /var/lib/gatesync
   gatesync conflicts --data-dir /var/lib/gatesync show ID > mine.xml
   gatesync conflicts --data-dir /var/lib/gatesync restore ID
@@ -31,15 +32,15 @@ displaced there.`,
 	}
 	a.jsonFlag(cmd)
 	ls := a.jsonFlag(&cobra.Command{
-		Use: "list", Short: "List what was kept aside", Args: noArgs,
-		Long: `List what was kept aside on this node: id, tree, path and size, and the revision
-that is in the tree instead.`,
+		Use: "list", Short: "List the saved conflicts", Args: noArgs,
+		Long: `List the conflicts saved on this node: id, tree, path, size, and the revision
+that won.`,
 		Example: "  gatesync conflicts list --json",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd) },
 	})
 	show := &cobra.Command{
-		Use: "show ID", Short: "Print the content that was kept aside", Args: exactArgs("ID"),
-		Long:    "Print the content that was kept aside, unchanged, to compare it or to save it elsewhere.",
+		Use: "show ID", Short: "Print the content of a saved conflict", Args: exactArgs("ID"),
+		Long:    "Print the saved content unchanged, so that you can compare it or store it elsewhere.",
 		Example: "  gatesync conflicts show ID | diff - /opt/gateway/conf/api.xml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if target.IsTarget(a.dataDir) {
@@ -55,12 +56,11 @@ that is in the tree instead.`,
 		},
 	}
 	cmd.AddCommand(ls, show,
-		a.resolveConflicts("restore", "Put the content back into the tree, as a new edit", "restored",
-			`Put the content back at its path in this node's tree. This is an edit like any
-other. It goes to all nodes, and the content that it replaces stays in the
-history.`),
-		a.resolveConflicts("drop", "Delete the content that was kept aside", "dropped",
-			"Delete the content that was kept aside. The trees do not change."))
+		a.resolveConflicts("restore", "Restore saved conflicts to the tree, as new edits", "restored",
+			`Write the saved content to its path in this node's tree. Like any other edit, it
+is replicated to all nodes. The content that it replaces stays in the history.`),
+		a.resolveConflicts("drop", "Delete saved conflicts", "dropped",
+			"Delete the saved content. The trees do not change."))
 	return cmd
 }
 
@@ -70,10 +70,10 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 		Use: action + " ID…", Short: short, Long: long,
 		Example: fmt.Sprintf("  gatesync conflicts %s ID\n  gatesync conflicts %s --all", action, action),
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "all of them")
+	cmd.Flags().BoolVar(&all, "all", false, "all conflicts")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == (len(args) > 0) {
-			return usage(cmd, errors.New("name the conflicts by id, or give --all"))
+			return usage(cmd, errors.New("name the conflicts by id, or use --all"))
 		}
 		if target.IsTarget(a.dataDir) {
 			return a.dropKept(action, args, all)
@@ -121,7 +121,7 @@ func (a *app) listConflicts(cmd *cobra.Command) error {
 				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))})
 		}
 		table(a.Stdout, rows)
-		fmt.Fprintf(a.Stderr, "\n`gatesync conflicts show ID` prints the content; `restore ID` puts it back as a new edit; `drop ID` deletes it\n")
+		fmt.Fprintf(a.Stderr, "\n`gatesync conflicts show ID` prints the content; `restore ID` restores it as a new edit; `drop ID` deletes it\n")
 		return nil
 	})
 }

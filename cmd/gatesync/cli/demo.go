@@ -11,15 +11,13 @@ func (a *app) demoCmd() *cobra.Command {
 	configs := 400
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Watch three nodes work on this machine",
-		Long: `Start a cluster of three real daemons on this machine, with free loopback ports
-and a temporary directory. A gateway's tree appears on one node, all nodes edit
-files, two write the same file at the same time, and one is killed and catches
-up. The demo prints what happens and how long it takes. At the end it removes
-everything.
+		Short: "Run a demo cluster of three nodes on this machine",
+		Long: `Start three real daemons on this machine, using free loopback ports and a temporary
+directory. The demo creates a gateway's files on one node, edits files on all nodes,
+writes one file on two nodes at once, then kills a node and lets it catch up. It
+prints each step with its duration, and removes everything at the end.
 
-With --keep the daemons run until you interrupt the demo, so that you can try
-more.`,
+With --keep the daemons run until you press Ctrl-C, so that you can experiment.`,
 		Example: "  gatesync demo\n  gatesync demo --keep",
 		Args:    noArgs,
 	}

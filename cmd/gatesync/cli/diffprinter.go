@@ -43,7 +43,7 @@ func (o *diffPrinter) show(d client.Difference) error {
 		o.line(name+": "+fact, "\x1b[1m")
 	}
 	if d.Lost {
-		o.line(name+": content is not kept any more, so it cannot be compared", "")
+		o.line(name+": content is no longer stored, so it cannot be compared", "")
 	}
 	for _, m := range d.Members {
 		o.line("  "+memberLine(m), "")

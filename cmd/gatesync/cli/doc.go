@@ -1,10 +1,10 @@
-// Package cli is the gatesync program as a value, with one file for each command.
-// It reads flags, and prints text for people and JSON for programs. All work is done by
-// other packages.
+// Package cli is the gatesync command line, with one file for each command.
+// It parses flags, and prints text for people and JSON for programs. The work is done by
+// the daemon and by other packages, such as internal/client.
 //
 // Program.Run takes arguments and returns an exit code, so a test starts the same
-// program as a user. Errors reach exit.go unchanged, the one place that makes exit codes
-// of them. Commands about a running node talk to its daemon through the socket in the
+// program as a user. Errors reach exit.go unchanged, the one place that maps them to
+// exit codes. Commands about a running node talk to its daemon through the socket in the
 // data directory (local.go). The commands init, join, run, recover and restore-cluster,
 // and others when no daemon runs, use package node directly.
 //

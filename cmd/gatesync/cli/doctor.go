@@ -29,20 +29,20 @@ var errProblems = errors.New("problems found")
 func (a *app) doctorCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Say what is wrong around this node, and what to do about it",
-		Long: `Examine what gatesync depends on: the data directory, kernel limits, the way to
-every other member (with both clocks and certificates), the majority, and for
-each tree its directory, its filesystem or mount, the mount's options, the file
-server's clock, and whether other members have the same directory. What
-` + "`gatesync status`" + ` knows about this node and its trees is included.
+		Short: "Check this node's environment for problems and suggest fixes",
+		Long: `Check what gatesync depends on: the data directory, kernel limits, the quorum, and
+the connection to each member, including clocks and certificates. For each tree,
+check the directory, the filesystem, the mount options, the file server's clock,
+and whether other members share the directory. The findings of ` + "`gatesync status`" + `
+are included.
 
-Each finding comes with its remedy. A problem means that something does not work
-or that content is in danger. A warning means that something will cause trouble.
-A note needs no action. The daemon may run or not. The trial files in a tree are
-under .gatesync in its root, and are removed. A directory that hangs is reported
-after some seconds.
+Each finding comes with a suggested fix. A problem means that something does not
+work or that data is at risk. A warning means that something will cause trouble
+later. A note needs no action.
 
-Exits 1 when there are problems, 0 when there are none.`,
+The daemon does not have to be running. The command writes test files under
+.gatesync in each tree and removes them again. A directory that hangs is reported
+after a few seconds.`,
 		Example: `  gatesync doctor --data-dir /var/lib/gatesync
   gatesync doctor --data-dir /var/lib/gatesync --json`,
 		Args: noArgs,
@@ -137,7 +137,7 @@ func (a *app) gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Fact
 	return f, now, nil
 }
 
-// compareWithStatus adds from which members the daemon hears, and returns its status.
+// compareWithStatus records which members the daemon can reach, and returns its status.
 // It returns nil when the daemon has stopped answering.
 func (a *app) compareWithStatus(ctx context.Context, c *doctor.Cluster) *status.Status {
 	var s status.Status

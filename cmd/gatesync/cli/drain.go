@@ -19,28 +19,28 @@ func (a *app) drainCmd() *cobra.Command {
 	delay := 10 * time.Second
 	cmd := &cobra.Command{
 		Use:   "drain",
-		Short: "Take this gateway out of its balancer, then stop the daemon",
-		Long: `Answer /readyz with 503, so that load balancers send no new requests to this
-gateway. After --for, the daemon stops as on SIGTERM. The command returns when it
-has ended.
+		Short: "Take this gateway out of the load balancer, then stop the daemon",
+		Long: `Make /readyz return 503, so that load balancers send no new requests to this
+gateway. After the time given by --for, the daemon stops as on SIGTERM. The command
+returns when the daemon has stopped.
 
-With --stay the daemon goes on and keeps the files current, for example while the
-gateway is replaced. --undo or a restart of the daemon ends that. If the command
-is interrupted, /readyz answers as before.`,
+With --stay the daemon keeps running and replicating, for example while you replace
+the gateway. Use --undo or restart the daemon to end the drain. Interrupting the
+command also ends it.`,
 		Example: `  gatesync drain --data-dir /var/lib/gatesync --for 30s
   gatesync drain --data-dir /var/lib/gatesync --stay
   gatesync drain --data-dir /var/lib/gatesync --undo`,
 		Args: noArgs,
 	}
-	durationVar(cmd.Flags(), &delay, "for", "time that balancers have to notice")
+	durationVar(cmd.Flags(), &delay, "for", "time for load balancers to react before the daemon stops")
 	cmd.Flags().BoolVar(&stay, "stay", false, "do not stop the daemon")
-	cmd.Flags().BoolVar(&undo, "undo", false, "let balancers send requests again")
+	cmd.Flags().BoolVar(&undo, "undo", false, "end the drain")
 	cmd.MarkFlagsMutuallyExclusive("stay", "undo")
 	cmd.MarkFlagsMutuallyExclusive("for", "stay")
 	cmd.MarkFlagsMutuallyExclusive("for", "undo")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if delay < 0 {
-			return usage(cmd, errors.New("--for must not be less than zero"))
+			return usage(cmd, errors.New("--for must not be negative"))
 		}
 		begun := time.Now()
 		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
@@ -62,7 +62,7 @@ is interrupted, /readyz answers as before.`,
 				return fmt.Errorf("the daemon is still stopping: %w", err)
 			}
 		}
-		fmt.Fprintln(a.Stdout, "the daemon has ended")
+		fmt.Fprintln(a.Stdout, "the daemon has stopped")
 		return nil
 	}
 	return cmd

@@ -33,8 +33,8 @@ var (
 
 // usageError is a wrong command line.
 type usageError struct {
-	command string // to ask for help
-	what    string // the help contains; "" for what most contain
+	command string // the command whose help is suggested
+	what    string // what that help contains; "" for flags and an example
 	err     error
 }
 
@@ -128,7 +128,7 @@ func message(err error) string {
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
 	case errors.Is(err, cluster.ErrNoQuorum):
-		return err.Error() + "\nsee `gatesync status` for who is missing; local edits wait and nothing is thrown away"
+		return err.Error() + "\nsee `gatesync status` for the missing members; local edits are kept until the quorum returns"
 	}
 	return err.Error()
 }
@@ -146,10 +146,10 @@ func wrongFlag(cmd *cobra.Command, err error) error {
 			return usage(cmd, fmt.Errorf("--%s: %w", bad.GetFlag().Name, value))
 		}
 		wanted := map[string]string{
-			"uint32": "a number from 0 on", "uint64": "a number from 0 on", "bool": "true or false",
+			"uint32": "a non-negative integer", "uint64": "a non-negative integer", "bool": "true or false",
 		}[bad.GetFlag().Value.Type()]
 		if wanted != "" {
-			err = fmt.Errorf("--%s %q: give it %s", bad.GetFlag().Name, bad.GetValue(), wanted)
+			err = fmt.Errorf("--%s %q: expected %s", bad.GetFlag().Name, bad.GetValue(), wanted)
 		}
 	}
 	return usage(cmd, err)
@@ -157,11 +157,11 @@ func wrongFlag(cmd *cobra.Command, err error) error {
 
 func unknownCommand(cmd *cobra.Command, name string) error {
 	s := fmt.Sprintf("unknown command %q", name)
-	cmd.SuggestionsMinimumDistance = min(2, len(name)/2) // of three letters two are too many
+	cmd.SuggestionsMinimumDistance = min(2, len(name)/2) // a short name must be closer
 	if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		s += fmt.Sprintf("; did you mean %q?", near[0])
 	}
-	return &usageError{command: cmd.CommandPath(), what: "the commands that there are", err: errors.New(s)}
+	return &usageError{command: cmd.CommandPath(), what: "a list of commands", err: errors.New(s)}
 }
 
 // noArgs and exactArgs check the arguments like the functions of cobra, but return usage

@@ -13,7 +13,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 )
 
-// typedFlag is a flag that the reader of the settings reads, so that a value
+// typedFlag is a flag that uses the parser of the settings, so that a value
 // means the same in a flag, a variable and gatesync.yaml.
 type typedFlag[T any] struct {
 	to   *T
@@ -35,7 +35,7 @@ func (f typedFlag[T]) String() string { return fmt.Sprint(*f.to) }
 // Type implements pflag.Value.
 func (f typedFlag[T]) Type() string { return f.kind }
 
-// durationVar adds a flag for a time, whose default is what to holds.
+// durationVar adds a duration flag. Its default is the current value of to.
 func durationVar(fl *pflag.FlagSet, to *time.Duration, name, usage string) {
 	fl.Var(typedFlag[time.Duration]{to, "duration", func(s string) (time.Duration, error) {
 		d, err := config.ParseDuration(s)
@@ -72,7 +72,7 @@ func dataDirPath(typed string) (string, error) {
 // thousands matches a number as gatesync prints it for people: 12,345.
 var thousands = regexp.MustCompile(`^[0-9]{1,3}(,[0-9]{3})+$`)
 
-// countVar adds a flag for a number from 0 on, whose default is what to holds.
+// countVar adds a flag for a non-negative integer. Its default is the current value of to.
 func countVar[N uint32 | uint64](fl *pflag.FlagSet, to *N, name, usage string) {
 	bits := reflect.TypeFor[N]().Bits()
 	fl.Var(typedFlag[N]{to, fmt.Sprintf("uint%d", bits), func(s string) (N, error) {

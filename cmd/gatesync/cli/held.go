@@ -16,13 +16,18 @@ func (a *app) heldCmd() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "held",
-		Short: "List what guards hold back on this node, and why",
-		Long: `List what guards hold back on this node: too many deletions at once, a root that
-is missing or belongs to something else, files that were here before the node
-joined, edits in a tree that takes none (write: never), and what cannot be
-replicated. A held change is neither spread to other nodes nor undone here.
+		Short: "List the changes that are held on this node, and why",
+		Long: `A guard is a safety check that holds a suspicious change until you decide. A held
+change is neither replicated nor undone. Guards hold:
 
-Many paths are summed up by directory. --all and --json list each one.`,
+  - too many deletions at once
+  - a tree directory that is missing or belongs to something else
+  - files that were here before the node joined
+  - edits in a read-only tree (write: never)
+  - files that cannot be replicated (shown as "unfit")
+
+Use ` + "`gatesync approve`" + ` to replicate held changes, or ` + "`gatesync restore`" + ` to undo them.
+Long lists are grouped by directory. --all and --json list every path.`,
 		Example: "  gatesync held --data-dir /var/lib/gatesync",
 		Args:    noArgs,
 	}
@@ -63,11 +68,11 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
 	if others {
-		fmt.Fprintf(a.Stderr, "\n`gatesync restore [PATH…]` puts the cluster's files back here, and saves the local ones as conflicts.\n"+
+		fmt.Fprintf(a.Stderr, "\n`gatesync restore [PATH…]` restores the cluster's files here, and saves the local ones as conflicts.\n"+
 			"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n")
 	}
 	if unfit {
-		fmt.Fprintln(a.Stderr, "\nwhat is unfit cannot be spread: change or remove it, or name it under `ignore` of its tree in gatesync.yaml")
+		fmt.Fprintln(a.Stderr, "\nunfit paths cannot be replicated: change or remove them, or add them to the tree's `ignore` in gatesync.yaml")
 	}
 	return nil
 }
@@ -91,7 +96,7 @@ func (a *app) printHeldJSON(items []*pb.HeldItem) error {
 // maxDepth is more than the number of elements of any path in a tree.
 const maxDepth = 1 << 10
 
-// heldGroup is what one guard holds back in one directory.
+// heldGroup is the changes that one guard holds in one directory.
 type heldGroup struct {
 	first *pb.HeldItem
 	dir   string

@@ -15,25 +15,25 @@ func (a *app) holdCmd() *cobra.Command {
 	var end bool
 	cmd := &cobra.Command{
 		Use:   "hold TREE[@REVISION]",
-		Short: "Keep a tree of this node at a revision, for maintenance",
-		Long: `Keep a tree of this node at the revision that it has, or let it go on up to a
-later one and stop there. It then takes no changes of other nodes, and edits on
-this node wait. The gateway goes on serving, and ` + "`gatesync status`" + ` says that the
-tree is held. A restart of the daemon does not end it; --end does.
+		Short: "Hold a tree on this node at a revision, for maintenance",
+		Long: `Hold a tree on this node at its current revision, or let it advance to a later
+revision and stop there. The tree then receives no changes from other nodes, and
+local edits wait. The gateway keeps serving, and ` + "`gatesync status`" + ` shows the hold.
+The hold survives a restart of the daemon; --end releases it.
 
-A tree does not go back to an earlier revision.`,
+You cannot hold a tree at an earlier revision.`,
 		Example: `  gatesync hold --data-dir /var/lib/gatesync server
   gatesync hold --data-dir /var/lib/gatesync --end server`,
 		Args: exactArgs("TREE[@REVISION]"),
 	}
-	cmd.Flags().BoolVar(&end, "end", false, "take all changes again")
+	cmd.Flags().BoolVar(&end, "end", false, "release the hold")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		tree, at, named := strings.Cut(args[0], "@")
 		req := &pb.HoldTreeRequest{Tree: tree, End: end}
 		if named {
 			rev, err := strconv.ParseUint(at, 10, 64)
 			if err != nil || rev == 0 || end {
-				return usage(cmd, fmt.Errorf("%s: write a tree, or without --end a tree and the number of a revision, like server@1234", args[0]))
+				return usage(cmd, fmt.Errorf("%s: expected TREE or TREE@REVISION, like server@1234; --end takes no revision", args[0]))
 			}
 			req.Revision = rev
 		}
@@ -47,11 +47,12 @@ A tree does not go back to an earlier revision.`,
 			}
 			switch {
 			case !end:
-				fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; `gatesync hold --end %s` ends that\n", tree, text.Count(res.GetRevision()), tree)
+				fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; `gatesync hold --end %s` releases it\n",
+					tree, text.Count(res.GetRevision()), tree)
 			case res.GetRevision() == 0:
 				fmt.Fprintf(a.Stdout, "tree %s was not held\n", tree)
 			default:
-				fmt.Fprintf(a.Stdout, "tree %s takes all changes again; it was held at revision %s\n", tree, text.Count(res.GetRevision()))
+				fmt.Fprintf(a.Stdout, "tree %s receives changes again; it was held at revision %s\n", tree, text.Count(res.GetRevision()))
 			}
 			return nil
 		})

@@ -14,8 +14,8 @@ func (a *app) initCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Create a cluster with this node as its first member",
-		Long: `Create a cluster with a CA of its own, and this node as its first member. The
-files in the directories of the trees become the first revisions.
+		Long: `Create a cluster with its own certificate authority (CA), and make this node its
+first member. The files in the tree directories become the first revisions.
 
 The settings are written to gatesync.yaml in the data directory.`,
 		Example: `  gatesync init --data-dir /var/lib/gatesync --name gw1 --listen 10.0.0.1:7946 \
@@ -35,7 +35,7 @@ The settings are written to gatesync.yaml in the data directory.`,
 		fmt.Fprintf(a.Stdout, `
 next:
   %s     # start the daemon
-  gatesync token%s     # then: a token, with which the next node joins
+  gatesync token%s     # create a token for the next node
 `, config.StartCommand(a.dataDir), a.dataDirFlag())
 		return nil
 	}
@@ -52,7 +52,7 @@ func (a *app) init(cmd *cobra.Command, f *nodeFlags) (offline.Made, error) {
 }
 
 func (a *app) printCreated(made offline.Made) {
-	fmt.Fprintf(a.Stdout, "made cluster %s with its first node %s (%s)\n", made.Cluster, made.Name, made.Node)
+	fmt.Fprintf(a.Stdout, "created cluster %s with its first node %s (%s)\n", made.Cluster, made.Name, made.Node)
 	a.printAddress(made)
 }
 

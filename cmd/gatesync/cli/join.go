@@ -21,10 +21,10 @@ type joinFlags struct {
 
 func (f *joinFlags) add(cmd *cobra.Command) {
 	f.nodeFlags.add(cmd)
-	cmd.Flags().StringVar(&f.token, "token", "", "join token (or GATESYNC_TOKEN, which no process list shows)")
-	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "spread files that only this node's trees have")
-	cmd.Flags().BoolVar(&f.witness, "witness", false, "a node without a tree, which holds log and content, and votes")
-	observerFlag(cmd, &f.observer, "a node outside of Raft, which gets the log from another node over connections of its own")
+	cmd.Flags().StringVar(&f.token, "token", "", "join token (GATESYNC_TOKEN keeps it out of the process list)")
+	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "replicate files that exist only on this node")
+	cmd.Flags().BoolVar(&f.witness, "witness", false, "join as a voter that stores the log and content but has no tree")
+	observerFlag(cmd, &f.observer, "join outside of Raft, and receive the log over outgoing connections")
 }
 
 // observerFlag adds --observer to a command. Scripts know the flag by its old name.
@@ -38,47 +38,46 @@ func (a *app) joinCmd() *cobra.Command {
 	var f joinFlags
 	cmd := &cobra.Command{
 		Use:   "join HOST:PORT",
-		Short: "Make this node a member of an existing cluster",
-		Long: `Make this node a member of an existing cluster, through any running member. The
-port of that member may be left out if it is 7946. ` + "`gatesync up`" + ` does the same and
-also runs the daemon.
+		Short: "Add this node to an existing cluster",
+		Long: `Add this node to an existing cluster through any running member. The port defaults
+to 7946. ` + "`gatesync up`" + ` does the same and also runs the daemon.
 
-The token comes from ` + "`gatesync token`" + ` on a member. The key of this node is
-created here and never leaves this machine.
+Get the token from ` + "`gatesync token`" + ` on a member. This node's private key is created
+here and never leaves this machine.
 
-Without --tree the trees are found in the cluster. They get the paths that they
-have on that member, and the rules of the cluster.
+Without --tree, this node gets the cluster's trees and ignore rules, at the same
+paths as on that member.
 
-Files that are in this node's trees but not in the cluster's are held: neither
-deleted nor spread, until ` + "`gatesync approve`" + ` or ` + "`gatesync restore`" + `. With --adopt
-they are spread at once.
+Files that exist only on this node are held: they are neither deleted nor
+replicated until you run ` + "`gatesync approve`" + ` or ` + "`gatesync restore`" + `. With --adopt
+they are replicated at once.
 
-With --write never, edits in this node's trees are not spread. They are undone
-and kept aside, or with --edits report they stay and are shown.
+With --write never, local edits are not replicated. They are undone and saved as
+conflicts. With --edits report they stay in place and are only reported.
 
-With --witness this node has no tree. It holds the log and the content of all
-trees, and votes. Next to two gateways it is the third voter, so either of them
-may fail.
+With --witness this node has no tree. It stores the log and the content of all
+trees, and votes. Use a witness as the third voter for two gateways, so that either
+gateway can fail.
 
-With --observer this node takes no part in Raft. It connects to one member or to
-another observer, and receives the log from it. It needs no connection from
-outside, so it works behind a firewall or NAT. A node that joins when Raft has
-enough members (the setting "members_max") becomes an observer by itself.
+With --observer this node does not take part in Raft. It connects to a member or
+another observer and receives the log from it. It needs no incoming connections, so
+it works behind a firewall or NAT. A node also becomes an observer if Raft already
+has "members_max" members.
 
-With --again a node comes back as a new member, because it was removed, or
-because its identity or its part of the log is damaged or lost. It keeps its
-trees, its content and the settings in gatesync.yaml, so --name, --listen and
---tree are not given. If its former self is still a member, remove that first.`,
+With --again a node rejoins as a new member after it was removed, or after its
+identity or log was damaged or lost. It keeps its trees, its content and
+gatesync.yaml, so omit --name, --listen and --tree. If the old member is still
+listed, remove it first.`,
 		Example: `  gatesync join 10.0.0.1 --token gs1-…
 
-  # with paths and a name of its own
+  # with a custom name and paths
   gatesync join 10.0.0.1:7946 --token gs1-… --data-dir /var/lib/gatesync \
     --name gw2 --listen 10.0.0.2:7946 \
     --tree server=/opt/apim/repository/deployment/server,preset=wso2`,
 		Args: exactArgs("HOST:PORT"),
 	}
 	f.add(cmd)
-	cmd.Flags().BoolVar(&f.again, "again", false, "bring the node of this data directory back as a new member")
+	cmd.Flags().BoolVar(&f.again, "again", false, "rejoin as a new member with this data directory")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		made, err := a.join(cmd, &f, args[0])
 		if err != nil {
@@ -120,7 +119,7 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 // --again from its settings file. Flags that contradict each other are refused.
 func (a *app) joinConfig(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions) (cfg config.Config, err error) {
 	if f.witness && len(f.trees) > 0 {
-		return cfg, usage(cmd, errors.New("a witness has no tree: leave out --witness or --tree"))
+		return cfg, usage(cmd, errors.New("a witness has no tree: omit --witness or --tree"))
 	}
 	f.treeless = true // a witness has none, and other nodes find them
 	if o.Again {
@@ -133,7 +132,7 @@ func (a *app) joinConfig(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions
 	}
 	for _, t := range cfg.Trees {
 		if write, _ := cfg.Direction(t); o.Adopt && write == "never" {
-			return cfg, usage(cmd, fmt.Errorf("--adopt spreads files of tree %s, and write: never forbids that: leave out one of them", t.Name))
+			return cfg, usage(cmd, fmt.Errorf("--adopt replicates the files of tree %s, but write: never forbids that: omit one of them", t.Name))
 		}
 	}
 	if o.Token == "" {

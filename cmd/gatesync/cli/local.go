@@ -28,7 +28,8 @@ func (a *app) withLocal(ctx context.Context, fn func(pb.LocalClient) error) erro
 // target.
 func (a *app) noNode(err error) error {
 	if target.IsTarget(a.dataDir) {
-		return fmt.Errorf("%s is the data directory of a target (gatesync receive), which is no node: `gatesync conflicts` lists what pushes have displaced there", a.dataDir)
+		return fmt.Errorf("%s is the data directory of a target (gatesync receive), not of a node: "+
+			"`gatesync conflicts` lists the files that pushes have replaced", a.dataDir)
 	}
 	return err
 }

@@ -22,11 +22,10 @@ func (a *app) logCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "log [PATH…]",
 		Short: "List revisions: who changed what, and when",
-		Long: `List revisions, the newest first: number, time, the node that made the change, the
-tree, and the changed paths. Changes that came by a command also have their
-message and the person.
+		Long: `List revisions, newest first, with number, time, node, tree and changed paths.
+Revisions made by a command also show their message and author.
 
-With PATH the list has only what changed at or below it.
+With PATH, list only the changes at or below that path.
 
 ` + pathHelp,
 		Example: `  gatesync log --data-dir /var/lib/gatesync --limit 50
@@ -34,9 +33,9 @@ With PATH the list has only what changed at or below it.
   gatesync log --data-dir /var/lib/gatesync --since 2h
   gatesync log --data-dir /var/lib/gatesync -p conf/routes.xml`,
 	}
-	countVar(cmd.Flags(), &limit, "limit", "how many at most; with --since no limit is the default")
-	cmd.Flags().StringVar(&tree, "tree", "", "only of this tree")
-	cmd.Flags().StringVar(&since, "since", "", `only what is not older: 2h, "3 days", 14:30, "2026-01-31 14:30"`)
+	countVar(cmd.Flags(), &limit, "limit", "maximum number of revisions; unlimited by default with --since")
+	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
+	cmd.Flags().StringVar(&since, "since", "", `only revisions since this time: 2h, "3 days", 14:30, "2026-01-31 14:30"`)
 	cmd.Flags().BoolVar(&l.paths, "paths", false, "list every changed path, not only the first")
 	cmd.Flags().BoolVarP(&l.patch, "patch", "p", false, "show what changed in each file")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -122,14 +121,15 @@ func (l logPrinter) list(ctx context.Context, c client.Client, req *pb.LogReques
 		rows.write("\n]")
 		return rows.end()
 	case !seen && (len(req.GetUnder()) > 0 || req.GetSinceNs() != 0):
-		fmt.Fprintln(a.Stderr, "no kept revision has such a change")
+		fmt.Fprintln(a.Stderr, "no revision in the history matches")
 	}
 	return nil
 }
 
 func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool) {
 	author := nameOr(names, c.ID.Node)
-	fmt.Fprintf(a.Stdout, "%-8s %s  %-12s %-10s %s", text.Count(uint64(c.Revision)), stamp(c.Time), author, c.Tree, summarize(c.Changes, paths))
+	fmt.Fprintf(a.Stdout, "%-8s %s  %-12s %-10s %s",
+		text.Count(uint64(c.Revision)), stamp(c.Time), author, c.Tree, summarize(c.Changes, paths))
 	if c.Message != "" {
 		fmt.Fprintf(a.Stdout, "  %q", c.Message)
 	}

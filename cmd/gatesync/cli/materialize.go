@@ -26,23 +26,23 @@ func (a *app) materializeCmd() *cobra.Command {
 	req := &pb.MaterializeRequest{}
 	cmd := &cobra.Command{
 		Use:   "materialize",
-		Short: "Write a copy of a tree, as of any kept revision, into an empty directory",
-		Long: `Write a copy of a tree into a directory: the newest revision, or an older one
-that is still in the history. This also helps a gateway whose shared mount or
-disk is gone: let it use the copy, and it serves again.
+		Short: "Export a tree, as of any revision, to an empty directory",
+		Long: `Write a copy of a tree to a directory: the newest revision, or an older one that is
+still in the history. If a gateway has lost its disk or shared mount, you can point
+it at the copy.
 
-The content comes from this node's data directory. The tree's own directory is
-neither read nor written, so the command works while that hangs or is gone, with
-or without a running daemon. The target directory must be empty or absent, and
-nothing is overwritten. Files are verified by their digests and flushed before
-they are moved into place. Changes in the copy are not replicated.
+The content comes from this node's data directory. The tree directory is not
+accessed, so the command works even if that directory hangs or is gone. The daemon
+does not have to be running. The destination must be empty or not exist. Files are
+verified and flushed before they are moved into place. Changes in the copy are not
+replicated.
 
-Without a majority or a daemon, the newest revision is the newest of this node.
-The command then says so, and which revision is certainly committed.
+Without a quorum or a daemon, the command uses the newest revision on this node,
+and reports the last revision that is known to be committed.
 
-The daemon fetches content that this node lacks from other members. If some
-cannot be fetched, the command names the files and writes nothing (exit code 1).
-With --partial it writes the others (exit code 3).`,
+The daemon fetches missing content from other members. If some content is not
+available, the command lists the files and writes nothing (exit code 1). With
+--partial it writes the other files (exit code 3).`,
 		Example: `  gatesync materialize --data-dir /var/lib/gatesync --tree server --to /srv/server-copy
   gatesync materialize --data-dir /var/lib/gatesync --tree server --revision 1200 --to /tmp/before`,
 		Args: noArgs,
@@ -269,7 +269,8 @@ func (m *materialization) finish() error {
 	var end error
 	switch {
 	case !m.written:
-		end = fmt.Errorf("the content of %s of tree %s cannot be fetched, so nothing was written. Start members that are off and this node's daemon, or write the other files with --partial", text.Plural(len(m.missing), "path"), m.tree)
+		end = fmt.Errorf("the content of %s of tree %s cannot be fetched, so nothing was written. "+
+			"Start the offline members and this node's daemon, or write the other files with --partial", text.Plural(len(m.missing), "path"), m.tree)
 	case len(m.missing) > 0:
 		end = silent(errDifferences)
 	}
@@ -303,12 +304,14 @@ func (m *materialization) finish() error {
 	switch {
 	case h.GetRevision() <= h.GetKnown():
 	case h.GetKnown() == 0:
-		fmt.Fprintln(a.Stdout, "the daemon ended before it saved how far its log is committed, so the latest revisions may not be")
+		fmt.Fprintln(a.Stdout, "the daemon stopped before it saved its commit position, so the latest revisions may not be committed")
 	default:
-		fmt.Fprintf(a.Stdout, "revisions after %s are only in this node's log, and may not have been committed when its daemon ended; --revision %d leaves them out\n", text.Count(h.GetKnown()), h.GetKnown())
+		fmt.Fprintf(a.Stdout, "revisions after %s are only in this node's log, and may not have been committed when its daemon stopped; "+
+			"--revision %d excludes them\n", text.Count(h.GetKnown()), h.GetKnown())
 	}
 	if !h.GetCurrent() && h.GetRevision() == h.GetNewest() {
-		fmt.Fprintf(a.Stdout, "revision %s is the newest of this node; without a majority, it is unknown whether the cluster has a newer one\n", text.Count(h.GetNewest()))
+		fmt.Fprintf(a.Stdout, "revision %s is the newest of this node; without a majority, it is unknown whether the cluster has a newer one\n",
+			text.Count(h.GetNewest()))
 	}
 	return end
 }

@@ -16,10 +16,10 @@ func (a *app) membersCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List the members of the cluster",
-		Long: `List the members of the cluster. The leader is marked with a *. CONTENT is the
-revision up to which a member has all content of the trees and of the history.
-Only a member with all content becomes a voter. A role that an operator has
-chosen (promote, demote) is marked; all others are chosen by the cluster.`,
+		Long: `List the members of the cluster. The leader is marked with *. CONTENT is the
+revision up to which a member stores all file content, including the history. Only
+a member that has all content can become a voter. Roles set with promote or demote
+are marked "chosen"; the cluster assigns all other roles.`,
 		Example: "  gatesync members --data-dir /var/lib/gatesync --json",
 		Args:    noArgs,
 	}

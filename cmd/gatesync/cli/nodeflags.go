@@ -33,14 +33,14 @@ type nodeFlags struct {
 func (f *nodeFlags) add(cmd *cobra.Command) {
 	d := config.Default()
 	fl := cmd.Flags()
-	fl.StringVar(&f.name, "name", "", "name of this node for people (default: the host name)")
-	fl.StringVar(&f.listen, "listen", d.Listen, "the one port for everything between nodes")
-	fl.StringVar(&f.advertise, "advertise", "", "address that other nodes dial, if it is another one")
-	fl.StringVar(&f.http, "http", d.HTTP, `address of the status page, /healthz, /readyz and /metrics; "" switches them off`)
+	fl.StringVar(&f.name, "name", "", "name of this node (default: the host name)")
+	fl.StringVar(&f.listen, "listen", d.Listen, "address to listen on for all traffic between nodes")
+	fl.StringVar(&f.advertise, "advertise", "", "address that other nodes connect to, if it differs from --listen")
+	fl.StringVar(&f.http, "http", d.HTTP, `address of the status page, /healthz, /readyz and /metrics; "" disables them`)
 	fl.StringArrayVar(&f.trees, "tree", nil, "NAME=PATH[,preset=P][,ignore=GLOB][,storage=auto|local|direct][,write=any|never][,edits=repair|report][,nudge=true]: a directory to keep in sync (repeatable)")
-	fl.StringVar(&f.write, "write", "", "whether gateways beside this node may edit its trees: any (default) or never")
+	fl.StringVar(&f.write, "write", "", "whether local edits are replicated: any (default) or never")
 	fl.StringVar(&f.edits, "edits", "", "what happens to edits with --write never: repair (default) or report")
-	pathVar(fl, &f.share, "share", "directory on a mount that other members have, too, over which content is exchanged")
+	pathVar(fl, &f.share, "share", "directory on a shared mount for exchanging content with other members")
 	pathVar(fl, &f.ca, "tls-ca", "CA certificates of your own PKI")
 	pathVar(fl, &f.cert, "tls-cert", "this node's certificate of your own PKI")
 	pathVar(fl, &f.key, "tls-key", "this node's key of your own PKI")
@@ -151,8 +151,8 @@ func (a *app) freeListen(usual string) string {
 	return usual
 }
 
-// ignoreEditors adds to the trees what the preset lacks of the patterns for editors' files.
-// They stand before the operator's own patterns, which may except some of them.
+// ignoreEditors adds the patterns for editors' temporary files to each tree whose preset lacks them.
+// They come before the operator's own patterns, which may except some of them.
 func ignoreEditors(cfg config.Config) config.Config {
 	for i, t := range cfg.Trees {
 		cfg.Trees[i].Ignore = slices.Concat(manifest.Missing(t.Preset, t.Ignore), t.Ignore)

@@ -21,12 +21,11 @@ func (a *app) presetCmd() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "preset PRESET",
-		Short: "Give a tree the rules for another gateway, and say what that changes",
-		Long: `Give a tree the newest rules for a gateway: envoy, haproxy, nginx, plain, tomcat or
-wso2. A tree keeps its rules until this command changes them, also after an
-upgrade. The command lists what will be ignored on this node from then on, and
-what will not be ignored any more. It changes gatesync.yaml and no file of the
-tree, and the cluster deletes nothing because of it.
+		Short: "Change the ignore rules of a tree to those of a gateway",
+		Long: `Switch a tree to the newest ignore rules for a gateway: envoy, haproxy, nginx,
+plain, tomcat or wso2. Upgrading gatesync does not change the rules of a tree; only
+this command does. It lists the paths on this node that become ignored and those
+that stop being ignored. It changes only gatesync.yaml, and no file is deleted.
 
 Run it on every node, then restart the daemons.`,
 		Example: `  gatesync preset tomcat --data-dir /var/lib/gatesync --dry-run
@@ -38,8 +37,8 @@ Run it on every node, then restart the daemons.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&name, "tree", "", "the tree, if the node has several")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only say what will change")
+	cmd.Flags().StringVar(&name, "tree", "", "the tree (needed if there are several)")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list what would change")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cfg, err := a.load(nil)
 		if err != nil {
@@ -83,14 +82,14 @@ func oneTree(trees []config.Tree, name string) (config.Tree, error) {
 	return config.Tree{}, fmt.Errorf("name a tree with --tree: %s", strings.Join(names, ", "))
 }
 
-// presetSwitch is what another preset changes on this node.
+// presetSwitch describes the effects of changing a tree's preset on this node.
 type presetSwitch struct {
 	Tree     string     `json:"tree"`
 	From     string     `json:"from"`
 	To       string     `json:"to"`
-	Patterns []string   `json:"patterns"`    // that are added to `ignore`
-	Ignored  []jsonPath `json:"ignored"`     // from now on; a directory stands for all that is in it
-	Kept     []jsonPath `json:"not_ignored"` // any more
+	Patterns []string   `json:"patterns"`    // added to `ignore`
+	Ignored  []jsonPath `json:"ignored"`     // newly ignored; a directory includes its content
+	Kept     []jsonPath `json:"not_ignored"` // no longer ignored
 	Written  bool       `json:"written"`
 }
 
@@ -132,7 +131,7 @@ func newPresetSwitch(t config.Tree, to string) (presetSwitch, error) {
 		return nil
 	})
 	if err != nil {
-		return s, fmt.Errorf("look at tree %s: %w", t.Name, err)
+		return s, fmt.Errorf("scan tree %s: %w", t.Name, err)
 	}
 	return s, nil
 }
@@ -157,12 +156,12 @@ func (a *app) showPresetSwitch(s presetSwitch) {
 	if len(s.Patterns) > 0 {
 		fmt.Fprintf(a.Stdout, "also ignored: %s\n", strings.Join(s.Patterns, " "))
 	}
-	a.showPaths("ignored from now on; each node keeps its own", s.Ignored)
-	a.showPaths("not ignored any more; these become equal on all nodes", s.Kept)
+	a.showPaths("ignored from now on; each node keeps its own copy", s.Ignored)
+	a.showPaths("no longer ignored; these will be replicated", s.Kept)
 	if s.Written {
-		fmt.Fprintln(a.Stdout, "\ngatesync.yaml is changed. Do the same on every node, then restart the daemons.")
+		fmt.Fprintln(a.Stdout, "\ngatesync.yaml was changed. Do the same on every node, then restart the daemons.")
 	} else {
-		fmt.Fprintln(a.Stdout, "\nnothing is changed yet: run it without --dry-run")
+		fmt.Fprintln(a.Stdout, "\nnothing was changed: run the command without --dry-run")
 	}
 }
 

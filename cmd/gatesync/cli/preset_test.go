@@ -26,10 +26,10 @@ func TestPresetSaysWhatChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `tree server: preset tomcat instead of plain
-ignored from now on; each node keeps its own: 2 paths
+ignored from now on; each node keeps its own copy: 2 paths
   app
   notes~
-not ignored any more; these become equal on all nodes: 0 paths
+no longer ignored; these will be replicated: 0 paths
 `
 	r := run(t, "preset", "tomcat", "--dry-run", "--data-dir", data)
 	if r.code != 0 || !strings.HasPrefix(r.out, want) {

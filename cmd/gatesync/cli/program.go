@@ -55,7 +55,7 @@ func (p Program) Run(ctx context.Context, args []string) int {
 	return code
 }
 
-// Command returns the program's commands, for those who describe them.
+// Command returns the program's commands, for the generators of manual pages and completions.
 func (p Program) Command() *cobra.Command {
 	return (&app{Program: p, dataDir: defaultDataDir}).root()
 }
@@ -66,21 +66,22 @@ func (a *app) root() *cobra.Command {
 		Short: "Keeps directories identical on every node of a gateway cluster",
 		Long: `gatesync keeps directories identical on every node of a gateway cluster.
 
-A daemon runs beside each gateway. Files may be changed on any node. Each change
-reaches all nodes, in one order and as whole files, and no content is lost.
+A daemon runs beside each gateway. Each replicated directory is called a tree. You can
+edit files on any node. All nodes receive the changes in the same order, as complete
+files, and no content is lost.
 
 Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
-4 held by a guard · 5 no quorum`,
+4 held by a guard (see ` + "`gatesync held`" + `) · 5 no quorum`,
 		Example: `  # the first node
   gatesync up --tree server=/opt/gateway/repository/deployment/server,preset=wso2
 
-  # beside it: a token, and the command for the second machine
+  # on the same machine: print a token and the command for the second machine
   gatesync token
 
   # on the second machine
   gatesync up 10.0.0.1 --token TOKEN
 
-  # see it all work on this machine
+  # run a demo cluster on this machine
   gatesync demo`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -100,27 +101,27 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.AddGroup(
 		&cobra.Group{ID: "node", Title: "Set up and run a node:"},
-		&cobra.Group{ID: "look", Title: "Look:"},
-		&cobra.Group{ID: "act", Title: "Act:"},
-		&cobra.Group{ID: "more", Title: "More:"},
+		&cobra.Group{ID: "look", Title: "Inspect:"},
+		&cobra.Group{ID: "act", Title: "Change and repair:"},
+		&cobra.Group{ID: "more", Title: "Other:"},
 	)
 	root.SetHelpCommandGroupID("more")
 	root.SetCompletionCommandGroupID("more")
-	for _, c := range []struct {
-		group string
-		cmd   *cobra.Command
-	}{
-		{"node", a.upCmd()}, {"node", a.initCmd()}, {"node", a.tokenCmd()}, {"node", a.joinCmd()}, {"node", a.runCmd()},
-		{"look", a.statusCmd()}, {"look", a.topCmd()}, {"look", a.membersCmd()}, {"look", a.logCmd()}, {"look", a.showCmd()}, {"look", a.catCmd()}, {"look", a.diffCmd()}, {"look", a.waitCmd()}, {"look", a.whyCmd()}, {"look", a.verifyCmd()}, {"look", a.doctorCmd()},
-		{"look", a.conflictsCmd()}, {"look", a.heldCmd()},
-		{"act", a.publishCmd()}, {"act", a.revertCmd()}, {"act", a.rollbackCmd()}, {"act", a.rolloutCmd()}, {"act", a.resyncCmd()}, {"act", a.pushCmd()}, {"act", a.receiveCmd()}, {"act", a.targetsCmd()}, {"act", a.approveCmd()}, {"act", a.restoreCmd()}, {"act", a.retryCmd()}, {"act", a.holdCmd()}, {"act", a.drainCmd()}, {"act", a.removeCmd()},
-		{"act", a.promoteCmd()}, {"act", a.demoteCmd()}, {"act", a.transferCmd()}, {"act", a.rotateCACmd()},
-		{"act", a.recoverCmd()}, {"act", a.backupCmd()}, {"act", a.restoreClusterCmd()}, {"act", a.materializeCmd()}, {"act", a.presetCmd()}, {"act", a.configCmd()},
-		{"more", a.demoCmd()}, {"more", a.versionCmd()},
-	} {
-		c.cmd.GroupID = c.group
-		root.AddCommand(c.cmd)
+	add := func(group string, cmds ...*cobra.Command) {
+		for _, cmd := range cmds {
+			cmd.GroupID = group
+			root.AddCommand(cmd)
+		}
 	}
+	add("node", a.upCmd(), a.initCmd(), a.tokenCmd(), a.joinCmd(), a.runCmd())
+	add("look", a.statusCmd(), a.topCmd(), a.membersCmd(), a.logCmd(), a.showCmd(), a.catCmd(),
+		a.diffCmd(), a.waitCmd(), a.whyCmd(), a.verifyCmd(), a.doctorCmd(), a.conflictsCmd(),
+		a.heldCmd())
+	add("act", a.publishCmd(), a.revertCmd(), a.rollbackCmd(), a.rolloutCmd(), a.resyncCmd(), a.pushCmd(),
+		a.receiveCmd(), a.targetsCmd(), a.approveCmd(), a.restoreCmd(), a.retryCmd(), a.holdCmd(),
+		a.drainCmd(), a.removeCmd(), a.promoteCmd(), a.demoteCmd(), a.transferCmd(), a.rotateCACmd(),
+		a.recoverCmd(), a.backupCmd(), a.restoreClusterCmd(), a.materializeCmd(), a.presetCmd(), a.configCmd())
+	add("more", a.demoCmd(), a.versionCmd())
 	documentExits(root)
 	return root
 }
@@ -154,7 +155,7 @@ func (a *app) env(name, otherwise string) string {
 
 // jsonFlag adds --json to a command that prints facts.
 func (a *app) jsonFlag(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVar(&a.json, "json", false, "print JSON for programs")
+	cmd.Flags().BoolVar(&a.json, "json", false, "print JSON")
 	return cmd
 }
 

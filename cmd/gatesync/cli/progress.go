@@ -52,7 +52,7 @@ func (t *treeProgress) status(now time.Time) jsonProgress {
 	return s
 }
 
-// sent says how much a push has sent, which is less than the content.
+// sent returns the bytes that a push has transferred, which may be fewer than the content.
 func (s jsonProgress) sent() string {
 	if s.Wire == 0 {
 		return ""
@@ -80,7 +80,7 @@ func (p *progress) show(x *pb.Progress) {
 	p.set(p.what, x.GetTree(), work.Amount{Items: x.GetDone(), Bytes: x.GetBytesDone()}, work.Amount{Items: x.GetTotal(), Bytes: x.GetBytesTotal()}, 0)
 }
 
-// set displays the latest figures of one kind of work in a tree. A new kind begins anew.
+// set displays the latest figures of one kind of work in a tree. A new kind restarts the meter.
 func (p *progress) set(what, tree string, done, total work.Amount, wire int64) {
 	now := p.now()
 	t, ok := p.trees[tree]
@@ -126,7 +126,7 @@ func (p *progress) line(tree string, t *treeProgress, now time.Time) {
 	s := t.status(now)
 	s.Tree = tree
 	if p.json {
-		_ = json.NewEncoder(p.w).Encode(s) // nothing is lost if nobody reads it
+		_ = json.NewEncoder(p.w).Encode(s) // progress is optional
 		return
 	}
 	fmt.Fprintln(p.w, overview.Job(s.Status)+s.sent())
@@ -139,7 +139,7 @@ func (t *treeProgress) end() {
 	}
 }
 
-// end completes the bars, so that the terminal is in order.
+// end completes the bars, and restores the terminal.
 func (p *progress) end() {
 	for _, t := range p.trees {
 		t.end()

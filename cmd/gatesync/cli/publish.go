@@ -16,32 +16,33 @@ func (a *app) publishCmd() *cobra.Command {
 	var ifChanged bool
 	cmd := &cobra.Command{
 		Use:   "publish FILE…",
-		Short: "Put files into a tree on all nodes, all of them or none",
-		Long: `Put files into a tree as one revision: all of them are committed, or none. Each FILE
-gets the path in the tree that it has below --from, and a directory stands for all
-that is in it. --remove deletes a path of the tree in the same revision.
+		Short: "Commit files to a tree on all nodes, as one revision",
+		Long: `Commit files to a tree as one revision: either all of them are committed or none.
+Each FILE keeps its path relative to --from. Directories are published recursively.
+--remove deletes a path in the same revision.
 
-Identical files are skipped, and files that differ are overwritten and keep their
-mode. If nothing differs there is no new revision. With --expect nothing is committed
-if one of the files has changed after that revision.
+Identical files are skipped. Files that differ are overwritten and keep their mode.
+If nothing differs, no revision is created. With --expect, nothing is committed if
+one of the files has changed after the given revision.
 
-If the tree has a check, the files pass it first. The command waits until every live
-node has them and its hooks have run, and lists the nodes. It does so also if nothing
-differs, so that it can be repeated after an interruption. With --if-changed it then
-ends at once.`,
+If the tree has a check hook, the files must pass it first. The command waits until
+every live node has the files and has run its hooks, then lists the nodes. It also
+waits if nothing differs, so you can repeat it after an interruption. --if-changed
+skips that wait.`,
 		Example: `  gatesync publish --data-dir /var/lib/gatesync --from build .
   gatesync publish --data-dir /var/lib/gatesync --tree server --to conf routes.xml --remove conf/old.xml
   gatesync publish --data-dir /var/lib/gatesync --from build --wait all --timeout 2m --json .`,
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&p.Tree, "tree", "", "the tree (needed if there are several)")
-	pathVar(fl, &p.From, "from", "the directory that the files are in (default: the current one)")
-	fl.StringVar(&p.To, "to", "", "the directory of the tree that they are for (default: the tree's own)")
-	fl.StringArrayVar(&p.Remove, "remove", nil, "delete this path of the tree, with all below it; may be repeated")
+	pathVar(fl, &p.From, "from", "source directory (default: the current directory)")
+	fl.StringVar(&p.To, "to", "", "destination directory in the tree (default: its root)")
+	fl.StringArrayVar(&p.Remove, "remove", nil, "delete this path from the tree, recursively (repeatable)")
 	countVar(fl, &p.Expect, "expect", "refuse if one of the files has changed after this revision")
 	var rollout string
-	fl.StringVar(&rollout, "rollout", "", "to which nodes first, like canary=1,step=25%,health_for=30s; off: to all at once (default: as the settings say)")
-	fl.BoolVar(&ifChanged, "if-changed", false, "if nothing differs, end at once and do not wait for the nodes")
+	fl.StringVar(&rollout, "rollout", "",
+		"rollout rules, like canary=1,step=25%,health_for=30s, or off for all nodes at once (default: the tree's setting)")
+	fl.BoolVar(&ifChanged, "if-changed", false, "do not wait for the nodes if nothing differs")
 	how.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && len(p.Remove) == 0 {

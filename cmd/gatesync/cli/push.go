@@ -34,29 +34,29 @@ func (a *app) pushCmd() *cobra.Command {
 	f := &pushFlags{}
 	cmd := &cobra.Command{
 		Use:   "push TARGET",
-		Short: "Push committed trees, or a folder, to a target that is no member, once",
-		Long: `Change the directories of a target to what the cluster has committed (the daemon
-of --data-dir is asked), or with --from to the content of a folder, which needs no
-cluster. Files are compared by digest, and only the differences are sent. New
-content is staged at the target and verified before it replaces anything.
+		Short: "Push trees or a folder to a host outside the cluster, once",
+		Long: `Update a target to match the committed trees of the cluster, as read from the local
+daemon. With --from, push a folder instead; this needs no cluster. Files are
+compared by digest, and only the differences are sent. New content is staged and
+verified on the target before it replaces anything.
 
 TARGET is one of
-  HOST:PORT                     a ` + "`gatesync receive --listen`" + `; pass its token with
-                                --token, --token-file or GATESYNC_TOKEN
-  ssh://user@host[:port]/path   a directory of another host, over the system's ssh
-                                with its configuration; only the gatesync binary has
-                                to be there (ssh://host/~/path: in the home directory)
-  /path or ./path               a directory of this machine
+  HOST:PORT                     a host that runs ` + "`gatesync receive --listen`" + `; pass its
+                                token with --token, --token-file or GATESYNC_TOKEN
+  ssh://user@host[:port]/path   a directory on another host, using your ssh command and
+                                configuration; the host needs only the gatesync binary
+                                (ssh://host/~/path is relative to the home directory)
+  /path or ./path               a directory on this machine
 
-Files that exist only at the target:
-  --delete=held  deletes what an earlier push has brought, unless it is too much
-                 at once, and holds what was created there (the default)
-  --delete=yes   deletes them; what no push has brought is kept aside first
-  --delete=no    deletes nothing
-A push that replaces an edit made at the target keeps the edit aside: see
-` + "`gatesync conflicts --data-dir`" + ` of the target.
+For files that exist only on the target:
+  --delete=held  delete files from earlier pushes, unless there are too many at once,
+                 and hold files that were created on the target (default)
+  --delete=yes   delete them; files created on the target are saved as conflicts
+  --delete=no    delete nothing
+If a push overwrites an edit made on the target, the edit is saved as a conflict.
+Run ` + "`gatesync conflicts`" + ` with the target's --data-dir to list these.
 
-A push that was interrupted continues where it was when it is run again.`,
+To resume an interrupted push, run it again.`,
 		Example: `  gatesync push --data-dir /var/lib/gatesync gw9.example.com:7950 --token-file gw9.token
   gatesync push --from ./artifacts ssh://deploy@gw9.example.com/opt/gateway/conf --dry-run
   gatesync push --from ./artifacts ssh://gw9/opt/gateway/conf --preset wso2 --limit 10MB/s
@@ -64,7 +64,7 @@ A push that was interrupted continues where it was when it is run again.`,
 		Args: exactArgs("TARGET"),
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.from, "from", "", "the folder to push; without it, what the cluster has committed")
+	fl.StringVar(&f.from, "from", "", "the folder to push (default: the cluster's committed trees)")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "only list what differs")
 	fl.StringVar(&f.delete, "delete", string(target.DeleteHeld), "what happens to files that exist only at the target: held, yes, no")
 	fl.StringArrayVar(&f.trees, "tree", nil, "this tree only (repeatable); with --from: the target's tree to push to")
@@ -84,15 +84,15 @@ func (a *app) tokenFlags(cmd *cobra.Command, f *pushFlags) {
 	fl.StringVar(&f.token, "token", a.env("TOKEN", ""), "the target's `token`, as gatesync receive printed it")
 	fl.Lookup("token").DefValue = ""
 	fl.StringVar(&f.tokenFile, "token-file", "", "a file with the target's token")
-	fl.StringVar(&f.limit, "limit", "", "send at most so much, for example 10MB/s")
+	fl.StringVar(&f.limit, "limit", "", "bandwidth limit, for example 10MB/s")
 }
 
 func (a *app) remoteFlags(cmd *cobra.Command, f *pushFlags) {
 	fl := cmd.Flags()
 	fl.StringVar(&f.remoteBinary, "remote-binary", "gatesync", "the gatesync program on the target's host (ssh)")
 	fl.StringVar(&f.remoteDataDir, "remote-data-dir", "", "the target's data directory (ssh, /path); by default below ~/.local/state/gatesync")
-	fl.StringVar(&f.remoteReserve, "remote-free-reserve", "", "space that stays free at the target (ssh, /path)")
-	fl.StringVar(&f.preset, "preset", "", "the gateway at the target, which decides what is ignored: "+strings.Join(manifest.Presets(), ", ")+" (ssh, /path)")
+	fl.StringVar(&f.remoteReserve, "remote-free-reserve", "", "disk space to keep free on the target (ssh, /path)")
+	fl.StringVar(&f.preset, "preset", "", "ignore rules for the target's gateway: "+strings.Join(manifest.Presets(), ", ")+" (ssh, /path)")
 	fl.StringArrayVar(&f.ignore, "ignore", nil, "a glob that the target ignores (ssh, /path, repeatable)")
 }
 

@@ -16,7 +16,7 @@ const (
 )
 
 // digestsOf returns the file in the user's cache that remembers the digests of a folder, ""
-// if the user has none. What else is remembered of the folder has names that begin like it.
+// if the user has none. The folder's other cache files have that name as a prefix.
 func digestsOf(folder string) string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -28,7 +28,7 @@ func digestsOf(folder string) string {
 	return filepath.Join(cache, "gatesync", pushedFolder+manifest.DigestOf([]byte(folder)).Short())
 }
 
-// forgetOldFolders removes what the cache remembers of folders that were not pushed for long.
+// forgetOldFolders removes the cache files of folders that were not pushed within cacheTTL.
 // It ignores errors, because nothing depends on it.
 func forgetOldFolders(used string, now time.Time) {
 	if used == "" {

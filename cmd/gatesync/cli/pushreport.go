@@ -66,7 +66,7 @@ func (r pushReport) finish(done []target.Summary) error {
 	return nil
 }
 
-// errNotAll: some paths could not be pushed. The report names them.
+// errNotAll means that some paths could not be pushed. The report names them.
 var errNotAll = errors.New("not everything could be pushed")
 
 func newJSONPushes(done []target.Summary) []jsonPush {
@@ -109,7 +109,8 @@ func (r pushReport) trees(done []target.Summary) error {
 
 // pushSummary describes the result for one tree.
 func pushSummary(s target.Summary, took time.Duration) string {
-	parts := []string{fmt.Sprintf("%s added, %s changed, %s deleted, %s unchanged", text.Count(s.Added), text.Count(s.Changed), text.Count(s.Deleted), text.Count(s.Unchanged))}
+	parts := []string{fmt.Sprintf("%s added, %s changed, %s deleted, %s unchanged",
+		text.Count(s.Added), text.Count(s.Changed), text.Count(s.Deleted), text.Count(s.Unchanged))}
 	if n := s.Held(); n > 0 {
 		parts = append(parts, text.Plural(n, "path")+" held")
 	}
@@ -117,12 +118,12 @@ func pushSummary(s target.Summary, took time.Duration) string {
 		parts = append(parts, text.Plural(n, "path")+" failed")
 	}
 	wire := s.Sent + s.Received
-	sent := fmt.Sprintf("the wire carried %s for %s of content in %s", text.Size(wire), text.Size(s.Content), text.Duration(took))
+	sent := fmt.Sprintf("transferred %s for %s of content in %s", text.Size(wire), text.Size(s.Content), text.Duration(took))
 	if saved := s.Total - wire; s.Total > 0 && saved > 0 {
 		sent += fmt.Sprintf(", %.1f %% of the tree's %s saved", 100*float64(saved)/float64(s.Total), text.Size(s.Total))
 	}
 	if s.Resumed > 0 {
-		sent += fmt.Sprintf("; %s had arrived before", text.Size(s.Resumed))
+		sent += fmt.Sprintf("; %s resumed from an earlier push", text.Size(s.Resumed))
 	}
 	return strings.Join(append(parts, sent), "; ")
 }

@@ -69,7 +69,7 @@ func isPath(to string) bool {
 	return filepath.IsAbs(to) || to == "." || to == ".." || strings.HasPrefix(to, "./") || strings.HasPrefix(to, "../")
 }
 
-// portRoute leads to a listening target.
+// portRoute returns the route to a listening target.
 func (a *app) portRoute(cmd *cobra.Command, f *pushFlags) (*route, error) {
 	host, port, err := net.SplitHostPort(f.to)
 	switch {
@@ -77,9 +77,10 @@ func (a *app) portRoute(cmd *cobra.Command, f *pushFlags) (*route, error) {
 		if !strings.HasPrefix(port, "/") {
 			port = "/~/" + strings.TrimPrefix(port, "~/")
 		}
-		return nil, usage(cmd, fmt.Errorf("%q is no target; for a directory of another host write ssh://%s%s", f.to, host, port))
+		return nil, usage(cmd, fmt.Errorf("%q is not a valid target; for a directory of another host write ssh://%s%s", f.to, host, port))
 	case err != nil && !strings.Contains(f.to, ":"):
-		return nil, usage(cmd, fmt.Errorf("%q is no target; write HOST:PORT, ssh://HOST/PATH, or ./%s for a directory of this machine", f.to, f.to))
+		return nil, usage(cmd, fmt.Errorf("%q is not a valid target; write HOST:PORT, ssh://HOST/PATH, or ./%s for a directory of this machine",
+			f.to, f.to))
 	}
 	r := &route{explain: unexplained}
 	if r.secret, err = f.parseToken(); err != nil {
@@ -114,7 +115,7 @@ func (f *pushFlags) parseToken() (transport.Token, error) {
 	return t, err
 }
 
-// localRoute leads to a directory of this machine. A receiver in this process changes it.
+// localRoute returns the route to a directory of this machine. A receiver in this process changes it.
 func (a *app) localRoute(cmd *cobra.Command, f *pushFlags, name string) (*route, error) {
 	dir, err := filepath.Abs(f.to)
 	if err != nil {

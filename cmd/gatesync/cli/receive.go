@@ -27,19 +27,20 @@ func (a *app) receiveCmd() *cobra.Command {
 	var trees []string
 	cmd := &cobra.Command{
 		Use:   "receive",
-		Short: "Receive pushes, as a target that is no member of a cluster",
-		Long: `Receive pushes of ` + "`gatesync push`" + ` and of a cluster's daemons. A target is no
-member of the cluster and runs as an ordinary user. Its data directory holds what
-was last pushed, content that is still arriving, and files that a push has replaced.
-The default is ` + defaultDataDir + `-target, and with --stdio a directory below
-~/.local/state.
+		Short: "Receive pushes on a host outside the cluster",
+		Long: `Receive pushes from ` + "`gatesync push`" + ` or from a cluster's daemons. This host is then a
+target: it is not a cluster member and runs as an ordinary user. Its data directory
+stores the state of the last push, partial transfers, and files that a push has
+replaced. The default is ` + defaultDataDir + `-target, or with --stdio a directory
+below ~/.local/state.
 
-With --listen it waits for pushes on a port. They need the token, which is in the
-file "token" of the data directory. A terminal and --json show it, too. With --stdio
-it serves one push over standard input and output, as push starts it over ssh.
+With --listen, wait for pushes on a port. The sender needs the token from the file
+"token" in the data directory. The token is also printed on a terminal and with
+--json. With --stdio, serve one push over standard input and output; push uses this
+over ssh.
 
-An empty or incomplete source does not empty the directories. Too many deletions at
-once are held, and so are files that were created here (see push --delete).`,
+An empty or incomplete source cannot wipe the directories. Mass deletions are held,
+and so are deletions of files that were created here (see push --delete).`,
 		Example: `  gatesync receive --listen 0.0.0.0:7950 --data-dir /var/lib/gatesync-target \
     --tree server=/opt/gateway/repository/deployment/server,preset=wso2
   gatesync receive --stdio --tree server=/opt/gateway/conf`,
@@ -49,7 +50,7 @@ once are held, and so are files that were created here (see push --delete).`,
 	fl.StringVar(&listen, "listen", "", "HOST:PORT to wait for pushes on")
 	fl.BoolVar(&stdio, "stdio", false, "serve one push over standard input and output")
 	fl.StringArrayVar(&trees, "tree", nil, "NAME=PATH[,preset=P][,ignore=GLOB]: a directory that can be pushed to (repeatable)")
-	fl.StringVar(&reserve, "free-reserve", a.env("FREE_RESERVE", config.Default().FreeReserve.String()), "space on the disks that stays free")
+	fl.StringVar(&reserve, "free-reserve", a.env("FREE_RESERVE", config.Default().FreeReserve.String()), "disk space to keep free")
 	fl.StringVar(&level, "log-level", a.env("LOG_LEVEL", "info"), "debug, info, warn, error")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if (listen == "") == !stdio {
@@ -66,7 +67,7 @@ once are held, and so are files that were created here (see push --delete).`,
 			return usage(cmd, err)
 		}
 		if _, err := os.Stat(config.Path(cfg.DataDir)); err == nil {
-			return usage(cmd, fmt.Errorf("%s belongs to a node; a target needs a --data-dir of its own", cfg.DataDir))
+			return usage(cmd, fmt.Errorf("%s belongs to a node; a target needs its own --data-dir", cfg.DataDir))
 		}
 		if stdio {
 			return a.receiveStdio(cmd.Context(), cfg)

@@ -21,30 +21,28 @@ func (a *app) recoverCmd() *cobra.Command {
 	var yes, dry bool
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Give up a majority that is lost for good, and go on from this node",
-		Long: `Give up a majority that is lost for good: this node becomes the only voter and
-the cluster goes on with what this node has. Its daemon must be stopped.
+		Short: "Restart the cluster from this node after a permanent loss of quorum",
+		Long: `Use this when a majority of the voters is permanently lost. This node becomes the
+only voter, and the cluster continues from this node's data. Stop its daemon first.
 
-The command shows what is known and what may be lost, and asks before it goes
-on. Everything in this node's log then counts as committed. What only the lost
-nodes had is no longer in the cluster.
+The command shows what may be lost and asks for confirmation. Everything in this
+node's log then counts as committed. Changes that only the lost nodes had are no
+longer in the cluster.
 
-With several survivors run "recover --dry-run" on each and recover on the one
-whose log goes furthest ("log up to", in JSON last_index), and of equal ones on
-the one with the highest revision. The others, and lost nodes that return after
-all, rejoin by themselves as soon as they reach this node. They become
-non-voters and keep their ids. What only they have is kept aside there (gatesync
-conflicts).
+If several nodes survived, run "recover --dry-run" on each. Recover on the node with
+the longest log ("log up to", or last_index in JSON). If the logs are equal, choose
+the highest revision. The other nodes, including lost nodes that come back, rejoin
+automatically when they reach this node. They become non-voters and keep their ids.
+Changes that only they have are saved there as conflicts (see ` + "`gatesync conflicts`" + `).
 
-If a majority of lost nodes returns and cannot reach this node, they go on as
-the old cluster until they reach it. So do not start them where they cannot
-reach it.`,
+Do not start the lost nodes where they cannot reach this node. A majority of them
+would keep running as the old cluster until they reach it.`,
 		Example: `  gatesync recover --data-dir /var/lib/gatesync --dry-run
   gatesync recover --data-dir /var/lib/gatesync`,
 		Args: noArgs,
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show what is known")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the state of this node and what may be lost")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		cfg, err := a.load(nil)
 		if err != nil {
@@ -85,7 +83,7 @@ its former log is kept in %s
 
 next:
   %s     # start the daemon
-the other members rejoin by themselves as soon as their daemons run and reach this one;
+the other members rejoin automatically when they reach this node;
 `+"`gatesync remove NAME`"+` removes one that never comes back.
 do not start lost nodes where they reach each other but not this one.
 `, r.Facts.Name, done.Incarnation, done.Cluster, done.Revision, done.OldLog, config.StartCommand(a.dataDir))
@@ -102,9 +100,9 @@ func (a *app) confirm(name string) error {
 		ok = err == nil
 	}
 	if !ok {
-		return errors.New("this is no terminal on which to ask: confirm with --yes")
+		return errors.New("cannot ask for confirmation without a terminal: confirm with --yes")
 	}
-	fmt.Fprintf(a.Stderr, "\ntype the name of this node (%s) to go on: ", name)
+	fmt.Fprintf(a.Stderr, "\ntype the name of this node (%s) to continue: ", name)
 	line, err := bufio.NewReader(a.Stdin).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
@@ -129,14 +127,17 @@ func (a *app) showRecovery(f offline.RecoveryFacts) {
 		fmt.Fprintf(a.Stdout, "tree %s: %s, root digest %.16s…\n", t.Name, text.Plural(t.Entries, "path"), t.RootDigest)
 	}
 	if n := len(f.Uncertain); n > 0 {
-		fmt.Fprintf(a.Stdout, "\n%s may not have been committed (the daemon last knew it of the log up to %d) and would be:\n", text.Plural(n, "revision"), f.KnownCommitted)
+		fmt.Fprintf(a.Stdout, "\n%s may not have been committed (the log is known to be committed up to %d); recovery commits:\n",
+			text.Plural(n, "revision"), f.KnownCommitted)
 		for _, u := range first(f.Uncertain) {
-			fmt.Fprintf(a.Stdout, "  revision %d of %s by %s: %s, first %s\n", u.Revision, u.Tree, u.Author, text.Plural(u.Changes, "change"), text.Path(u.First))
+			fmt.Fprintf(a.Stdout, "  revision %d of %s by %s: %s, first %s\n",
+				u.Revision, u.Tree, u.Author, text.Plural(u.Changes, "change"), text.Path(u.First))
 		}
 		more(a.Stdout, n)
 	}
 	if n := len(f.Missing); n > 0 {
-		fmt.Fprintf(a.Stdout, "\nWOULD BE LOST: the content of %s is not on this node. Unless another survivor that rejoins has it, these stay away:\n", text.Plural(n, "path"))
+		fmt.Fprintf(a.Stdout, "\nWOULD BE LOST: the content of %s is not on this node. "+
+			"These paths stay missing unless another surviving node has it:\n", text.Plural(n, "path"))
 		for _, m := range first(f.Missing) {
 			fmt.Fprintf(a.Stdout, "  %s: %s (%s, %.16s…)\n", m.Tree, text.Path(m.Path), text.Size(m.Size), m.Digest)
 		}
@@ -146,12 +147,13 @@ func (a *app) showRecovery(f offline.RecoveryFacts) {
 	}
 	fmt.Fprintln(a.Stdout, "\nMAY BE LOST: revisions that the other voters committed and this node's log does not hold.\nThis node cannot know whether there are any.")
 	if newer := f.Newer(); len(newer) > 0 {
-		fmt.Fprintf(a.Stdout, "\nBETTER ELSEWHERE: the log of %s goes further than this node's. Stop its daemon and recover there.\n", strings.Join(newer, ", "))
+		fmt.Fprintf(a.Stdout, "\nBETTER ELSEWHERE: the log of %s is longer than this node's. Stop its daemon and recover there.\n",
+			strings.Join(newer, ", "))
 	}
 	if err := f.Needless(); err != nil {
 		fmt.Fprintf(a.Stdout, "\nNOT NEEDED: %v\n", err)
 	}
-	fmt.Fprintln(a.Stdout, "\nIf another node has survived, compare: `gatesync recover --dry-run` on each, and recover where the log goes furthest.")
+	fmt.Fprintln(a.Stdout, "\nIf other nodes survived, run `gatesync recover --dry-run` on each, and recover on the one with the longest log.")
 }
 
 const maxListed = 20

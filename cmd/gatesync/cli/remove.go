@@ -13,24 +13,23 @@ func (a *app) removeCmd() *cobra.Command {
 	var force, untrusted bool
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "Remove a member from the cluster for good",
-		Long: `Remove a member, by name or id. The other members refuse its connections, and it
-no longer counts for the quorum. Its trees stay as they are. It can come back as
-a new member, with ` + "`gatesync join … --again`" + ` on its data directory. All join tokens
-are revoked.
+		Short: "Permanently remove a member from the cluster",
+		Long: `Remove a member, by name or id. The other members refuse its connections, and it no
+longer counts for the quorum. Its files stay in place. It can rejoin as a new member
+with ` + "`gatesync join … --again`" + `. All join tokens are revoked.
 
-Each data directory holds the key of the cluster's CA. If the node's machine or
-its data directory may be in wrong hands, use --untrusted: it also replaces the
-CA, and the old key is worth nothing afterwards. Members that are down at that
-time have to come back with ` + "`gatesync join … --again`" + `.
+Every data directory contains the private key of the cluster's CA. If the machine or
+its data directory may be compromised, use --untrusted. This also replaces the CA,
+which makes the old key useless. Members that are offline at that time must rejoin
+with ` + "`gatesync join … --again`" + `.
 
-The removal is refused if the other voters would then have no quorum, or would
-not have all content.`,
+The removal is refused if the remaining voters would have no quorum or would lack
+some content.`,
 		Example: "  gatesync remove --data-dir /var/lib/gatesync gw3\n  gatesync remove --data-dir /var/lib/gatesync --untrusted gw3",
 		Args:    exactArgs("NODE"),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "even if nothing can be committed afterwards")
-	cmd.Flags().BoolVar(&untrusted, "untrusted", false, "also replace the CA, because others may have the node's data directory")
+	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the cluster cannot commit afterwards")
+	cmd.Flags().BoolVar(&untrusted, "untrusted", false, "also replace the CA, because the node may be compromised")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			res, err := c.RemoveNode(cmd.Context(), &pb.RemoveNodeRequest{Node: args[0], Force: force})
@@ -38,11 +37,12 @@ not have all content.`,
 				return err
 			}
 			if open := res.GetOpenTokens(); open > 0 {
-				fmt.Fprintf(a.Stderr, "%s made before can still let a node in, because members of an older version cannot revoke them: `gatesync token list` says until when\n", text.Plural(int(open), "join token"))
+				fmt.Fprintf(a.Stderr, "%s created earlier can still be used, because members with an older version cannot revoke them: "+
+					"`gatesync token list` shows when they expire\n", text.Plural(int(open), "join token"))
 			}
 			if untrusted {
 				if err := a.client(c).ReplaceCA(cmd.Context()); err != nil {
-					return fmt.Errorf("%s is removed, but its key of the CA is still good: %w", args[0], err)
+					return fmt.Errorf("%s is removed, but its copy of the CA key is still valid: %w", args[0], err)
 				}
 			}
 			if a.json {

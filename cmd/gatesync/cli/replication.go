@@ -7,7 +7,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 )
 
-// hooksText is what follows in the line of a node.
+// hooksText returns the hook results that end the line of a node.
 func hooksText(runs []client.HookRun) string {
 	if failed := client.FailedHooks(runs); len(failed) > 0 {
 		return ", but " + strings.Join(failed, ", and ")
@@ -26,7 +26,7 @@ var stateTexts = map[string]string{
 	"applied": "has it",
 	"late":    "does not have it yet",
 	"held":    "does not run it, because a guard holds a change there",
-	"away":    "does not answer, and gets it when it returns",
+	"away":    "is offline, and gets it when it reconnects",
 }
 
 // showReplication prints a line for each node.

@@ -17,18 +17,21 @@ import (
 )
 
 func (a *app) approveCmd() *cobra.Command {
-	return a.resolveCmd("approve", "Spread what a guard holds back",
-		"Spread the changes that guards hold back: for these paths and everything below\nthem, or for all.", "approved")
+	return a.resolveCmd("approve", "Replicate held changes",
+		"Replicate the held changes (see `gatesync held`) at and below the given paths.\nWithout PATH, replicate all of them.", "approved")
 }
 
 func (a *app) restoreCmd() *cobra.Command {
-	return a.resolveCmd("restore", "Undo here what a guard holds back",
-		"Put the cluster's files back where guards hold a change: for these paths and\neverything below them, or for all. The content that was here is kept aside, see\n`gatesync conflicts`.\n\nFor an older version of a file, see `gatesync rollback`.", "restored")
+	return a.resolveCmd("restore", "Undo held changes on this node",
+		"Undo the held changes (see `gatesync held`) at and below the given paths, by\n"+
+			"restoring the cluster's files. Without PATH, undo all of them. The local content\n"+
+			"is saved as a conflict (see `gatesync conflicts`).\n\nTo restore an older version of a file, use `gatesync rollback`.", "restored")
 }
 
 func (a *app) retryCmd() *cobra.Command {
-	return a.resolveCmd("retry", "Try again what was refused",
-		"Try to replicate again what was refused or rejected: these paths, or all.\nHooks that have failed run again, too.", "tried again:")
+	return a.resolveCmd("retry", "Retry refused changes and failed hooks",
+		"Try again to replicate the given paths after they were refused or rejected.\n"+
+			"Without PATH, retry all of them. Failed hooks also run again.", "tried again:")
 }
 
 // resolveCmd makes one of the three commands that decide what happens to held paths.
@@ -84,11 +87,11 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 	return a.jsonFlag(cmd)
 }
 
-// showResolved prints what a decision has done. It fails if that was not possible in every tree.
+// showResolved prints the result of approve, restore or retry. It fails if any tree has failed.
 func (a *app) showResolved(res *pb.ResolveResponse, done string) error {
 	var failed error
 	if len(res.GetFailed()) > 0 {
-		failed = fmt.Errorf("not done everywhere: %s", strings.Join(res.GetFailed(), "; "))
+		failed = fmt.Errorf("failed in some trees: %s", strings.Join(res.GetFailed(), "; "))
 	}
 	if a.json {
 		return errors.Join(failed, a.printJSON(struct {

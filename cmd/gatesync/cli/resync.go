@@ -23,21 +23,17 @@ func (a *app) resyncCmd() *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "resync",
-		Short: "Bring this node's trees and the cluster together, once",
-		Long: `Compare every path of this node's trees with the cluster, commit local edits,
-and write what other nodes have committed. A running daemon always does this by
-itself, and the command only makes it do so now. Without a daemon, the command
-does it with any member that it can reach, and ends when it is complete.
+		Short: "Synchronize this node's trees with the cluster, once",
+		Long: `Compare every path in this node's trees with the cluster, commit local edits, and
+apply the changes of other nodes. A running daemon does this continuously, so the
+command only triggers it now. Without a daemon, the command synchronizes with any
+member it can reach, and then exits.
 
-The hooks of the trees run, too. Exit code 0 means that the gateway has loaded
-the newest files.
+The hooks of the trees also run. Exit code 0 means that the gateway has loaded the
+newest files.
 
-The command ends with exit code 1 and the reason if a hook fails, if waiting
-cannot help (the check refuses a change, the tree is on hold, a file cannot be
-written), or if it makes no progress for ten minutes.
-
-Exits 3 when --dry-run finds differences, 4 when guards hold something back, 5
-without a quorum.`,
+The command fails with exit code 1 if a hook fails, the check refuses a change, the
+tree is on hold, a file cannot be written, or there is no progress for ten minutes.`,
 		Example: `  gatesync resync --data-dir /var/lib/gatesync --dry-run
   gatesync resync --data-dir /var/lib/gatesync --from 10.0.0.1:7946`,
 		Args: noArgs,
@@ -45,10 +41,10 @@ without a quorum.`,
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list what differs")
 	addressVar(cmd.Flags(), &from, "from", "HOST[:PORT] of a member to ask first (without a daemon)")
 	cmd.Flags().StringArrayVar(&trees, "tree", nil, "only this tree (repeatable)")
-	durationVar(cmd.Flags(), &timeout, "timeout", "how long the whole command may take; 0 is without a limit")
+	durationVar(cmd.Flags(), &timeout, "timeout", "time limit for the whole command; 0 means no limit")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if timeout < 0 {
-			return usage(cmd, fmt.Errorf("--timeout %s: it must not be less than zero; 0 is without a limit", timeout))
+			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
 		}
 		ctx, cancel := context.WithCancel(cmd.Context())
 		defer cancel()
@@ -69,11 +65,11 @@ without a quorum.`,
 	return a.jsonFlag(cmd)
 }
 
-// resync has the daemon do it, or does it when none runs.
+// resync asks the daemon to synchronize, or does the work itself if no daemon is running.
 func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, from string, take func(*pb.ResyncEvent) error) error {
 	err := a.withLocal(ctx, func(c pb.LocalClient) error {
 		if from != "" && !a.json {
-			fmt.Fprintln(a.Stderr, "a daemon runs here and does it; it knows the members, so --from has no effect")
+			fmt.Fprintln(a.Stderr, "the running daemon does the resync and knows the members, so --from has no effect")
 		}
 		stream, err := c.Resync(ctx, req)
 		return client.Each(stream, err, take)
@@ -87,7 +83,7 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, from string, ta
 		return err
 	}
 	if !a.json {
-		fmt.Fprintln(a.Stderr, "no daemon runs here, so this command does it")
+		fmt.Fprintln(a.Stderr, "no daemon is running, so this command does the resync itself")
 	}
 	var logger *slog.Logger
 	if a.env("LOG_LEVEL", "") != "" { // without the variable a command does not log
@@ -202,11 +198,12 @@ func (r *resyncReport) summaryLine() string {
 	case r.dryRun && len(r.diffs) == 0:
 		return fmt.Sprintf("nothing to do at revision %s%s", text.Count(s.GetRevision()), held)
 	case r.dryRun:
-		return fmt.Sprintf("%s at revision %s (<- from the cluster, -> from this disk)%s", text.Plural(len(r.diffs), "difference"), text.Count(s.GetRevision()), held)
+		return fmt.Sprintf("%s at revision %s (<- from the cluster, -> from this disk)%s",
+			text.Plural(len(r.diffs), "difference"), text.Count(s.GetRevision()), held)
 	}
 	conflicts := ""
 	if s.GetConflicts() > 0 {
-		conflicts = fmt.Sprintf("; %s kept aside, see `gatesync conflicts`", text.Plural(s.GetConflicts(), "conflict"))
+		conflicts = fmt.Sprintf("; %s saved, see `gatesync conflicts`", text.Plural(s.GetConflicts(), "conflict"))
 	}
 	return fmt.Sprintf("in sync at revision %s%s%s%s", text.Count(s.GetRevision()), held, conflicts, transferSummary(s))
 }

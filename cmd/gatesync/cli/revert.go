@@ -15,17 +15,17 @@ func (a *app) revertCmd() *cobra.Command {
 	var how commitFlags
 	cmd := &cobra.Command{
 		Use:   "revert REV[..REV]",
-		Short: "Undo the changes of some revisions, and keep all later work",
-		Long: `Undo what a revision has changed, on all nodes. Other paths stay as they are. REV is
-a number from ` + "`gatesync log`" + `. A range includes both ends: 12..14 undoes 12, 13 and 14.
+		Short: "Undo revisions and keep all later changes",
+		Long: `Undo the changes of a revision on all nodes. Other paths are not touched. REV is a
+number from ` + "`gatesync log`" + `. A range includes both ends: 12..14 undoes 12, 13 and 14.
 
-If one of the paths was changed again since, the command names it and commits
+If one of the paths has changed again since, the command lists it and commits
 nothing. --force overwrites such paths; their content stays in the history.
 
-This is a new revision: all of it is committed, or nothing. Another revert undoes
-it. Paths that the tree ignores stay as they are.
+The revert is committed as one new revision, which you can revert in turn. Ignored
+paths are not touched.
 
---dry-run only lists what would change, and the exit code is 3 if anything would.`,
+--dry-run only lists the changes, and exits with code 3 if there are any.`,
 		Example: `  gatesync revert --data-dir /var/lib/gatesync 1234 -m "orders answered 500"
   gatesync revert --data-dir /var/lib/gatesync --dry-run 1230..1234`,
 		Args: exactArgs("REV[..REV]"),

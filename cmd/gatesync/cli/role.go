@@ -12,50 +12,48 @@ func (a *app) promoteCmd() *cobra.Command {
 	return a.roleCmd(&cobra.Command{
 		Use:   "promote NODE",
 		Short: "Make a member a voter",
-		Long: `Make a member, by name or id, a voter. It then takes part in elections and
-counts for the quorum. It has to be alive, and to have the whole log and all
-content.
+		Long: `Make a member, by name or id, a voter. It then takes part in elections and counts
+for the quorum. It must be online and have the whole log and all content.
 
-The cluster keeps to this choice: it neither demotes the member by itself, nor
-replaces it when it is dead. With --auto the cluster decides again. It wants an
-odd number of voters, up to the setting "voters", and replaces dead ones after
-"reap_after".
+The role is pinned: the cluster does not demote the member or replace it when it is
+offline. --auto returns the decision to the cluster, which keeps an odd number of
+voters, up to the setting "voters", and replaces offline voters after "reap_after".
 
-An observer first becomes a member of Raft without a vote. The leader has to be
-able to reach it. When it has caught up, promote it again to make it vote.`,
+Promoting an observer makes it a non-voter first, and the leader must be able to
+reach it. When it has caught up, promote it again to make it a voter.`,
 		Example: "  gatesync promote --data-dir /var/lib/gatesync gw4\n  gatesync promote --data-dir /var/lib/gatesync --auto gw4",
-	}, "voter", "promoted", "without waiting for the content that it lacks")
+	}, "voter", "promoted", "promote even if the member lacks content")
 }
 
 func (a *app) demoteCmd() *cobra.Command {
 	return a.roleCmd(&cobra.Command{
 		Use:   "demote NODE",
-		Short: "Take a member's vote",
-		Long: `Make a voter, by name or id, a non-voter. It stays a member with all its trees,
-and no longer counts for the quorum. A leader first hands over the leadership.
+		Short: "Make a voter a non-voter",
+		Long: `Make a voter, by name or id, a non-voter. It stays a member and keeps its trees, but
+no longer counts for the quorum. A leader transfers leadership first.
 
-The cluster keeps to this choice and does not promote the member by itself. With
---auto the cluster decides again. With --observer the member leaves Raft, and
-another node sends it the log.
+The role is pinned: the cluster does not promote the member again. --auto returns
+the decision to the cluster. With --observer the member leaves Raft and receives the
+log from another node.
 
-The change is refused if the other voters would then have no quorum, or would
-not have all content.`,
+The change is refused if the remaining voters would have no quorum or would lack
+some content.`,
 		Example: "  gatesync demote --data-dir /var/lib/gatesync gw4\n  gatesync demote --data-dir /var/lib/gatesync --auto gw4",
-	}, "nonvoter", "demoted", "even if nothing can be committed afterwards")
+	}, "nonvoter", "demoted", "proceed even if the cluster cannot commit afterwards")
 }
 
 func (a *app) roleCmd(cmd *cobra.Command, role, done, forced string) *cobra.Command {
 	var auto, force, observer bool
 	cmd.Args = exactArgs("NODE")
-	cmd.Flags().BoolVar(&auto, "auto", false, "let the cluster decide on the member again")
+	cmd.Flags().BoolVar(&auto, "auto", false, "let the cluster choose the member's role again")
 	cmd.Flags().BoolVar(&force, "force", false, forced)
 	if role == "nonvoter" {
-		observerFlag(cmd, &observer, "take it out of Raft; another node then sends it the log")
+		observerFlag(cmd, &observer, "make the member an observer, outside of Raft")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		chosen, said := role, fmt.Sprintf("%s %s", done, args[0])
 		if auto {
-			chosen, said = "", fmt.Sprintf("the cluster decides on %s again", args[0])
+			chosen, said = "", fmt.Sprintf("the cluster chooses the role of %s again", args[0])
 		}
 		if observer {
 			chosen, said = "follower", args[0]+" is an observer now"
@@ -78,10 +76,10 @@ func (a *app) roleCmd(cmd *cobra.Command, role, done, forced string) *cobra.Comm
 func (a *app) transferCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "transfer [NODE]",
-		Short: "Hand over the leadership",
-		Long: `Make a voter, by name or id, the leader. Without NODE it is the other voter with
-the longest log. This is not needed before a daemon is stopped, because it hands
-over by itself.`,
+		Short: "Transfer leadership to another voter",
+		Long: `Make a voter, by name or id, the leader. Without NODE, choose the other voter with
+the longest log. You do not need this before stopping a daemon, because a leader
+transfers leadership when it stops.`,
 		Example: "  gatesync transfer --data-dir /var/lib/gatesync gw2",
 		Args:    atMostOne("NODE"),
 	}
@@ -98,7 +96,7 @@ over by itself.`,
 			if a.json {
 				return a.printJSON(map[string]string{"leader": res.GetId(), "name": res.GetName()})
 			}
-			fmt.Fprintf(a.Stdout, "%s leads (%s)\n", res.GetName(), res.GetId())
+			fmt.Fprintf(a.Stdout, "%s is the leader (%s)\n", res.GetName(), res.GetId())
 			return nil
 		})
 	}

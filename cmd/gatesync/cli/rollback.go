@@ -14,24 +14,25 @@ func (a *app) rollbackCmd() *cobra.Command {
 	var how commitFlags
 	cmd := &cobra.Command{
 		Use:   "rollback REV|TIME [PATH…]",
-		Short: "Bring back a tree, a folder or a file as of an earlier revision",
-		Long: `Bring back a tree as it was at a revision or a time, on all nodes: what was changed
-or deleted since comes back, and what was added goes. With PATH it is only what is
-at or below it. To undo one revision and keep later work, use ` + "`gatesync revert`" + `.
+		Short: "Restore a tree, a folder or a file to an earlier revision",
+		Long: `Restore a tree on all nodes to its state at a revision or a time. Changed and
+deleted files are restored, and files added since are deleted. With PATH, only that
+file or folder is restored. To undo one revision and keep later changes, use
+` + "`gatesync revert`" + `.
 
 ` + pathHelp + `
 
-This is a new revision: all of it is committed, or nothing. The files get new
-times, so that gateways load them again. It prints the command that undoes it.
-Paths that the tree ignores stay as they are.
+The rollback is committed as one new revision, and the command prints how to undo
+it. Restored files get a new modification time, so that gateways reload them.
+Ignored paths are not touched.
 
---dry-run only lists what would change, and the exit code is 3 if anything would.`,
+--dry-run only lists the changes, and exits with code 3 if there are any.`,
 		Example: `  gatesync rollback --data-dir /var/lib/gatesync --dry-run 1234
   gatesync rollback --data-dir /var/lib/gatesync '10 minutes ago' conf/routes.xml
   gatesync rollback --data-dir /var/lib/gatesync 1234 -m "orders answered 500"`,
 		Args: someArgs("REV|TIME"),
 	}
-	cmd.Flags().StringVar(&tree, "tree", "", "the tree, if several could be meant")
+	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
 	how.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, err := parsePoint(args[0])

@@ -21,20 +21,24 @@ func (a *app) rolloutCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollout",
 		Short: "Show, pause, resume, finish or abort a rollout",
-		Long: `A rollout gives a change to a few nodes first, and to the others while their
-gateways stay healthy. If one fails, the change is taken back on all nodes.
-The setting rollout of a tree begins one with each change, and so does
-` + "`gatesync publish --rollout`" + `.`,
+		Long: `A rollout applies a change to a few nodes first, and then to the others as long as
+the gateways stay healthy. If a gateway fails, the change is rolled back on all
+nodes. If a tree has the setting "rollout", every change starts one. You can also
+start one with ` + "`gatesync publish --rollout`" + `.`,
 		Example: "  gatesync rollout status",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.showRollouts(cmd.Context()) },
 	}
 	a.jsonFlag(cmd)
 	cmd.AddCommand(a.rolloutStatusCmd(),
-		a.steerRolloutCmd("pause", "Keep a change on the nodes that have it", "A paused rollout neither goes on nor takes anything back, until `resume` or `abort`."),
-		a.steerRolloutCmd("resume", "Go on with a paused rollout", "The nodes that have the change must be healthy again for the whole time of the rules."),
-		a.steerRolloutCmd("finish", "Give a change to all nodes now", "The other nodes do not wait for the health of the gateways that have the change."),
-		a.steerRolloutCmd("abort", "Take a change back on all nodes", "All files get the content from before the rollout. This is a new revision, which `gatesync rollback` can undo."),
+		a.rolloutActionCmd("pause", "Pause a rollout",
+			"A paused rollout neither advances nor rolls back until you resume or abort it."),
+		a.rolloutActionCmd("resume", "Resume a paused rollout",
+			"Resume the rollout. The nodes that have the change must stay healthy for the full\nhealth_for period again."),
+		a.rolloutActionCmd("finish", "Apply the change to all nodes now",
+			"Apply the change to the remaining nodes without waiting for health checks."),
+		a.rolloutActionCmd("abort", "Roll the change back on all nodes",
+			"Restore all files to their state before the rollout. This creates a new revision,\nwhich `gatesync rollback` can undo."),
 	)
 	return cmd
 }
@@ -42,8 +46,8 @@ The setting rollout of a tree begins one with each change, and so does
 func (a *app) rolloutStatusCmd() *cobra.Command {
 	return a.jsonFlag(&cobra.Command{
 		Use:     "status",
-		Short:   "Show which nodes have a change",
-		Long:    "Show the rollouts that are under way, and the last change that was taken back.",
+		Short:   "Show the progress of rollouts",
+		Long:    `Show the rollouts in progress and the last change that was rolled back.`,
 		Example: "  gatesync rollout status --data-dir /var/lib/gatesync",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.showRollouts(cmd.Context()) },
@@ -70,7 +74,7 @@ func (a *app) showRollouts(ctx context.Context) error {
 
 func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.Commit, now time.Time) {
 	if len(rollouts) == 0 {
-		fmt.Fprintln(w, "no rollout is under way: all nodes may take all changes")
+		fmt.Fprintln(w, "no rollout is in progress")
 	}
 	for _, r := range rollouts {
 		fmt.Fprintf(w, "tree %s, %s: %s for %s\n", r.Tree, revisionsOf(r), r.State, text.Duration(now.Sub(r.Begun).Round(time.Second)))
@@ -91,17 +95,18 @@ func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.
 		table(w, rows)
 	}
 	if back != nil {
-		fmt.Fprintf(w, "last taken back: %s of tree %s, %s ago: %s\n", client.Revisions(uint64(back.TakesBack), uint64(back.Revision-1)), back.Tree,
+		fmt.Fprintf(w, "last rolled back: %s of tree %s, %s ago: %s\n",
+			client.Revisions(uint64(back.TakesBack), uint64(back.Revision-1)), back.Tree,
 			text.Duration(now.Sub(time.Unix(0, back.Time)).Round(time.Second)), text.Printable(back.Message))
 	}
 }
 
 var rolloutTexts = map[string]string{
 	"healthy":  "has it, and is healthy",
-	"checking": "gets it, or its gateway is being checked",
+	"checking": "is receiving it, or its gateway is being checked",
 	"failed":   "has failed",
 	"silent":   "may have it, and does not answer",
-	"waiting":  "waits",
+	"waiting":  "waiting",
 }
 
 func revisionsOf(r status.RolloutStatus) string { return client.Revisions(r.From, r.To) }
@@ -109,7 +114,7 @@ func revisionsOf(r status.RolloutStatus) string { return client.Revisions(r.From
 type jsonTakenBack struct {
 	Tree     string    `json:"tree"`
 	From     uint64    `json:"from"`
-	Revision uint64    `json:"revision"` // that took it back
+	Revision uint64    `json:"revision"` // the revision that rolled it back
 	Time     time.Time `json:"time"`
 	Why      string    `json:"why"`
 }

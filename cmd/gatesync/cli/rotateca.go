@@ -14,24 +14,24 @@ func (a *app) rotateCACmd() *cobra.Command {
 	timeout := time.Minute
 	cmd := &cobra.Command{
 		Use:   "rotate-ca",
-		Short: "Replace the cluster's CA, without a restart",
-		Long: `Replace the CA that signs the nodes' certificates. First all members trust both
-CAs. Then the new CA signs, and every node renews its certificate. At the end
-the old CA is removed, and its certificates are refused. Nothing restarts and no
-write fails. The leader does this, and a new leader continues it.
-` + "`gatesync status`" + ` shows the progress.
+		Short: "Replace the cluster's CA without a restart",
+		Long: `Replace the CA that signs the node certificates. First all members trust both CAs.
+Then every node gets a certificate from the new CA. Finally the old CA is removed
+and its certificates are refused. No daemon restarts and no write fails. The
+rotation continues if the leader changes. ` + "`gatesync status`" + ` shows the progress.
 
-A member that is down delays only the last step, because it comes back with its
-old certificate and renews it. --finish removes the old CA without waiting for
-it. That member then has to come back with ` + "`gatesync join … --again`" + `. With your
-own PKI this command is not needed: change the files, and the daemon reads them
-again.`,
+An offline member delays only the last step, because it needs its old certificate
+to reconnect. --finish removes the old CA without waiting. That member must then
+rejoin with ` + "`gatesync join … --again`" + `.
+
+With your own PKI you do not need this command. Replace the files, and the daemon
+reloads them.`,
 		Example: `  gatesync rotate-ca --data-dir /var/lib/gatesync
   gatesync rotate-ca --data-dir /var/lib/gatesync --finish`,
 		Args: noArgs,
 	}
-	cmd.Flags().BoolVar(&finish, "finish", false, "remove the old CA although members that are down have no certificate of the new one")
-	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait for the end; 0 does not wait")
+	cmd.Flags().BoolVar(&finish, "finish", false, "remove the old CA without waiting for offline members")
+	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait for the rotation; 0 does not wait")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			res, err := c.RotateCA(cmd.Context(), &pb.RotateCARequest{Finish: finish})

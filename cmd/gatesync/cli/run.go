@@ -19,17 +19,16 @@ func (a *app) runCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Run the daemon",
-		Long: `Run the daemon in the foreground. SIGTERM and SIGINT stop it cleanly within five
-seconds. It logs to standard error. It reads the certificates of your own PKI
-again once a minute. After SIGHUP, it reads them and its settings again;
-` + "`gatesync config`" + ` says which settings need a restart.
+		Long: `Run the daemon in the foreground. It logs to standard error. SIGTERM or SIGINT stops
+it cleanly within five seconds. SIGHUP reloads the settings and the certificates of
+your own PKI; the certificates are also reloaded every minute. ` + "`gatesync config`" + `
+shows which settings need a restart.
 
-GATESYNC_* variables override gatesync.yaml, and flags override both for this
-run.
+GATESYNC_* variables override gatesync.yaml, and flags override both.
 
-Nodes find each other by the addresses that they last heard. When all of them
-have changed at once, name one member's new address with --seed, or under
-` + "`seeds`" + ` in gatesync.yaml, on each node.`,
+Nodes connect to each other at their last known addresses. If all addresses have
+changed at once, give each node the new address of one member, with --seed or under
+` + "`seeds`" + ` in gatesync.yaml.`,
 		Example: `  gatesync run --data-dir /var/lib/gatesync
   GATESYNC_LOG_LEVEL=debug gatesync run --data-dir /var/lib/gatesync --http 127.0.0.1:9000`,
 		Args: noArgs,
@@ -38,11 +37,11 @@ have changed at once, name one member's new address with --seed, or under
 		"listen": "listen", "advertise": "advertise", "http": "http", "share": "share",
 		"scan-interval": "scan_interval", "log-level": "log.level", "log-format": "log.format",
 	}
-	cmd.Flags().String("listen", "", "the one port for everything between nodes")
-	cmd.Flags().String("advertise", "", "address that other nodes dial")
-	cmd.Flags().StringSliceVar(&seeds, "seed", nil, "HOST:PORT of any member, for when every remembered address has changed (repeatable)")
+	cmd.Flags().String("listen", "", "address to listen on for all traffic between nodes")
+	cmd.Flags().String("advertise", "", "address that other nodes connect to")
+	cmd.Flags().StringSliceVar(&seeds, "seed", nil, "HOST:PORT of any member, if all known addresses have changed (repeatable)")
 	cmd.Flags().String("http", "", "address of the status page, /healthz, /readyz and /metrics")
-	cmd.Flags().String("share", "", "directory on a mount that other members have, too")
+	cmd.Flags().String("share", "", "directory on a shared mount for exchanging content with other members")
 	cmd.Flags().String("scan-interval", "", "time between full scans")
 	cmd.Flags().String("log-level", "", "debug, info, warn, error")
 	cmd.Flags().String("log-format", "", "text, json")

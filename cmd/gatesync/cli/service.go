@@ -62,7 +62,8 @@ func (a *app) startService(cmd *cobra.Command) error {
 	if err := a.awaitDaemon(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Stdout, "gatesync runs as a service, also after a restart of this machine\n\nnext:\n  %[1]sgatesync status    # how the cluster is\n  %[1]sgatesync token     # the command for a further node\n", config.Sudo())
+	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
+		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())
 	return nil
 }
 
@@ -70,9 +71,9 @@ func (a *app) startService(cmd *cobra.Command) error {
 func (a *app) checkService(cmd *cobra.Command, f *upFlags) error {
 	switch {
 	case a.dataDir != defaultDataDir:
-		return usage(cmd, fmt.Errorf("the service has its node in %s: leave out --data-dir or --service", defaultDataDir))
+		return usage(cmd, fmt.Errorf("the service has its node in %s: omit --data-dir or --service", defaultDataDir))
 	case f.tokenFile != "":
-		return usage(cmd, errors.New("--token-file is for a daemon that runs in this command: leave out one of --token-file and --service"))
+		return usage(cmd, errors.New("--token-file needs a daemon in the foreground: omit --token-file or --service"))
 	case os.Geteuid() != 0:
 		return errors.New("--service sets up the systemd service, which only root may do: try it with sudo")
 	}
@@ -172,7 +173,7 @@ func (a *app) awaitDaemon(ctx context.Context) error {
 			return fmt.Errorf("the service cannot start, and `journalctl -u gatesync` says why: %s", strings.TrimPrefix(why, "gatesync: "))
 		}
 		if wait.For(ctx, 200*time.Millisecond) != nil {
-			return errors.New("the service runs and does not answer yet: `journalctl -u gatesync` says what it does")
+			return errors.New("the service is running but does not answer yet: see `journalctl -u gatesync`")
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestShareLine(t *testing.T) {
 	}{
 		{false, []string{"gw2", "gw3"}, "not used for"},
 		{true, nil, "no other member is known to see it"},
-		{true, []string{"gw2"}, "only gw2 sees it, too"},
+		{true, []string{"gw2"}, "only gw2 also sees it"},
 		{true, []string{"gw2", "gw3"}, "with gw2, gw3"},
 	} {
 		line := shareLine(status.CarrierStatus{Name: "share", Path: "/mnt/x", Well: c.well, Members: c.members, Since: &since}, now)

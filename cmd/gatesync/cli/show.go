@@ -17,13 +17,13 @@ import (
 func (a *app) showCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show REV [PATH…]",
-		Short: "Show one revision: who, when, why, and what changed in each file",
-		Long: `Show one revision: the node and the person that made it, the time, the message, and
-what changed in each file. Texts are compared line by line, archives (.war,
-.jar, .zip) file by file. Of other files it shows sizes and digests.
+		Short: "Show a revision and its changes",
+		Long: `Show a revision: its node, author, time and message, and the changes in each file.
+Text files are compared line by line, and archives (.war, .jar, .zip) entry by
+entry. For other files, sizes and digests are shown.
 
-REV is a number from ` + "`gatesync log`" + `, or a time: then it is the newest revision
-that is not later.
+REV is a number from ` + "`gatesync log`" + `, or a time. A time selects the last revision at
+or before it.
 
 ` + pathHelp,
 		Example: `  gatesync show --data-dir /var/lib/gatesync 1234
@@ -57,7 +57,7 @@ func (a *app) showRevision(ctx context.Context, c client.Client, at history.Poin
 	case err != nil:
 		return err
 	case commit.Revision == 0 || commit.Revision != l.Revision:
-		return fmt.Errorf("the history does not have revision %d any more: `gatesync log` lists those that are kept", l.Revision)
+		return fmt.Errorf("the history does not have revision %d any more: `gatesync log` lists the available revisions", l.Revision)
 	}
 	if len(paths) > 0 {
 		in, err := c.Find(ctx, commit.Tree, paths, history.Point{})
@@ -95,20 +95,20 @@ func (a *app) diffCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff REV[..REV] [PATH…]",
 		Short: "Compare two revisions of a tree, or one with the newest",
-		Long: `Compare a tree as of two revisions, or as of one revision with the newest. REV is a
-number from ` + "`gatesync log`" + `, or a time.
+		Long: `Compare two revisions of a tree, or one revision with the newest. REV is a number
+from ` + "`gatesync log`" + `, or a time.
 
 ` + pathHelp + `
 
-Texts are compared line by line, and ` + "`patch -p1`" + ` reads the output. Archives (.war,
-.jar, .zip) are compared file by file. Of other files it shows sizes and
-digests. The exit code is 3 if anything differs.`,
+Text files are compared line by line, in a format that ` + "`patch -p1`" + ` accepts. Archives
+(.war, .jar, .zip) are compared entry by entry. For other files, sizes and digests
+are shown. The exit code is 3 if anything differs.`,
 		Example: `  gatesync diff --data-dir /var/lib/gatesync 1200
   gatesync diff --data-dir /var/lib/gatesync 1200..1234 conf/routes.xml
   gatesync diff --data-dir /var/lib/gatesync '1 hour ago' conf`,
 		Args: someArgs("REV[..REV]"),
 	}
-	cmd.Flags().StringVar(&tree, "tree", "", "the tree, if several could be meant")
+	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		from, to, err := parseRange(args[0])
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
@@ -28,12 +29,12 @@ func (a *app) statusCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show members, trees, and what needs attention",
-		Long: `Show this node's view of the cluster: the leader, which members are alive, how
-far each tree is, what is held or in conflict, and what to do about it.
+		Long: `Show this node's view of the cluster: the leader, the members, the revision of each
+tree, held changes and conflicts, and how to fix any problems.
 
-Exits 1 when the daemon does not run or the node was removed from the cluster,
-and 5 when this node has no leader, also during an election. With --json, the
-field "findings" lists what needs attention, each with a stable code.`,
+The exit code is 1 if the daemon is not running or the node was removed from the
+cluster. It is 5 if this node has no leader, including during an election. With
+--json, the field "findings" lists the problems, each with a stable code.`,
 		Example: `  gatesync status --data-dir /var/lib/gatesync
   gatesync status --data-dir /var/lib/gatesync --json | jq .revision
   gatesync status --data-dir /var/lib/gatesync --watch`,
@@ -85,9 +86,10 @@ func (a *app) watchStatus(ctx context.Context) error {
 	if isTerminal(a.Stdout) && !a.json {
 		clear = "\x1b[H\x1b[2J"
 	}
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
-	for {
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	var failed error
+	periodic.Every(watching, watchInterval, func() {
 		err := a.withLocal(ctx, func(c pb.LocalClient) error {
 			s, err := client.Status(ctx, c)
 			if err != nil {
@@ -99,29 +101,26 @@ func (a *app) watchStatus(ctx context.Context) error {
 			fmt.Fprint(unescaped(a.Stdout), clear)
 			return a.showStatus(s)
 		})
-		var off *local.NotRunningError
+		var stopped *local.NotRunningError
 		switch {
-		case ctx.Err() != nil:
-			return nil // interrupted, which is the way to end it
-		case errors.As(err, &off):
+		case ctx.Err() != nil: // an interrupt is the normal way to end the command
+		case errors.As(err, &stopped):
 			fmt.Fprint(unescaped(a.Stdout), clear)
-			fmt.Fprintln(a.Stdout, off)
+			fmt.Fprintln(a.Stdout, stopped)
 		case err != nil:
-			return err
+			failed = err
+			stop()
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return failed
 }
 
 // writeStatus prints the status for people.
 func writeStatus(w io.Writer, s status.Status, now time.Time) {
 	names, findings := memberNames(s), diagnosis.Diagnose(s, now)
 	head := [][]string{
-		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, roleForPeople(s.Node.Role), text.Duration(now.Sub(s.Node.Started).Round(time.Second)))},
+		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, roleForPeople(s.Node.Role),
+			text.Duration(now.Sub(s.Node.Started).Round(time.Second)))},
 		{"version", s.Node.Version},
 		{"cluster", s.Cluster},
 		{"leader", leaderName(s, names)},
@@ -261,7 +260,7 @@ func directionLine(t status.TreeStatus) string {
 	if t.Write != "never" {
 		return ""
 	}
-	line := fmt.Sprintf("%s: takes no edits (write: never, edits: %s)", t.Name, t.Edits)
+	line := fmt.Sprintf("%s: read-only (write: never, edits: %s)", t.Name, t.Edits)
 	if t.Repaired > 0 {
 		line += fmt.Sprintf("; %s undone since the start, see `gatesync conflicts`", text.Plural(t.Repaired, "edit"))
 	}
@@ -280,16 +279,16 @@ func shareLine(c status.CarrierStatus, now time.Time) string {
 	case len(c.Members) == 0:
 		return text.Path(c.Path) + ": no other member is known to see it, so content is pushed"
 	case len(c.Members) == 1:
-		return fmt.Sprintf("%s: only %s sees it, too, so content is pushed, which is the shorter way for one member", text.Path(c.Path), c.Members[0])
+		return fmt.Sprintf("%s: only %s also sees it, so content is pushed, which is faster for one member", text.Path(c.Path), c.Members[0])
 	}
 	return fmt.Sprintf("%s: in use%s with %s", text.Path(c.Path), since, strings.Join(c.Members, ", "))
 }
 
 // certificateLine describes this node's certificate and the CA.
 func certificateLine(s status.Status, now time.Time) string {
-	line := "ends in " + text.Duration(s.Node.CertificateExpires.Sub(now))
+	line := "expires in " + text.Duration(s.Node.CertificateExpires.Sub(now))
 	if past := now.Sub(s.Node.CertificateExpires); past > 0 {
-		line = "ended " + ago(past)
+		line = "expired " + ago(past)
 	}
 	if s.CA.Fingerprint != "" {
 		line += fmt.Sprintf("; CA %.16s…", s.CA.Fingerprint)

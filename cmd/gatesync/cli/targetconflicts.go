@@ -9,7 +9,7 @@ import (
 	"github.com/gatesync/gatesync/internal/text"
 )
 
-// listKept lists the content that pushes have displaced at a target.
+// listKept lists the conflicts that pushes have saved on a target.
 func (a *app) listKept() error {
 	list, err := target.Kept(a.dataDir)
 	if err != nil {
@@ -38,11 +38,11 @@ func (a *app) listKept() error {
 	return nil
 }
 
-// dropKept deletes content that a target has kept aside.
+// dropKept deletes saved conflicts on a target.
 func (a *app) dropKept(action string, ids []string, all bool) error {
 	if action != "drop" {
 		return errors.New("this is the data directory of a target, and the next push would undo a change there: " +
-			"get the content with `gatesync conflicts show ID`, and put it where the pushes come from")
+			"get the content with `gatesync conflicts show ID`, and add it to the source of the pushes")
 	}
 	list, err := target.Kept(a.dataDir)
 	if err != nil {

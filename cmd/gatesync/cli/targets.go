@@ -22,12 +22,12 @@ import (
 func (a *app) targetsCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "targets",
-		Short: "List hosts that the cluster keeps current by pushes",
-		Long: `Targets are hosts that are no members: one with ` + "`gatesync receive --listen`" + `, or
-a directory that is reached over ssh. The list of targets belongs to the
-cluster, which keeps them current. One member pushes to a target. When it is
-down or cannot reach the target, another one takes over, and the target refuses
-the former one.`,
+		Short: "Manage hosts outside the cluster that receive pushes",
+		Long: `A target is a host outside the cluster that the cluster keeps up to date. It either
+runs ` + "`gatesync receive --listen`" + ` or is reached over ssh. All members share the list
+of targets. One member, the pusher, pushes to each target. If the pusher is offline
+or cannot reach the target, another member takes over, and the target refuses the
+previous pusher.`,
 		Example: `  gatesync targets add gw9 gw9.example.com:7950 --token-file gw9.token
   gatesync targets
   gatesync targets remove gw9`,
@@ -44,19 +44,18 @@ func (a *app) targetsAddCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME TARGET",
 		Short: "Add a target, or change its settings",
-		Long: `Add a target to the cluster under a name. TARGET is the same as for
-` + "`gatesync push`" + `: HOST:PORT with its token, or ssh://user@host[:port]/path with
-one --tree. For a target that exists, all settings are replaced, and those that
-are not given get their defaults.
+		Long: `Add a target to the cluster. TARGET is the same as for ` + "`gatesync push`" + `: HOST:PORT
+with its token, or ssh://user@host[:port]/path with one --tree. If the target
+exists, all its settings are replaced, and omitted flags return to their defaults.
 
-The token is kept in the cluster's log, like the key of its CA, so everybody who
-can read a member's data directory has it. Over ssh each member uses the ssh
-configuration and keys of its daemon's user, and the command that its own
-settings name (ssh: in gatesync.yaml). Passwords cannot be entered.
+The token is stored in the cluster's log, so anyone who can read a member's data
+directory can read it. For ssh, each member uses the configuration and keys of the
+daemon's user, and the command in its own setting "ssh". Password logins are not
+supported.
 
-A member pushes over ssh only to targets that its own settings list (ssh_targets).
-This command adds the target to the list of the node on which it runs. Run it on the
-other nodes, too, so that they can take over.`,
+A member pushes over ssh only to targets in its own setting "ssh_targets". This
+command adds the target to that list on this node. Run it on the other nodes too, so
+that they can take over.`,
 		Example: `  gatesync targets add gw9 gw9.example.com:7950 --token-file gw9.token --limit 10MB/s
   gatesync targets add gw8 ssh://deploy@gw8.example.com/opt/gateway/conf --tree server --preset wso2`,
 		Args: exactArgs("NAME", "TARGET"),
@@ -79,7 +78,7 @@ other nodes, too, so that they can take over.`,
 			if a.json {
 				return a.printJSON(map[string]string{"name": t.Name, "address": t.Address})
 			}
-			fmt.Fprintf(a.Stdout, "the cluster keeps %s (%s) current from now on; `gatesync targets list` shows its state\n", t.Name, t.Address)
+			fmt.Fprintf(a.Stdout, "the cluster now keeps %s (%s) up to date; `gatesync targets list` shows its state\n", t.Name, t.Address)
 			return nil
 		})
 	}
@@ -87,7 +86,7 @@ other nodes, too, so that they can take over.`,
 }
 
 // target returns the target that the flags describe. It checks all that can be checked
-// here, because later no person is there to correct a mistake.
+// here, because the pushes later run unattended.
 func (f *pushFlags) target(name string) (t cluster.Target, err error) {
 	t = cluster.Target{
 		Name: name, Address: f.to, Trees: f.trees, Delete: f.delete, Preset: f.preset, Ignore: f.ignore,
@@ -128,11 +127,15 @@ func (a *app) targetsListCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the targets, their pushers and their state",
-		Long: `List the targets. STATE is waiting, pushing, current, partly (some paths could
-not be written), refused (by the target), forbidden (by the ssh_targets of the
-member that pushes; another one tries at once), unreachable (for the member that
-pushes; after a few seconds another one tries), or unknown (the pusher does not
-answer).`,
+		Long: `List the targets. PUSHER is the member that pushes to the target. STATE is one of
+  waiting      the push has not started
+  pushing      a push is in progress
+  current      the target is up to date
+  partly       some paths could not be written
+  refused      the target refused the push
+  forbidden    the pusher's ssh_targets lacks the target; another member tries at once
+  unreachable  the pusher cannot connect; another member tries after a few seconds
+  unknown      the pusher does not answer`,
 		Example: "  gatesync targets list --data-dir /var/lib/gatesync --json",
 		Args:    noArgs,
 	}
@@ -181,9 +184,9 @@ func writeTargets(w io.Writer, list []status.TargetStatus, now time.Time) {
 func (a *app) targetsRemoveCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove NAME",
-		Short: "Stop pushing to a target; its files stay",
-		Long: `Remove a target from the cluster. A push that is under way is stopped, and no
-further one begins. The files at the target stay, and all of them are whole.`,
+		Short: "Stop pushing to a target and leave its files in place",
+		Long: `Remove a target from the cluster. A push in progress is stopped. The files on the
+target stay in place, and none is left half-written.`,
 		Example: "  gatesync targets remove gw9",
 		Args:    exactArgs("NAME"),
 	}

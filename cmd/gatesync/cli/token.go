@@ -19,24 +19,24 @@ func (a *app) tokenCmd() *cobra.Command {
 	ttl, uses := time.Hour, uint32(1)
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Print a join token",
-		Long: `Print a token with which a new node joins, and the command to run on its
-machine. The token contains the fingerprint of the cluster's CA, by which the
-new node recognises the cluster, and a secret. Everybody who has it can join
-until it is used up, expires or is revoked (` + "`gatesync token revoke`" + `). The removal
-of a member revokes all tokens.
+		Short: "Create a join token",
+		Long: `Create a token that lets a new node join, and print the command to run on that node.
+The token contains a secret and the fingerprint of the cluster's CA, which the new
+node uses to verify the cluster. Anyone who has the token can join until it is used
+up, expires or is revoked (` + "`gatesync token revoke`" + `). Removing a member revokes all
+tokens.
 
-Only the token goes to standard output, so a script can take it from there. The
-command for the new machine goes to standard error, and --json has both.`,
+Only the token goes to standard output, for use in scripts. The join command goes to
+standard error. --json prints both.`,
 		Example: `  gatesync token --data-dir /var/lib/gatesync
   gatesync token --data-dir /var/lib/gatesync --ttl 10m --uses 3`,
 		Args: noArgs,
 	}
-	durationVar(cmd.Flags(), &ttl, "ttl", "how long it is valid, at most 366 days")
+	durationVar(cmd.Flags(), &ttl, "ttl", "how long the token is valid, at most 366 days")
 	countVar(cmd.Flags(), &uses, "uses", "how many nodes may join with it, at most 1000")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if ttl <= 0 || uses == 0 {
-			return usage(cmd, fmt.Errorf("--ttl %s --uses %d: both must be more than zero", ttl, uses))
+			return usage(cmd, fmt.Errorf("--ttl %s --uses %d: both must be greater than zero", ttl, uses))
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			res, err := c.Token(cmd.Context(), &pb.TokenRequest{TtlNs: int64(ttl), Uses: uses})

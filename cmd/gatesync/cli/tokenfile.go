@@ -33,7 +33,8 @@ func (a *app) serveWithToken(cmd *cobra.Command, f *upFlags) error {
 	go func() {
 		defer close(done)
 		if err := a.offerToken(ctx, f.tokenFile); err != nil && ctx.Err() == nil {
-			fmt.Fprintf(a.Stderr, "no join token was written (%v): other nodes wait until `gatesync token` has made one and it is in that file\n", err)
+			fmt.Fprintf(a.Stderr, "no join token was written (%v): other nodes wait until you write the output of `gatesync token` to that file\n",
+				err)
 		}
 	}()
 	err := a.serve(cmd, nil)

@@ -12,9 +12,10 @@ import (
 
 func (a *app) tokenListCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List the join tokens that still let a node in",
-		Long:    "List the join tokens that still let a node in. The secrets are not stored, so a token\ncannot be printed again.",
+		Use:   "list",
+		Short: "List the valid join tokens",
+		Long: `List the join tokens that are still valid. Secrets are not stored, so a token cannot
+be printed again.`,
 		Example: "  gatesync token list --data-dir /var/lib/gatesync",
 		Args:    noArgs,
 	}
@@ -28,7 +29,7 @@ func (a *app) tokenListCmd() *cobra.Command {
 				return a.printJSON(tokensJSON(res.GetTokens()))
 			}
 			if len(res.GetTokens()) == 0 {
-				fmt.Fprintln(a.Stderr, "no token lets a node in")
+				fmt.Fprintln(a.Stderr, "there are no valid join tokens")
 				return nil
 			}
 			rows := [][]string{{"TOKEN", "EXPIRES", "USES LEFT", "USED BY"}}

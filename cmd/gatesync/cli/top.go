@@ -17,12 +17,11 @@ func (a *app) topCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:   "top",
 		Short: "Watch the cluster in the terminal",
-		Long: `Show live how the cluster is, and the command that helps: the members, what waits
-for a decision in the trees of this node, the last hour, and the latest
-revisions. A browser on this machine shows the same at the address of ` + "`http`" + `
-(http://localhost:7947).
+		Long: `Show a live view of the cluster: its health, the members, held changes and conflicts
+on this node, the last hour, and the latest revisions. The status page shows the same
+in a browser, at the address in the setting "http" (http://localhost:7947).
 
-The arrow keys scroll, and q ends it. Without a terminal, top prints once.`,
+Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.`,
 		Example: "  gatesync top\n  ssh -t gw1 gatesync top",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -23,29 +23,28 @@ func (a *app) upCmd() *cobra.Command {
 	var f upFlags
 	cmd := &cobra.Command{
 		Use:   "up [HOST:PORT]",
-		Short: "Make or join a cluster, and run the daemon",
-		Long: `Run the daemon of this node. If the data directory has no node yet, create it
-first: as the first one of a new cluster, or with HOST:PORT and a token as a
-member of that member's cluster. After that the address, the token and the flags
-have no effect any more, so the same command always starts the node.
+		Short: "Create or join a cluster, and run the daemon",
+		Long: `Run the daemon of this node. If the data directory has no node yet, create one first.
+Without HOST:PORT this creates a new cluster. With HOST:PORT and a token it joins
+that member's cluster. Once the node exists, the address, the token and the setup
+flags are ignored, so you can always start the node with the same command.
 
-With --service the systemd service runs the daemon, and the command ends when the
-daemon answers. The service gets access to the directories of the trees.
+With --service the daemon runs as a systemd service, and the command returns when the
+daemon responds. The service is given access to the tree directories.
 
-Containers can give everything in variables: GATESYNC_TREE (separated by blanks),
+In containers you can use variables instead: GATESYNC_TREE (separated by spaces),
 GATESYNC_JOIN for HOST:PORT, GATESYNC_TOKEN, GATESYNC_TOKEN_FILE, and
 GATESYNC_NAME, _LISTEN, _ADVERTISE and _HTTP.
 
-With --token-file several nodes can start with no person between them. The first
-one creates the cluster and writes a token for 30 days and 100 nodes into the
-file, and the others wait for it. So that all nodes can be given the same
-command, HOST:PORT may be a list of nodes with commas between them. The one whose
-name or address is the first in the list creates the cluster. The others reach a
-node as the list names it.`,
+With --token-file several nodes can start unattended. The first node creates the
+cluster and writes a token to the file, valid for 30 days and 100 nodes. The others
+wait for that file. To use the same command on all nodes, give HOST:PORT as a
+comma-separated list of nodes. The first node in the list creates the cluster. Each
+node advertises the address that the list gives for it.`,
 		Example: `  # a new cluster
   gatesync up --tree server=/opt/gateway/repository/deployment/server,preset=wso2
 
-  # a further node, with a token from ` + "`gatesync token`" + `
+  # another node, with a token from ` + "`gatesync token`" + `
   gatesync up 10.0.0.1 --token gs1-…
 
   # the same as a service
@@ -54,7 +53,7 @@ node as the list names it.`,
 	}
 	f.add(cmd)
 	pathVar(cmd.Flags(), &f.tokenFile, "token-file", "file with the join token, or where the first node writes it")
-	cmd.Flags().BoolVar(&f.service, "service", false, "run the daemon as the systemd service of this machine, now and after each restart")
+	cmd.Flags().BoolVar(&f.service, "service", false, "run the daemon as a systemd service that also starts at boot")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		members := a.env("JOIN", "")
 		if len(args) > 0 {
@@ -114,7 +113,9 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 	case f.token != "" && len(others) > 0:
 		return a.joinAny(cmd, f, others)
 	case f.token != "":
-		return usage(cmd, fmt.Errorf("a token belongs to a cluster that exists: name one of its members, like `gatesync up 10.0.0.1 --token …`%s", f.forNewCluster()))
+		return usage(cmd, fmt.Errorf("a token is for joining an existing cluster: "+
+			"name one of its members, like `gatesync up 10.0.0.1 --token …`%s",
+			f.forNewCluster()))
 	case !first:
 		return usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
 	}
@@ -198,7 +199,7 @@ func (a *app) joinAny(cmd *cobra.Command, f *upFlags, members []string) error {
 	return errors.Join(errs...)
 }
 
-// readToken reads the token of a file. With patient set it waits for a file that does not
+// readToken reads the token of a file. With await set it waits for a file that does not
 // exist yet.
 func (a *app) readToken(cmd *cobra.Command, file string, await bool) (string, error) {
 	for said := false; ; {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/wait"
 )
 
 func TestWhoMakesTheCluster(t *testing.T) {
@@ -81,11 +82,18 @@ func TestUp(t *testing.T) {
 	}
 	arrives := func(name string) {
 		t.Helper()
-		d := &demo{}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
 		for i := range list {
-			err := d.until(t.Context(), 20*time.Millisecond, func() error { _, err := os.Stat(filepath.Join(tree(i), name)); return err })
-			if err != nil {
-				t.Error(err)
+			for {
+				_, err := os.Stat(filepath.Join(tree(i), name))
+				if err == nil {
+					break
+				}
+				if wait.For(ctx, 20*time.Millisecond) != nil {
+					t.Error(err)
+					break
+				}
 			}
 		}
 	}
@@ -121,9 +129,9 @@ func TestUpWithoutAToken(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	for says, args := range map[string][]string{
 		"--token is missing":        {"up", "127.0.0.1:1"},
-		"a token belongs to":        {"up", "--token", "gs1-x"},
+		"a token is for joining":    {"up", "--token", "gs1-x"},
 		"are for a node that joins": {"up", "--witness"},
-		"leave out --data-dir":      {"up", "--service"},
+		"omit --data-dir":           {"up", "--service"},
 		"up takes at most one":      {"up", "a", "b"},
 		"--tree is missing":         {"up"},
 	} {

@@ -15,15 +15,14 @@ func (a *app) verifyCmd() *cobra.Command {
 	var trees []string
 	cmd := &cobra.Command{
 		Use:   "verify",
-		Short: "Read every file again and report differences",
-		Long: `Read every file of this node's trees and its blob store again, also files whose
-times have not changed, and compare them with what the cluster has committed.
-Nothing is changed.
+		Short: "Reread every file and report differences",
+		Long: `Reread every file in this node's trees and content store, even if its modification
+time has not changed, and compare it with the committed state. Nothing is changed.
 
-Without a quorum the newest revision that this node knows is compared.
+Without a quorum, the files are compared with the newest revision on this node.
 
-The exit code is 3 when something differs. It is 5 when nothing differs, but
-there is no quorum and so the cluster may have newer revisions.`,
+The exit code is 3 if something differs. It is 5 if nothing differs but there is no
+quorum, because the cluster may have newer revisions.`,
 		Example: "  gatesync verify --data-dir /var/lib/gatesync",
 		Args:    noArgs,
 	}
@@ -91,7 +90,8 @@ func (r *verifyReport) finish() error {
 		if n := len(r.drifts); n > 0 {
 			drift = "drift of " + text.Plural(n, "path")
 		}
-		fmt.Fprintf(r.app.Stdout, "%s of content verified, %s at revision %s\n", text.Size(r.summary.GetBytes()), drift, text.Count(r.summary.GetRevision()))
+		fmt.Fprintf(r.app.Stdout, "%s of content verified, %s at revision %s\n",
+			text.Size(r.summary.GetBytes()), drift, text.Count(r.summary.GetRevision()))
 	}
 	switch {
 	case len(r.drifts) > 0:

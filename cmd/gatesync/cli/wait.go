@@ -24,27 +24,26 @@ func (a *app) waitCmd() *cobra.Command {
 	timeout := 30 * time.Second
 	cmd := &cobra.Command{
 		Use:   "wait",
-		Short: "Wait until the gateway of every live member runs a revision",
-		Long: `Wait until the gateway of every live member runs a revision. By default this is
-the newest one, after the edits on this node have been committed. This is for
-pipelines: edit, wait, test. Members that do not answer within five seconds are
-named and not waited for.
+		Short: "Wait until every live gateway runs a revision",
+		Long: `Wait until the gateway of every live member runs a revision. The default is the
+newest revision, after the edits on this node are committed. Use this in pipelines:
+edit, wait, test. Members that do not answer within five seconds are listed and
+skipped.
 
-Where a tree has hooks, the command waits until apply and health have succeeded.
-If the revision is rolled out step by step, it waits for the end of the rollout.
+If a tree has hooks, the command waits until apply and health have succeeded. If the
+revision has a rollout, it waits for the rollout to end.
 
-The command ends early if waiting cannot help: a hook has failed, a check refuses
-the revision, a tree is on hold, a file cannot be written, or the rollout is
-paused or taken back.
+The command fails early if a hook has failed, a check refuses the revision, a tree is
+on hold, a file cannot be written, or the rollout is paused or rolled back.
 
-Changes that guards hold back on any live member are named, too: they are not on
-the other nodes.
+It also lists changes that are held on any live member, because these have not been
+replicated.
 
-With --targets the command also waits for all targets (see ` + "`gatesync targets`" + `),
-including those that are off.
+With --targets it also waits for all targets (see ` + "`gatesync targets`" + `), including
+offline ones.
 
-The exit code is 1 when a gateway does not run the revision, 4 when something is
-held, and 5 when there is no quorum.`,
+The exit code is 1 if a gateway does not run the revision, 4 if a change is held, and
+5 if there is no quorum.`,
 		Example: `  gatesync wait --data-dir /var/lib/gatesync
   gatesync wait --data-dir /var/lib/gatesync --revision 1234 --timeout 2m
   gatesync wait --data-dir /var/lib/gatesync --targets`,
@@ -52,10 +51,10 @@ held, and 5 when there is no quorum.`,
 	}
 	countVar(cmd.Flags(), &revision, "revision", "revision to wait for (default: the newest)")
 	cmd.Flags().BoolVar(&targets, "targets", false, "also wait for all targets")
-	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait; 0 is without a limit")
+	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait; 0 means no limit")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if timeout < 0 {
-			return usage(cmd, fmt.Errorf("--timeout %s: it must not be less than zero; 0 waits without a limit", timeout))
+			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
 		}
 		a.awaitSocket(cmd.Context(), timeout)
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
@@ -106,7 +105,8 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 			Hooks       []client.TreeHookRun `json:"hooks"`
 		}{
 			res.GetRevision(), list(res.GetApplied()), list(res.GetDead()), list(res.GetLate()),
-			list(res.GetTargets()), list(res.GetLateTargets()), list(res.GetWhy()), list(res.GetHeld()), list(res.GetFailed()), list(client.HookRuns(res)),
+			list(res.GetTargets()), list(res.GetLateTargets()), list(res.GetWhy()), list(res.GetHeld()),
+			list(res.GetFailed()), list(client.HookRuns(res)),
 		})
 	}
 	by := "no live member"
@@ -123,7 +123,9 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 		fmt.Fprintf(a.Stderr, "not waited for, because they do not answer: %s\n", strings.Join(dead, ", "))
 	}
 	if held := res.GetHeld(); len(held) > 0 {
-		fmt.Fprintf(a.Stderr, "held back by guards:\n  %s\n`gatesync held` on that node lists it, and `gatesync approve` or `gatesync restore` there ends it\n", strings.Join(held, "\n  "))
+		fmt.Fprintf(a.Stderr, "held back by guards:\n  %s\n"+
+			"on that node, `gatesync held` lists the changes, and `gatesync approve` or `gatesync restore` resolves them\n",
+			strings.Join(held, "\n  "))
 	}
 	return nil
 }

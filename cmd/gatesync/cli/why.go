@@ -17,20 +17,19 @@ func (a *app) whyCmd() *cobra.Command {
 	req := &pb.WhyRequest{}
 	cmd := &cobra.Command{
 		Use:   "why PATH",
-		Short: "Say what exists at a path on each node, and what keeps it there",
-		Long: `Ask all nodes about one path: what exists there, whether that is what the cluster
-has, and what keeps it from being so. Such reasons are a rule that ignores the
-name, a guard, a conflict, a program that writes the file, a missing permission,
-or content that is still on its way.
+		Short: "Explain why a path differs between nodes",
+		Long: `Ask every node what it has at a path, whether that matches the committed state, and
+if not, why. Typical reasons are an ignore rule, a held change, a conflict, a program
+that is still writing the file, a missing permission, or a transfer in progress.
 
-The command works on any node, and changes nothing.
+You can run this on any node. It changes nothing.
 
 ` + pathHelp,
 		Example: `  gatesync why --data-dir /var/lib/gatesync synapse-configs/default/api/orders.xml
   gatesync why --data-dir /var/lib/gatesync /opt/gateway/repository/deployment/server/api/orders.xml.back`,
 		Args: exactArgs("PATH"),
 	}
-	cmd.Flags().StringVar(&req.Tree, "tree", "", "tree of the path; needed if several trees could be meant")
+	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if there are several)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			tree, paths, err := a.client(c).ShellPaths(cmd.Context(), req.GetTree(), args)
@@ -84,6 +83,6 @@ func writeWhy(w io.Writer, r why.Report) {
 		}
 	}
 	if !somewhere {
-		fmt.Fprintln(w, "\nno node has anything there: check the spelling, and --tree")
+		fmt.Fprintln(w, "\nthis path does not exist on any node: check the spelling, and --tree")
 	}
 }

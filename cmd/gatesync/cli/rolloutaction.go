@@ -17,16 +17,16 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-func (a *app) steerRolloutCmd(action, short, long string) *cobra.Command {
+func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
 	o := rolloutAction{app: a, action: action, timeout: 30 * time.Second}
 	cmd := &cobra.Command{
 		Use: action, Short: short, Long: long, Args: noArgs,
 		Example: "  gatesync rollout " + action + " --data-dir /var/lib/gatesync",
 	}
 	cmd.Flags().StringVar(&o.tree, "tree", "", "the tree (needed if several have a rollout)")
-	cmd.Flags().StringVarP(&o.message, "message", "m", "", "why; the others see it")
+	cmd.Flags().StringVarP(&o.message, "message", "m", "", "reason to show to other operators")
 	if action == "abort" {
-		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait until the change is taken back")
+		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait for the rollback")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return o.run(cmd.Context(), a.client(c)) })
@@ -34,7 +34,7 @@ func (a *app) steerRolloutCmd(action, short, long string) *cobra.Command {
 	return a.jsonFlag(cmd)
 }
 
-// rolloutAction is a person's decision about a rollout.
+// rolloutAction is a pause, resume, finish or abort of a rollout.
 type rolloutAction struct {
 	app                   *app
 	action, tree, message string
@@ -58,26 +58,29 @@ func (o rolloutAction) run(ctx context.Context, daemon client.Client) error {
 		return err
 	}
 	if o.action != "abort" {
-		return o.say(r, 0, map[string]string{"pause": "the rollout of %s is paused", "resume": "the rollout of %s goes on", "finish": "all nodes get %s now"}[o.action])
+		formats := map[string]string{
+			"pause": "the rollout of %s is paused", "resume": "the rollout of %s has resumed", "finish": "all nodes get %s now",
+		}
+		return o.print(r, 0, formats[o.action])
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	back, err := daemon.AwaitRolloutEnd(ctx, r.Tree, manifest.Revision(r.From), o.timeout)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s will be taken back, which has not happened yet: %w", revisionsOf(r), err)
+		return fmt.Errorf("%s will be rolled back, but the rollback is not complete yet: %w", revisionsOf(r), err)
 	case back == nil:
-		return fmt.Errorf("the files are as before %s, or all nodes had them already", revisionsOf(r))
+		return fmt.Errorf("nothing to roll back: the files are the same as before %s, or all nodes already had them", revisionsOf(r))
 	}
-	return o.say(r, uint64(back.Revision), "%s taken back on all nodes")
+	return o.print(r, uint64(back.Revision), "%s rolled back on all nodes")
 }
 
-// say reports what was done. revision is the one that took the change back.
-func (o rolloutAction) say(r status.RolloutStatus, revision uint64, text string) error {
+// print reports what was done. revision is the one that rolled the change back.
+func (o rolloutAction) print(r status.RolloutStatus, revision uint64, format string) error {
 	if o.app.json {
 		return o.app.printJSON(map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": o.action, "revision": revision})
 	}
-	fmt.Fprintf(o.app.Stdout, text+"\n", revisionsOf(r))
+	fmt.Fprintf(o.app.Stdout, format+"\n", revisionsOf(r))
 	return nil
 }
 
@@ -86,7 +89,7 @@ func oneRollout(all []status.RolloutStatus, tree string) (status.RolloutStatus, 
 	i := slices.IndexFunc(all, func(r status.RolloutStatus) bool { return tree == "" || r.Tree == tree })
 	switch {
 	case i < 0:
-		return status.RolloutStatus{}, errors.New("no rollout is under way: all nodes may take all changes")
+		return status.RolloutStatus{}, errors.New("no rollout is in progress")
 	case tree == "" && len(all) > 1:
 		var trees []string
 		for _, r := range all {
