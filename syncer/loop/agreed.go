@@ -2,7 +2,7 @@ package loop
 
 import "github.com/gatesync/gatesync/manifest"
 
-// Agreed is what disk and log agree on, and what of it is new to the one who asks.
+// Agreed has the entries on which disk and log agree, and the directories that changed since the caller last asked.
 type Agreed struct {
 	Ancestors *AncestorMap
 	At        uint64 // the time of this answer, for the next question
@@ -12,8 +12,8 @@ type Agreed struct {
 	All     bool
 }
 
-// changedDirs knows which directories have changed since the last question. Who keeps a
-// digest of each directory reads only these anew.
+// changedDirs tracks the directories that have changed since the last call of Loop.Agreed. A caller
+// that keeps a digest of each directory needs to read only these again.
 type changedDirs struct {
 	now, from uint64 // counts questions; what changed before from is not known
 	at        map[manifest.Path]uint64

@@ -26,7 +26,7 @@ func TestAgreedNamesWhatChanged(t *testing.T) {
 
 	first := b.loop.Agreed(0)
 	if !first.All {
-		t.Error("who has never asked is not told that everything is new")
+		t.Error("the first call does not report that everything is new")
 	}
 	if files, bytes := first.Ancestors.Files(); files != 1 || bytes != 3 {
 		t.Errorf("%d files with %d bytes", files, bytes)
@@ -46,6 +46,6 @@ func TestAgreedNamesWhatChanged(t *testing.T) {
 		t.Errorf("nothing happened, and yet %q changed (all: %v)", third.Changed, third.All)
 	}
 	if late := b.loop.Agreed(first.At); !late.All {
-		t.Error("changes are forgotten, and who asks for them is not told so")
+		t.Error("a call for forgotten changes does not report that everything is new")
 	}
 }

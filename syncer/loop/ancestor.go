@@ -18,30 +18,30 @@ type AncestorMap struct {
 
 type ancestorItem struct {
 	path manifest.Path
-	anc  *stamped // it never changes, because clones have it, too
+	anc  *storedAncestor // it never changes, because clones have it, too
 }
 
-// stamped is an Ancestor as the map keeps it. Nearly every node is also a committed one.
+// storedAncestor is an Ancestor as the map keeps it. Nearly every node is also a committed one.
 // Then both maps have the same one. It fills 48 bytes, and would take 64 with a whole Stamp.
-type stamped struct {
+type storedAncestor struct {
 	node               *manifest.Node
 	ino                uint64
 	size, mtime, ctime int64
 	volume             int64 // never negative in a Stamp; inverted here if that is racy
 }
 
-func newStamped(node *manifest.Node, s Stamp) *stamped {
+func newStoredAncestor(node *manifest.Node, s Stamp) *storedAncestor {
 	if s.Racy {
 		s.Volume = ^s.Volume
 	}
-	return &stamped{node, s.Ino, s.Size, s.MTime, s.CTime, s.Volume}
+	return &storedAncestor{node, s.Ino, s.Size, s.MTime, s.CTime, s.Volume}
 }
 
-func (s *stamped) stamp() Stamp {
+func (s *storedAncestor) stamp() Stamp {
 	return Stamp{Ino: s.ino, Size: s.size, MTime: s.mtime, CTime: s.ctime, Racy: s.volume < 0, Volume: max(s.volume, ^s.volume)}
 }
 
-func (s *stamped) ancestor() Ancestor {
+func (s *storedAncestor) ancestor() Ancestor {
 	return Ancestor{Entry: s.node.Entry, Revision: s.node.Revision, Author: s.node.Author, Stamp: s.stamp()}
 }
 
@@ -83,7 +83,7 @@ func (m *AncestorMap) set(p manifest.Path, a Ancestor, committed *manifest.Node)
 		own := node
 		committed = &own
 	}
-	is := ancestorItem{p, newStamped(committed, a.Stamp)}
+	is := ancestorItem{p, newStoredAncestor(committed, a.Stamp)}
 	was, _ := m.tree.SetHint(is, &m.hint)
 	m.count(was, -1)
 	m.count(is, 1)
@@ -168,9 +168,9 @@ func ancestorOf(n manifest.Node, stamp Stamp) Ancestor {
 	return Ancestor{Entry: n.Entry, Revision: n.Revision, Author: n.Author, Stamp: stamp}
 }
 
-// meet compares the map with the committed manifest, and calls differs for each path with
+// compareWithLog compares the map with the committed manifest, and calls differs for each path with
 // another node. It returns the map with the committed nodes where they are equal.
-func (m *AncestorMap) meet(committed *manifest.Manifest, differs func(p manifest.Path, is manifest.Node)) *AncestorMap {
+func (m *AncestorMap) compareWithLog(committed *manifest.Manifest, differs func(p manifest.Path, is manifest.Node)) *AncestorMap {
 	out := NewAncestorMap()
 	out.files, out.bytes, out.sum = m.files, m.bytes, m.sum
 	next := committed.Pull()
@@ -185,7 +185,7 @@ func (m *AncestorMap) meet(committed *manifest.Manifest, differs func(p manifest
 			out.tree.Load(it)
 			return true
 		case *it.anc.node == *is:
-			it = ancestorItem{p, newStamped(is, it.anc.stamp())}
+			it = ancestorItem{p, newStoredAncestor(is, it.anc.stamp())}
 		default:
 			differs(p, *is)
 		}

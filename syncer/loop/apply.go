@@ -21,7 +21,7 @@ func (l *Loop) fetch(w *work, ref manifest.BlobRef) {
 	if l.steps.isBig(w) {
 		l.steps.bigComing.add(w.path)
 	} else {
-		l.together.awaitContent(w)
+		l.groups.awaitContent(w)
 	}
 	base := w.obs.Entry // the blob store has the content that was seen last, and that of the ancestor
 	if w.obs.Result != Seen {
@@ -124,7 +124,7 @@ func (l *Loop) applySteps() {
 		return
 	}
 	l.steps.releaseDeferred(l.view.Manifest)
-	if len(l.steps.small) == 0 || l.together.awaitsContent(l.view.Revision, len(l.steps.small), l.now) {
+	if len(l.steps.small) == 0 || l.groups.awaitsContent(l.view.Revision, len(l.steps.small), l.now) {
 		return
 	}
 	small := l.steps.next(l.cfg.Order)
@@ -157,11 +157,11 @@ func (l *Loop) applied(ev Applied) {
 		if !l.steps.isBig(w) {
 			l.steps.running--
 		}
-		l.stepped(w, r)
+		l.stepEnded(w, r)
 	}
 }
 
-func (l *Loop) stepped(w *work, r StepResult) {
+func (l *Loop) stepEnded(w *work, r StepResult) {
 	if w.otherRoot {
 		w.otherRoot = false
 		if r.Outcome == StepDone {
@@ -173,7 +173,7 @@ func (l *Loop) stepped(w *work, r StepResult) {
 	switch r.Outcome {
 	case StepDone:
 		if w.step.Repair {
-			l.repairs.did(w.path, l.now)
+			l.repairs.add(w.path, l.now)
 		}
 		l.changedDirs.changes++ // also if the ancestor stays, as after a restore
 		l.setAncestor(w, r.Ancestor)
@@ -184,7 +184,7 @@ func (l *Loop) stepped(w *work, r StepResult) {
 		}
 		l.forget(w.path)
 		w.trouble.tries, w.trouble.setbacks, w.trouble.why, w.dirToMake, w.afterPowerLoss, w.whileClosed = 0, 0, "", false, false, false
-		w.rested()
+		w.lookHandled()
 		w.trouble.fails, w.trouble.failing, w.trouble.noRoom = 0, "", false
 		l.enter(w, known)
 		w.obs = &unseen
@@ -203,20 +203,20 @@ func (l *Loop) stepped(w *work, r StepResult) {
 		if r.Err != nil {
 			w.trouble.why = r.Err.Error()
 		}
-		l.lookLater(w, backoff.Delay(busyDelay, failMax, int(w.trouble.setbacks)))
+		l.lookLater(w, backoff.Delay(busyDelay, maxFailDelay, int(w.trouble.setbacks)))
 	case StepBusy:
-		w.trouble.why = "somebody is writing it"
+		w.trouble.why = "a program is writing it"
 		if r.Err != nil {
 			w.trouble.why = r.Err.Error()
 		}
-		l.lookLater(w, backoff.Delay(busyDelay, busyMax, int(w.trouble.setbacks)))
+		l.lookLater(w, backoff.Delay(busyDelay, maxBusyDelay, int(w.trouble.setbacks)))
 		w.trouble.setbacks++
 	default:
 		w.trouble.failing = "cannot be written"
 		if r.Err != nil {
 			w.trouble.failing = r.Err.Error()
 		}
-		first, most := failDelay, failMax
+		first, most := failDelay, maxFailDelay
 		if w.trouble.noRoom = r.Outcome == StepNoRoom; w.trouble.noRoom {
 			first, most = noRoomDelay, noRoomDelay
 		}

@@ -128,14 +128,14 @@ func heapInUse() uint64 {
 
 // A scan that finds many files must not have all of them looked at at once.
 func TestManyFilesAreTakenInPortions(t *testing.T) {
-	const n = 3*looksMost + 5
+	const n = 3*maxLookPortion + 5
 	b := newBulk(State{SameBoot: true})
 	b.run(Committed{View: b.view, Jump: true}, Hinted{Paths: manyPaths(n)}, Scanned{})
 	if got := b.view.Manifest.Len(); got != n {
 		t.Errorf("%d of %d files were committed", got, n)
 	}
-	if b.most > looksMost {
-		t.Errorf("%d paths were looked at at once, the most is %d", b.most, looksMost)
+	if b.most > maxLookPortion {
+		t.Errorf("%d paths were looked at at once, the most is %d", b.most, maxLookPortion)
 	}
 	if st := b.loop.Status(); st.Unsettled != 0 || st.Applied != b.view.Revision {
 		t.Errorf("at the end: %+v", st)
@@ -145,7 +145,7 @@ func TestManyFilesAreTakenInPortions(t *testing.T) {
 // While a scan's files wait for their looks, an edit is looked at at once.
 func TestAnEditDoesNotWaitForAScan(t *testing.T) {
 	b := newBulk(State{SameBoot: true})
-	b.loop.Handle(b.now, Hinted{Paths: manyPaths(3 * looksMost)})
+	b.loop.Handle(b.now, Hinted{Paths: manyPaths(3 * maxLookPortion)})
 	out := b.loop.Handle(b.now, Hinted{Paths: []manifest.Path{"z"}, Witnessed: true})
 	if look, ok := out[0].(Look); !ok || len(look.Paths) != 1 || look.Paths[0].Path != "z" {
 		t.Errorf("the loop answered %v", out)

@@ -51,10 +51,10 @@ func (l *Loop) compareViews(was manifest.View, jump bool) {
 		if jump || l.root.joiner() { // no commits say which earlier revisions changed p, too
 			rev = min(rev, max(was.Revision, l.progress.followed)+1)
 		}
-		l.concern(p, rev)
+		l.markRemoteChange(p, rev)
 	}
 	if was.Tree == "" {
-		l.anc = l.anc.meet(l.view.Manifest, changed)
+		l.anc = l.anc.compareWithLog(l.view.Manifest, changed)
 	} else {
 		manifest.Diff(was.Manifest, l.view.Manifest, func(p manifest.Path, _, is manifest.Node) { changed(p, is) })
 	}
@@ -77,7 +77,7 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	}
 	w := l.works.ensure(ch.Path)
 	w.liveNews = w.liveNews || live
-	rev := link{
+	rev := pathRevision{
 		entry: ch.New, revision: c.Revision, old: ch.Old.Revision,
 		live: live, from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack,
 	}
@@ -90,11 +90,11 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 		rev.own = rev.mount || !l.progress.afterPowerLoss || w.proposal.entry != nil && w.proposal.entry.Same(ch.New)
 	}
 	w.news.chain = append(w.news.chain, rev)
-	l.concern(ch.Path, c.Revision)
+	l.markRemoteChange(ch.Path, c.Revision)
 }
 
-// concern marks a path that the log has changed.
-func (l *Loop) concern(p manifest.Path, rev manifest.Revision) {
+// markRemoteChange marks a path that the log has changed.
+func (l *Loop) markRemoteChange(p manifest.Path, rev manifest.Revision) {
 	w := l.works.ensure(p)
 	if w.news.pending == 0 || rev < w.news.pending {
 		w.news.pending = rev

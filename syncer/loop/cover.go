@@ -68,7 +68,7 @@ func (l *Loop) skipCovered(w *work, f *pathFacts) bool {
 	case !f.seen():
 		l.lookNow(w)
 	case f.disk.Same(f.committed.Entry):
-		if !f.note.Guard.asks() {
+		if !f.note.Guard.needsOperator() {
 			l.forget(w.path)
 		}
 		l.finish(w)
@@ -126,10 +126,10 @@ func (l *Loop) hidesAnything(cover manifest.Path) (hides bool) {
 // by something else, or on which nothing is mounted any more, hides its files
 // (cover.go), and its own event may be late.
 func (l *Loop) lookAbove() (begun bool) {
-	b := &l.deletions
-	for _, p := range b.candidates.sorted() {
-		for dir := p.Dir(); dir != "" && !b.above.has(dir) && !b.candidates.has(dir); dir = dir.Dir() {
-			b.above.add(dir)
+	g := &l.deletions
+	for _, p := range g.candidates.sorted() {
+		for dir := p.Dir(); dir != "" && !g.above.has(dir) && !g.candidates.has(dir); dir = dir.Dir() {
+			g.above.add(dir)
 			if w := l.works.get(dir); w == nil || w.assumed() {
 				l.hint(dir)
 				begun = true

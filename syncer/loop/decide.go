@@ -34,7 +34,7 @@ func (l *Loop) decide(w *work) {
 	w.repair = false
 	switch w.state {
 	case proposed:
-		if !w.proposal.answered || l.view.Revision < w.proposal.awaits || !l.conclude(w) {
+		if !w.proposal.answered || l.view.Revision < w.proposal.awaits || !l.endProposal(w) {
 			return
 		}
 	case known:
@@ -55,7 +55,7 @@ func (l *Loop) decide(w *work) {
 		return
 	}
 	verdict := w.reconcile(f.sides)
-	if l.location.shared() && l.believe(w, verdict, f.sides) {
+	if l.location.shared() && l.handleSharedDifference(w, verdict, f.sides) {
 		return
 	}
 	if verdict == manifest.Materialize && l.ownCommitReverted(w, f.sides) {
@@ -69,7 +69,7 @@ func (l *Loop) decide(w *work) {
 	case manifest.Nothing:
 		l.decideUnchanged(w, f.sides)
 	case manifest.Agree:
-		l.agree(w, ancestorOf(f.committed, f.stamp), w.seen() && (!l.location.shared() || w.witness.here))
+		l.agree(w, ancestorOf(f.committed, f.stamp), w.seen() && (!l.location.shared() || w.evidence.here))
 		l.forgetUnless(w.path, manifest.Entry{})
 		l.finish(w)
 	case manifest.Materialize:
@@ -119,7 +119,8 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 // file that was deleted in this run was there before.
 func (l *Loop) ownCommitReverted(w *work, s sides) bool {
 	deleted := w.seenPresent && w.obs.Result == Gone
-	return !l.location.shared() && !l.root.joiner() && !l.root.replaced && l.rulings[w.path] != Restore && w.own(s.ancestor, s.committed) && (w.news.chain[0].live || deleted)
+	sameDisk := !l.location.shared() && !l.root.joiner() && !l.root.replaced
+	return sameDisk && l.rulings[w.path] != Restore && w.own(s.ancestor, s.committed) && (w.news.chain[0].live || deleted)
 }
 
 // recordOwnCommit makes this node's own commit the ancestor, as its answer would have
@@ -132,9 +133,9 @@ func (l *Loop) recordOwnCommit(w *work, c manifest.Node) {
 
 // isEarlierRevision reports whether a joiner, or a root that is a copy, has content
 // that the history has for this path. Such a file is outdated and not edited. This
-// also holds for a while after the joiner's time is over.
+// also holds for a while after the join has ended.
 func (l *Loop) isEarlierRevision(w *work, s sides) bool {
-	return l.root.phase != member && !l.root.recovering() && !w.witness.here && s.ancestor.Entry.Absent() && l.former(w, s.disk)
+	return l.root.phase != member && !l.root.recovering() && !w.evidence.here && s.ancestor.Entry.Absent() && l.former(w, s.disk)
 }
 
 // former reports whether the path held this file or link in an earlier revision.
@@ -144,7 +145,7 @@ func (l *Loop) former(w *work, d manifest.Entry) bool {
 
 // agree moves the ancestor forward. An absent entry deletes it.
 func (l *Loop) agree(w *work, a Ancestor, flush bool) {
-	u := Update{Path: w.path, Flush: flush, News: w.liveNews && l.location.shared() && !w.witness.here}
+	u := Update{Path: w.path, Flush: flush, News: w.liveNews && l.location.shared() && !w.evidence.here}
 	if !a.Entry.Absent() {
 		u.Ancestor = &a
 	}
@@ -190,15 +191,15 @@ func (l *Loop) finish(w *work) {
 	l.unqueue(w)
 	l.wakeAround(w)
 	if w.again {
-		w.rested()
-		fresh := work{path: w.path, news: news{pending: w.news.pending, chain: w.news.chain}, unsettledSince: w.unsettledSince, obs: &unseen, counted: w.counted, touched: w.touched}
-		fresh.witness.here = w.witness.here && !w.witness.offered && !w.witness.looked
-		fresh.witness.missed = w.witness.missed
+		w.lookHandled()
+		fresh := work{path: w.path, news: w.news, unsettledSince: w.unsettledSince, obs: &unseen, counted: w.counted, touched: w.touched}
+		fresh.evidence.here = w.evidence.here && !w.evidence.offered && !w.evidence.looked
+		fresh.evidence.missed = w.evidence.missed
 		*w = fresh
 		l.lookNow(w)
 		return
 	}
-	delete(l.troubled, w.path)
+	delete(l.firstFailure, w.path)
 	l.works.drop(w.path)
 }
 

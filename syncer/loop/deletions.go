@@ -15,8 +15,8 @@ import (
 // the tree empty, until an operator decides (manifest.MassDeletion).
 //
 // A confirmed missing file is a candidate. Candidates are collected until no look is
-// left, and then judged together. Each deletion by this disk counts once. It is in
-// hand while the file is still committed: as a candidate, held, or proposed. It is
+// left, and then judged together. Each deletion by this disk counts once. It is
+// pending while the file is still committed: as a candidate, held, or proposed. It is
 // recent once the log has it. Only the log makes a deletion recent, so lost answers
 // and restarts hide none.
 //
@@ -25,20 +25,20 @@ type deletionGuard struct {
 	candidates pathSet
 	first      time.Time // first missing file of the current series
 	last       time.Time // last one
-	recent     []contentMoved
-	arrivals   map[manifest.Path]contentMoved // where content has appeared within the window
+	recent     []contentEvent
+	arrivals   map[manifest.Path]contentEvent // where content has appeared within the window
 	moves      moves
 	uncounted  []manifest.Commit // commits that wait until the nodes with this disk are known
 	swept      time.Time         // when old arrivals were last dropped
 	sweepAt    time.Time         // for which a timer is set to do that again
 	came       bool              // there was an arrival since held deletions were last compared
 	released   time.Time         // when they were compared
-	unsent     unsent
+	unsent     unsentDeletions
 	above      pathSet // directories above the candidates that were looked at for this series
 }
 
-// contentMoved is a file or link that appeared or went.
-type contentMoved struct {
+// contentEvent is a file or link that appeared or went.
+type contentEvent struct {
 	at   time.Time
 	what content
 	used bool // it has succeeded a file
@@ -50,69 +50,69 @@ type content struct {
 	digest manifest.Digest
 }
 
-func whatOf(e manifest.Entry) content { return content{e.Kind, e.Digest} }
+func contentOf(e manifest.Entry) content { return content{e.Kind, e.Digest} }
 
 func newDeletionGuard() deletionGuard {
 	return deletionGuard{
-		candidates: pathSet{}, above: pathSet{}, arrivals: map[manifest.Path]contentMoved{}, moves: newMoves(),
+		candidates: pathSet{}, above: pathSet{}, arrivals: map[manifest.Path]contentEvent{}, moves: newMoves(),
 	}
 }
 
 // saw records that a file was first found missing.
-func (b *deletionGuard) saw(now time.Time, quiet time.Duration) {
-	if b.first.IsZero() || len(b.candidates) == 0 && now.Sub(b.last) > quiet {
-		b.first = now
+func (g *deletionGuard) saw(now time.Time, quiet time.Duration) {
+	if g.first.IsZero() || len(g.candidates) == 0 && now.Sub(g.last) > quiet {
+		g.first = now
 	}
-	b.last = now
+	g.last = now
 }
 
 // add makes a confirmed missing file a candidate. An earlier judgement about it is
 // void.
-func (b *deletionGuard) add(p manifest.Path, now time.Time) {
-	b.candidates.add(p)
-	b.moves.drop(p)
-	if b.first.IsZero() {
-		b.saw(now, 0)
+func (g *deletionGuard) add(p manifest.Path, now time.Time) {
+	g.candidates.add(p)
+	g.moves.drop(p)
+	if g.first.IsZero() {
+		g.saw(now, 0)
 	}
 }
 
-func (b *deletionGuard) drop(p manifest.Path) { b.candidates.drop(p) }
+func (g *deletionGuard) drop(p manifest.Path) { g.candidates.drop(p) }
 
 // void drops what was seen in a root that is lost. Its committed deletions still
 // count.
-func (b *deletionGuard) void() {
-	b.candidates, b.above = pathSet{}, pathSet{}
-	b.first, b.last = time.Time{}, time.Time{}
+func (g *deletionGuard) void() {
+	g.candidates, g.above = pathSet{}, pathSet{}
+	g.first, g.last = time.Time{}, time.Time{}
 }
 
 // arrived records that a file or link has appeared at p.
-func (b *deletionGuard) arrived(p manifest.Path, e manifest.Entry, now time.Time) {
+func (g *deletionGuard) arrived(p manifest.Path, e manifest.Entry, now time.Time) {
 	if !e.IsLeaf() {
 		return
 	}
-	was := b.arrivals[p]
-	b.arrivals[p] = contentMoved{at: now, what: whatOf(e), used: was.used && was.what == whatOf(e)}
-	b.came = true
+	was := g.arrivals[p]
+	g.arrivals[p] = contentEvent{at: now, what: contentOf(e), used: was.used && was.what == contentOf(e)}
+	g.came = true
 }
 
 // expire drops everything older than the window.
-func (b *deletionGuard) expire(now time.Time, window time.Duration) {
-	old := func(s contentMoved) bool { return s.at.Add(window).Before(now) }
-	b.recent = slices.DeleteFunc(b.recent, old)
-	left := map[manifest.Path]contentMoved{} // a new one, because a map keeps its memory when paths are deleted
-	for p, s := range b.arrivals {
+func (g *deletionGuard) expire(now time.Time, window time.Duration) {
+	old := func(s contentEvent) bool { return s.at.Add(window).Before(now) }
+	g.recent = slices.DeleteFunc(g.recent, old)
+	left := map[manifest.Path]contentEvent{} // a new one, because a map keeps its memory when paths are deleted
+	for p, s := range g.arrivals {
 		if !old(s) {
 			left[p] = s
 		}
 	}
-	b.arrivals, b.swept = left, now
+	g.arrivals, g.swept = left, now
 }
 
 // use records that a committed move ended at this path.
-func (b *deletionGuard) use(place manifest.Path) {
-	if s, ok := b.arrivals[place]; ok {
+func (g *deletionGuard) use(place manifest.Path) {
+	if s, ok := g.arrivals[place]; ok {
 		s.used = true
-		b.arrivals[place] = s
+		g.arrivals[place] = s
 	}
 }
 
@@ -133,59 +133,59 @@ func (l *Loop) countCommit(c manifest.Commit) {
 	if !l.location.ours(c) {
 		return
 	}
-	b := &l.deletions
+	g := &l.deletions
 	var went []manifest.Committed
 	var came []manifest.Path
 	for _, ch := range c.Changes {
 		was, is := ch.Old.Entry.IsLeaf(), ch.New.IsLeaf()
-		if is && len(b.recent) > 0 {
+		if is && len(g.recent) > 0 {
 			came = append(came, ch.Path)
 		}
 		switch {
 		case is && !was:
-			if s := b.arrivals[ch.Path]; s.what != whatOf(ch.New) {
-				b.arrived(ch.Path, ch.New, l.now)
+			if s := g.arrivals[ch.Path]; s.what != contentOf(ch.New) {
+				g.arrived(ch.Path, ch.New, l.now)
 			}
 		case was && !is:
 			went = append(went, ch)
-			delete(b.arrivals, ch.Path)
+			delete(g.arrivals, ch.Path)
 		}
 	}
-	before := len(b.recent)
+	before := len(g.recent)
 	for _, ch := range went {
-		to, moved := b.moves.to[ch.Path]
-		b.moves.drop(ch.Path)
+		to, moved := g.moves.to[ch.Path]
+		g.moves.drop(ch.Path)
 		switch {
 		case moved:
-			b.use(to.path)
+			g.use(to.path)
 		case l.rulings[ch.Path] == Approve, l.root.takenOver: // an operator has said so
 		default:
-			b.recent = append(b.recent, contentMoved{at: l.now, what: whatOf(ch.Old.Entry)})
+			g.recent = append(g.recent, contentEvent{at: l.now, what: contentOf(ch.Old.Entry)})
 		}
 	}
-	if len(b.recent) > before {
-		b.findLateMoves(maps.Keys(b.arrivals), l.view.Manifest)
+	if len(g.recent) > before {
+		g.findLateMoves(maps.Keys(g.arrivals), l.view.Manifest)
 	} else { // earlier arrivals have been compared with these deletions
-		b.findLateMoves(slices.Values(came), l.view.Manifest)
+		g.findLateMoves(slices.Values(came), l.view.Manifest)
 	}
 }
 
 // findLateMoves takes back recent deletions whose content is committed at one of these paths. They
 // were moves: by another node, or with a new path that was committed later.
-func (b *deletionGuard) findLateMoves(among iter.Seq[manifest.Path], committed *manifest.Manifest) {
-	if len(b.recent) == 0 || len(b.arrivals) == 0 {
+func (g *deletionGuard) findLateMoves(among iter.Seq[manifest.Path], committed *manifest.Manifest) {
+	if len(g.recent) == 0 || len(g.arrivals) == 0 {
 		return
 	}
 	missed := map[content]bool{}
-	for _, s := range b.recent {
+	for _, s := range g.recent {
 		missed[s.what] = true
 	}
-	unused := b.unused(among, func(what content) bool { return missed[what] })
-	free := byContent(slices.DeleteFunc(unused, func(to place) bool { return whatOf(committed.Entry(to.path)) != to.what }))
-	b.recent = slices.DeleteFunc(b.recent, func(s contentMoved) bool {
+	unused := g.unused(among, func(what content) bool { return missed[what] })
+	free := byContent(slices.DeleteFunc(unused, func(to place) bool { return contentOf(committed.Entry(to.path)) != to.what }))
+	g.recent = slices.DeleteFunc(g.recent, func(s contentEvent) bool {
 		to, moved := free.take(s.what, anywhere)
 		if moved {
-			b.use(to.path)
+			g.use(to.path)
 		}
 		return moved
 	})
@@ -197,8 +197,8 @@ func (l *Loop) judgeDeletes() {
 	l.releaseMoves()
 	l.judgeUnsentAgain()
 	l.deletions.sweepArrivals(l.now, l.cfg.Window, l.timers)
-	b := &l.deletions
-	if len(b.candidates) == 0 {
+	g := &l.deletions
+	if len(g.candidates) == 0 {
 		return
 	}
 	if at := l.judgeAt(); l.now.Before(at) {
@@ -208,7 +208,7 @@ func (l *Loop) judgeDeletes() {
 	if l.lookAbove() {
 		return
 	}
-	b.expire(l.now, l.cfg.Window)
+	g.expire(l.now, l.cfg.Window)
 	l.judgeAgain()
 	count := l.countDeletes()
 	limit := l.cfg.MaxDelete
@@ -221,37 +221,37 @@ func (l *Loop) judgeDeletes() {
 		count.Pending -= len(replaced)
 		if mass = manifest.MassDeletion(limit, count); !mass {
 			for p, to := range replaced {
-				b.moves.add(p, to)
+				g.moves.add(p, to)
 			}
 		}
 		count.Pending += len(replaced)
 	}
-	why := describe(count.Pending+count.Recent, count.Present+count.Recent)
-	b.unsent.counted, b.unsent.sure = pathSet{}, true
-	for _, p := range b.candidates.sorted() {
-		if mass && !b.moves.has(p) {
+	why := describeDeletions(count.Pending+count.Recent, count.Present+count.Recent)
+	g.unsent.counted, g.unsent.sure = pathSet{}, true
+	for _, p := range g.candidates.sorted() {
+		if mass && !g.moves.has(p) {
 			l.holdBack(l.works.get(p), GuardMassDelete, why, manifest.Entry{})
 			continue
 		}
-		if !b.moves.has(p) && l.view.Manifest.Entry(p).IsLeaf() {
-			b.unsent.counted.add(p)
+		if !g.moves.has(p) && l.view.Manifest.Entry(p).IsLeaf() {
+			g.unsent.counted.add(p)
 		}
 		l.proposals.removals.add(p)
-		l.together.missing.drop(p)
+		l.groups.missing.drop(p)
 	}
-	b.void()
+	g.void()
 }
 
 // manyArrivals is the number from which their memory is worth waking a tree in which nothing happens.
 const manyArrivals = 1000
 
 // sweepArrivals drops old arrivals once in a window.
-func (b *deletionGuard) sweepArrivals(now time.Time, window time.Duration, timers *timerHeap) {
-	if len(b.arrivals) > 0 && now.Sub(b.swept) > window {
-		b.expire(now, window)
+func (g *deletionGuard) sweepArrivals(now time.Time, window time.Duration, timers *timerHeap) {
+	if len(g.arrivals) > 0 && now.Sub(g.swept) > window {
+		g.expire(now, window)
 	}
-	if at := b.swept.Add(window + time.Second); len(b.arrivals) >= manyArrivals && !at.Equal(b.sweepAt) {
-		b.sweepAt = at
+	if at := g.swept.Add(window + time.Second); len(g.arrivals) >= manyArrivals && !at.Equal(g.sweepAt) {
+		g.sweepAt = at
 		timers.add(at, "")
 	}
 }
@@ -261,12 +261,12 @@ func (b *deletionGuard) sweepArrivals(now time.Time, window time.Duration, timer
 // Judged one by one, the first deletions would pass before the series is known to be
 // too long.
 func (l *Loop) judgeAt() time.Time {
-	quietAt, mostAt := l.deletions.last.Add(l.cfg.Settle), l.deletions.first.Add(l.cfg.Burst)
+	quietAt, deadline := l.deletions.last.Add(l.cfg.Settle), l.deletions.first.Add(l.cfg.Burst)
 	switch {
-	case l.now.Before(quietAt) && quietAt.Before(mostAt):
+	case l.now.Before(quietAt) && quietAt.Before(deadline):
 		return quietAt
 	case l.now.Before(quietAt), l.works.stillLooking():
-		return mostAt
+		return deadline
 	}
 	return l.now
 }
@@ -274,15 +274,15 @@ func (l *Loop) judgeAt() time.Time {
 // countDeletes returns the numbers that the guard judges by, and marks the candidates
 // that are moves.
 func (l *Loop) countDeletes() manifest.Deletions {
-	inHand := l.inHand()
+	pending := l.pendingDeletions()
 	for p := range l.deletions.moves.to {
-		if inHand[p] != underWay {
+		if pending[p] != underWay {
 			l.deletions.moves.drop(p) // the deletion was cancelled
 		}
 	}
-	fresh := l.moveFinder().findMoves(inHand)
+	fresh := l.moveFinder().findMoves(pending)
 	leaving, counted, candidates := 0, 0, 0
-	for p, how := range inHand {
+	for p, how := range pending {
 		leaving++
 		if l.deletions.moves.has(p) || l.rulings[p] == Approve {
 			continue
@@ -299,22 +299,22 @@ func (l *Loop) countDeletes() manifest.Deletions {
 	return manifest.Deletions{Pending: counted, Recent: len(l.deletions.recent), Present: left + counted}
 }
 
-// hand says how far a deletion is that the log does not have yet.
-type hand uint8
+// deletionStage is the progress of a local deletion that is not committed yet.
+type deletionStage uint8
 
 const (
-	candidate hand = iota + 1
+	candidate deletionStage = iota + 1
 	heldBack
 	underWay
 )
 
-// inHand lists the committed files and links that are missing on this disk or have
+// pendingDeletions lists the committed files and links that are missing on this disk or have
 // become directories.
-func (l *Loop) inHand() map[manifest.Path]hand {
-	in := map[manifest.Path]hand{}
-	add := func(p manifest.Path, how hand) {
+func (l *Loop) pendingDeletions() map[manifest.Path]deletionStage {
+	in := map[manifest.Path]deletionStage{}
+	add := func(p manifest.Path, stage deletionStage) {
 		if l.view.Manifest.Entry(p).IsLeaf() {
-			in[p] = how
+			in[p] = stage
 		}
 	}
 	for p, n := range l.notes.byPath {
@@ -323,8 +323,9 @@ func (l *Loop) inHand() map[manifest.Path]hand {
 		}
 	}
 	l.works.each(func(w *work) bool {
-		sent := w.proposal.entry != nil && !w.proposal.entry.IsLeaf() && w.state == proposed
-		open := w.proposal.failed && w.proposal.entry != nil && !w.proposal.entry.IsLeaf() && (!w.missingSince.IsZero() || w.obs.Entry.IsDir()) // the result of the proposal is unknown
+		removes := w.proposal.entry != nil && !w.proposal.entry.IsLeaf()
+		sent := removes && w.state == proposed
+		open := removes && w.proposal.failed && (!w.missingSince.IsZero() || w.obs.Entry.IsDir()) // its result is unknown
 		queued := l.proposals.removals.has(w.path) || l.proposals.small.has(w.path) && w.obs.Entry.IsDir()
 		if sent || open || queued {
 			add(w.path, underWay)
@@ -344,7 +345,7 @@ func (l *Loop) inHand() map[manifest.Path]hand {
 // count, and the new path of a move counts only for a moment.
 func (l *Loop) incoming(fresh pathSet) (n int) {
 	lately := func(p manifest.Path) bool {
-		return l.now.Sub(l.deletions.arrivals[p].at) <= unseenSettle*l.cfg.Settle
+		return l.now.Sub(l.deletions.arrivals[p].at) <= unseenSettleFactor*l.cfg.Settle
 	}
 	for p := range fresh {
 		if !l.view.Manifest.Entry(p).IsLeaf() && (!l.location.shared() || lately(p)) {
@@ -352,9 +353,11 @@ func (l *Loop) incoming(fresh pathSet) (n int) {
 		}
 	}
 	l.works.each(func(w *work) bool {
-		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) || l.proposals.links.has(w.path) && !l.together.leadsToNewDir(w.path, w.obs.Entry.Target, l.now)
+		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) ||
+			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.Target, l.now)
 		sent := !l.location.shared() && w.state == proposed
-		if (queued || sent) && lately(w.path) && !w.again && !fresh.has(w.path) && w.obs.Entry.IsLeaf() && !l.view.Manifest.Entry(w.path).IsLeaf() {
+		if (queued || sent) && lately(w.path) && !w.again && !fresh.has(w.path) &&
+			w.obs.Entry.IsLeaf() && !l.view.Manifest.Entry(w.path).IsLeaf() {
 			n++
 		}
 		return true
@@ -373,7 +376,7 @@ func countLeaves(committed *manifest.Manifest) (n int) {
 	return n
 }
 
-// describe returns the numbers as a text for operators.
-func describe(pending, present int) string {
+// describeDeletions returns the numbers as a text for operators.
+func describeDeletions(pending, present int) string {
 	return fmt.Sprintf("%d of %d files disappeared within a minute", pending, present)
 }

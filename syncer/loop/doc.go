@@ -5,7 +5,7 @@
 // on. Where only the disk differs from the ancestor, the loop proposes the
 // disk's entry. Where only the log differs, the loop materializes the committed
 // entry. Where both differ, the committed entry wins and the disk's content is
-// kept aside.
+// saved as a conflict.
 //
 // The package is pure: no disk, no clock, no network. Loop.Handle takes one
 // Event and the time, and returns Effects, which are data that say what is to
@@ -45,18 +45,39 @@
 // A hint leads from every state to look due. For a path that is looking,
 // proposed or applying it does so when that has ended.
 //
-// # The files
+// # The phases of the root
 //
-// loop.go takes the events, look.go asks for looks, and decide.go compares and
-// chooses. offer.go has the way up to the log, and follow.go and apply.go the way down
-// to the disk. order.go, together.go and links.go see to it that a gateway meets what belongs
-// together in the right order and at once. guard.go holds edits, deletions.go holds mass
-// deletions, moves.go tells these from moves, and unsent.go judges again what has had to
-// wait. cover.go holds files that are out of sight. refusal.go keeps what a gateway does
-// to artifacts that it refuses. rule.go carries out what operators decide.
-// root.go is about a lost root, unread.go about directories that cannot be read,
-// edits.go about trees that take no edits, check.go about edits that the check of the
-// settings refuses, and shared.go about a directory that several nodes have in common.
-// placement.go says which files the disk has.
-// tally.go counts the works, notes.go keeps an index of the notes, and notesum.go sums them up.
+// The root is in one of six phases (rootstate.go):
+//
+//	phase       the files in the root                    next
+//	member      differences are edits                    joining or rejoining, with a new root
+//	joining     unknown files are held or adopted        joined; member if an operator approved the root
+//	rejoining   unknown files are saved as conflicts     joined
+//	recovering  records were lost: differences are held  joined; member if an operator approved the root
+//	joined      all are decided                          member, once the loop is idle
+//
+// The sixth phase is recovering and rejoining at once. A new root leads from every phase
+// to joining, or to rejoining if it is from an earlier incarnation of the cluster; a root
+// that was recovering still is. In each phase the root can be lost. Then no path is
+// decided until the root is back and a scan is complete.
+//
+// # The guards
+//
+// A guard holds a difference until its cause ends or an operator decides (rule.go). The
+// guards for single paths are one ordered list of pure predicates (guard.go) over the
+// facts of a path (pathfacts.go). Two guards judge many paths at once: one for mass
+// deletions (deletions.go, moves.go), and the check of the settings (check.go). Each held
+// path has a Note (hold.go, notemap.go).
+//
+// # The way of an event
+//
+// loop.go takes the event, commits.go marks the paths that the log has changed, look.go
+// asks for looks, and decide.go compares the three sides of each marked path. An edit goes
+// to the log through offer.go and batchbuilder.go. A commit goes to the disk through
+// follow.go and apply.go. Between calls, paths wait in a lookQueue, a proposalQueue, a
+// fetchQueue or a stepQueue. order.go and groupwaits.go make a gateway see related changes
+// in the right order and together.
+//
+// Special cases have files of their own: shared directories (shared.go), trees that take
+// no edits (readonly.go), hidden files (cover.go) and unreadable directories (unread.go).
 package loop

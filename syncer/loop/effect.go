@@ -37,15 +37,15 @@ type Ancestor struct {
 type LookResult uint8
 
 const (
-	// Seen: Entry exists there. The content of a file is in the blob store.
+	// Seen means that Entry exists there. The content of a file is in the blob store.
 	Seen LookResult = iota + 1
-	// Gone: nothing exists there.
+	// Gone means that nothing exists there.
 	Gone
-	// Busy: a program is writing it, or it changed during the look. Look again later.
+	// Busy means that a program is writing it, or it changed during the look. Look again later.
 	Busy
-	// Unreadable: a missing permission or an I/O error, as Why says. Look again later.
+	// Unreadable means a missing permission or an I/O error, as Why says. Look again later.
 	Unreadable
-	// Unfit: it cannot be replicated, as Why says (a device, a FIFO, a link out of the
+	// Unfit means that it cannot be replicated, as Why says (a device, a FIFO, a link out of the
 	// tree …). It is held until it changes.
 	Unfit
 )
@@ -58,7 +58,7 @@ const QuietPeriod = time.Second
 type Observation struct {
 	Path   manifest.Path
 	Result LookResult
-	// Ignored: the tree's rules ignore what is there. It is never proposed.
+	// Ignored is true if the tree's rules ignore what is there. It is never proposed.
 	Ignored bool
 	// Refusal says whether this looks like the work of a gateway that has refused the
 	// ancestor's version.
@@ -75,13 +75,13 @@ type Observation struct {
 type Refusal uint8
 
 const (
-	// SetBack: the file is, byte for byte, an earlier version. The gateway may have written
+	// SetBack means that the file is, byte for byte, an earlier version. The gateway may have written
 	// what it still runs, or a person may have put the file back.
 	SetBack Refusal = iota + 1
-	// Reprinted: the file means the same as an earlier version, in other bytes. Gateways print
+	// Reprinted means that the file means the same as an earlier version, in other bytes. Gateways print
 	// what they run in this way.
 	Reprinted
-	// BackedUp: the gateway has renamed the refused version.
+	// BackedUp means that the gateway has renamed the refused version.
 	BackedUp
 )
 
@@ -90,18 +90,18 @@ const (
 // Event is one of the types below.
 type Event interface{ event() }
 
-// Hinted: these paths may differ, because of file events, a scan or an operator. A
-// hint proves nothing, so each path is looked at before it is decided.
+// Hinted reports paths that may differ, because of file events, a scan or an operator. A hint proves
+// nothing, so each path is looked at before it is decided.
 type Hinted struct {
 	Paths []manifest.Path
-	// Witnessed: file events say that a process of this machine changed them.
+	// Witnessed is true if file events say that a process of this machine changed them.
 	Witnessed bool
 }
 
 // Looked answers a Look. It may come in several parts.
 type Looked struct{ Observations []Observation }
 
-// Committed: the log has new revisions. Commits lists those since the last view,
+// Committed reports that the log has new revisions. Commits lists those since the last view,
 // oldest first. If the log jumped to a snapshot, Jump is true, and the loop compares
 // the whole manifests.
 type Committed struct {
@@ -123,17 +123,17 @@ type Proposed struct {
 	Unchecked string
 }
 
-// Fetched: the local store now has these blobs, and could not get the Failed ones.
+// Fetched reports that the local store now has these blobs, and could not get the Failed ones.
 type Fetched struct {
 	Have   []manifest.Digest
 	Failed []manifest.Digest
 	Why    string // of the first failure
 }
 
-// PeerBack: a node can be reached again. Failed fetches are retried at once.
+// PeerBack reports that a node can be reached again. Failed fetches are retried at once.
 type PeerBack struct{}
 
-// WriterGone: a program has closed a file that was busy, so a look is worthwhile now.
+// WriterGone reports that a program has closed a file that was busy, so a look is worthwhile now.
 type WriterGone struct{ Path manifest.Path }
 
 // Recheck asks for a new look at each busy path, because a command is about to wait for the
@@ -143,15 +143,15 @@ type Recheck struct{}
 // Applied answers an Apply, step by step.
 type Applied struct{ Results []StepResult }
 
-// RootLost: the root is missing, was replaced, or has a wrong marker. Until RootBack
+// RootLost reports that the root is missing, was replaced, or has a wrong marker. Until RootBack
 // nothing is looked at, proposed or materialized, and earlier looks are void.
 type RootLost struct{ Why string }
 
-// RootBack: the root is in order. Fresh means that it has a new marker. Then the
+// RootBack reports that the root is in order. Fresh means that it has a new marker. Then the
 // ancestor says nothing about it, and its files are unknown, as those of a joiner are.
 type RootBack struct {
 	Fresh bool
-	Aside bool // files that the log does not have are kept aside, because they belong to an earlier incarnation
+	Aside bool // files that the log does not have are saved as conflicts, because they belong to an earlier incarnation
 }
 
 // LocationChanged says whether other nodes have the same directory, and whether this
@@ -164,14 +164,14 @@ type LocationChanged struct {
 	Known   bool   // another node of the mount knows the files there
 }
 
-// Scanned: a complete scan has ended, and all its hints were sent before. Nothing is
+// Scanned reports that a complete scan has ended, and all its hints were sent before. Nothing is
 // known about files below the Unread directories.
 type Scanned struct{ Unread []Trouble }
 
 // IgnoredChanged reports a change of an ignored file, which the tree's check may read.
 type IgnoredChanged struct{}
 
-// Tick: time has passed.
+// Tick reports that time has passed.
 type Tick struct{}
 
 // Ruling is an operator's decision about held paths and everything below them; no
@@ -188,7 +188,7 @@ type Verb uint8
 const (
 	// Approve proposes what was held.
 	Approve Verb = iota + 1
-	// Restore puts the committed entry back. The content that was there is kept aside.
+	// Restore puts the committed entry back. The content that was there is saved as a conflict.
 	Restore
 	// Retry forgets refusals and looks again.
 	Retry
@@ -272,7 +272,7 @@ type Update struct {
 	Path     manifest.Path
 	Ancestor *Ancestor // nil: neither disk nor log has the path
 	Flush    bool
-	// News: another machine has just written it on a shared disk.
+	// News is true if another machine has just written it on a shared disk.
 	News bool
 }
 
@@ -306,7 +306,7 @@ const (
 	GuardUnreadLost Guard = "unread-records" // … or when its records were damaged; files that differ below it are held
 	GuardUnfit      Guard = "unfit"          // cannot be replicated
 	GuardVolume     Guard = "volume"         // another file system is mounted on the directory than before
-	GuardHidden     Guard = "hidden"         // missing or different below a path with one of the two guards above, or because of a mounted file
+	GuardHidden     Guard = "hidden"         // differs below a path with one of the two guards above, or because of a mounted file
 	GuardRefused    Guard = "refused"        // the log did not accept it, and not because of a conflict
 	GuardCheck      Guard = "check"          // refused by the check of the settings (hooks.check)
 	GuardLeft       Guard = "left-behind"    // could not be deleted
@@ -327,7 +327,7 @@ type Joined struct{}
 // Not answered.
 type Opened struct{}
 
-// Keep asks to keep content aside that this node has read and that no tree and no
+// Keep asks to save content as a conflict that this node has read and that no tree and no
 // revision has. Not answered.
 type Keep struct {
 	Path  manifest.Path
@@ -389,9 +389,9 @@ type Step struct {
 	// New is the committed entry. For Remove it is the zero Entry with the revision
 	// that is agreed on.
 	New manifest.Node
-	// Ordered: an operator asked for it, so any node of a mount may do it.
+	// Ordered is true if an operator asked for it, so any node of a mount may do it.
 	Ordered bool
-	// Repair: it undoes an edit in a tree that takes none.
+	// Repair is true if it undoes an edit in a tree that takes none.
 	Repair bool
 	// Volume is the nearest directory above Path on which a file system was mounted
 	// when disk and log last agreed, with its stamp. The step must find the same one
@@ -408,7 +408,7 @@ type Volume struct {
 	Stamp Stamp
 }
 
-// Aside says why content is kept aside.
+// Aside says why content is saved as a conflict.
 type Aside struct {
 	Lost   manifest.Entry
 	Winner manifest.Revision
@@ -419,18 +419,18 @@ type Aside struct {
 type StepOutcome uint8
 
 const (
-	// StepDone: the path has New, and Ancestor was saved.
+	// StepDone means that the path has New, and Ancestor was saved.
 	StepDone StepOutcome = iota + 1
-	// StepSurprise: the disk did not have the expected entry, and nothing was changed,
+	// StepSurprise means that the disk did not have the expected entry, and nothing was changed,
 	// or it was changed back. Look again.
 	StepSurprise
-	// StepBusy: a program is writing the file. Try again later.
+	// StepBusy means that a program is writing the file. Try again later.
 	StepBusy
-	// StepLeft: the directory still has ignored files and was left behind.
+	// StepLeft means that the directory still has ignored files and was left behind.
 	StepLeft
-	// StepNoRoom: the file system is full or read-only. Try again later.
+	// StepNoRoom means that the file system is full or read-only. Try again later.
 	StepNoRoom
-	// StepFailed: a missing permission or an I/O error, as Err says. Try again later.
+	// StepFailed means a missing permission or an I/O error, as Err says. Try again later.
 	StepFailed
 )
 

@@ -5,7 +5,7 @@ import "github.com/gatesync/gatesync/manifest"
 // This file prepares the steps by which the disk follows the log.
 
 // follow makes the disk equal to the committed entry. If why is not empty, the disk's
-// content loses and is kept aside for that reason.
+// content loses and is saved as a conflict for that reason.
 func (l *Loop) follow(w *work, s sides, why string) {
 	l.unqueue(w)
 	if err := s.committed.Entry.ValidateAt(w.path); err != nil && !s.committed.Entry.Absent() {
@@ -47,7 +47,7 @@ func (l *Loop) follow(w *work, s sides, why string) {
 		l.lookForCommitted(w) // the steward writes it
 		return
 	}
-	if parent := w.path.Dir(); parent != "" && !s.committed.Entry.Absent() && !l.dirComes(parent) {
+	if parent := w.path.Dir(); parent != "" && !s.committed.Entry.Absent() && !l.dirWillExist(parent) {
 		l.needDir(parent)
 		l.wait(w)
 		return
@@ -60,11 +60,14 @@ func (l *Loop) follow(w *work, s sides, why string) {
 	l.stage(w)
 }
 
-// dirComes reports whether dir is a directory on disk, or will be after a step that
+// dirWillExist reports whether dir is a directory on disk, or will be after a step that
 // goes first.
-func (l *Loop) dirComes(dir manifest.Path) bool {
+func (l *Loop) dirWillExist(dir manifest.Path) bool {
 	w := l.works.get(dir)
-	if n, noted := l.notes.get(dir); noted && (n.Guard == GuardMassDelete || n.Guard == GuardHidden || n.Guard == GuardCheck && n.Entry.Absent() || n.Guard.covers() || n.Guard.IsEdit() && !n.Entry.IsDir()) && (w == nil || w.state != staged && w.state != applying) {
+	n := l.notes.at(dir)
+	hidden := n.Guard == GuardHidden || n.Guard.covers()
+	missing := n.Guard == GuardMassDelete || n.Guard == GuardCheck && n.Entry.Absent() || n.Guard.IsEdit() && !n.Entry.IsDir()
+	if (hidden || missing) && (w == nil || w.state != staged && w.state != applying) {
 		return false // it is missing or hidden, and held
 	}
 	if w == nil || w.assumed() {
@@ -111,14 +114,15 @@ func (l *Loop) replacedAbove(p manifest.Path) bool {
 // wakeReplaced decides again the paths below dir that wait to be proposed.
 func (l *Loop) wakeReplaced(dir manifest.Path) {
 	l.works.under(dir, func(w *work) bool {
-		if w.state == waiting && !l.steps.leaving.has(w.path) && l.replacedAbove(w.path) || l.proposals.small.has(w.path) || l.proposals.links.has(w.path) {
+		queued := l.proposals.small.has(w.path) || l.proposals.links.has(w.path)
+		if w.state == waiting && !l.steps.leaving.has(w.path) && l.replacedAbove(w.path) || queued {
 			l.ready.add(w.path)
 		}
 		return true
 	})
 }
 
-// wakeHeld asks for a look at every held path below dir. They are kept aside, because
+// wakeHeld asks for a look at every held path below dir. They are saved as conflicts, because
 // a file takes the directory's place.
 func (l *Loop) wakeHeld(dir manifest.Path) {
 	var held []manifest.Path

@@ -33,7 +33,8 @@ func (l *Loop) holdUnseen(w *work) {
 		return
 	}
 	if l.root.recovering() || above == GuardUnreadLost {
-		l.note(w.path, Note{Guard: GuardRecords, Why: "it could not be looked at, and this node's records of the tree were damaged", Base: c.Revision})
+		why := "it could not be looked at, and this node's records of the tree were damaged"
+		l.note(w.path, Note{Guard: GuardRecords, Why: why, Base: c.Revision})
 		return
 	}
 	l.note(w.path, Note{Guard: GuardJoiner, Why: whyJoiner, Base: c.Revision})

@@ -9,18 +9,18 @@ import (
 
 // Pauses before a path is looked at or tried again.
 const (
-	busyDelay    = time.Millisecond       // a program is writing it; doubled up to busyMax
-	busyMax      = 10 * time.Second       // some programs keep files open for days; WriterGone ends the pause
-	failDelay    = 200 * time.Millisecond // an I/O error, or a failed proposal; doubled up to failMax or unsentMax
-	failMax      = 5 * time.Second
-	unsentMax    = time.Second // a failed proposal; the pause grows after unsentSoon times, when an election would be over
-	unsentSoon   = 10
-	noisyLooks   = 6 // a path that changed during so many looks in a row is noisy
-	noisyDelay   = time.Second
-	noRoomDelay  = 5 * time.Second
-	refusedDelay = 10 * time.Millisecond
-	refusedMax   = time.Second
-	waitingDelay = time.Second // a safety net, because the other path wakes the one that waits
+	busyDelay            = time.Millisecond       // a program is writing it; doubled up to maxBusyDelay
+	maxBusyDelay         = 10 * time.Second       // some programs keep files open for days; WriterGone ends the pause
+	failDelay            = 200 * time.Millisecond // an I/O error, or a failed proposal; doubled up to maxFailDelay or maxUnsentDelay
+	maxFailDelay         = 5 * time.Second
+	maxUnsentDelay       = time.Second // a failed proposal; the pause grows after quickProposalRetries times, when an election would be over
+	quickProposalRetries = 10
+	noisyLooks           = 6 // a path that changed during so many looks in a row is noisy
+	noisyDelay           = time.Second
+	noRoomDelay          = 5 * time.Second
+	refusedDelay         = 10 * time.Millisecond
+	maxRefusedDelay      = time.Second
+	waitingDelay         = time.Second // a safety net, because the other path wakes the one that waits
 )
 
 // Backoff returns first, doubled once for each earlier try but at most 16 times, and limited to most.
@@ -35,7 +35,7 @@ func (l *Loop) hinted(ev Hinted) {
 		if ev.Witnessed {
 			w.witnessed()
 		}
-		w.witness.missed = w.witness.missed || l.root.scan == scanOutdated
+		w.evidence.missed = w.evidence.missed || l.root.scan == scanOutdated
 	}
 }
 
@@ -111,8 +111,8 @@ func (l *Loop) lookLater(w *work, d time.Duration) {
 	l.enter(w, lookDue)
 	w.at = l.now.Add(d)
 	l.timers.add(w.at, w.path)
-	if _, known := l.troubled[w.path]; !known && w.trouble.why != "" {
-		l.troubled[w.path] = l.now
+	if _, known := l.firstFailure[w.path]; !known && w.trouble.why != "" {
+		l.firstFailure[w.path] = l.now
 	}
 }
 
@@ -222,12 +222,12 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 		}
 		return
 	}
-	w.checkWitness(obs)
+	w.checkEvidence(obs)
 	switch obs.Result {
 	case Busy, Unreadable:
 		w.trouble.why = obs.Why
 		if obs.Result == Unreadable { // it seldom ends by itself, so name it after two seconds
-			l.lookLater(w, backoff.Delay(failDelay, failMax, int(w.trouble.tries)))
+			l.lookLater(w, backoff.Delay(failDelay, maxFailDelay, int(w.trouble.tries)))
 			w.trouble.tries += 3
 			return
 		}
@@ -240,7 +240,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 			l.lookLater(w, obs.Rest)
 			return
 		}
-		l.lookLater(w, backoff.Delay(busyDelay, busyMax, int(w.trouble.tries)))
+		l.lookLater(w, backoff.Delay(busyDelay, maxBusyDelay, int(w.trouble.tries)))
 		w.trouble.tries++
 		return
 	case Gone:
@@ -249,13 +249,13 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 		}
 	}
 	w.trouble.tries, w.trouble.why = 0, ""
-	delete(l.troubled, w.path)
+	delete(l.firstFailure, w.path)
 	unchanged := w.doubtful() && w.obs.Result == obs.Result && w.obs.Entry.Same(obs.Entry)
 	l.enter(w, known)
 	w.obs = &obs
 	l.refusals.looked(w.obs)
-	if w.witness.offered && !obs.Entry.Same(*w.proposal.entry) {
-		w.witness.here = false // another program has written this, not the one whose edit was proposed
+	if w.evidence.offered && !obs.Entry.Same(*w.proposal.entry) {
+		w.evidence.here = false // another program has written this, not the one whose edit was proposed
 	}
 	l.ready.add(w.path)
 	if !unchanged && (obs.Result == Gone || !obs.Entry.IsDir()) {
@@ -280,7 +280,7 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	}
 	if w.missingSince.IsZero() {
 		w.missingSince = l.now
-		l.together.missing.add(w.path)
+		l.groups.missing.add(w.path)
 		l.deletions.saw(l.now, 2*l.cfg.Settle)
 		w.obs = &obs
 		l.lookLater(w, l.settle(w))
@@ -303,10 +303,10 @@ func (l *Loop) hintBelow(dir *work) {
 			l.hint(p)
 			w = l.works.get(p)
 		}
-		if dir.witness.here && !dir.witness.offered { // the whole directory went, so the event is about its files, too
+		if dir.evidence.here && !dir.evidence.offered { // the whole directory went, so the event is about its files, too
 			w.witnessed()
 		}
-		w.witness.missed = w.witness.missed || dir.witness.missed
+		w.evidence.missed = w.evidence.missed || dir.evidence.missed
 		return true
 	})
 }

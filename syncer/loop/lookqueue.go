@@ -5,8 +5,8 @@ import "github.com/gatesync/gatesync/manifest"
 const (
 	// FewLooks is the largest number of paths that are looked at before the backlog.
 	FewLooks = 16
-	// looksMost is the largest number of paths that one Look takes from the backlog.
-	looksMost = 4096
+	// maxLookPortion is the largest number of paths that one Look takes from the backlog.
+	maxLookPortion = 4096
 )
 
 // lookQueue holds the paths that are due for a look. If many become due at once, as after a
@@ -51,11 +51,11 @@ func (q *lookQueue) takeFew() (few []manifest.Path) {
 
 // takePortion returns the next paths of the backlog, unless many looks are still running.
 func (q *lookQueue) takePortion() (portion []manifest.Path) {
-	if q.backlog.len() == 0 || q.running > looksMost/2 {
+	if q.backlog.len() == 0 || q.running > maxLookPortion/2 {
 		return nil
 	}
 	for p := range q.backlog.all() {
-		if len(portion) == looksMost {
+		if len(portion) == maxLookPortion {
 			break
 		}
 		portion = append(portion, p)

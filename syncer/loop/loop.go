@@ -30,7 +30,7 @@ type Config struct {
 	Adopt bool
 	// Edits says what happens to edits in this tree.
 	Edits manifest.Edits
-	// Placing: nothing is done before the first LocationChanged.
+	// Placing is true if the loop must wait for the first LocationChanged.
 	Placing bool
 	// Former reports whether a path held some content in an earlier revision, as far
 	// as the history goes back. It reads the log. It may be nil.
@@ -72,17 +72,17 @@ type Loop struct {
 	location location
 
 	// The paths that may differ.
-	works    *workMap
-	ready    pathSet                     // works to decide in this call
-	troubled map[manifest.Path]time.Time // the first failed attempt of each path that makes no progress
-	strayed  string                      // see InvalidTransition
+	works             *workMap
+	ready             pathSet                     // works to decide in this call
+	firstFailure      map[manifest.Path]time.Time // the first failed attempt of each path that makes no progress
+	invalidTransition string                      // see InvalidTransition
 
 	// The requests to the executor.
 	looks     lookQueue
 	proposals proposalQueue
 	fetches   fetchQueue
 	steps     stepQueue
-	together  together
+	groups    groupWaits
 
 	// The state of the guards.
 	notes     *noteMap
@@ -100,9 +100,9 @@ func New(cfg Config, st State) *Loop {
 		cfg: cfg, timers: timers, out: []Effect{Rescan{}},
 		view: manifest.View{Manifest: manifest.New()}, anc: st.Ancestors, changedDirs: newChangedDirs(), volumes: pathSet{},
 		progress: newProgress(st), root: newRootState(st), location: location{LocationChanged{Unknown: cfg.Placing}, cfg.Self},
-		works: works, ready: pathSet{}, troubled: map[manifest.Path]time.Time{},
+		works: works, ready: pathSet{}, firstFailure: map[manifest.Path]time.Time{},
 		looks: newLookQueue(), proposals: newProposalQueue(cfg.Order), fetches: newFetchQueue(),
-		steps: newStepQueue(works, cfg.BigFile), together: newTogether(cfg.Settle, timers),
+		steps: newStepQueue(works, cfg.BigFile), groups: newGroupWaits(cfg.Settle, timers),
 		notes: newNoteMap(st.Notes), rulings: map[manifest.Path]Verb{}, deletions: newDeletionGuard(),
 		refusals: refusals{seen: map[manifest.Path]*Observation{}}, repairs: newRepairs(),
 		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed},
@@ -135,7 +135,7 @@ func (l *Loop) Handle(now time.Time, ev Event) []Effect {
 	// judged by their number and directories depend on what is in them.
 	l.decideReady()
 
-	// Some special times end when everything is decided. These steps note what stays
+	// A join and some holds end when everything is decided. These steps note what stays
 	// held, and may make further paths due for a look.
 	l.endJoining()
 	if l.mayAct() && l.readOnly.end(l.works) {
@@ -163,7 +163,7 @@ func (l *Loop) Handle(now time.Time, ev Event) []Effect {
 
 // take records what an event says.
 func (l *Loop) take(ev Event) {
-	l.noteEvent(ev)
+	l.invalidateJudgement(ev)
 	switch ev := ev.(type) {
 	case Hinted:
 		l.hinted(ev)

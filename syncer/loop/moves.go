@@ -17,13 +17,13 @@ import (
 // edited the names stay, and in a new release the extensions do. That is no deletion
 // either, but only if it explains enough of them, because a part must not go alone.
 
-// place is where the successor of a file stands.
+// place is the path and content of the successor of a file.
 type place struct {
 	path manifest.Path
 	what content
 }
 
-// moves has the deletions in hand that have a successor. A new file succeeds one at most.
+// moves has the pending deletions that have a successor. A new file succeeds one at most.
 type moves struct {
 	to   map[manifest.Path]place         // by the old name
 	from map[manifest.Path]manifest.Path // the old name by the new one
@@ -63,15 +63,15 @@ func (l *Loop) moveFinder() *moveFinder {
 // free returns the arrivals that can still succeed a file, in path order.
 func (f *moveFinder) free() []place {
 	free := f.deletions.unused(maps.Keys(f.deletions.arrivals), func(content) bool { return true })
-	return slices.DeleteFunc(free, func(to place) bool { return !f.stands(to.path, to.what) })
+	return slices.DeleteFunc(free, func(to place) bool { return !f.hasContent(to.path, to.what) })
 }
 
 // unused returns the arrivals at some paths that have succeeded no file and are wanted, in path order.
-func (b *deletionGuard) unused(paths iter.Seq[manifest.Path], wanted func(content) bool) []place {
+func (g *deletionGuard) unused(paths iter.Seq[manifest.Path], wanted func(content) bool) []place {
 	var free []place
 	for p := range paths {
-		s, arrived := b.arrivals[p]
-		if _, meant := b.moves.from[p]; arrived && !s.used && !meant && wanted(s.what) {
+		s, arrived := g.arrivals[p]
+		if _, meant := g.moves.from[p]; arrived && !s.used && !meant && wanted(s.what) {
 			free = append(free, place{p, s.what})
 		}
 	}
@@ -117,9 +117,9 @@ func anywhere(manifest.Path) bool { return true }
 
 // findMoves finds the successors of moved candidates, and of files that became
 // directories, and returns their paths.
-func (f *moveFinder) findMoves(inHand map[manifest.Path]hand) pathSet {
+func (f *moveFinder) findMoves(pending map[manifest.Path]deletionStage) pathSet {
 	var from []manifest.Path
-	for p, how := range inHand {
+	for p, how := range pending {
 		w := f.works.get(p)
 		if !f.deletions.moves.has(p) && how != heldBack && (how == candidate || w.obs.Entry.IsDir()) {
 			from = append(from, p)
@@ -128,7 +128,7 @@ func (f *moveFinder) findMoves(inHand map[manifest.Path]hand) pathSet {
 	slices.SortFunc(from, manifest.Compare)
 	fresh, free := pathSet{}, byContent(f.free())
 	for _, p := range from {
-		if to, moved := free.take(whatOf(f.committed.Entry(p)), func(to manifest.Path) bool { return f.stoodSince(to, p) }); moved {
+		if to, moved := free.take(contentOf(f.committed.Entry(p)), func(to manifest.Path) bool { return f.existedWhenMissing(to, p) }); moved {
 			f.deletions.moves.add(p, to)
 			fresh.add(to.path)
 		}
@@ -140,26 +140,26 @@ func (f *moveFinder) findMoves(inHand map[manifest.Path]hand) pathSet {
 func (f *moveFinder) replaced() map[manifest.Path]place {
 	free := f.free()
 	sameName := newSuccessors(free, func(to place) string { return to.path.Base() }, pathSet{})
-	beside := newSuccessors(free, func(to place) string { return besides(to.path) }, sameName.taken)
+	beside := newSuccessors(free, func(to place) string { return extensionKey(to.path) }, sameName.taken)
 	out := map[manifest.Path]place{}
 	find := func(s successors[string], key func(manifest.Path) string) {
 		for _, p := range f.deletions.candidates.sorted() {
 			if _, known := out[p]; known || f.deletions.moves.has(p) {
 				continue
 			}
-			if to, ok := s.take(key(p), func(to manifest.Path) bool { return f.stoodSince(to, p) }); ok {
+			if to, ok := s.take(key(p), func(to manifest.Path) bool { return f.existedWhenMissing(to, p) }); ok {
 				out[p] = to
 			}
 		}
 	}
 	find(sameName, manifest.Path.Base)
-	find(beside, besides)
+	find(beside, extensionKey)
 	return out
 }
 
-// besides is the same for the files of a directory with one extension. Without one it says
-// nothing about the file.
-func besides(p manifest.Path) string {
+// extensionKey is equal for the files of one directory that have the same extension. A file without
+// an extension has a key of its own.
+func extensionKey(p manifest.Path) string {
 	ext := path.Ext(p.Base())
 	if ext == "" {
 		return string(p)
@@ -167,10 +167,10 @@ func besides(p manifest.Path) string {
 	return string(p.Dir()) + "/*" + ext
 }
 
-// stoodSince reports whether a new file is known to have stood when p was missing. On a
-// disk that other machines write to, nothing reports what happened after the look, so the
-// arrival counts only for files that were missing before it.
-func (f *moveFinder) stoodSince(to, p manifest.Path) bool {
+// existedWhenMissing reports whether the new file is known to have existed while p was missing. On a
+// shared disk no event reports changes after the look, so the arrival counts only for files that were
+// missing before it.
+func (f *moveFinder) existedWhenMissing(to, p manifest.Path) bool {
 	if !f.shared {
 		return true
 	}
@@ -181,20 +181,20 @@ func (f *moveFinder) stoodSince(to, p manifest.Path) bool {
 	return w == nil || !f.deletions.arrivals[to].at.Before(w.missingSince)
 }
 
-// stands reports whether p still has some content, as far as the loop knows. It has
+// hasContent reports whether p still has some content, as far as the loop knows. It has
 // not if the file has gone again, if the log has deleted it since, if it waits for a
 // directory to become empty, or if it loses to another file.
-func (f *moveFinder) stands(p manifest.Path, what content) bool {
+func (f *moveFinder) hasContent(p manifest.Path, what content) bool {
 	w := f.works.get(p)
-	return (w == nil || !w.again) && f.stood(p, what)
+	return (w == nil || !w.again) && f.hadContentAtLastLook(p, what)
 }
 
-// stood is stands as of the last look, without later hints.
-func (f *moveFinder) stood(p manifest.Path, what content) bool {
+// hadContentAtLastLook is like hasContent, but ignores events after the last look.
+func (f *moveFinder) hadContentAtLastLook(p manifest.Path, what content) bool {
 	a, _ := f.anc.Get(p)
 	e := a.Entry
 	c := f.committed.Entry(p)
-	if whatOf(c) != what && (!c.Absent() || whatOf(e) == what) {
+	if contentOf(c) != what && (!c.Absent() || contentOf(e) == what) {
 		return false
 	}
 	if w := f.works.get(p); w != nil {
@@ -207,18 +207,18 @@ func (f *moveFinder) stood(p manifest.Path, what content) bool {
 	} else if n, held := f.notes.get(p); held && n.Entry.Absent() {
 		return false
 	}
-	return whatOf(e) == what
+	return contentOf(e) == what
 }
 
 // releaseMoves judges held deletions again whose content was found at another path
 // since. They are moves whose new files took long to be read. While further files are read,
 // it does so once in Config.Burst, because it compares all of them each time.
 func (l *Loop) releaseMoves() {
-	b := &l.deletions
-	if !b.came || l.now.Sub(b.released) < l.cfg.Burst && l.works.stillLooking() {
+	g := &l.deletions
+	if !g.came || l.now.Sub(g.released) < l.cfg.Burst && l.works.stillLooking() {
 		return
 	}
-	b.came, b.released = false, l.now
+	g.came, g.released = false, l.now
 	var held []manifest.Path
 	for p, n := range l.notes.byPath {
 		if n.Guard == GuardMassDelete && n.Entry.Absent() && l.rulings[p] == 0 {
@@ -231,7 +231,7 @@ func (l *Loop) releaseMoves() {
 	free := byContent(l.moveFinder().free())
 	slices.SortFunc(held, manifest.Compare)
 	for _, p := range held {
-		if _, moved := free.take(whatOf(l.view.Manifest.Entry(p)), anywhere); moved {
+		if _, moved := free.take(contentOf(l.view.Manifest.Entry(p)), anywhere); moved {
 			l.forget(p)
 			l.hint(p)
 		}

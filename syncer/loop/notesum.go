@@ -6,8 +6,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// noteSum is what Status says about the notes. It is kept until a path with a note changes,
-// because a mass deletion may wait for an operator all night. Nobody may change it.
+// noteSum is what Status says about the notes. It is cached until a path with a note changes, because
+// a mass deletion may wait for an operator all night. It is immutable.
 type noteSum struct {
 	notes   map[manifest.Path]Note
 	byGuard map[Guard][]manifest.Path // in path order
@@ -41,7 +41,7 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 			s.unplaced = max(s.unplaced, c.Revision)
 		}
 		if n.Guard.IsEdit() {
-			if s.editedAll++; s.editedAll <= troublesMost {
+			if s.editedAll++; s.editedAll <= maxTroubles {
 				s.edited = append(s.edited, Trouble{p, n.Why})
 			}
 		}

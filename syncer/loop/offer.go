@@ -80,7 +80,7 @@ func (l *Loop) enqueue(w *work, s sides) bool {
 		}
 	}
 	if s.disk.IsDir() && s.committed.Entry.Absent() {
-		l.together.foundDir(w.path, l.now)
+		l.groups.foundDir(w.path, l.now)
 		l.wakeBelow(w) // they go in the same batch
 	}
 	switch {
@@ -97,7 +97,7 @@ func (l *Loop) enqueue(w *work, s sides) bool {
 // wantDir asks for a directory to be proposed, because a path below it is to be. It
 // reports false if the directory is held.
 func (l *Loop) wantDir(dir manifest.Path) bool {
-	if n, held := l.notes.get(dir); held && n.Guard.asks() && l.rulings[dir] != Approve {
+	if n, held := l.notes.get(dir); held && n.Guard.needsOperator() && l.rulings[dir] != Approve {
 		return false
 	}
 	w := l.works.get(dir)
@@ -122,10 +122,10 @@ func (l *Loop) offerBatches() {
 	if !small && len(l.proposals.big) == 0 || l.awaitsDeletions() {
 		return
 	}
-	o := offering{l: l, ledTo: pathSet{}}
-	o.bigFiles()
+	bb := batchBuilder{l: l, ledTo: pathSet{}}
+	bb.bigFiles()
 	if small {
-		o.smallChanges()
+		bb.smallChanges()
 	}
 }
 
@@ -140,7 +140,7 @@ func (l *Loop) send(b batch) uint64 {
 		}
 		l.unqueue(w)
 		l.enter(w, proposed)
-		w.again, w.proposal.entry, w.proposal.answered, w.witness.offered = false, &c.New, false, true
+		w.again, w.proposal.entry, w.proposal.answered, w.evidence.offered = false, &c.New, false, true
 	}
 	l.emit(Propose{Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision})
 	return id
@@ -170,7 +170,7 @@ func (l *Loop) proposed(ev Proposed) {
 		if ev.Err != nil {
 			w.trouble.why = ev.Err.Error()
 			w.proposal.failed = true
-			l.lookLater(w, backoff.Delay(failDelay, unsentMax, max(0, int(w.proposal.fails)-unsentSoon)))
+			l.lookLater(w, backoff.Delay(failDelay, maxUnsentDelay, max(0, int(w.proposal.fails)-quickProposalRetries)))
 			w.proposal.fails = min(w.proposal.fails+1, 100)
 			w.trouble.tries++
 			continue
@@ -184,10 +184,10 @@ func (l *Loop) proposed(ev Proposed) {
 	}
 }
 
-// conclude ends the proposal of one path. The committed entry becomes the ancestor,
+// endProposal ends the proposal of one path. The committed entry becomes the ancestor,
 // even if the disk has changed again. It reports whether the path can be decided at
 // once.
-func (l *Loop) conclude(w *work) bool {
+func (l *Loop) endProposal(w *work) bool {
 	if w.otherRoot {
 		w.otherRoot = false
 		l.lookNow(w)
@@ -208,12 +208,12 @@ func (l *Loop) conclude(w *work) bool {
 				l.hint(dir)
 			}
 		}
-		l.lookLater(w, backoff.Delay(refusedDelay, refusedMax, int(w.trouble.setbacks)))
+		l.lookLater(w, backoff.Delay(refusedDelay, maxRefusedDelay, int(w.trouble.setbacks)))
 		w.trouble.setbacks++
 		return false
 	}
 	w.trouble.tries, w.trouble.setbacks, w.trouble.why, w.afterPowerLoss, w.whileClosed = 0, 0, "", false, false
-	w.rested()
+	w.lookHandled()
 	c, _ := l.view.Manifest.Get(w.path)
 	if w.proposal.entry.Absent() {
 		l.agree(w, Ancestor{}, true)

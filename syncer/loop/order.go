@@ -19,7 +19,7 @@ import (
 // one.
 func Arrange(steps []Step, order manifest.Order) {
 	places := arrange(steps, order)
-	if slices.IsSortedFunc(places, func(p, q rung) int { return p.step - q.step }) {
+	if slices.IsSortedFunc(places, func(p, q stepRank) int { return p.step - q.step }) {
 		return
 	}
 	byPath := slices.Clone(steps)
@@ -29,24 +29,24 @@ func Arrange(steps []Step, order manifest.Order) {
 }
 
 // arrange sorts steps by path, and returns their places in the order of Arrange.
-func arrange(steps []Step, order manifest.Order) []rung {
+func arrange(steps []Step, order manifest.Order) []stepRank {
 	slices.SortFunc(steps, func(a, b Step) int { return manifest.Compare(a.Path, b.Path) })
-	a := arrangement{order: order, steps: steps, places: make([]rung, len(steps))}
+	a := arrangement{order: order, steps: steps, places: make([]stepRank, len(steps))}
 	a.placeAlone()
 	a.placeLinks()
 	a.placeOldNames()
-	slices.SortFunc(a.places, rung.compare)
+	slices.SortFunc(a.places, stepRank.compare)
 	return a.places
 }
 
 type arrangement struct {
 	order  manifest.Order
-	steps  []Step // by path
-	places []rung // of each step, until they are sorted
+	steps  []Step     // by path
+	places []stepRank // of each step, until they are sorted
 }
 
-// rung says when a step comes.
-type rung struct {
+// stepRank is the sort key of a step.
+type stepRank struct {
 	stage stage
 	rank  int
 	hops  int           // a link comes after what it leads to, which may be links
@@ -58,7 +58,7 @@ type rung struct {
 type role uint8
 
 const (
-	oldClash role = iota // an old name that must not stand beside the new one
+	oldClash role = iota // an old name that must not exist beside the new one
 	oldName              // the old name of the same file
 	itself
 )
@@ -72,7 +72,7 @@ const (
 	removes
 )
 
-func (p rung) compare(q rung) int {
+func (p stepRank) compare(q stepRank) int {
 	names := manifest.Compare(p.name, q.name)
 	if p.stage == makesRoom || p.stage == removes {
 		names = -names
@@ -91,7 +91,7 @@ func (a *arrangement) placeAlone() {
 		}
 	}
 	for i, s := range a.steps {
-		p := rung{name: s.Path, role: itself, step: i, stage: putsContent}
+		p := stepRank{name: s.Path, role: itself, step: i, stage: putsContent}
 		switch s.Op {
 		case Remove:
 			p.stage = removes
@@ -158,14 +158,14 @@ func (a *arrangement) placeOldNames() {
 	if len(old) == 0 {
 		return
 	}
-	moved := map[content][]int{}      // new names by content
-	first := map[manifest.Path]rung{} // of the new names that could clash, by directory
+	moved := map[content][]int{}          // new names by content
+	first := map[manifest.Path]stepRank{} // of the new names that could clash, by directory
 	for i, s := range a.steps {
 		p := a.places[i]
 		if p.stage != putsContent || !s.Expect.Entry.Absent() {
 			continue
 		}
-		what := whatOf(s.New.Entry)
+		what := contentOf(s.New.Entry)
 		moved[what] = append(moved[what], i)
 		dir := s.Path.Dir()
 		if f, met := first[dir]; a.order.Clashes(s.Path) && (!met || p.compare(f) < 0) {
@@ -176,8 +176,8 @@ func (a *arrangement) placeOldNames() {
 		s := a.steps[i]
 		successor, clash := first[s.Path.Dir()]
 		as := oldClash
-		if to := moved[whatOf(s.Expect.Entry)]; len(to) > 0 {
-			successor, as, moved[whatOf(s.Expect.Entry)] = a.places[to[0]], oldName, to[1:]
+		if to := moved[contentOf(s.Expect.Entry)]; len(to) > 0 {
+			successor, as, moved[contentOf(s.Expect.Entry)] = a.places[to[0]], oldName, to[1:]
 		} else if !clash || !a.order.Clashes(s.Path) {
 			continue
 		}
@@ -190,7 +190,7 @@ func (a *arrangement) placeOldNames() {
 // be done as one.
 func Renames(old, next Step) bool {
 	return old.Op == Remove && next.Op == PutFile && next.Expect.Entry.Absent() && old.Aside == nil &&
-		old.Expect.Entry.Kind == manifest.File && whatOf(old.Expect.Entry) == whatOf(next.New.Entry)
+		old.Expect.Entry.Kind == manifest.File && contentOf(old.Expect.Entry) == contentOf(next.New.Entry)
 }
 
 // Cut returns n, or one less if the first n steps would end between the two names of a file.

@@ -36,12 +36,14 @@ func parseStep(line string) Step {
 func TestArrange(t *testing.T) {
 	for _, test := range []struct{ name, preset, want string }{
 		{"directories first, removals last", "plain", "+a/, +a/b/, +a/b/f 1, +c 2, -old/x 3, -old/"},
-		{"a link after its target, and after links to it", "plain", "+releases/, +releases/v2/, +releases/v2/f 2, +z/f 1, ~current -> releases/v2, +app -> current/f"},
+		{"a link after its target, and after links to it", "plain",
+			"+releases/, +releases/v2/, +releases/v2/f 2, +z/f 1, ~current -> releases/v2, +app -> current/f"},
 		{"an old name directly before the new one", "plain", "+a 1, -old-b 2, +b 2, +c 3, -other 4"},
 		{"what an API names, then the API", "wso2", "+endpoints/e.xml 1, ~sequences/s.xml 2, ~api/a.xml 3"},
 		{"the old version before its successor", "wso2", "~endpoints/e.xml 1, -api/a_1.0.0.xml 2, +api/a_1.0.1.xml 3, -sequences/s.xml 4"},
 		{"a renamed file directly before its new name", "wso2", "-api/other.xml 1, -api/a.xml 2, +api/b.xml 2"},
-		{"nginx.conf after the links that it includes", "nginx", "+sites-available/s 1, +sites-enabled/s -> ../sites-available/s, ~nginx.conf 2, -certificates/old.pem 3"},
+		{"nginx.conf after the links that it includes", "nginx",
+			"+sites-available/s 1, +sites-enabled/s -> ../sites-available/s, ~nginx.conf 2, -certificates/old.pem 3"},
 	} {
 		var want []Step
 		for _, line := range strings.Split(test.want, ", ") {

@@ -13,7 +13,8 @@ func TestOutdatedBatchWaitsForItsOwnCommitOnly(t *testing.T) {
 		return []manifest.Commit{{Revision: 6, ID: manifest.ChangesetID{Node: node}, Changes: []manifest.Committed{{Path: p}}}}
 	}
 	for name, later := range map[string][]manifest.Commit{
-		"no commit": nil, "another node's": commit("other", "new"), "another path": commit("me", "x"), "one that the log refuses": commit("me", "edited"),
+		"no commit": nil, "another node's": commit("other", "new"), "another path": commit("me", "x"),
+		"one that the log refuses": commit("me", "edited"),
 	} {
 		if _, outdated := batch.Outdated("me", later); outdated {
 			t.Errorf("%s makes the batch outdated", name)

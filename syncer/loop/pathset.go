@@ -43,25 +43,25 @@ func (s pathSet) sorted() []manifest.Path {
 // has.
 type pathQueue struct {
 	order manifest.Order
-	tree  *btree.BTreeG[queued]
+	tree  *btree.BTreeG[queueItem]
 	hint  *btree.PathHint // where the last change was
 }
 
-type queued struct {
+type queueItem struct {
 	rank int
 	path manifest.Path
 }
 
 func newPathQueue(order manifest.Order) pathQueue {
 	return pathQueue{order, btree.NewBTreeGOptions(
-		func(a, b queued) bool {
+		func(a, b queueItem) bool {
 			return a.rank < b.rank || a.rank == b.rank && manifest.Compare(a.path, b.path) < 0
 		},
 		btree.Options{NoLocks: true, Degree: 64},
 	), new(btree.PathHint)}
 }
 
-func (q pathQueue) at(p manifest.Path) queued { return queued{q.order.Rank(p), p} }
+func (q pathQueue) at(p manifest.Path) queueItem { return queueItem{q.order.Rank(p), p} }
 
 func (q pathQueue) add(p manifest.Path) { q.tree.SetHint(q.at(p), q.hint) }
 
@@ -81,11 +81,11 @@ func (q pathQueue) clear() { q.tree.Clear() }
 // change meanwhile.
 func (q pathQueue) all() iter.Seq[manifest.Path] {
 	now := q.tree.Copy()
-	return func(yield func(manifest.Path) bool) { now.Scan(func(at queued) bool { return yield(at.path) }) }
+	return func(yield func(manifest.Path) bool) { now.Scan(func(at queueItem) bool { return yield(at.path) }) }
 }
 
 // backwards is all from the end.
 func (q pathQueue) backwards() iter.Seq[manifest.Path] {
 	now := q.tree.Copy()
-	return func(yield func(manifest.Path) bool) { now.Reverse(func(at queued) bool { return yield(at.path) }) }
+	return func(yield func(manifest.Path) bool) { now.Reverse(func(at queueItem) bool { return yield(at.path) }) }
 }

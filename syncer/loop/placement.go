@@ -84,7 +84,7 @@ func (l *Loop) Placed() manifest.Revision {
 func (w *work) lacksChange() bool {
 	missingOnMount := w.shared != nil && w.shared.doubts > doubtsStuck
 	return missingOnMount || len(w.news.chain) == 0 ||
-		slices.ContainsFunc(w.news.chain, func(k link) bool { return !k.own })
+		slices.ContainsFunc(w.news.chain, func(k pathRevision) bool { return !k.own })
 }
 
 // checksum returns the part that one entry adds to Placement.Checksum. Data directories store

@@ -55,7 +55,7 @@ func (l *Loop) dropAncestors() {
 	clear(l.volumes)
 	l.progress.reset()
 	l.works.each(func(w *work) bool {
-		w.news.chain, w.witness.here, w.witness.looked, w.witness.missed = nil, false, false, false
+		w.news.chain, w.evidence.here, w.evidence.looked, w.evidence.missed = nil, false, false, false
 		w.otherRoot = w.state == proposed || w.state == applying
 		return true
 	})
@@ -94,8 +94,7 @@ func (l *Loop) scanEnded(unread []Trouble) {
 	l.readyAll()
 }
 
-// endJoining ends the joiner's time once every file on its disk has been looked at and
-// decided.
+// endJoining ends the join once every file on the disk has been looked at and decided.
 func (l *Loop) endJoining() {
 	if !l.root.joiner() || !l.mayAct() {
 		return
@@ -103,10 +102,10 @@ func (l *Loop) endJoining() {
 	if l.works.counted().due > 0 || !l.holdStuck(l.works.each) {
 		return
 	}
-	if l.root.rejoining() { // a file that cannot be kept aside now must not count as an edit later
+	if l.root.rejoining() { // a file that cannot be saved as a conflict now must not count as an edit later
 		l.works.each(func(w *work) bool {
 			if l.rulings[w.path] == Restore && w.obs.Result == Seen {
-				l.note(w.path, Note{Guard: GuardJoiner, Why: "could not be put aside: " + w.trouble.why, Entry: w.obs.Entry})
+				l.note(w.path, Note{Guard: GuardJoiner, Why: "could not be saved as a conflict: " + w.trouble.why, Entry: w.obs.Entry})
 			}
 			return true
 		})

@@ -8,7 +8,7 @@ func (l *Loop) rule(ev Ruling) {
 	if l.root.lost() && len(ev.Paths) == 0 {
 		l.root.ruleNext(ev.Verb)
 	}
-	ruled := l.concerned(ev)
+	ruled := l.ruledPaths(ev)
 	for _, p := range ruled {
 		l.rulePath(p, ev.Verb)
 	}
@@ -24,12 +24,12 @@ func (l *Loop) rule(ev Ruling) {
 	l.emit(Ruled{ID: ev.ID, Paths: len(ruled)})
 }
 
-// concerned lists the held paths on which a decision has an effect, in path order.
+// ruledPaths lists the held paths on which a decision has an effect, in path order.
 // An approved path needs the held directories above it.
-func (l *Loop) concerned(ev Ruling) []manifest.Path {
+func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 	out := pathSet{}
 	for p, n := range l.notes.byPath {
-		if p == "" || !named(ev.Paths, p) || !l.rulable(p, n, ev.Verb) || ev.Verb == Restore && l.staysHidden(ev, p) {
+		if p == "" || !named(ev.Paths, p) || !l.rulingApplies(p, n, ev.Verb) || ev.Verb == Restore && l.staysHidden(ev, p) {
 			continue
 		}
 		out.add(p)
@@ -46,7 +46,7 @@ func (l *Loop) concerned(ev Ruling) []manifest.Path {
 // out of the way.
 func (l *Loop) staysHidden(ev Ruling, p manifest.Path) bool {
 	cover, covered := l.notes.coverAbove(p)
-	return covered && l.rulings[cover] == 0 && !(named(ev.Paths, cover) && l.rulable(cover, l.notes.at(cover), ev.Verb))
+	return covered && l.rulings[cover] == 0 && !(named(ev.Paths, cover) && l.rulingApplies(cover, l.notes.at(cover), ev.Verb))
 }
 
 // named reports whether p is one of paths or lies below one. No paths: all are.
@@ -59,14 +59,15 @@ func named(paths []manifest.Path, p manifest.Path) bool {
 	return len(paths) == 0
 }
 
-// rulable reports whether a decision has an effect on the path of a note.
-func (l *Loop) rulable(p manifest.Path, n Note, verb Verb) bool {
+// rulingApplies reports whether a decision has an effect on the path of a note.
+func (l *Loop) rulingApplies(p manifest.Path, n Note, verb Verb) bool {
 	switch {
 	case n.Guard.IsUnread():
 		return verb == Approve
 	case verb == Retry:
 		// The others must be approved or restored.
-		return n.Guard != GuardMassDelete && n.Guard != GuardHidden && (!n.Guard.asks() || n.Guard.IsEdit() && l.cfg.Edits == manifest.EditsRepaired)
+		return n.Guard != GuardMassDelete && n.Guard != GuardHidden &&
+			(!n.Guard.needsOperator() || n.Guard.IsEdit() && l.cfg.Edits == manifest.EditsRepaired)
 	case n.Guard == GuardUnfit:
 		committed := !l.view.Manifest.Entry(p).Absent()
 		return committed && (verb == Approve || n.Entry.Kind == manifest.Symlink)

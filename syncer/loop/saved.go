@@ -10,31 +10,31 @@ import (
 type State struct {
 	Ancestors *AncestorMap // nil: none
 	Notes     map[manifest.Path]Note
-	// Joiner: this tree has never agreed with the log, so the cluster does not know
+	// Joiner is true if this tree has never agreed with the log, so the cluster does not know
 	// its files.
 	Joiner bool
 	// Lost, with Joiner: it did agree, and the records of that are lost. Everything
 	// that differs from the log is held, because the newer side is unknown.
 	Lost bool
-	// Aside, with Joiner: files that the log does not have are kept aside instead of
+	// Aside, with Joiner: files that the log does not have are saved as conflicts instead of
 	// being held, because they belong to an earlier incarnation of the cluster.
 	Aside bool
-	// Closed: the tree took no edits in the last run. Edits made then are held, even
+	// Closed is true if the tree took no edits in the last run. Edits made then are held, even
 	// if the tree takes edits now.
 	Closed bool
-	// Followed: the disk has followed every revision up to this one, as the last
+	// Followed is the revision up to which the disk has followed the log, as the last
 	// Follow said.
 	Followed manifest.Revision
 	// Begun, with Joiner: changes may have been proposed or materialized since the
 	// node joined. The log was at Followed then, and later revisions are news to the
 	// disk.
 	Begun bool
-	// Reached: the disk may hold revisions up to this one, as the last Apply said.
+	// Reached is the newest revision that the disk may hold, as the last Apply said.
 	Reached manifest.Revision
-	// SameBoot: the machine has not lost power since the last Follow, so the disk
+	// SameBoot is true if the machine has not lost power since the last Follow, so the disk
 	// still holds everything that was seen on it.
 	SameBoot bool
-	// MountsKnown: the ancestors say which files were mounted, as since the last Follow.
+	// MountsKnown is true if the ancestors say which files were mounted, as since the last Follow.
 	// Earlier versions did not record it.
 	MountsKnown bool
 }

@@ -13,15 +13,15 @@ import (
 // propose what was written on their own machines, and check the rest.
 
 const (
-	// repairAfter is how long the steward looks again before it believes that content
+	// visibilityTimeout is how long the steward looks again before it concludes that content
 	// committed from this mount is missing there.
-	repairAfter = 10 * time.Second
-	// doubtFirst and doubtMost are the pauses between such looks.
-	doubtFirst = 30 * time.Millisecond
-	doubtMost  = 30 * time.Second
-	// unseenSettle is for how many settle times a file must be missing if no event on
+	visibilityTimeout = 10 * time.Second
+	// firstDoubtDelay and maxDoubtDelay are the pauses between such looks.
+	firstDoubtDelay = 30 * time.Millisecond
+	maxDoubtDelay   = 30 * time.Second
+	// unseenSettleFactor is for how many settle times a file must be missing if no event on
 	// this machine reported its deletion.
-	unseenSettle = 5
+	unseenSettleFactor = 5
 )
 
 // sharedWork has the further facts of a work if other nodes have the same disk.
@@ -29,7 +29,7 @@ type sharedWork struct {
 	doubts  int             // looks in a row that did not find the committed entry
 	doubtAt time.Time       // time of the first of them
 	beaten  manifest.Entry  // was proposed and refused, because another node was first
-	kept    manifest.Digest // the content that was kept aside last
+	kept    manifest.Digest // the content that was saved as a conflict last
 }
 
 func (w *work) onMount() *sharedWork {
@@ -49,20 +49,22 @@ func (w *work) noDoubt() {
 }
 
 // witnessed records that file events of this machine report a change.
-func (w *work) witnessed() { w.witness.here, w.witness.looked, w.witness.offered = true, false, false }
+func (w *work) witnessed() {
+	w.evidence.here, w.evidence.looked, w.evidence.offered = true, false, false
+}
 
-// checkWitness compares a look with the file events of this machine. They are about
+// checkEvidence compares a look with the file events of this machine. They are about
 // what the first look after them finds. If a later look finds something else without
 // an event, another machine has written it, such as an earlier steward with a late
 // rename.
-func (w *work) checkWitness(obs Observation) {
+func (w *work) checkEvidence(obs Observation) {
 	if obs.Result != Seen && obs.Result != Gone {
 		return
 	}
-	if w.witness.looked && w.obs.Result != 0 && (obs.Result != w.obs.Result || !obs.Entry.Same(w.obs.Entry)) {
-		w.witness.here = false
+	if w.evidence.looked && w.obs.Result != 0 && (obs.Result != w.obs.Result || !obs.Entry.Same(w.obs.Entry)) {
+		w.evidence.here = false
 	}
-	w.witness.looked = w.witness.here
+	w.evidence.looked = w.evidence.here
 }
 
 // locationChanged records which directory the tree is.
@@ -92,18 +94,17 @@ func (l *Loop) locationChanged(p LocationChanged) {
 	l.readyAll()
 }
 
-// knownMount ends the joiner's time if another node of the mount knows the files
-// there.
+// knownMount ends the join if another node of the mount knows the files there.
 func (l *Loop) knownMount() {
 	if l.location.shared() && l.location.Known && l.root.joiner() {
 		l.root.endJoin()
 	}
 }
 
-// believe decides about a difference on a shared disk. It reports whether nothing more
-// is to be done about the verdict.
-func (l *Loop) believe(w *work, v manifest.Verdict, s sides) bool {
-	l.keepBeaten(w, s)
+// handleSharedDifference decides about a difference on a shared disk, which may come from a stale
+// cache. It reports whether the verdict needs no further action.
+func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool {
+	l.saveOverwritten(w, s)
 	if v == manifest.Nothing || v == manifest.Agree {
 		w.noDoubt()
 		return false
@@ -112,16 +113,16 @@ func (l *Loop) believe(w *work, v manifest.Verdict, s sides) bool {
 		return false // an operator has decided
 	}
 	if v == manifest.Offer {
-		return l.believeEdit(w, s)
+		return l.handleSharedEdit(w, s)
 	}
 	if w.assumed() {
 		l.lookNow(w)
 		return true
 	}
-	if w.witness.here && v == manifest.Collide {
-		l.keep(w, s.disk, s.committed.Revision, l.beatenBy(s.ancestor))
+	if w.evidence.here && v == manifest.Collide {
+		l.keep(w, s.disk, s.committed.Revision, l.sharedConflictReason(s.ancestor))
 	}
-	if w.ownOnMount(s.committed) && l.doubt(w, repairAfter) {
+	if w.ownOnMount(s.committed) && l.keepLooking(w, visibilityTimeout) {
 		return true
 	}
 	if !l.location.steward() {
@@ -130,32 +131,32 @@ func (l *Loop) believe(w *work, v manifest.Verdict, s sides) bool {
 	return !l.location.steward()
 }
 
-// believeEdit decides about an entry that the disk has and the log has not. The node
+// handleSharedEdit decides about an entry that the disk has and the log has not. The node
 // that saw the write proposes it. If there is none, the steward does, or a node that
 // missed the event while its root was lost. Earlier content of the path may come
 // from a cache, or be late work of an earlier steward.
-func (l *Loop) believeEdit(w *work, s sides) bool {
+func (l *Loop) handleSharedEdit(w *work, s sides) bool {
 	_, noted := l.notes.get(w.path)
 	switch {
-	case w.witness.here, w.dirToPropose, w.dirToMake, noted, l.root.joiner():
+	case w.evidence.here, w.dirToPropose, w.dirToMake, noted, l.root.joiner():
 		return false
-	case !l.location.steward() && !w.witness.missed:
-		l.leave(w, s.committed)
+	case !l.location.steward() && !w.evidence.missed:
+		l.leaveToSteward(w, s.committed)
 		return true
 	case s.disk.SameContent(s.committed.Entry) || !l.former(w, s.disk):
 		return false
 	case l.location.Epoch <= 1:
-		return l.doubt(w, l.cfg.Settle)
+		return l.keepLooking(w, l.cfg.Settle)
 	case !l.location.steward():
-		l.leave(w, s.committed)
-	case !l.doubt(w, repairAfter):
+		l.leaveToSteward(w, s.committed)
+	case !l.keepLooking(w, visibilityTimeout):
 		l.follow(w, s, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
 	}
 	return true
 }
 
-// doubt looks again for the committed entry, and reports false once it has done so for a span.
-func (l *Loop) doubt(w *work, span time.Duration) bool {
+// keepLooking plans another look for the committed entry. It reports false once it has done so for span.
+func (l *Loop) keepLooking(w *work, span time.Duration) bool {
 	if w.onMount().doubtAt.IsZero() {
 		w.shared.doubtAt = l.now
 	}
@@ -166,9 +167,9 @@ func (l *Loop) doubt(w *work, span time.Duration) bool {
 	return true
 }
 
-// leave leaves an edit to the steward's scan or to the node that saw it. The newest
+// leaveToSteward leaves an edit to the steward's scan or to the node that saw it. The newest
 // revision is recorded as agreed, because this disk has had it.
-func (l *Loop) leave(w *work, c manifest.Node) {
+func (l *Loop) leaveToSteward(w *work, c manifest.Node) {
 	if len(w.news.chain) > 0 {
 		at := ancestorOf(c, Stamp{Racy: true})
 		l.agree(w, at, false)
@@ -177,8 +178,8 @@ func (l *Loop) leave(w *work, c manifest.Node) {
 	l.finish(w)
 }
 
-// beatenBy returns why an edit on this machine loses against the log.
-func (l *Loop) beatenBy(a Ancestor) string {
+// sharedConflictReason returns why an edit on this machine loses against the log.
+func (l *Loop) sharedConflictReason(a Ancestor) string {
 	if l.root.phase != member && a.Entry.Absent() {
 		return "it was written before this node had looked at what stands in this directory"
 	}
@@ -189,13 +190,13 @@ func (l *Loop) beatenBy(a Ancestor) string {
 // yet, or the steward has yet to write it.
 func (l *Loop) lookForCommitted(w *work) {
 	w.trouble.why, w.proposal.failed = "is not yet seen here as committed", false
-	l.lookLater(w, backoff.Delay(doubtFirst, doubtMost, w.onMount().doubts))
+	l.lookLater(w, backoff.Delay(firstDoubtDelay, maxDoubtDelay, w.onMount().doubts))
 	w.shared.doubts++
 }
 
-// keepBeaten keeps content aside that this node proposed and another node of the mount
-// replaced before it was committed. No other node may have it.
-func (l *Loop) keepBeaten(w *work, s sides) {
+// saveOverwritten saves content as a conflict that this node proposed and another node of the mount
+// replaced before it was committed, because no other node may have it.
+func (l *Loop) saveOverwritten(w *work, s sides) {
 	if w.shared == nil || !w.shared.beaten.HasContent() || !w.seen() {
 		return
 	}
@@ -206,7 +207,7 @@ func (l *Loop) keepBeaten(w *work, s sides) {
 	}
 }
 
-// keep keeps content aside that this node has read, once.
+// keep saves content that this node has read as a conflict, once.
 func (l *Loop) keep(w *work, lost manifest.Entry, winner manifest.Revision, why string) {
 	if lost.HasContent() && w.onMount().kept != lost.Digest {
 		w.shared.kept = lost.Digest
@@ -226,8 +227,8 @@ func (w *work) ownOnMount(c manifest.Node) bool {
 
 // settle returns how long a file must be missing.
 func (l *Loop) settle(w *work) time.Duration {
-	if l.location.shared() && !w.witness.here {
-		return unseenSettle * l.cfg.Settle
+	if l.location.shared() && !w.evidence.here {
+		return unseenSettleFactor * l.cfg.Settle
 	}
 	return l.cfg.Settle
 }

@@ -49,10 +49,10 @@ func (s state) next() uint16 {
 // allow is recorded for the tests, and happens all the same.
 func (l *Loop) enter(w *work, s state) {
 	if s != w.state && w.state.next()&(1<<s) == 0 {
-		l.strayed = fmt.Sprintf("%q went from %s to %s, which the table of states does not have", w.path, w.state, s)
+		l.invalidTransition = fmt.Sprintf("%q went from %s to %s, which the table of states does not have", w.path, w.state, s)
 	}
 	if w.state == fetching && s != fetching {
-		l.together.contentCame(w)
+		l.groups.contentArrived(w)
 	}
 	l.looks.stateChanged(w.state, s)
 	w.state = s
@@ -61,15 +61,16 @@ func (l *Loop) enter(w *work, s state) {
 
 // InvalidTransition describes a change of state that the table of states does not allow. It returns
 // "" if there was none.
-func (l *Loop) InvalidTransition() string { return cmp.Or(l.strayed, l.root.invalidTransition) }
+func (l *Loop) InvalidTransition() string {
+	return cmp.Or(l.invalidTransition, l.root.invalidTransition)
+}
 
 // Strayed is the former name of InvalidTransition.
 //
 // Deprecated: Use InvalidTransition.
 func (l *Loop) Strayed() string { return l.InvalidTransition() }
 
-// assumed reports whether the disk is taken to be as the ancestor says, because
-// nobody has looked.
+// assumed reports whether the disk is taken to be as the ancestor says, because there was no look.
 func (w *work) assumed() bool { return w.state == known && w.obs.Result == 0 }
 
 // seen reports whether the last look says what the disk holds.

@@ -17,7 +17,7 @@ type Status struct {
 	Unread    []Trouble         // directories that the last complete scan could not list
 	Entries   int               // on which disk and log agree
 	Joiner    bool
-	Aside     bool // as a joiner: files that the log does not have are kept aside
+	Aside     bool // as a joiner: files that the log does not have are saved as conflicts
 	Looking   int  // paths that are due for a look or looked at
 	Offering  int  // local edits on their way to the log
 	Following int  // committed changes on their way to the disk
@@ -59,14 +59,16 @@ type Trouble struct {
 	Why  string
 }
 
-const troublesMost = 100
+const maxTroubles = 100
 
 // Status returns the loop's state.
 func (l *Loop) Status() Status {
 	t, sum := l.works.counted(), l.noteSum()
 	s := Status{
-		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.root.lostWhy, Scanned: l.root.scan == scanCurrent, Unread: l.root.unread, Entries: l.anc.Len(), Joiner: l.root.joiner(), Aside: l.root.rejoining(),
-		Looking: t.phases[inspects], Offering: t.phases[offers], Following: t.phases[follows], Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32),
+		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.root.lostWhy, Scanned: l.root.scan == scanCurrent,
+		Unread: l.root.unread, Entries: l.anc.Len(), Joiner: l.root.joiner(), Aside: l.root.rejoining(),
+		Looking: t.activities[activityLooking], Offering: t.activities[activityOffering], Following: t.activities[activityFollowing],
+		Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32),
 		Busy:    l.works.troubles(t.busy, func(w *work) string { return w.trouble.why }),
 		Failing: l.works.troubles(t.failing, func(w *work) string { return w.trouble.failing }),
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,

@@ -13,36 +13,36 @@ import (
 
 // tally sums up the counts of all works.
 type tally struct {
-	phases  [phases]int
-	due     int                       // works whose next look others should wait for
-	again   int                       // works that will be looked at again
-	stuck   int                       // works that nothing waits for
-	pending map[manifest.Revision]int // works that have yet to follow this revision
-	awaited map[uint32]int            // works that an operator waits for, by the mark since which
-	unsent  pathQueue                 // local edits that could not be committed so far
-	busy    pathQueue                 // stuck, with a reason
-	failing pathQueue                 // committed changes that cannot be written
-	inUse   pathQueue                 // committed changes of other nodes that wait for a busy path
+	activities [activities]int
+	due        int                       // works whose next look others should wait for
+	again      int                       // works that will be looked at again
+	stuck      int                       // works that nothing waits for
+	pending    map[manifest.Revision]int // works that have yet to follow this revision
+	awaited    map[uint32]int            // works that an operator waits for, by the mark since which
+	unsent     pathQueue                 // local edits that could not be committed so far
+	busy       pathQueue                 // stuck, with a reason
+	failing    pathQueue                 // committed changes that cannot be written
+	inUse      pathQueue                 // committed changes of other nodes that wait for a busy path
 }
 
 // count is what one work adds to the tally. The zero value adds nothing.
 type count struct {
 	pending                                           manifest.Revision // that the disk has yet to follow, 0: none
 	since                                             uint32            // work.unsettledSince
-	phase                                             phase
+	activity                                          activity
 	due, again, stuck, awaited, unsent, busy, failing bool
 	inUse                                             bool
 }
 
-// phase says to an operator what a work is about.
-type phase uint8
+// activity tells an operator what a work is about.
+type activity uint8
 
 const (
-	uncounted phase = iota
-	inspects
-	offers
-	follows
-	phases
+	noActivity activity = iota
+	activityLooking
+	activityOffering
+	activityFollowing
+	activities
 )
 
 func newTally() tally {
@@ -57,16 +57,16 @@ func newTally() tally {
 func (w *work) count() count {
 	stuck := w.stuck()
 	c := count{
-		phase: follows, since: w.unsettledSince, again: w.again, stuck: stuck,
+		activity: activityFollowing, since: w.unsettledSince, again: w.again, stuck: stuck,
 		due:     w.state == looking || w.state == lookDue && !stuck,
 		awaited: !stuck || w.proposal.failed, unsent: w.proposal.failed,
 		busy: stuck && w.trouble.why != "", failing: w.trouble.failing != "",
 	}
 	switch {
 	case w.state == lookDue, w.state == looking, w.seen():
-		c.phase = inspects
+		c.activity = activityLooking
 	case w.state == proposed:
-		c.phase = offers
+		c.activity = activityOffering
 	}
 	switch {
 	case !stuck, c.failing:
@@ -99,10 +99,10 @@ func (t *tally) replace(p manifest.Path, was, is count) {
 }
 
 func (t *tally) add(c count, n int) {
-	if c.phase == uncounted {
+	if c.activity == noActivity {
 		return
 	}
-	t.phases[c.phase] += n
+	t.activities[c.activity] += n
 	for _, counts := range []struct {
 		it  bool
 		sum *int
@@ -162,7 +162,9 @@ func (l *Loop) Miscounted() (wrong string) {
 		sum.add(w.counted, 1)
 		return true
 	})
-	if t := l.works.tally; wrong == "" && (t.phases != sum.phases || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck || !maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
+	t := l.works.tally
+	if wrong == "" && (t.activities != sum.activities || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck ||
+		!maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
 		wrong = fmt.Sprintf("the tally is %+v and should be %+v", t, sum)
 	}
 	if kept, is := l.noteSum(), l.notes.computeSum(l.anc, l.view.Manifest); !reflect.DeepEqual(kept, is) {

@@ -290,7 +290,7 @@ func (p *player) parse(f []string) Event {
 	case "peer-back":
 		return PeerBack{}
 	case "done", "surprise", "busy", "left", "noroom", "failed":
-		return p.stepped(f[0], paths)
+		return p.stepEnded(f[0], paths)
 	case "lose-root":
 		return RootLost{Why: strings.Join(f[1:], " ")}
 	case "find-root":
@@ -389,7 +389,7 @@ func (p *player) commit(f []string) Event {
 	return ev
 }
 
-func (p *player) stepped(how string, paths []manifest.Path) Event {
+func (p *player) stepEnded(how string, paths []manifest.Path) Event {
 	var ev Applied
 	for _, path := range paths {
 		s, ok := p.steps[path]

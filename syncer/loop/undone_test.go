@@ -11,17 +11,17 @@ import (
 func TestUndone(t *testing.T) {
 	for name, c := range map[string]struct {
 		ancestor manifest.Revision
-		chain    []link
+		chain    []pathRevision
 		want     bool
 	}{
 		"nothing came":                 {5, nil, false},
-		"taken back":                   {5, []link{{revision: 7}, {revision: 8}, {revision: 9, back: 7}}, true},
-		"the leader took it back":      {5, []link{{revision: 7}, {revision: 9, back: 7, self: true}}, true},
-		"this disk had it":             {7, []link{{revision: 9, back: 7}}, false},
-		"this node had proposed it":    {5, []link{{revision: 7, self: true}, {revision: 9, back: 7}}, false},
-		"an earlier one stays":         {5, []link{{revision: 6}, {revision: 7}, {revision: 9, back: 7}}, false},
-		"a later one came":             {5, []link{{revision: 7}, {revision: 9, back: 7}, {revision: 10}}, false},
-		"an ordinary change came back": {5, []link{{revision: 7}, {revision: 9}}, false},
+		"taken back":                   {5, []pathRevision{{revision: 7}, {revision: 8}, {revision: 9, back: 7}}, true},
+		"the leader took it back":      {5, []pathRevision{{revision: 7}, {revision: 9, back: 7, self: true}}, true},
+		"this disk had it":             {7, []pathRevision{{revision: 9, back: 7}}, false},
+		"this node had proposed it":    {5, []pathRevision{{revision: 7, self: true}, {revision: 9, back: 7}}, false},
+		"an earlier one stays":         {5, []pathRevision{{revision: 6}, {revision: 7}, {revision: 9, back: 7}}, false},
+		"a later one came":             {5, []pathRevision{{revision: 7}, {revision: 9, back: 7}, {revision: 10}}, false},
+		"an ordinary change came back": {5, []pathRevision{{revision: 7}, {revision: 9}}, false},
 	} {
 		w := &work{}
 		w.news.chain = c.chain

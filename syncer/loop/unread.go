@@ -10,8 +10,8 @@ import (
 // be read.
 func (g Guard) IsUnread() bool { return g == GuardUnread || g == GuardUnreadLost }
 
-// noteUnread remembers which directories could not be read when the joiner's time
-// ended, or the time after lost records. Files below them are still treated as then.
+// noteUnread remembers which directories could not be read when the join or the
+// recovery from lost records ended. Files below them are still treated as then.
 func (l *Loop) noteUnread() {
 	if l.cfg.Adopt && !l.readOnly.closed() && !l.root.refilling() && !l.root.recovering() {
 		return
@@ -23,7 +23,8 @@ func (l *Loop) noteUnread() {
 		}
 		n := Note{Guard: GuardUnread, Why: "could not be read when this node joined; what is new in it is held once it can: " + t.Why}
 		if l.root.recovering() {
-			n = Note{Guard: GuardUnreadLost, Why: "could not be read, and this node's records of the tree were damaged; what differs in it is held once it can: " + t.Why}
+			n.Guard = GuardUnreadLost
+			n.Why = "could not be read, and this node's records of the tree were damaged; what differs in it is held once it can: " + t.Why
 		}
 		l.note(t.Path, n)
 	}

@@ -18,16 +18,16 @@ type work struct {
 	// Of the last look.
 	seenPresent  bool         // a look found the file, so an older held deletion proves nothing about how long it is missing
 	lookMark     uint32       // the loop's newest mark when the look began
-	obs          *Observation // unseen: nobody has looked
+	obs          *Observation // &unseen if there was no look
 	missingSince time.Time    // first look in a row that found nothing
 	at           time.Time    // lookDue, waiting, known: the next try is not before this
 
-	proposal proposal    // proposed, and the last one until the next
-	step     *plan       // fetching, staged, applying, and waiting for a directory to become empty
-	news     news        // what the log has done to the path
-	trouble  trouble     // why it does not go on
-	shared   *sharedWork // where other nodes have the same directory; nil: nothing
-	witness  witness     // what this machine's file events prove
+	proposal proposal      // proposed, and the last one until the next
+	step     *plan         // fetching, staged, applying, and waiting for a directory to become empty
+	news     news          // what the log has done to the path
+	trouble  trouble       // why it does not go on
+	shared   *sharedWork   // where other nodes have the same directory; nil: nothing
+	evidence localEvidence // what this machine's file events prove
 
 	gathers      bool // fetching: staged steps wait for its content
 	liveNews     bool // the log has changed it while this run followed the log
@@ -36,7 +36,7 @@ type work struct {
 	repair       bool // the decision under way undoes an edit in a tree that takes none
 	otherRoot    bool // the proposal or step under way is about a root that was given up
 
-	// These two delay the end of a special time until the path has come to rest once.
+	// These two delay the end of a recovery until the path has been decided once.
 	afterPowerLoss bool // it differed at the first complete scan after a loss of power
 	whileClosed    bool // it differed when a tree that took no edits began to take some
 
@@ -48,7 +48,7 @@ type work struct {
 	dropped bool
 }
 
-// unseen is the observation of a path at which nobody has looked. It never changes. Works
+// unseen is the observation of a path that was not looked at. It never changes. Works
 // share it, because most of those that wait have no other.
 var unseen Observation
 
@@ -66,7 +66,7 @@ type proposal struct {
 // news is what the log has done to a path since its ancestor.
 type news struct {
 	pending manifest.Revision // oldest revision that the disk has yet to follow, 0: none
-	chain   []link            // all of them, oldest first
+	chain   []pathRevision    // all of them, oldest first
 }
 
 // trouble counts the attempts that did not succeed.
@@ -80,19 +80,19 @@ type trouble struct {
 	failing  string // why the last step or fetch failed
 }
 
-// witness is what the file events of this machine prove about the last change.
-type witness struct {
+// localEvidence is what the file events of this machine prove about the last change.
+type localEvidence struct {
 	here    bool // a process of this machine made it
 	missed  bool // … or may have, while the root was lost and there were no events
 	looked  bool // a look has found it
 	offered bool // it was proposed, and there was no event since
 }
 
-// rested records that the last look needs no more work.
-func (w *work) rested() { w.unsettledSince = max(w.unsettledSince, w.lookMark) }
+// lookHandled records that the last look needs no more work.
+func (w *work) lookHandled() { w.unsettledSince = max(w.unsettledSince, w.lookMark) }
 
-// link is one revision of a path.
-type link struct {
+// pathRevision is one revision of a path.
+type pathRevision struct {
 	entry    manifest.Entry
 	revision manifest.Revision
 	old      manifest.Revision // that it replaced
@@ -109,7 +109,7 @@ type link struct {
 func (w *work) reconcile(s sides) manifest.Verdict {
 	return manifest.Reconcile(manifest.Views{
 		Ancestor: s.ancestor.Node(), Disk: s.disk, Committed: s.committed,
-		Since: w.since(), Own: w.own(s.ancestor, s.committed) || w.ownOnMount(s.committed), Undone: w.undone(s.ancestor),
+		Since: w.loggedEntries(), Own: w.own(s.ancestor, s.committed) || w.ownOnMount(s.committed), Undone: w.undone(s.ancestor),
 	})
 }
 
@@ -122,10 +122,10 @@ func (w *work) treatUnfitLinkAsSeen() {
 	}
 }
 
-// since lists the entries that the path had in the log since its ancestor. It includes
+// loggedEntries lists the entries that the path had in the log since its ancestor. It includes
 // the entry that the first of them replaced, because a disk that died before it
 // recorded that entry is late, not edited.
-func (w *work) since() []manifest.Entry {
+func (w *work) loggedEntries() []manifest.Entry {
 	var out []manifest.Entry
 	if len(w.news.chain) > 0 && w.news.chain[0].was != nil {
 		out = append(out, *w.news.chain[0].was)
@@ -143,7 +143,7 @@ func (w *work) undone(a Ancestor) bool {
 		return false
 	}
 	before, last := w.news.chain[:len(w.news.chain)-1], w.news.chain[len(w.news.chain)-1]
-	return last.back > a.Revision && !slices.ContainsFunc(before, func(k link) bool { return k.self || k.revision < last.back })
+	return last.back > a.Revision && !slices.ContainsFunc(before, func(k pathRevision) bool { return k.self || k.revision < last.back })
 }
 
 // own reports whether every revision from the ancestor a to the committed c was

@@ -110,7 +110,7 @@ func (m *workMap) allStuck() bool { return m.counted().stuck == m.len() }
 // troubles lists the first of some paths, each with the reason why it does not continue.
 func (m *workMap) troubles(paths pathQueue, why func(*work) string) (list []Trouble) {
 	for p := range paths.all() {
-		if len(list) == troublesMost {
+		if len(list) == maxTroubles {
 			break
 		}
 		list = append(list, Trouble{p, why(m.get(p))})

@@ -74,7 +74,7 @@ func (g Guard) holdsUnknown() bool { return g == GuardJoiner || g == GuardRecord
 // under returns the notes strictly below dir, in path order. They must not change meanwhile.
 func (m *noteMap) under(dir manifest.Path) iter.Seq2[manifest.Path, Note] {
 	return func(yield func(manifest.Path, Note) bool) {
-		m.paths.tree.Ascend(queued{path: dir}, func(at queued) bool {
+		m.paths.tree.Ascend(queueItem{path: dir}, func(at queueItem) bool {
 			return at.path == dir || at.path.Under(dir) && yield(at.path, m.byPath[at.path])
 		})
 	}

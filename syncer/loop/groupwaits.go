@@ -7,20 +7,20 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// This file keeps together what belongs together, so that a gateway elsewhere never meets
-// half of it. A missing file counts as deleted only after Config.Settle, so the author
+// This file keeps related changes together, so that a gateway on another node never sees
+// half of them. A missing file counts as deleted only after Config.Settle, so the author
 // proposes nothing until then: a renamed file is one change, not two. On the other nodes
 // the steps of a commit wait until all their content is there.
 
 const (
-	// heldMost is how many times Config.Settle proposals wait for deletions at most.
-	heldMost = 3
-	// gatherMost is how long steps wait for the content of others at most.
-	gatherMost = 2 * time.Second
+	// maxDeletionWaits is how many times Config.Settle proposals wait for deletions at most.
+	maxDeletionWaits = 3
+	// contentWaitTimeout is how long steps wait for the content of others at most.
+	contentWaitTimeout = 2 * time.Second
 )
 
-// together knows what others wait for.
-type together struct {
+// groupWaits tracks the paths that must be ready before related paths can go on.
+type groupWaits struct {
 	settle time.Duration // Config.Settle
 	timers *timerHeap
 
@@ -34,8 +34,8 @@ type together struct {
 	deadline time.Time                 // … but not longer than this
 }
 
-func newTogether(settle time.Duration, timers *timerHeap) together {
-	return together{
+func newGroupWaits(settle time.Duration, timers *timerHeap) groupWaits {
+	return groupWaits{
 		settle: settle, timers: timers,
 		missing: pathSet{}, dirs: map[manifest.Path]time.Time{}, coming: map[manifest.Revision]int{},
 	}
@@ -47,25 +47,25 @@ func (l *Loop) awaitsDeletions() bool {
 	if l.location.shared() {
 		return false
 	}
-	t := &l.together
+	t := &l.groups
 	for p := range t.missing {
-		if !l.goesWithOthers(p) {
+		if !l.isPartOfChange(p) {
 			t.missing.drop(p)
 			continue
 		}
 		if t.held.IsZero() {
 			t.held = l.now
-			l.timers.add(l.now.Add(heldMost*l.cfg.Settle), "")
+			l.timers.add(l.now.Add(maxDeletionWaits*l.cfg.Settle), "")
 		}
-		return l.now.Before(t.held.Add(heldMost * l.cfg.Settle))
+		return l.now.Before(t.held.Add(maxDeletionWaits * l.cfg.Settle))
 	}
 	t.held = time.Time{}
 	return false
 }
 
-// goesWithOthers reports whether a file is still missing, and may be part of a change. One
+// isPartOfChange reports whether a file is still missing, and may be part of a change. One
 // that was new itself was a temporary file.
-func (l *Loop) goesWithOthers(p manifest.Path) bool {
+func (l *Loop) isPartOfChange(p manifest.Path) bool {
 	w := l.works.get(p)
 	if w == nil || w.missingSince.IsZero() || !l.view.Manifest.Entry(p).IsLeaf() {
 		return false
@@ -75,7 +75,7 @@ func (l *Loop) goesWithOthers(p manifest.Path) bool {
 }
 
 // foundDir notes a new directory, which may be listed only in part yet.
-func (g *together) foundDir(p manifest.Path, now time.Time) {
+func (g *groupWaits) foundDir(p manifest.Path, now time.Time) {
 	if now.Sub(g.swept) >= g.settle {
 		g.swept = now
 		maps.DeleteFunc(g.dirs, func(_ manifest.Path, at time.Time) bool { return now.Sub(at) >= g.settle })
@@ -86,7 +86,7 @@ func (g *together) foundDir(p manifest.Path, now time.Time) {
 
 // leadsToNewDir reports whether a link leads into a directory that was found less than
 // Config.Settle ago.
-func (g *together) leadsToNewDir(p manifest.Path, target string, now time.Time) bool {
+func (g *groupWaits) leadsToNewDir(p manifest.Path, target string, now time.Time) bool {
 	for dir := manifest.LeadsTo(p, target); dir != ""; dir = dir.Dir() {
 		if at, ok := g.dirs[dir]; ok && now.Before(at.Add(g.settle)) {
 			return true
@@ -96,15 +96,15 @@ func (g *together) leadsToNewDir(p manifest.Path, target string, now time.Time) 
 }
 
 // awaitContent notes that other steps wait for the content of w.
-func (g *together) awaitContent(w *work) {
+func (g *groupWaits) awaitContent(w *work) {
 	if w.liveNews {
 		w.gathers = true
 		g.coming[w.step.New.Revision]++
 	}
 }
 
-// contentCame ends the wait for the content of w, also if it could not be fetched.
-func (g *together) contentCame(w *work) {
+// contentArrived ends the wait for the content of w, also if it could not be fetched.
+func (g *groupWaits) contentArrived(w *work) {
 	if !w.gathers {
 		return
 	}
@@ -117,9 +117,9 @@ func (g *together) contentCame(w *work) {
 
 // awaitsContent reports whether the staged steps wait for the content of others that were
 // committed before.
-func (g *together) awaitsContent(view manifest.Revision, staged int, now time.Time) bool {
+func (g *groupWaits) awaitsContent(view manifest.Revision, staged int, now time.Time) bool {
 	if g.until == 0 {
-		g.until, g.deadline = view, now.Add(gatherMost)
+		g.until, g.deadline = view, now.Add(contentWaitTimeout)
 		if len(g.coming) > 0 {
 			g.timers.add(g.deadline, "")
 		}

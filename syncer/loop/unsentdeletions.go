@@ -6,11 +6,9 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// This file is about deletions that the guard has let pass, and that wait for a batch.
-
-// unsent is what the guard knows about them. A large folder takes hundreds of batches, so the
-// work before a batch must not grow with the number of those that wait.
-type unsent struct {
+// unsentDeletions are deletions that the guard has let pass, and that wait for a batch. A large folder
+// takes hundreds of batches, so the work before a batch must not grow with their number.
+type unsentDeletions struct {
 	counted pathSet // files that have passed as deletions, and not as moves
 	sure    bool    // nothing has happened since but commits of full batches
 }
@@ -35,7 +33,7 @@ func (l *Loop) judgeUnsentAgain() {
 func (l *Loop) stillPasses(p manifest.Path) bool {
 	to, moved := l.deletions.moves.to[p]
 	switch {
-	case moved && l.moveFinder().stood(to.path, to.what), l.deletions.unsent.counted.has(p),
+	case moved && l.moveFinder().hadContentAtLastLook(to.path, to.what), l.deletions.unsent.counted.has(p),
 		l.rulings[p] == Approve, !l.view.Manifest.Entry(p).IsLeaf():
 		return true
 	}
@@ -61,8 +59,9 @@ func (l *Loop) takeBack(p manifest.Path) {
 	}
 }
 
-// noteEvent ends the guard's certainty, unless a series of full batches just goes on.
-func (l *Loop) noteEvent(ev Event) {
+// invalidateJudgement makes the guard judge unsent deletions again, unless the event only continues
+// a series of full batches.
+func (l *Loop) invalidateJudgement(ev Event) {
 	u := &l.deletions.unsent
 	u.sure = u.sure && l.proposals.lane.full && l.location.isProgress(ev)
 }

@@ -12,11 +12,11 @@ import (
 // what happens instead of a proposal.
 
 const (
-	// repairsMost is how often in a row an edit of a path is undone. After that a
+	// maxRepairs is how often in a row an edit of a path is undone. After that a
 	// program seems to write it again each time, and it is held …
-	repairsMost = 3
-	// … if the repairs were within repairsWithin of one another.
-	repairsWithin = 10 * time.Minute
+	maxRepairs = 3
+	// … if the repairs were within repairWindow of one another.
+	repairWindow = 10 * time.Minute
 	// RepairsKept is the largest number of paths that are counted at a time.
 	RepairsKept = 10_000
 )
@@ -24,29 +24,29 @@ const (
 // IsEdit reports whether a guard is about an edit in a tree that takes none.
 func (g Guard) IsEdit() bool { return g == GuardWrite || g == GuardRewritten }
 
-// asks reports whether a guard needs an operator's decision, even if the file changes
+// needsOperator reports whether a guard needs an operator's decision, even if the file changes
 // meanwhile.
-func (g Guard) asks() bool { return g == GuardJoiner || g == GuardRecords || g.IsEdit() }
+func (g Guard) needsOperator() bool { return g == GuardJoiner || g == GuardRecords || g.IsEdit() }
 
 // repairs counts undone edits.
 type repairs struct {
 	total uint64
-	paths map[manifest.Path]repaired
+	paths map[manifest.Path]repairCount
 }
 
-type repaired struct {
+type repairCount struct {
 	times int
 	last  time.Time
 }
 
-func newRepairs() repairs { return repairs{paths: map[manifest.Path]repaired{}} }
+func newRepairs() repairs { return repairs{paths: map[manifest.Path]repairCount{}} }
 
-// did counts a repair.
-func (r *repairs) did(p manifest.Path, now time.Time) {
+// add counts a repair.
+func (r *repairs) add(p manifest.Path, now time.Time) {
 	r.total++
 	if len(r.paths) >= RepairsKept {
 		for q, was := range r.paths {
-			if now.Sub(was.last) > repairsWithin {
+			if now.Sub(was.last) > repairWindow {
 				delete(r.paths, q)
 			}
 		}
@@ -55,16 +55,16 @@ func (r *repairs) did(p manifest.Path, now time.Time) {
 		}
 	}
 	was := r.paths[p]
-	if now.Sub(was.last) > repairsWithin {
+	if now.Sub(was.last) > repairWindow {
 		was.times = 0
 	}
-	r.paths[p] = repaired{was.times + 1, now}
+	r.paths[p] = repairCount{was.times + 1, now}
 }
 
-// vain reports whether undoing an edit of p again would not help.
-func (r *repairs) vain(p manifest.Path, now time.Time) bool {
+// futile reports whether undoing an edit of p again would not help.
+func (r *repairs) futile(p manifest.Path, now time.Time) bool {
 	was := r.paths[p]
-	return was.times >= repairsMost && now.Sub(was.last) <= repairsWithin
+	return was.times >= maxRepairs && now.Sub(was.last) <= repairWindow
 }
 
 // readOnlyEdits knows whether the tree takes edits, and tracks those that are left from a time when it
