@@ -106,7 +106,7 @@ func (r *reader) blob(info *pb.BlobInfo, put func(manifest.BlobRef, io.Reader) e
 	return nil
 }
 
-// complete checks what can be checked only after all records were read.
+// complete runs the checks that need all records.
 func (r *reader) complete(m *machine.Machine, h *pb.BackupHeader, t *pb.BackupTrailer) error {
 	if err := r.in.Check(t.GetRecords(), t.GetDigest()); err != nil {
 		return err

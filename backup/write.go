@@ -43,7 +43,7 @@ type Summary struct {
 	Lacking     int    `json:"lacking"` // blobs of the history that the writing node lacked
 }
 
-// LackError: content of a present path is not there.
+// LackError reports that the content of an existing path is missing.
 type LackError struct {
 	Tree, Path string // the first
 	Count      int

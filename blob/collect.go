@@ -10,7 +10,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// Collected counts what Collect has removed.
+// Collected counts the blobs and bytes that Collect has removed.
 type Collected struct {
 	Blobs int   // that are no longer here
 	Bytes int64 // of their content

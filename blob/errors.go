@@ -35,7 +35,7 @@ func (e *NotFoundError) Error() string { return fmt.Sprintf("blob %s not found",
 // Is makes it an ErrNotFound.
 func (e *NotFoundError) Is(target error) bool { return target == ErrNotFound }
 
-// MismatchError holds what was announced and what arrived.
+// MismatchError reports that the content received differs from the content announced.
 type MismatchError struct{ Want, Have manifest.BlobRef }
 
 func (e *MismatchError) Error() string {

@@ -8,8 +8,9 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// index knows where each blob is. It is a hash table whose entries lie without gaps, and takes 60 to
-// 64 bytes for each. A map takes up to twice as much, and keeps it after a Collect.
+// index maps each digest to the location of its blob. It is a hash table whose entries lie without
+// gaps, and takes 60 to 64 bytes for each. A map takes up to twice as much, and keeps that memory
+// after a Collect.
 type index struct {
 	seed  maphash.Seed
 	heads []entryNumber // the first entry of each chain; their number is a power of two

@@ -100,8 +100,8 @@ func (s *Store) layOut() error {
 		if _, err := os.Stat(path); err == nil {
 			continue
 		}
-		// A store that lost its content has given receipts that are no longer true. With
-		// a new id nobody takes it for the old one.
+		// A store that lost its content has given receipts that are no longer true. A new id keeps other
+		// nodes from mistaking it for the old store.
 		if err := s.disk.remove(filepath.Join(s.dir, "id")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -172,7 +172,7 @@ func (r *Reader) corrupt() error {
 	return err
 }
 
-// ReadAt implements io.ReaderAt. What it reads is not verified.
+// ReadAt implements io.ReaderAt. It does not verify the content.
 func (r *Reader) ReadAt(b []byte, off int64) (int, error) {
 	n, err := r.section.ReadAt(b, off)
 	if end := off + int64(n); r.passing && (end-r.passed >= passStep || end == r.Size()) {
@@ -185,8 +185,8 @@ func (r *Reader) ReadAt(b []byte, off int64) (int, error) {
 // passStep is how much is read between two hints to the kernel.
 const passStep = 4 << 20
 
-// Pass is for a reader after which nobody needs a large blob soon. While the reader goes on, the
-// kernel forgets what lies behind it, so that the memory is left to the gateway and its files.
+// Pass declares that a large blob will not be read again soon. As the reader advances, the kernel
+// drops the pages behind it from its cache, which leaves the memory to the gateway and its files.
 func (r *Reader) Pass() { r.passing = r.own != nil }
 
 // File returns the file that has nothing but this blob, or nil if it is in a pack. Its blocks

@@ -65,7 +65,7 @@ func (r *room) signal() {
 	r.low.Send()
 }
 
-// Shortage is what has to be freed on the disk of a store, in bytes.
+// Shortage is the number of bytes that must be freed on the disk of a store.
 type Shortage struct {
 	// Usual is what is missing until Low has no signal for a while.
 	Usual int64
@@ -88,7 +88,7 @@ func (r *room) shortage() (Shortage, error) {
 // are refused. One goroutine may wait for it.
 func (s *Store) Low() <-chan struct{} { return s.room.low }
 
-// Shortage returns what has to be freed.
+// Shortage returns the space that must be freed.
 func (s *Store) Shortage() (Shortage, error) { return s.room.shortage() }
 
 // explain turns the system's error into a *RoomError if the disk is full.

@@ -13,7 +13,7 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// Options of Open. The zero value is ready for use.
+// Options configures Open. The zero value is ready for use.
 type Options struct {
 	// Reserve is how many bytes of the disk the store leaves free.
 	Reserve int64
@@ -99,7 +99,7 @@ const (
 	pending uint32 = math.MaxUint32 // a file of its own in tmp/, not flushed
 )
 
-// Stats is how much there is.
+// Stats describes the size of a store.
 type Stats struct {
 	Blobs int
 	Bytes int64 // of content

@@ -19,7 +19,7 @@ import (
 // verifyTogether is how many blobs Verify reads before it reports them.
 const verifyTogether = 256
 
-// placed is a blob and where it lies.
+// placed is a blob with its location.
 type placed struct {
 	digest manifest.Digest
 	at     blobLocation
@@ -161,7 +161,7 @@ func (c *checker) whole(r io.ReaderAt, rec record) bool {
 	return ok && manifest.DigestOf(content) == rec.digest
 }
 
-// verify reads one blob; paceErr is what pace ended it with.
+// verify reads one blob. paceErr is the error of pace, if pace ended the read.
 func (s *Store) verify(d manifest.Digest, buf []byte, pace func(int) error) (err, paceErr error) {
 	r, err := s.Open(d)
 	if err != nil {

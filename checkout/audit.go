@@ -10,14 +10,15 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// errClock: times say nothing about the copy, because the clock was put back.
+// errClock means that the clock was set back, so file times do not show whether the copy has
+// changed.
 var errClock = errors.New("the clock was put back")
 
-// audit finds what programs have changed in the copy since the last update, and removes it. It
-// returns what is left. An error means that the copy must be made anew.
+// audit removes the entries that programs have changed in the copy since the last update, and
+// returns the remaining ones. An error means that the copy must be made anew.
 //
-// Whatever is written, moved, added or deleted gets a new time of change (ctime), or its directory
-// does. No program can set that time.
+// Each write, move, creation or deletion updates the change time (ctime) of the file or of its
+// directory. No program can set that time.
 func (c *Copy) audit() (*manifest.Manifest, error) {
 	rootChanged := !c.asLeft("")
 	if now, err := c.clock(); err != nil || now.Before(c.sealed) {
@@ -64,7 +65,7 @@ func changedAt(name string) (time.Time, error) {
 	return time.Unix(st.Ctim.Unix()), err
 }
 
-// tidy removes what a program has added to a directory.
+// tidy removes the entries that a program has added to a directory.
 func (c *Copy) tidy(dir manifest.Path) error {
 	at := "."
 	if dir != "" {

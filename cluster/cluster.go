@@ -121,5 +121,5 @@ func (e *unknownError) Is(target error) bool {
 	return target != ErrNotCommitted && errors.Is(e.err, target)
 }
 
-// As finds what is in the error.
+// As lets errors.As search the wrapped error.
 func (e *unknownError) As(target any) bool { return errors.As(e.err, target) }

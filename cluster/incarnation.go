@@ -6,10 +6,10 @@ import (
 	"strconv"
 )
 
-// Incarnation is one life of a cluster. `init` begins the first one, and `recover` and
-// `restore-cluster` begin the next. The greater of two incarnations is the newer. The
-// low bits are random. So two nodes that were both recovered by mistake have different
-// incarnations, and one of them yields.
+// Incarnation identifies one generation of a cluster. `init` begins the first one, and `recover`
+// and `restore-cluster` begin the next. The greater of two incarnations is the newer. The low bits
+// are random. So two nodes that were both recovered by mistake have different incarnations, and one
+// of them yields.
 type Incarnation uint64
 
 // FirstIncarnation is the incarnation that `init` begins.

@@ -8,9 +8,9 @@ type NodeNonce struct {
 	Nonce string
 }
 
-// MountReport is what a node reports about the directory of one of its trees: its own nonce, and the
-// nonces of other nodes that it can read there. From these reports the cluster learns which nodes share
-// one directory.
+// MountReport describes the directory of one of a node's trees. It holds the node's own nonce, and
+// the nonces of other nodes that it can read there. From these reports the cluster learns which
+// nodes share one directory.
 type MountReport struct {
 	Node    NodeID
 	Nonce   string
@@ -35,7 +35,7 @@ type Mount struct {
 	Epoch   uint64   // of the steward: it grows with each change
 }
 
-// Shares is what the log holds about the directories of one tree.
+// Shares is the replicated state of the directories of one tree.
 type Shares struct {
 	Sightings []MountReport // sorted by node
 	Mounts    []Mount       // sorted by id

@@ -41,7 +41,7 @@ func PlainText(s string, limit int) string {
 // excerptLength is how many bytes Excerpt keeps.
 const excerptLength = 64
 
-// Excerpt shortens what another node wrote, for an error message.
+// Excerpt shortens a text from another node for an error message.
 func Excerpt(s string) string {
 	if len(s) > excerptLength {
 		return s[:excerptLength] + "…"

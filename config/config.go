@@ -14,7 +14,7 @@ type Config struct {
 	// DataDir is the directory of everything that this node keeps. A flag or a
 	// variable names it, never the settings file, which lies in it.
 	DataDir string `yaml:"-"`
-	// HTTPUnset means that nobody has set HTTP, so the daemon may take another port.
+	// HTTPUnset means that HTTP was not configured, so the daemon may take another port.
 	HTTPUnset bool `yaml:"-"`
 	// OmitSSHTargets makes Text write an empty ssh_targets as a comment. See SSHTargetsFormat.
 	OmitSSHTargets bool `yaml:"-"`
@@ -159,8 +159,8 @@ func Default() Config {
 	}
 }
 
-// Direction returns what applies to edits in a tree: the tree's own settings, else
-// the node's, else any and repair.
+// Direction returns the settings for edits in a tree. The tree's own settings override the node's.
+// The defaults are any and repair.
 func (c Config) Direction(t Tree) (write, edits string) {
 	return cmp.Or(t.Write, c.WritePolicy, "any"), cmp.Or(t.Edits, c.Edits, "repair")
 }

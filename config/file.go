@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// places knows where each key was set, by its full name: trees[0].path.
+// places maps the full name of a key, such as trees[0].path, to the place where it was set.
 type places map[string]Place
 
 // of returns where a key was set, or else the group that it belongs to.
@@ -32,7 +32,7 @@ func Parse(file []byte) (Config, error) {
 	return cfg, cfg.read(file, places{})
 }
 
-// read takes what a settings file says, and notes where each key stands.
+// read applies a settings file, and records the position of each key.
 func (c *Config) read(file []byte, at places) error {
 	text, doc, err := document(file)
 	if err != nil || doc == nil {
@@ -170,7 +170,7 @@ func (r *fileReader) group(n *yaml.Node, to reflect.Value, key string) {
 	}
 }
 
-// keepOne says what to do with a key that has two values.
+// keepOne returns the advice for a key that has two values.
 func keepOne(key string, a, b *yaml.Node) string {
 	var values []string
 	for _, n := range []*yaml.Node{a, b} {

@@ -14,7 +14,7 @@ import (
 // EnvPrefix begins every variable that sets a key.
 const EnvPrefix = "GATESYNC_"
 
-// NoNodeError is a data directory in which no node was made.
+// NoNodeError reports that a data directory holds no node.
 type NoNodeError struct {
 	DataDir string
 	Why     string // "does not exist", …
@@ -50,7 +50,7 @@ func Missing(dataDir string) error {
 // identityName is the file in a data directory that says which node it belongs to.
 const identityName = "node.json"
 
-// Source is what Load reads besides the file.
+// Source holds the inputs of Load other than the settings file.
 type Source struct {
 	Environ []string          // as os.Environ returns it
 	Flags   map[string]string // dotted key → value, for this run only

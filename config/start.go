@@ -26,7 +26,8 @@ func StartCommand(dataDir string) string {
 	return "gatesync run --data-dir " + dataDir
 }
 
-// Sudo is put before a command that only root may run. Who has used sudo needs it again.
+// Sudo is put before a command that only root may run, if the user has called gatesync through
+// sudo.
 func Sudo() string {
 	if os.Geteuid() == 0 && os.Getenv("SUDO_USER") == "" {
 		return ""

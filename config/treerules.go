@@ -82,8 +82,8 @@ func withIgnore(lines []string, tree *yaml.Node, indent string, old, ignore []st
 	return slices.Replace(lines, key.Line-1, max(key.Line, lastLine(value)), indent+"ignore:\n"+items(append(slices.Clone(old), ignore...), indent+"  "))
 }
 
-// withLine replaces the line of a key, or adds it below the first line of the tree. What
-// stands before the key stays, and so does a comment behind the value.
+// withLine replaces the line of a key, or adds it below the first line of the tree. It keeps the
+// text before the key, and a comment behind the value.
 func withLine(lines []string, tree *yaml.Node, name, indent, line string) []string {
 	key, value := find(tree, name)
 	if key == nil {

@@ -195,7 +195,7 @@ func (c Config) checkCluster(f *faults) {
 	}
 }
 
-// checkDuties checks what this node does by itself, and the limits at which it stops.
+// checkDuties checks the settings of this node's background tasks, and their limits.
 func (c Config) checkDuties(f *faults) {
 	if n := c.Guard.MaxDelete.Count; n < 0 {
 		f.bad("guard.max_delete.count", strconv.Itoa(n), "is negative")
@@ -229,7 +229,7 @@ func Nested(a, b string) bool {
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
-// badAddress returns what is wrong with a HOST:PORT, "" when nothing is.
+// badAddress describes the mistake in a HOST:PORT. It returns "" for a valid address.
 func badAddress(s string) string {
 	_, port, err := net.SplitHostPort(s)
 	switch {

@@ -126,7 +126,7 @@ func (c *Codec) PatchTo(w io.Writer, base Base, delta io.Reader, size int64) err
 	})
 }
 
-// followTokens reads what writeTokens wrote, until it has written size bytes.
+// followTokens decodes the output of writeTokens until it has written size bytes.
 func followTokens(w io.Writer, base Base, in *bufio.Reader, size int64, buf []byte) error {
 	var behind uint64
 	for left := size; left > 0; {

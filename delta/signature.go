@@ -106,7 +106,7 @@ func (s Signature) Append(b []byte) []byte {
 	return b
 }
 
-// ParseSignature reads what Append wrote.
+// ParseSignature decodes the output of Append.
 func ParseSignature(b []byte) (Signature, error) {
 	avg, n := binary.Uvarint(b)
 	s := Signature{archive: avg&1 != 0, brief: avg&2 != 0}

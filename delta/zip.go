@@ -9,7 +9,7 @@ import (
 // headers. So chunks of archives also end where a header begins, and where it ends. Then
 // those of the entries stay the same.
 
-// zipHeader is what the header of an entry in a zip begins with.
+// zipHeader is the signature at the start of each entry of a zip file.
 const zipHeader = "PK\x03\x04"
 
 // ZipCutter cuts an archive into parts, from its beginning.

@@ -2,7 +2,7 @@ package history
 
 import "github.com/gatesync/gatesync/manifest"
 
-// Changes lists what differs between two manifests, in path order.
+// Changes lists the differences between two manifests, in path order.
 func Changes(was, is *manifest.Manifest) (changes []manifest.Committed) {
 	manifest.Diff(was, is, func(p manifest.Path, old, new manifest.Node) {
 		if !old.Entry.Same(new.Entry) {

@@ -31,8 +31,8 @@ const noPoint = `is neither a revision nor a time: write it like 1234, "1 hour a
 // number matches a revision as gatesync prints it, for people (1,234) and for programs.
 var number = regexp.MustCompile(`^(?i:revision |rev |r|#)?([0-9]+|[0-9]{1,3}(?:,[0-9]{3})+)$`)
 
-// dates are the forms of a time with a day. Dates with slashes are not among them,
-// because nobody can tell the day from the month.
+// dates are the accepted layouts of a time with a day. Dates with slashes are left out, because the
+// order of day and month is ambiguous.
 var dates = []string{
 	time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 -0700", "2006-01-02 15:04:05 Z07:00",
 	"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02",

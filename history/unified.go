@@ -22,7 +22,7 @@ type replacement struct {
 	lines      string
 }
 
-// replacements returns what turns one text into another, in order.
+// replacements returns the edits that turn one text into another, in order.
 func replacements(before, after string) (found []replacement) {
 	if before == after {
 		return nil

@@ -57,8 +57,8 @@ func (o Origin) Mount() string {
 	return ""
 }
 
-// Person returns who made the change with a command, or "". Only the log shows it, and
-// nothing is decided by it.
+// Person returns the user who made the change with a command, or "". It is only displayed, and
+// affects no decision.
 func (o Origin) Person() string {
 	if o.Kind == FromAPI {
 		return o.ID

@@ -65,7 +65,7 @@ func (m *Manifest) Shared(p Path) (Path, *Node) {
 // Set puts n at p.
 func (m *Manifest) Set(p Path, n Node) { m.Put(p, &n) }
 
-// Put puts n at p, which nobody may change any more.
+// Put stores n at p. The caller must not change n afterwards.
 func (m *Manifest) Put(p Path, n *Node) { m.nodes.SetHint(item{p, n}, &m.hint) }
 
 // Delete removes the node at p.

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Order is how a gateway wants the files of one change to come and go. The zero value has
-// no wishes.
+// Order is the order in which a gateway needs the files of one change to be written and removed.
+// The zero value sets no order.
 type Order struct {
 	rank    func(Path) int
 	clashes func(Path) bool
@@ -53,7 +53,7 @@ func synapseRank(p Path) int {
 // synapseClashes is about artifacts. Synapse refuses one whose name another file defines.
 func synapseClashes(p Path) bool { return path.Ext(p.Base()) == ".xml" }
 
-// nginxRank puts what is included before what includes it.
+// nginxRank sorts included files before the files that include them.
 func nginxRank(p Path) int {
 	switch {
 	case p.Base() == "nginx.conf":

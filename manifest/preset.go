@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// preset is what gatesync knows about a kind of gateway.
+// preset holds the rules for one kind of gateway.
 type preset struct {
 	ignores []string // patterns as NewIgnore takes them
 	unpacks bool     // the gateway unpacks archives into directories beside them

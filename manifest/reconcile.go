@@ -17,7 +17,7 @@ type Views struct {
 	Undone bool
 }
 
-// Verdict is what has to be done so that disk and log agree on a path.
+// Verdict is the action that makes disk and log agree on a path.
 type Verdict uint8
 
 const (

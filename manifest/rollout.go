@@ -27,7 +27,7 @@ func (r RolloutRules) Step(nodes int) int {
 	return max(1, (nodes*r.StepPercent+99)/100)
 }
 
-// RolloutState says what happens to a rollout.
+// RolloutState is the phase of a rollout.
 type RolloutState uint8
 
 const (

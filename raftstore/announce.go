@@ -29,7 +29,7 @@ type announcer struct {
 	members map[raft.ServerID]*announced
 }
 
-// announced is what one member knows.
+// announced records how much of the log one member has, and knows to be committed.
 type announced struct {
 	address raft.ServerAddress
 	has     raft.AppendEntriesRequest // names the last entry that the member has stored for this node

@@ -40,10 +40,9 @@ func (s *Store) Barrier(ctx context.Context) error {
 // barrierTry is how long one attempt to commit a barrier may take.
 const barrierTry = 2 * time.Second
 
-// barriers are the empty entries with which readers learn what is committed. At
-// most one is being committed, and at most one waits for its turn. A new caller
-// joins the waiting one, because the other may be in the log before entries that
-// were just acknowledged to that caller.
+// barriers are the empty entries with which readers learn the commit index. At most one is being
+// committed, and at most one waits for its turn. A new caller joins the waiting one, because the
+// other may be in the log before entries that were just acknowledged to that caller.
 type barriers struct {
 	mu   sync.Mutex
 	sent *barrier // being committed; nil if none is

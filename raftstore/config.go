@@ -16,7 +16,7 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 )
 
-// Config has the settings and the surroundings of a Store.
+// Config holds the settings and the dependencies of a Store.
 type Config struct {
 	Dir     string           // the directory of the log and the snapshots; created if missing
 	ID      cluster.NodeID   // this node; Raft uses the id as its address, too
@@ -107,7 +107,7 @@ var (
 	ErrNotStopped = errors.New("raft did not stop in time; is the disk of the data directory hanging?")
 )
 
-// TooLargeError: a command does not fit into one entry of the log.
+// TooLargeError reports that a command does not fit into one entry of the log.
 type TooLargeError struct{ Size, Limit int }
 
 func (e *TooLargeError) Error() string {

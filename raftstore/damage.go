@@ -15,8 +15,8 @@ import (
 	"github.com/gatesync/gatesync/sealed"
 )
 
-// ErrDamaged: this node may have lost votes or entries that it has acknowledged.
-// See DamagedError.
+// ErrDamaged means that this node may have lost votes or entries that it has acknowledged. See
+// DamagedError.
 var ErrDamaged = errors.New("this node's part of the log is damaged")
 
 // DamagedError names the damaged file. The node must not continue as the same
@@ -140,8 +140,8 @@ func (g *guardedLogs) DeleteRange(from, to uint64) error {
 	return err
 }
 
-// guardedStable does the same for term and vote. It lies below steadfast, which
-// retries when the disk is full and would also retry on a damaged one.
+// guardedStable does the same for term and vote. It lies below retryingStableStore, which retries
+// when the disk is full and would also retry on a damaged one.
 type guardedStable struct {
 	raft.StableStore
 	store *Store

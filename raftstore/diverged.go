@@ -18,14 +18,15 @@ import (
 // divergedKey holds a verdict. A log that has one is not used again.
 var divergedKey = []byte("gatesync-diverged")
 
-// verdict says why a log is not the cluster's.
+// verdict explains why a log differs from the cluster's.
 type verdict struct {
 	Why string `json:"why"`
 	// Shared bounds the entries that the leader can have in common with this log; 0: unknown.
 	Shared uint64 `json:"shared,omitempty"`
 }
 
-// divergence is what a Store knows about its own divergence. Safe for concurrent use.
+// divergence records whether the state of a Store differs from the cluster's. Safe for concurrent
+// use.
 type divergence struct {
 	verdict     atomic.Pointer[verdict] // the first one stays
 	agreedTerm  atomic.Uint64           // the leader of this term has all entries that are applied here

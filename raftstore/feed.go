@@ -24,7 +24,7 @@ var (
 	ErrDiverged = errors.New("the follower's log is not a part of this cluster's")
 )
 
-// Place says how far a log goes.
+// Place is a position in a log.
 type Place struct {
 	Applied, AppliedTerm uint64 // the last entry that is known to be committed
 	Last, LastTerm       uint64 // the last entry
@@ -83,7 +83,7 @@ type Feed struct {
 	prev, prevTerm uint64 // the observer has all entries up to this one
 }
 
-// Portion is what a parent sends next: the entries after Prev, or a snapshot that
+// Portion is the next message from a parent. It holds the entries after Prev, or a snapshot that
 // replaces all entries up to its index.
 type Portion struct {
 	Prev, PrevTerm uint64
@@ -219,7 +219,7 @@ func (f *Feed) snapshot() (Portion, error) {
 	return Portion{Snapshot: meta, Content: in}, nil
 }
 
-// ParentState is what a parent knows about the cluster at one moment.
+// ParentState is a parent's view of the cluster at one moment.
 type ParentState struct {
 	Leader   cluster.NodeID
 	Quorum   bool   // a leader works, as far as the parent can see
@@ -227,9 +227,9 @@ type ParentState struct {
 	Applied  uint64 // index that the parent has applied
 }
 
-// Tell says what this node knows, for those that it feeds. A follower without
-// room takes nothing more: to its children it is as deaf as one that hears of no
-// leader, and they look for another parent.
+// Tell returns this node's view of the cluster, for the observers that it feeds. An observer with a
+// full disk takes no more entries. Its children then treat it like a node without a leader, and
+// look for another parent.
 func (s *Store) Tell() ParentState {
 	leader, _ := s.Leader()
 	t := ParentState{Leader: leader, Quorum: s.Quorum(), CaughtUp: s.CaughtUp()}

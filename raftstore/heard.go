@@ -40,7 +40,7 @@ func (s *Store) verifyLeader(told func(error)) bool {
 	return true
 }
 
-// askEvery is how often askRaft asks.
+// askEvery is how often askRaft probes Raft.
 const askEvery = 10 * time.Second
 
 // askRaft asks Raft's own goroutine again and again. Any answer will do. While that

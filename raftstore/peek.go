@@ -10,7 +10,7 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// Peeked is what a log says before it is opened.
+// Peeked is the information that is read from a log before it is opened.
 type Peeked struct {
 	Format      uint32 // the active format, as far as this node knows
 	Authorities machine.Authorities

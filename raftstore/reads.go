@@ -96,7 +96,7 @@ func (s *Store) Heard() time.Time {
 	return s.raft.LastContact()
 }
 
-// Shares returns what the log says about the roots of a tree.
+// Shares returns the replicated state of the roots of a tree.
 func (s *Store) Shares(tree string) cluster.Shares { return s.machine.Shares(tree) }
 
 // Authorities returns the CAs of the cluster, as known here.

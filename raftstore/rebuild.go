@@ -151,7 +151,7 @@ func voteFloorAfter(old *disk, dir string) (position, error) {
 	return floor, err
 }
 
-// loadRebuild reads what the log says about divergence and rebuilds, before Raft starts.
+// loadRebuild reads the saved state of divergence and rebuilds, before Raft starts.
 func (s *Store) loadRebuild() error {
 	floor, err := readValue[position](s.disk, voteFloorKey)
 	s.voteFloor.Store(floor)

@@ -15,7 +15,7 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// ErrNoLog: the directory holds no log.
+// ErrNoLog means that the directory holds no log.
 var ErrNoLog = errors.New("there is no log")
 
 // Replayed is the content of a log that no daemon uses.

@@ -220,7 +220,7 @@ func (s *snapshots) names() ([]string, error) {
 	return names, nil
 }
 
-// ageOf is what Raft names a snapshot by: term, index, time.
+// ageOf returns the parts of Raft's name for a snapshot: term, index and time.
 func ageOf(name string) (age []uint64) {
 	for part := range strings.SplitSeq(name, "-") {
 		n, err := strconv.ParseUint(part, 10, 64)

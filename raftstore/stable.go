@@ -15,11 +15,10 @@ import (
 // saveAgain is the pause after the term or the vote could not be saved.
 const saveAgain = 500 * time.Millisecond
 
-// steadfast saves Raft's term and vote. If the term cannot be saved, Raft would
-// panic, so steadfast waits instead. Meanwhile Raft's main goroutine waits, too, and
-// the watchdog fences the node, so that no other node hears of an unsaved term.
-// steadfast tries again while the disk is full or read-only. All other errors of the
-// disk are final, and it reports them to failed.
+// steadfast saves Raft's term and vote. Raft would panic if the term cannot be saved, so this store
+// blocks instead. Meanwhile Raft's main goroutine waits, too, and the watchdog fences the node, so
+// that no other node hears of an unsaved term. The store retries while the disk is full or
+// read-only. All other errors of the disk are final, and it reports them to failed.
 type steadfast struct {
 	raft.StableStore
 	log     *slog.Logger

@@ -12,11 +12,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// strict is Raft's transport without messages that no correct member sends. Raft
-// trusts its peers. It ends the process if it cannot read an entry, and again at
-// each start when the entry is stored, and it accepts any term, even one after
-// which no election is possible. Safe for concurrent use. Its goroutines run
-// until Close.
+// strict wraps Raft's transport and rejects messages that no correct member sends. Raft trusts its
+// peers. It ends the process if it cannot read an entry, and again at each start when the entry is
+// stored, and it accepts any term, even one after which no election is possible. Safe for
+// concurrent use. Its goroutines run until Close.
 type strict struct {
 	*raft.NetworkTransport
 	log *slog.Logger
@@ -232,8 +231,7 @@ func (t *strict) reachable(term uint64) error {
 	return nil
 }
 
-// soundEntries returns what is wrong with the entries of a leader, and nil if
-// nothing is.
+// soundEntries returns an error if the entries of a leader are invalid.
 func soundEntries(a *raft.AppendEntriesRequest) error {
 	for i, e := range a.Entries {
 		if e == nil {

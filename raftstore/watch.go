@@ -14,7 +14,7 @@ type watchers struct {
 // it; the channel is never closed.
 func (s *Store) Watch() (ch <-chan struct{}, stop func()) { return s.watchers.add(true) }
 
-// WithoutFiles is a Store for those who look after the cluster and not after its files.
+// WithoutFiles is a Store for callers that manage the cluster and do not need its files.
 type WithoutFiles struct{ *Store }
 
 // Watch is the Store's, but no changeset makes the channel readable.

@@ -16,7 +16,7 @@ import (
 // ErrDigest reports that the last record does not match the records before it.
 var ErrDigest = errors.New("the digest does not match the content")
 
-// Reader reads what a Writer has written. One goroutine at a time may use it.
+// Reader reads the records that a Writer has written. One goroutine at a time may use it.
 type Reader struct {
 	in     *bufio.Reader
 	most   uint64

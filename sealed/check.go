@@ -53,7 +53,7 @@ func inspect(file string, content func(r io.ReaderAt, size int64) error) error {
 	return nil
 }
 
-// insistent repeats a read that fails. A part that fails every time is lost.
+// insistent retries a read that fails. A part that fails every time is lost.
 type insistent struct{ io.ReaderAt }
 
 // ReadAt implements io.ReaderAt.

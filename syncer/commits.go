@@ -39,7 +39,7 @@ func (s *Syncer) hasCaughtUp() bool {
 	return s.caughtUp.Load()
 }
 
-// readLog posts what was committed since the last call, and returns the number of commits.
+// readLog posts the commits since the last call, and returns their number.
 func (s *Syncer) readLog() int {
 	view, ok := s.cfg.Log.View(s.cfg.Tree)
 	// Raft restarts at its snapshot and applies the log again. Until that has

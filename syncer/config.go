@@ -35,7 +35,7 @@ type Log interface {
 	Watch() (ch <-chan struct{}, stop func())
 }
 
-// Config is what Open needs.
+// Config holds the settings and the dependencies of a Syncer.
 type Config struct {
 	worktree.Config
 

@@ -7,7 +7,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// echoesMost is how many files are remembered at least. Of twice as many, the older half is
+// echoesMost is the size of one generation of remembered files. At twice as many, the older half is
 // forgotten, because a directory that is not watched yet has no events.
 const echoesMost = 4096
 

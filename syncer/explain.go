@@ -8,8 +8,8 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// Explain returns what the loop knows about a path, and what a look finds there now. The
-// look keeps no content. later is set for a large file, which is not read.
+// Explain returns the loop's state of a path, and the result of a fresh look at it. The look keeps
+// no content. later is set for a large file, which is not read.
 func (s *Syncer) Explain(ctx context.Context, p manifest.Path) (known loop.Explanation, seen loop.Observation, later bool, err error) {
 	known, err = ask(ctx, s, func(l *loop.Loop) loop.Explanation { return l.Explain(p) })
 	if err != nil || known.RootLost != "" {

@@ -8,12 +8,11 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// inherit collects what removed nodes have left beside the tree: their nonces and
-// staged files. Only the node that may write to the tree does it. again reports
-// whether something is left to collect.
+// inherit collects the nonces and staged files that removed nodes have left beside the tree. Only
+// the node that may write to the tree does it. again reports whether something is left to collect.
 //
-// This is also a fence. A removed node that was stopped in the middle of a step,
-// and wakes up, has no staged file left that it could put into the tree.
+// This is also a fence. A removed node that was stopped in the middle of a step, and wakes up, has
+// no staged file left that it could put into the tree.
 func (p *mountDetector) inherit(ctx context.Context) (again bool) {
 	ids, g := p.removed()
 	if len(ids) == 0 || p.s.mayWrite() != nil || p.s.tree.Root().Verify(g) != nil {

@@ -19,8 +19,7 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// Mounts tells the syncer what the cluster knows about the directories of one
-// tree.
+// Mounts gives the syncer the replicated state of the directories of one tree.
 type Mounts interface {
 	Shares() cluster.Shares
 	// Member returns the name of a node, and reports whether it is a member of
@@ -179,8 +178,8 @@ func (p *mountDetector) leaveNonce(g *worktree.OpenedRoot, again bool) {
 	p.update()
 }
 
-// retryNonce retries what failed when the root was opened. Until it works, this node
-// does not know which nodes share the directory, and they do not know of this
+// retryNonce retries a write or report of the nonce that failed when the root was opened. Until it
+// works, this node does not know which nodes share the directory, and they do not know of this
 // node.
 func (p *mountDetector) retryNonce() (broken bool) {
 	g, broken := p.trouble()

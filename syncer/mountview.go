@@ -33,7 +33,7 @@ type Location struct {
 	Known bool
 }
 
-// mountView is what a node knows when it finds out where its tree is.
+// mountView holds the facts from which a node decides whether its tree is on a shared mount.
 type mountView struct {
 	self    cluster.NodeID
 	storage string // of the settings
@@ -181,7 +181,7 @@ func (s mountView) hasUnknownNonce() bool {
 	return false
 }
 
-// report returns what this node has to report to the log.
+// report returns the report that this node has to send to the log.
 func (s mountView) report() cluster.MountReport {
 	return cluster.MountReport{
 		Node: s.self, Nonce: s.nonce, Sees: s.nonces(s.found), Misses: s.nonces(s.missed), Storage: s.storage, Joiner: s.joiner, Mount: s.mount,

@@ -13,7 +13,7 @@ import (
 // unreadMost is how many unreadable directories are listed one by one.
 const unreadMost = 5
 
-// lastStatusFor is how long the last answer stands in for a loop that is busy.
+// lastStatusFor is how long the last answer is reused while the loop is busy.
 const lastStatusFor = 30 * time.Second
 
 // Status describes the state of a Syncer.

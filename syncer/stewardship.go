@@ -42,8 +42,8 @@ type stewardRecord struct {
 // answer in a moment.
 var errAsking = errors.New("the root is being asked already")
 
-// noteCheck is what a steward knows about its note beside the tree. Safe for
-// concurrent use.
+// noteCheck is the state of a steward's checks of its note beside the tree. Safe for concurrent
+// use.
 type noteCheck struct {
 	at      atomic.Int64 // time on Syncer.clock of the last check that found this node's epoch
 	epoch   atomic.Uint64

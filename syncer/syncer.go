@@ -65,8 +65,8 @@ type Syncer struct {
 // ErrRunning means that Run was called twice, or Close during Run.
 var ErrRunning = errors.New("the syncer is running")
 
-// Open loads what is known about the tree, and recovers what an unfinished plan
-// left behind. A missing root is no error, because Run waits for it.
+// Open loads the records of the tree, and recovers from an unfinished plan. A missing root is no
+// error, because Run waits for it.
 func Open(cfg Config) (*Syncer, error) {
 	cfg.setDefaults()
 	s := &Syncer{

@@ -23,7 +23,7 @@ type Drift struct {
 	Size int64  // size of the committed entry
 }
 
-// Verified counts what Verify has read.
+// Verified counts the content that Verify has read.
 type Verified struct {
 	Revision manifest.Revision
 	Entries  int

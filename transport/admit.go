@@ -13,8 +13,8 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 )
 
-// arrival is a connection after its handshake, with what the caller wants and
-// what it says about itself.
+// arrival is a connection after its handshake, with the protocol and the instance that the caller
+// has named.
 type arrival struct {
 	*peerConn
 	raw      net.Conn
@@ -117,8 +117,7 @@ func (s *Server) greet(in *arrival, v verdict, other string, why error) bool {
 	return false
 }
 
-// judge finds out who the caller is, stores that in c, and decides whether it is
-// accepted.
+// judge identifies the caller, stores its identity in c, and decides whether it is accepted.
 func (s *Server) judge(c *peerConn, addr string, m *material, presented []*x509.Certificate) (verdict, error) {
 	v := verifier{roots: m.roots, clusterID: s.cfg.ClusterID, lookup: s.cfg.Lookup}
 	id, chain, err := v.identify(addr, presented, x509.ExtKeyUsageClientAuth)

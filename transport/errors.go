@@ -8,10 +8,10 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 )
 
-// ErrClosed: the Server was closed.
+// ErrClosed means that the Server was closed.
 var ErrClosed = errors.New("the node is shutting down")
 
-// UnreachableError: there is no connection, and the program at the address is
+// UnreachableError reports that no connection could be made, so the program at the address is
 // unknown.
 type UnreachableError struct {
 	Addr string
@@ -27,7 +27,7 @@ func (e *UnreachableError) Error() string {
 	return text + ": check that gatesync runs there and that no firewall closes the port"
 }
 
-// wordedError says in plain words what an error of the system or a library means.
+// wordedError explains an error of the system or a library in plain words.
 type wordedError struct {
 	words string
 	err   error
@@ -39,14 +39,14 @@ func (e *wordedError) Unwrap() error { return e.err }
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// UnknownAddressError: the address of the node is not known yet.
+// UnknownAddressError reports that the address of the node is not known yet.
 type UnknownAddressError struct{ Node cluster.NodeID }
 
 func (e *UnknownAddressError) Error() string {
 	return fmt.Sprintf("no address is known for node %s: it announces itself when it runs and reaches any member", e.Node)
 }
 
-// NotGatesyncError: another program listens at the address.
+// NotGatesyncError reports that another program listens at the address.
 type NotGatesyncError struct {
 	Addr string
 	Err  error
@@ -59,7 +59,7 @@ func (e *NotGatesyncError) Error() string {
 // Unwrap returns the cause.
 func (e *NotGatesyncError) Unwrap() error { return e.Err }
 
-// WrongClusterError: the two ends do not belong to the same cluster.
+// WrongClusterError reports that the two ends do not belong to the same cluster.
 type WrongClusterError struct {
 	Addr         string // of the other end
 	Ours, Theirs string // cluster ids; Theirs is "" if the certificate names none
@@ -79,8 +79,8 @@ func (e *WrongClusterError) Error() string {
 // Unwrap returns the cause.
 func (e *WrongClusterError) Unwrap() error { return e.Err }
 
-// ClockError: a certificate is not valid now, by the clock of the node that
-// checked it. Either a clock is wrong or the certificate has expired.
+// ClockError reports that a certificate is not valid now, by the clock of the node that checked it.
+// Either a clock is wrong or the certificate has expired.
 type ClockError struct {
 	Addr                string
 	Whose               string // the owner of the certificate, for people to read
@@ -104,7 +104,7 @@ func (e *ClockError) Error() string {
 	return s + "set the clocks right (NTP)"
 }
 
-// FingerprintError: the cluster at the address has not made the token, or another
+// FingerprintError reports that the cluster at the address has not made the token, or that another
 // host intercepts the connection.
 type FingerprintError struct {
 	Addr string
@@ -120,7 +120,7 @@ func (e *FingerprintError) Error() string {
 	return fmt.Sprintf("%s is not of the cluster that made the token: the token wants the CA %.16s…, that node has %.16s…: check the address. If it is right, the cluster's CA was replaced since: make a new token there with gatesync token. Nothing was sent", e.Addr, e.Want, have)
 }
 
-// PeerMismatchError: another member of the cluster has answered.
+// PeerMismatchError reports that another member of the cluster has answered.
 type PeerMismatchError struct {
 	Addr       string
 	Want, Have cluster.NodeID
@@ -134,7 +134,7 @@ func (e *PeerMismatchError) Error() string {
 	return fmt.Sprintf("wanted node %s at %s, but %s answered: the address is out of date and is relearned when that node announces itself", e.Want, e.Addr, have)
 }
 
-// RemovedError: the peer has refused this node, because it is no member.
+// RemovedError reports that the peer has refused this node, because it is not a member.
 // errors.Is(err, cluster.ErrNotMember) holds.
 type RemovedError struct {
 	Addr    string
@@ -148,14 +148,14 @@ func (e *RemovedError) Error() string {
 // Unwrap returns cluster.ErrNotMember.
 func (e *RemovedError) Unwrap() error { return cluster.ErrNotMember }
 
-// BusyError: too many nodes are joining there at once.
+// BusyError reports that too many nodes are joining through the peer at once.
 type BusyError struct{ Addr string }
 
 func (e *BusyError) Error() string {
 	return fmt.Sprintf("%s has too many joins at once: try again in a minute, or join through another member", e.Addr)
 }
 
-// TokenError: a text is no join token.
+// TokenError reports that a text is not a join token.
 type TokenError struct {
 	Typo bool // it looks like a token
 	Why  string

@@ -11,7 +11,7 @@ type Formats struct {
 	Outdated func(error)   // called when another member reports an active format that is newer than Knows
 }
 
-// FormatError: one end does not understand the log of the other.
+// FormatError reports that one end does not understand the log of the other.
 type FormatError struct {
 	Addr          string
 	Theirs        bool   // the peer is too old, not this node

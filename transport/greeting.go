@@ -27,9 +27,8 @@ const (
 	verdictWait         verdict = "wait"          // the server still checks whether another run is alive
 )
 
-// greeting is what the server sends first after the handshake: a length of two
-// bytes and JSON. If the verdict is OK, the protocol that ALPN chose follows.
-// Otherwise nothing does.
+// greeting is the server's first message after the handshake. It is a length of two bytes and JSON.
+// If the verdict is OK, the protocol that ALPN chose follows. Otherwise nothing does.
 type greeting struct {
 	Verdict verdict        `json:"verdict"`
 	Clock   int64          `json:"clock"`   // the server's, Unix nanoseconds

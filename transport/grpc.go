@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// maxMessage bounds what one answer may hold.
+	// maxMessage is the largest size of one response.
 	maxMessage = 4 << 20
 	// maxRequest bounds one message of a member. It is twice the size of the
 	// largest ones, which are a message of pieces and an offer. Each stream may
@@ -42,7 +42,7 @@ const (
 	connectTimeout   = 5 * time.Second
 )
 
-// caller is what gRPC stores about a connection after its handshake.
+// caller is the identity that gRPC stores for a connection after its handshake.
 type caller struct {
 	credentials.CommonAuthInfo
 	id   cluster.NodeID
@@ -77,8 +77,8 @@ func isJoining(c net.Conn) bool {
 	return ok && p.busy.Load() > 0
 }
 
-// finished are gRPC's credentials for connections that are secured and identified
-// already, as *peerConn.
+// finished implements gRPC's credentials for connections that are secured and identified already,
+// as *peerConn.
 type finished struct{}
 
 func (finished) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {

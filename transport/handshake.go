@@ -9,7 +9,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 )
 
-// Met is what one handshake shows about a member.
+// Met describes a member as one handshake has shown it.
 type Met struct {
 	Node     cluster.NodeID
 	Took     time.Duration // time from the dial until both sides have accepted each other

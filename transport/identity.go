@@ -173,8 +173,8 @@ func (i *Identity) Validity() (notBefore, notAfter time.Time) {
 	return leaf.NotBefore, leaf.NotAfter
 }
 
-// Subject returns what the certificate says about this node: its cluster and
-// id, or with an own PKI only its name.
+// Subject returns the cluster and the id in this node's certificate, or with an own PKI only its
+// name.
 func (i *Identity) Subject() (clusterID string, id cluster.NodeID, name string) {
 	leaf := i.now.Load().leaf
 	clusterID, id, _ = subject(leaf)

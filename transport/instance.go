@@ -73,7 +73,7 @@ func parseInstance(protos []string) (i Instance) {
 	return i
 }
 
-// IncarnationError: the two ends belong to different lives of the cluster.
+// IncarnationError reports that the two ends belong to different incarnations of the cluster.
 type IncarnationError struct {
 	Addr         string
 	Node         cluster.NodeID // the member that has said so
@@ -97,8 +97,7 @@ func (e *IncarnationError) Error() string {
 	return fmt.Sprintf("%s belongs to incarnation %s of the cluster, this node to incarnation %s: that node was told, and rejoins by itself", e.Addr, e.Theirs, e.Ours)
 }
 
-// TwinError: another run of this node's data directory is or was connected to the
-// peer.
+// TwinError reports that another run of this node's data directory is or was connected to the peer.
 type TwinError struct {
 	Addr  string         // of the member that said so
 	Node  cluster.NodeID // that member
@@ -117,7 +116,7 @@ func (e *TwinError) Error() string {
 	return fmt.Sprintf("another daemon with this node's identity ran at %s since this data directory was last used (says %s): this is a copy, or was put back from an older state. It may not come back as its old self. If the other one is still in use, remove this copy. Else "+cluster.ReplaceSelf, where, e.Addr)
 }
 
-// WentBackError: this node's log is shorter than it once reported to the others.
+// WentBackError reports that this node's log is shorter than it once reported to the others.
 type WentBackError struct {
 	Addr string         // of the member that said so
 	Node cluster.NodeID // that member

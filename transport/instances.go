@@ -12,7 +12,7 @@ import (
 // another run claims its identity. Members send heartbeats every second.
 const contestFor = 3 * time.Second
 
-// Known is what this node remembers about the latest run of a member.
+// Known is this node's record of the latest run of a member.
 type Known struct {
 	Instance
 	// Addr is the address from which its connections came.

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/net/http/httpproxy"
 )
 
-// proxyAnswer bounds what a proxy may send before the tunnel begins.
+// proxyAnswer is how many bytes a proxy may send before the tunnel begins.
 const proxyAnswer = 64 << 10
 
 // connect makes a TCP connection to a node or a target. It goes through the HTTP
@@ -140,7 +140,7 @@ func askTunnel(c net.Conn, proxy *url.URL, addr string) error {
 	return nil
 }
 
-// ProxyError: the HTTP proxy of the environment is in the way.
+// ProxyError reports that the connection through the HTTP proxy of the environment has failed.
 type ProxyError struct {
 	Proxy  string // without name and password; "" where the variable cannot be read
 	Addr   string // that was to be reached

@@ -17,7 +17,7 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 )
 
-// Config is what a Server needs.
+// Config holds the settings and the dependencies of a Server.
 type Config struct {
 	Listen    string // host:port
 	Identity  *Identity

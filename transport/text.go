@@ -79,7 +79,7 @@ func escapeMap(f protoreflect.FieldDescriptor, all protoreflect.Map) {
 	}
 }
 
-// escapeValue returns what has to be set in place of v, if anything has to.
+// escapeValue returns the escaped replacement for v, if v needs one.
 func escapeValue(f protoreflect.FieldDescriptor, v protoreflect.Value) (changed protoreflect.Value, ok bool) {
 	switch f.Kind() {
 	case protoreflect.StringKind:

@@ -21,9 +21,9 @@ const (
 	tokenChecksum    = 4
 )
 
-// Token is what a person carries from a member to a joiner. It has the
-// fingerprint of the cluster's CA, so that the joiner recognises the cluster, and
-// the secret that admits the joiner. It must stay secret until it is used up.
+// Token lets a new node join a cluster. It has the fingerprint of the cluster's CA, so that the
+// joiner recognises the cluster, and the secret that admits the joiner. It must stay secret until
+// it is used up.
 type Token struct {
 	ID          string // "k-" and hex: names the token in the log
 	Secret      []byte

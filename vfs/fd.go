@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FD reads an open file through its bare descriptor, because an os.File costs several more
-// system calls for each file. Whoever has opened the file keeps it open meanwhile.
+// FD reads an open file through its bare descriptor, because an os.File costs several more system
+// calls for each file. The caller must keep the file open meanwhile.
 type FD int
 
 // Read implements io.Reader.

@@ -226,7 +226,7 @@ type Lease interface {
 	Release() (intact bool)
 }
 
-// Capabilities lists what works on a root. OpenRoot finds it out once.
+// Capabilities lists the features that work on a root. OpenRoot probes them once.
 type Capabilities struct {
 	Exchange bool // RENAME_EXCHANGE; without it Exchange is ErrNoExchange
 	Leases   bool // read leases on files of our own

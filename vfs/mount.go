@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Mount is what the kernel says about one mount. Reading it needs no call into the mounted file
+// Mount is the kernel's description of one mount. Reading it needs no call into the mounted file
 // system, so it also works for one that hangs.
 type Mount struct {
 	ID     int    // of this mount: another one at the same place has another id

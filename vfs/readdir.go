@@ -85,7 +85,7 @@ func statEach(dirfd int, list []Entry) (err error) {
 	return nil
 }
 
-// dirent is what a directory itself says about one of its entries.
+// dirent is one entry as the listing of a directory returns it.
 type dirent struct {
 	name string
 	kind Kind // 0: unknown

@@ -11,7 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// Options of OpenRoot.
+// Options configures OpenRoot.
 type Options struct {
 	// Create makes the root if it is missing.
 	Create bool

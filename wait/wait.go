@@ -23,7 +23,7 @@ func For(ctx context.Context, d time.Duration) error {
 // then are the same signal.
 type Signal chan struct{}
 
-// NewSignal makes a signal that nobody has sent yet.
+// NewSignal returns a signal that has not been sent yet.
 func NewSignal() Signal { return make(Signal, 1) }
 
 // Send wakes the receiver. It never blocks.
@@ -52,7 +52,7 @@ func (b *Broadcast) Next() <-chan struct{} {
 	return b.next
 }
 
-// Send wakes all who wait.
+// Send wakes all waiting goroutines.
 func (b *Broadcast) Send() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// noticed is how long work takes before it is worth a line.
+// noticed is how long a job must run before it is reported.
 const noticed = 2 * time.Second
 
-// Board knows the long work of one daemon. The zero value is ready for use, and a nil Board
-// is one that nobody reads.
+// Board lists the long-running jobs of one daemon. The zero value is ready for use. A nil Board
+// records nothing.
 type Board struct {
 	mu   sync.Mutex
 	jobs []*Job // in the order in which they began

@@ -12,7 +12,7 @@ type Amount struct {
 
 func (a Amount) plus(b Amount) Amount { return Amount{a.Items + b.Items, a.Bytes + b.Bytes} }
 
-// Status is how far some work is.
+// Status is the progress of a job.
 type Status struct {
 	What  string    `json:"what"` // a verb with its object: "fetch content"
 	Tree  string    `json:"tree,omitempty"`

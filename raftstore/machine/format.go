@@ -21,7 +21,7 @@ type feature uint32
 
 func (s *state) has(f feature) bool { return s.format >= uint32(f) }
 
-// NewerError: a log or a snapshot has a format that this version does not know.
+// NewerError reports that a log or a snapshot has a format that this version does not know.
 type NewerError struct {
 	What   string // for people to read
 	Format uint32

@@ -18,8 +18,8 @@ const mountsFormat feature = 2
 // maxSeen bounds the nodes that one report lists as seen, and as missing.
 const maxSeen = 256
 
-// places holds what is known about the roots of one tree. Frozen states share the
-// values, so they are replaced and never changed.
+// places holds the reports about the roots of one tree. Frozen states share the values, so they are
+// replaced and never changed.
 type places struct {
 	sightings map[string]*pb.PutSighting // by node
 	mounts    []*pb.SnapshotMount        // by id
@@ -54,7 +54,7 @@ func (m *Machine) SharesKnown() bool {
 	return m.has(mountsFormat)
 }
 
-// Shares returns what the log says about the roots of a tree.
+// Shares returns the replicated state of the roots of a tree.
 func (m *Machine) Shares(name string) cluster.Shares {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 // Newest is the newest format that this build understands.
 const Newest = 5
 
-// messagesNameFormat: commits say under which format they came.
+// messagesNameFormat makes each commit name the format under which it was applied.
 const messagesNameFormat feature = 5
 
 func (s *state) worded(c manifest.Commit) manifest.Commit {

@@ -44,8 +44,8 @@ func (o *Outline) Authorities() Authorities { return o.authorities() }
 // Removed returns the ids of the removed members.
 func (o *Outline) Removed() map[string]bool { return o.removed }
 
-// Entry takes what the outline needs from one command of the log. Most entries
-// hold nothing of it and are not decoded.
+// Entry adds one command of the log to the outline. Most entries are irrelevant to it and are not
+// decoded.
 func (o *Outline) Entry(data []byte) {
 	if !outlined(data) {
 		return

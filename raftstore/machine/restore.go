@@ -18,7 +18,7 @@ import (
 // of the largest changeset, with the entries that it replaced.
 const maxRecord = 512 << 20
 
-// ErrSnapshot: a snapshot is incomplete, damaged or of another format.
+// ErrSnapshot means that a snapshot is incomplete, damaged or of another format.
 var ErrSnapshot = errors.New("unusable snapshot")
 
 // Restore replaces the state by that of a snapshot. If the snapshot is unusable
@@ -34,8 +34,8 @@ func (m *Machine) Restore(in io.Reader) error {
 	return nil
 }
 
-// restoring is a state while it is read from a snapshot. It checks everything,
-// because the snapshot may come from another node.
+// restoring builds a state from a snapshot. It checks everything, because the snapshot may come
+// from another node.
 type restoring struct {
 	state
 	tree    *tree // the tree of the nodes that follow
@@ -221,7 +221,7 @@ func (r *restoring) addPart(c *pb.Changeset) error {
 	return nil
 }
 
-// complete checks what can only be checked at the end.
+// complete runs the checks that need the whole snapshot.
 func (r *restoring) complete() error {
 	if have := r.below + manifest.Revision(len(r.history)); have != r.revision+1 {
 		return fmt.Errorf("history ends before revision %d, the snapshot's is %d", have, r.revision)

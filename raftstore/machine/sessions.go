@@ -21,8 +21,8 @@ type session struct {
 	outcomes map[uint64]*pb.Outcome // by sequence, for those above newest-Window
 }
 
-// stale reports whether seq is older than the remembered outcomes. Then nobody
-// knows whether that proposal was applied.
+// stale reports whether seq is older than the remembered outcomes. It is then unknown whether that
+// proposal was applied.
 func (s *session) stale(seq uint64) bool { return s.newest >= Window && seq <= s.newest-Window }
 
 // remembered returns the outcome of an earlier proposal, or the refusal of a

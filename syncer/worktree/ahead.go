@@ -17,7 +17,7 @@ type RecordsAhead struct {
 	generation uint64
 }
 
-// readRecords is an open record file with what it holds.
+// readRecords is an open record file with its content.
 type readRecords struct {
 	records *records
 	known   loaded

@@ -65,8 +65,7 @@ func (e *encoder) ancestor(a loop.Ancestor) {
 	e.str(a.Author)
 }
 
-// decoder reads what encoder wrote. After the first failure it returns only zero
-// values.
+// decoder reads the output of encoder. After the first failure it returns only zero values.
 type decoder struct {
 	b   []byte
 	err error

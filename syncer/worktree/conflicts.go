@@ -43,7 +43,7 @@ func newConflict(p manifest.Path, lost manifest.Entry, winner manifest.Revision,
 	}
 }
 
-// Conflicts lists what is kept aside, oldest first.
+// Conflicts lists the saved conflicts, oldest first.
 func (t *Tree) Conflicts() ([]Conflict, error) {
 	var out []Conflict
 	err := t.records.db.View(func(tx *sealed.Tx) error {

@@ -14,8 +14,8 @@ import (
 const (
 	// fillers is how many files of a group are written at the same time.
 	fillers = 4
-	// fillQueue is how many open files wait for their content at most. A process with several
-	// threads stands still for milliseconds whenever its table of open files has to grow.
+	// fillQueue is how many open files wait for their content at most. A process with several threads
+	// stalls for milliseconds whenever its table of open files has to grow.
 	fillQueue = 16
 	// copyChunk is how much is copied between two checks of ctx.
 	copyChunk = 256 << 10

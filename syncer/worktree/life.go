@@ -29,7 +29,7 @@ func (t *Tree) ofThisLife(known loaded) (loaded, error) {
 	return t.records.load(t.cfg.BootID)
 }
 
-// joinerMeta returns what the records say about a joiner's tree.
+// joinerMeta returns the metadata that marks a tree as a joiner's.
 func joinerMeta(aside bool) map[string][]byte {
 	m := map[string][]byte{metaJoiner: {1}, metaAside: nil, metaFollowed: nil, metaBegun: nil, metaReached: nil}
 	if aside {

@@ -59,7 +59,7 @@ func (a *applier) overwrite(j *stepJob) error {
 	return a.fs.RemoveStaged(j.name + overwriting)
 }
 
-// finishOverwrites completes what overwrite had begun before a crash.
+// finishOverwrites completes the overwrites that a crash has interrupted.
 func (t *Tree) finishOverwrites(root vfs.FS, names []string, plan map[string]planned) error {
 	for _, mark := range names {
 		name, marked := strings.CutSuffix(mark, overwriting)

@@ -54,15 +54,14 @@ type records struct {
 	unplanned bool
 }
 
-// Database is what records needs of a sealed file. Tests wrap it to make writes
-// fail.
+// Database is the part of a sealed file that records uses. Tests wrap it to make writes fail.
 type Database interface {
 	View(fn func(*sealed.Tx) error) error
 	Update(fn func(*sealed.Tx) error) error
 	Close() error
 }
 
-// loaded is what a record file holds, for the loop.
+// loaded is the content of a record file, for the loop.
 type loaded struct {
 	state  loop.State
 	rooted bool
@@ -240,8 +239,8 @@ func forgetAll(tx *sealed.Tx, aside bool) error {
 
 func (r *records) close() error { return r.db.Close() }
 
-// Job is what one transaction saves. Jobs are saved in the order in which they
-// were added.
+// Job is a set of updates that are saved in one transaction. Jobs are saved in the order in which
+// they were added.
 type Job struct {
 	// Marker is the name of the marker of the root that the job is about. If the
 	// records belong to another marker by now, everything that the job says about

@@ -74,8 +74,8 @@ func (t *Tree) setBack(p manifest.Path, was, is manifest.Entry) loop.Refusal {
 	return 0
 }
 
-// meaning returns what the content of an entry means. It is false for content that is not
-// here, and for content that is no XML.
+// meaning returns the canonical form of an entry's XML. It returns false if the content is not
+// stored here, or is not XML.
 func (t *Tree) meaning(e manifest.Entry) (string, bool) {
 	if e.Size > artifactMost {
 		return "", false

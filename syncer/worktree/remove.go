@@ -142,7 +142,7 @@ func (a *applier) stagedAs(j *stepJob, st vfs.Stat) bool {
 	return err == nil && ref.Digest == e.Digest
 }
 
-// differences lists what differs between two looks at one file. It returns "" if
+// differences lists the attributes that differ between two looks at one file. It returns "" if
 // nothing indicates a write.
 func differences(was, is vfs.Stat) string {
 	var out []string

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// restFor is how long a resting file is remembered after its last look. A
-	// look may have to wait for those at all other files.
+	// restFor is how long a file is remembered after its last look. A look may have to wait for the
+	// looks at all other files.
 	restFor    = 10 * time.Minute
 	sweepFirst = 4096
 )
@@ -26,8 +26,8 @@ type resting struct {
 	asked time.Time // time of the last look
 }
 
-// rests remembers the files that must rest before they are read. Safe for
-// concurrent use.
+// rests tracks the files that must stay unchanged for the quiet period before they are read. Safe
+// for concurrent use.
 type rests struct {
 	mu    sync.Mutex
 	files map[manifest.Path]resting
@@ -36,8 +36,8 @@ type rests struct {
 
 func newRests() *rests { return &rests{files: map[manifest.Path]resting{}, sweep: sweepFirst} }
 
-// restlessError means that leases do not work and that the file has not rested
-// long enough.
+// restlessError means that leases do not work and that the file has changed within the quiet
+// period.
 type restlessError struct{ left time.Duration }
 
 func (e *restlessError) Error() string {

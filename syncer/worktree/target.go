@@ -24,8 +24,8 @@ type Target struct {
 	background  sync.WaitGroup
 }
 
-// busyPatience is how long a survey waits for files that a program is writing,
-// and for files that must rest where leases do not work.
+// busyPatience is how long a survey waits for files that a program is writing, and for the quiet
+// period where leases do not work.
 const busyPatience = 3 * time.Second
 
 // ErrRootBare means that the root has lost its marker.
@@ -269,7 +269,7 @@ func (t *Target) Settle(ctx context.Context) {
 	}
 }
 
-// Conflicts lists what is kept aside, oldest first.
+// Conflicts lists the saved conflicts, oldest first.
 func (t *Target) Conflicts() ([]Conflict, error) { return t.tree.Conflicts() }
 
 // ConflictsIn lists the conflicts in a record file that no process has open.

@@ -24,7 +24,7 @@ type Blobs interface {
 	Open(manifest.Digest) (*blob.Reader, error)
 }
 
-// Config is what Open needs.
+// Config holds the settings and the dependencies of a Tree.
 type Config struct {
 	Tree string // name of the tree
 
@@ -88,8 +88,7 @@ func (c *Config) SetDefaults() {
 // the shared directory now, or is not certain that it may.
 var ErrNotSteward = errors.New("another node may write to this mount now: only the steward changes it")
 
-// Hooks connect a Tree with what its user knows about other nodes. Any goroutine
-// may call them.
+// Hooks give a Tree information about other nodes. Any goroutine may call them.
 type Hooks struct {
 	// Shared reports whether other machines write to the same directory.
 	Shared func() bool
@@ -104,7 +103,7 @@ type Hooks struct {
 	RootLost func(why string)
 }
 
-// Staged tells a staged file from all others, also after its move into the tree.
+// Staged identifies a staged file, also after its move into the tree.
 type Staged struct {
 	Ino         uint64
 	Size, MTime int64
@@ -151,9 +150,8 @@ type Opened struct {
 	Found *Found     // nil: the root cannot be used yet
 }
 
-// Open loads what is known about a directory, and recovers what an unfinished
-// plan left behind. A missing root is no error. RunRecords must run before
-// anything is recorded.
+// Open loads the records of a directory, and recovers from an unfinished plan. A missing root is no
+// error. RunRecords must run before anything is recorded.
 func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	cfg.SetDefaults()
 	t := &Tree{

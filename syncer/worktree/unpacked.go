@@ -8,7 +8,7 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// unpackedDirs tells the directories that Tomcat has unpacked from a WAR beside them from
+// unpackedDirs distinguishes the directories that Tomcat has unpacked from a WAR beside them from
 // those that an operator has deployed. Safe for concurrent use.
 type unpackedDirs struct {
 	root *rootKeeper

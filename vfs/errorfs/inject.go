@@ -167,7 +167,7 @@ type Switch struct {
 	now Injector
 }
 
-// Set replaces what is injected; nil injects nothing.
+// Set replaces the injector. nil injects nothing.
 func (s *Switch) Set(i Injector) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
