@@ -132,13 +132,13 @@ func TestABackupSaysWhatItLacks(t *testing.T) {
 	blobs := openStore(t)
 	m := state(t, blobs)
 	past := manifest.DigestOf([]byte("one"))
-	_, sum := written(t, m, without{blobs, past})
+	_, sum := written(t, m, incompleteBlobs{blobs, past})
 	if sum.Lacking != 1 || sum.Blobs != 3 {
 		t.Errorf("%+v", sum)
 	}
 	present := manifest.DigestOf([]byte("two, and the first is history"))
 	var lack *LackError
-	_, err := Write(t.Context(), io.Discard, &pb.BackupHeader{}, m.Freeze(), without{blobs, present})
+	_, err := Write(t.Context(), io.Discard, &pb.BackupHeader{}, m.Freeze(), incompleteBlobs{blobs, present})
 	if !errors.As(err, &lack) || lack.Path != "a" || lack.Count != 1 {
 		t.Errorf("%v", err)
 	}
@@ -155,10 +155,10 @@ func TestAFailingStoreIsNoDamage(t *testing.T) {
 	}
 }
 
-// without is a store that lacks one blob.
-type without struct {
+// incompleteBlobs is a store that lacks one blob.
+type incompleteBlobs struct {
 	Blobs
 	digest manifest.Digest
 }
 
-func (w without) Has(d manifest.Digest) bool { return d != w.digest && w.Blobs.Has(d) }
+func (w incompleteBlobs) Has(d manifest.Digest) bool { return d != w.digest && w.Blobs.Has(d) }

@@ -11,7 +11,7 @@
 //   - Write fails if the content of a present path is missing. Missing content that only
 //     the history names is counted in the trailer.
 //
-// A backup does not hold conflicts that were kept aside, held files and join tokens.
+// A backup does not hold saved conflicts, held files and join tokens.
 // The first two belong to one node, and tokens are void after a restore.
 //
 // # Who calls it

@@ -21,8 +21,8 @@ import (
 // Format is the newest format that Write writes and Read reads.
 const Format = 1
 
-// run is the largest number of content bytes in one record.
-const run = 64 << 10
+// chunkSize is the largest number of content bytes in one record.
+const chunkSize = 64 << 10
 
 // Blobs provides the content. *blob.Store implements it.
 type Blobs interface {
@@ -69,7 +69,7 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 	w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Header{Header: h}})
 	snapshot := bufio.NewWriterSize(writeFunc(func(b []byte) error {
 		return w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Snapshot{Snapshot: bytes.Clone(b)}})
-	}), run)
+	}), chunkSize)
 	if _, err := frozen.WriteTo(snapshot); err != nil {
 		return s, err
 	}
@@ -159,7 +159,7 @@ func (w writer) blob(ref manifest.BlobRef, blobs Blobs) (err error) {
 	if err := w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Blob{Blob: &pb.BlobInfo{Digest: ref.Digest[:], Size: ref.Size}}}); err != nil {
 		return err
 	}
-	buf := make([]byte, run)
+	buf := make([]byte, chunkSize)
 	for {
 		n, rerr := r.Read(buf)
 		if n > 0 {
@@ -181,7 +181,7 @@ type writeFunc func([]byte) error
 
 func (f writeFunc) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
-		n := min(len(rest), run)
+		n := min(len(rest), chunkSize)
 		if err := f(rest[:n]); err != nil {
 			return 0, err
 		}

@@ -10,15 +10,15 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// sharing is a reader of content on a file system that can share blocks, or fails with err.
-type sharing struct {
+// cloningReader is a reader of content on a file system that can share blocks, or fails with err.
+type cloningReader struct {
 	io.Reader
 	content, more []byte // the file grows by more before it is cloned
 	err           error
 	cloned        bool
 }
 
-func (s *sharing) Clone(to *os.File) error {
+func (s *cloningReader) Clone(to *os.File) error {
 	if s.err != nil {
 		return s.err
 	}
@@ -52,7 +52,7 @@ func TestPutSharesBlocks(t *testing.T) {
 				written += len(b)
 				return write(f, b, off)
 			}
-			r := &sharing{Reader: bytes.NewReader(content), content: content, more: c.more, err: c.err}
+			r := &cloningReader{Reader: bytes.NewReader(content), content: content, more: c.more, err: c.err}
 			got, err := s.Put(r)
 			if c.fails {
 				if !errors.Is(err, c.err) || s.Has(ref.Digest) {

@@ -36,7 +36,7 @@ func (s *Store) Collect(ctx context.Context, live func(manifest.Digest) bool) (c
 		return c, err
 	}
 	defer s.endCollect()
-	s.trimPartials(partialMost)
+	s.trimPartials(maxPartials)
 
 	dead := map[manifest.Digest]blobLocation{}
 	for _, b := range all {
@@ -86,17 +86,17 @@ func (s *Store) Discard(keep func(manifest.Digest) bool) error {
 
 // beginCollect lists the blobs that may be removed. From now on the store records which
 // blobs are used. Pending blobs are new, so this Collect leaves them.
-func (s *Store) beginCollect() ([]placed, error) {
+func (s *Store) beginCollect() ([]locatedBlob, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return nil, ErrClosed
 	}
 	s.touched = map[manifest.Digest]struct{}{}
-	all := make([]placed, 0, s.index.count)
+	all := make([]locatedBlob, 0, s.index.count)
 	for d, at := range s.index.all() {
 		if at.pack != pending {
-			all = append(all, placed{d, at})
+			all = append(all, locatedBlob{d, at})
 		}
 	}
 	return all, nil
@@ -228,7 +228,7 @@ func (s *Store) empty(p *pack) error {
 	for _, r := range s.recordsOf(p) {
 		err := s.move(p, r)
 		if errors.Is(err, ErrCorrupt) {
-			s.log.Error("blob store: " + err.Error())
+			s.logger.Error("blob store: " + err.Error())
 			continue
 		}
 		if err != nil {

@@ -10,7 +10,7 @@
 //   - Content is verified when it is read. A Reader that has delivered a whole blob has
 //     compared its digest, and returns ErrCorrupt instead of io.EOF if it differs. The
 //     store forgets a corrupt blob, so that the node fetches it again. Hurt tells
-//     when to do so. Scrub finds damage in blobs that nobody reads.
+//     when to do so. Scrub finds damage in blobs that are never read.
 //   - If the disk has less free space than the reserve, new blobs are refused
 //     (RoomError). Nothing is lost, and no restart is needed when there is space again.
 //   - A large blob is never held in memory as a whole. The index takes about 64 bytes for

@@ -14,7 +14,7 @@ var (
 	// ErrMismatch reports that the content differs from what was announced. See
 	// MismatchError.
 	ErrMismatch = errors.New("content does not match its digest")
-	// ErrNoRoom: too little space. See RoomError.
+	// ErrNoRoom means that the disk has too little space. See RoomError.
 	ErrNoRoom = errors.New("not enough space")
 	// ErrNotBegun reports that the store does not have the beginning of the blob.
 	ErrNotBegun = errors.New("the beginning of the blob is not here")

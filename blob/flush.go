@@ -17,8 +17,8 @@ import (
 // syncfsFrom is the number of files from which one syncfs is cheaper than a flush of each.
 const syncfsFrom = 8
 
-// round is one flush, for which several callers can wait.
-type round struct {
+// flushRound is one flush, for which several callers can wait.
+type flushRound struct {
 	done chan struct{}
 	err  error // once done is closed
 }
@@ -34,7 +34,7 @@ func (s *Store) Flush() error {
 		<-r.done
 		return r.err
 	}
-	r := &round{done: make(chan struct{})}
+	r := &flushRound{done: make(chan struct{})}
 	s.next = r
 	s.joining.Unlock()
 

@@ -32,13 +32,13 @@ func open(dir string, o Options, d disk) (_ *Store, err error) {
 		return nil, err
 	}
 	s := &Store{
-		dir:   dir,
-		opts:  o,
-		log:   cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
-		disk:  d,
-		room:  room{dir: dir, reserve: o.Reserve, free: d.free, low: wait.NewSignal()},
-		index: newIndex(),
-		packs: map[uint32]*pack{},
+		dir:    dir,
+		opts:   o,
+		logger: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
+		disk:   d,
+		room:   spaceGuard{dir: dir, reserve: o.Reserve, free: d.free, low: wait.NewSignal()},
+		index:  newIndex(),
+		packs:  map[uint32]*pack{},
 
 		pending:  map[manifest.Digest]struct{}{},
 		suspects: map[manifest.Digest]struct{}{},
@@ -164,7 +164,7 @@ func (s *Store) readPacks() error {
 	for _, e := range entries {
 		n, ok := packNumber(e.Name())
 		if !ok {
-			s.log.Warn("blob store: a file in packs/ is none of ours and is left alone", "file", e.Name())
+			s.logger.Warn("blob store: a file in packs/ is none of ours and is left alone", "file", e.Name())
 			continue
 		}
 		numbers = append(numbers, n)
@@ -215,7 +215,7 @@ func (s *Store) readPack(n uint32) (p *pack, whole bool, err error) {
 		} else {
 			s.noteDamage(n)
 		}
-		s.log.Warn("blob store: " + d.String())
+		s.logger.Warn("blob store: " + d.String())
 	})
 	if err != nil {
 		return nil, false, err
@@ -240,7 +240,7 @@ func (s *Store) readLoose() error {
 	for _, e := range entries {
 		d, err := manifest.ParseDigest(e.Name())
 		if err != nil || !e.Type().IsRegular() {
-			s.log.Warn("blob store: a file in loose/ is none of ours and is left alone", "file", e.Name())
+			s.logger.Warn("blob store: a file in loose/ is none of ours and is left alone", "file", e.Name())
 			continue
 		}
 		fi, err := e.Info()

@@ -127,7 +127,7 @@ func (s *Store) endPack() {
 // trySeal is seal for a pack that is flushed, which can do without.
 func (s *Store) trySeal(p *pack) {
 	if err := s.seal(p); err != nil {
-		s.log.Warn("blob store: a pack could not be sealed; it is read through at the next start", "error", err)
+		s.logger.Warn("blob store: a pack could not be sealed; it is read through at the next start", "error", err)
 	}
 }
 

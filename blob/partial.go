@@ -17,9 +17,9 @@ import (
 // it need not be sent again. Has does not report it, Flush does not flush it, and it is the
 // first to be removed when space is short. The digest of the whole blob decides in the end.
 const (
-	partialLeast = 1 << 20        // less is not worth a file
-	partialMost  = 8              // files
-	partialFor   = 24 * time.Hour // then it is garbage
+	minPartialSize = 1 << 20        // less is not worth a file
+	maxPartials    = 8              // files
+	partialTTL     = 24 * time.Hour // then it is garbage
 )
 
 func (s *Store) partialPath(d manifest.Digest) string {
@@ -81,8 +81,8 @@ func (s *Store) claim(d manifest.Digest) (*os.File, error) {
 // keepPartial keeps the file of an interrupted transfer, unless the store has more of the
 // blob. If that fails, the file is removed.
 func (s *Store) keepPartial(path string, d manifest.Digest, size int64) {
-	if size >= partialLeast && size > s.Begun(d) && !s.Has(d) {
-		s.trimPartials(partialMost - 1)
+	if size >= minPartialSize && size > s.Begun(d) && !s.Has(d) {
+		s.trimPartials(maxPartials - 1)
 		if s.disk.rename(path, s.partialPath(d)) == nil {
 			return
 		}
@@ -109,7 +109,7 @@ func (s *Store) trimPartials(most int) (some bool) {
 	}
 	slices.SortFunc(files, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	for i, f := range files {
-		if i >= most || time.Since(f.ModTime()) > partialFor {
+		if i >= most || time.Since(f.ModTime()) > partialTTL {
 			some = s.disk.remove(filepath.Join(dir, f.Name())) == nil || some
 		}
 	}

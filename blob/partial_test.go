@@ -16,12 +16,12 @@ var errHungUp = errors.New("the connection was cut")
 
 // cutAt returns a reader that fails after n bytes.
 func cutAt(b []byte, n int) io.Reader {
-	return io.MultiReader(bytes.NewReader(b[:n]), failing{errHungUp})
+	return io.MultiReader(bytes.NewReader(b[:n]), failingReader{errHungUp})
 }
 
-type failing struct{ error }
+type failingReader struct{ error }
 
-func (f failing) Read([]byte) (int, error) { return 0, f.error }
+func (f failingReader) Read([]byte) (int, error) { return 0, f.error }
 
 func TestWhatCameBeforeACutIsKept(t *testing.T) {
 	dir := t.TempDir()
@@ -122,10 +122,10 @@ func TestPartialsAreFewAndGoFirst(t *testing.T) {
 	}
 	defer s.Close()
 	var all []manifest.Digest
-	for i := range partialMost + 3 {
+	for i := range maxPartials + 3 {
 		b := bytes.Repeat([]byte(fmt.Sprintf("%8d", i)), 200_000)
 		d := manifest.DigestOf(b)
-		if err := s.PutKnown(manifest.BlobRef{Digest: d, Size: int64(len(b))}, cutAt(b, partialLeast)); !errors.Is(err, errHungUp) {
+		if err := s.PutKnown(manifest.BlobRef{Digest: d, Size: int64(len(b))}, cutAt(b, minPartialSize)); !errors.Is(err, errHungUp) {
 			t.Fatal(err)
 		}
 		past := time.Now().Add(time.Duration(i-100) * time.Minute)
@@ -139,7 +139,7 @@ func TestPartialsAreFewAndGoFirst(t *testing.T) {
 			t.Errorf("of the %dth is kept: %v", i, kept)
 		}
 	}
-	old := time.Now().Add(-partialFor - time.Hour)
+	old := time.Now().Add(-partialTTL - time.Hour)
 	if err := os.Chtimes(s.partialPath(all[5]), old, old); err != nil {
 		t.Fatal(err)
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/gatesync/gatesync/testkit/powercut"
 )
 
-// cutting cuts the power at the nth operation of a store's disk. A new function in type disk
+// powerCutter cuts the power at the nth operation of a store's disk. A new function in type disk
 // does not compile here until it is added.
-type cutting struct {
+type powerCutter struct {
 	power *powercut.Disk
 	at, n int
 	err   error
@@ -21,7 +21,7 @@ type cutting struct {
 
 var errCut = errors.New("the power is gone")
 
-func (c *cutting) step(op func() error) error {
+func (c *powerCutter) step(op func() error) error {
 	c.n++
 	if c.n == c.at {
 		c.err = c.power.Snapshot()
@@ -34,7 +34,7 @@ func (c *cutting) step(op func() error) error {
 	return err
 }
 
-func (c *cutting) disk() disk {
+func (c *powerCutter) disk() disk {
 	real := realDisk()
 	return disk{
 		real.free,
@@ -62,7 +62,7 @@ func TestPromise_NoLoss_PowerCutInTheStore(t *testing.T) {
 	}
 	for n, more := 1, true; more; n += stride {
 		t.Run(fmt.Sprintf("operation %d", n), func(t *testing.T) {
-			c := &cutting{power: powercut.New(t), at: n}
+			c := &powerCutter{power: powercut.New(t), at: n}
 			w := &work{dir: filepath.Join(c.power.Path, "s"), keep: map[manifest.Digest]bool{}}
 			err := w.live(t, c.disk())
 			if c.err != nil {

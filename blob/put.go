@@ -44,16 +44,16 @@ func (s *Store) Put(r io.Reader) (manifest.BlobRef, error) {
 	if r, ok := r.(Sized); ok {
 		size = max(size, r.Space())
 	}
-	return s.putLarge(size, &begunReader{(*buf)[headerSize:], r})
+	return s.putLarge(size, &prefixedReader{(*buf)[headerSize:], r})
 }
 
-// begunReader reads what was already read of r, and then the rest.
-type begunReader struct {
+// prefixedReader reads what was already read of r, and then the rest.
+type prefixedReader struct {
 	begun []byte
 	r     io.Reader
 }
 
-func (b *begunReader) Read(p []byte) (int, error) {
+func (b *prefixedReader) Read(p []byte) (int, error) {
 	if len(b.begun) == 0 {
 		return b.r.Read(p)
 	}
@@ -63,7 +63,7 @@ func (b *begunReader) Read(p []byte) (int, error) {
 }
 
 // Clone implements Cloner.
-func (b *begunReader) Clone(to *os.File) error {
+func (b *prefixedReader) Clone(to *os.File) error {
 	c, ok := b.r.(Cloner)
 	if !ok {
 		return errors.ErrUnsupported

@@ -167,7 +167,7 @@ func (r *Reader) advance(piece []byte) (digest manifest.Digest) {
 
 func (r *Reader) corrupt() error {
 	err := &CorruptError{Digest: r.digest, File: r.file}
-	r.store.log.Error("blob store: " + err.Error())
+	r.store.logger.Error("blob store: " + err.Error())
 	r.store.forgetCorrupt(r.digest, r.at)
 	return err
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// keepDamaged is how many damaged files are kept for an examination.
-const keepDamaged = 8
+// maxDamagedFiles is how many damaged files are kept for an examination.
+const maxDamagedFiles = 8
 
 // Hurt returns a channel that holds a value after damage was found, also by Open. The
 // receiver should call Repair and fetch the missing blobs again.
@@ -73,7 +73,7 @@ func (s *Store) putAside(path string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if entries, err := os.ReadDir(dir); err != nil || len(entries) >= keepDamaged {
+	if entries, err := os.ReadDir(dir); err != nil || len(entries) >= maxDamagedFiles {
 		return errors.Join(err, s.disk.remove(path))
 	}
 	return s.disk.rename(path, filepath.Join(dir, filepath.Base(path)))
@@ -99,6 +99,6 @@ func (s *Store) forgetCorrupt(d manifest.Digest, at blobLocation) {
 	s.used -= at.size
 	delete(s.pending, d)
 	if err := s.putAside(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("blob store: a corrupt blob cannot be moved away; it is found again at the next start", "error", err)
+		s.logger.Warn("blob store: a corrupt blob cannot be moved away; it is found again at the next start", "error", err)
 	}
 }

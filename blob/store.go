@@ -35,9 +35,9 @@ type Store struct {
 	dir       string
 	id        string
 	opts      Options
-	log       *slog.Logger
+	logger    *slog.Logger
 	disk      disk
-	room      room
+	room      spaceGuard
 	damage    []Damage
 	buffers   sync.Pool // *[]byte of headerSize+SmallLimit+1
 	packing   sync.Pool // *[]byte for any record in compressed form
@@ -47,7 +47,7 @@ type Store struct {
 	collecting sync.Mutex // one Collect at a time
 
 	joining    sync.Mutex                   // guards next
-	next       *round                       // the flush that is waited for but has not begun
+	next       *flushRound                  // the flush that is waited for but has not begun
 	flushing   sync.Mutex                   // one flush at a time
 	looseDirty bool                         // guarded by flushing: loose/ has names that are not flushed
 	suspects   map[manifest.Digest]struct{} // guarded by flushing: pending files whose flush failed

@@ -16,11 +16,11 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// verifyTogether is how many blobs Verify reads before it reports them.
-const verifyTogether = 256
+// verifyBatchSize is how many blobs Verify reads before it reports them.
+const verifyBatchSize = 256
 
-// placed is a blob with its location.
-type placed struct {
+// locatedBlob is a blob with its location.
+type locatedBlob struct {
 	digest manifest.Digest
 	at     blobLocation
 }
@@ -30,8 +30,8 @@ type placed struct {
 // Verify can miss blobs that are stored meanwhile.
 func (s *Store) Verify(ctx context.Context, fn func(manifest.BlobRef, error)) error {
 	readers := make([]checker, runtime.GOMAXPROCS(0))
-	errs := make([]error, verifyTogether)
-	for some := range slices.Chunk(s.asTheyLie(0, 1), verifyTogether) {
+	errs := make([]error, verifyBatchSize)
+	for some := range slices.Chunk(s.asTheyLie(0, 1), verifyBatchSize) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func (s *Store) Scrub(ctx context.Context, pace func(bytes int) error, fn func(m
 }
 
 // report passes on the result of a blob. It returns an error if the store is closed.
-func report(it placed, err error, fn func(manifest.BlobRef, error)) error {
+func report(it locatedBlob, err error, fn func(manifest.BlobRef, error)) error {
 	switch {
 	case errors.Is(err, ErrClosed):
 		return err
@@ -93,8 +93,8 @@ func report(it placed, err error, fn func(manifest.BlobRef, error)) error {
 const scrubPortion = 20_000
 
 // inPortions returns all blobs from a random one on. It lists about size of them at a time.
-func (s *Store) inPortions(size int) iter.Seq[placed] {
-	return func(yield func(placed) bool) {
+func (s *Store) inPortions(size int) iter.Seq[locatedBlob] {
+	return func(yield func(locatedBlob) bool) {
 		parts := 1 + s.Stats().Blobs/size
 		for _, part := range rand.Perm(parts) {
 			some := s.asTheyLie(part, parts)
@@ -110,23 +110,23 @@ func (s *Store) inPortions(size int) iter.Seq[placed] {
 
 // asTheyLie divides the blobs into parts by their digests, and lists one part in the order in
 // which it lies on disk.
-func (s *Store) asTheyLie(part, parts int) []placed {
+func (s *Store) asTheyLie(part, parts int) []locatedBlob {
 	s.mu.RLock()
-	all := make([]placed, 0, s.index.count/parts)
+	all := make([]locatedBlob, 0, s.index.count/parts)
 	for d, at := range s.index.all() {
 		if int(binary.BigEndian.Uint16(d[:]))%parts == part {
-			all = append(all, placed{d, at})
+			all = append(all, locatedBlob{d, at})
 		}
 	}
 	s.mu.RUnlock()
-	slices.SortFunc(all, func(a, b placed) int {
+	slices.SortFunc(all, func(a, b locatedBlob) int {
 		return cmp.Or(cmp.Compare(a.at.pack, b.at.pack), cmp.Compare(a.at.offset, b.at.offset))
 	})
 	return all
 }
 
 // check reads one blob. Only if a small one is not as it should be, a Reader finds out why.
-func (s *Store) check(ctx context.Context, it placed, c *checker) error {
+func (s *Store) check(ctx context.Context, it locatedBlob, c *checker) error {
 	at, p, err := s.acquire(it.digest)
 	if err != nil {
 		return err

@@ -12,11 +12,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// places maps the full name of a key, such as trees[0].path, to the place where it was set.
-type places map[string]Place
+// keyPlaces maps the full name of a key, such as trees[0].path, to the place where it was set.
+type keyPlaces map[string]Place
 
 // of returns where a key was set, or else the group that it belongs to.
-func (p places) of(key string) Place {
+func (p keyPlaces) of(key string) Place {
 	for {
 		if at, ok := p[key]; ok || key == "" {
 			return at
@@ -29,11 +29,11 @@ func (p places) of(key string) Place {
 // validate.
 func Parse(file []byte) (Config, error) {
 	cfg := Default()
-	return cfg, cfg.read(file, places{})
+	return cfg, cfg.read(file, keyPlaces{})
 }
 
 // read applies a settings file, and records the position of each key.
-func (c *Config) read(file []byte, at places) error {
+func (c *Config) read(file []byte, at keyPlaces) error {
 	text, doc, err := document(file)
 	if err != nil || doc == nil {
 		return err
@@ -102,7 +102,7 @@ func syntaxError(err error, text string) error {
 
 // fileReader fills settings from YAML and gathers all errors.
 type fileReader struct {
-	places places
+	places keyPlaces
 	lines  []string // of the file
 	errs   []error
 }

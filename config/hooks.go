@@ -57,7 +57,7 @@ func CommandWords(command string) ([]string, error) {
 }
 
 // checkHooks refuses commands that cannot run, and a check that looks at the wrong files.
-func checkHooks(f *faults, key string, h Hooks) {
+func checkHooks(f *valueErrors, key string, h Hooks) {
 	for _, hook := range []struct{ name, command string }{{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}} {
 		if hook.command == "" {
 			continue

@@ -82,7 +82,7 @@ func Explain(dataDir string, src Source) (Config, []Setting, error) {
 // Check is Explain for the text of a settings file. Errors call the file by the name file.
 // The file need not lie in the data directory yet.
 func Check(text []byte, file, dataDir string, src Source) (Config, []Setting, error) {
-	cfg, at := Default(), places{}
+	cfg, at := Default(), keyPlaces{}
 	if err := cfg.read(text, at); err != nil {
 		return Config{}, nil, inFile(err, file)
 	}
@@ -102,7 +102,7 @@ func Check(text []byte, file, dataDir string, src Source) (Config, []Setting, er
 }
 
 // override applies variables and then flags.
-func (c *Config) override(src Source, at places) error {
+func (c *Config) override(src Source, at keyPlaces) error {
 	env := map[string]string{}
 	for _, kv := range src.Environ {
 		if k, v, ok := strings.Cut(kv, "="); ok && strings.HasPrefix(k, EnvPrefix) {
@@ -132,7 +132,7 @@ func (c *Config) override(src Source, at places) error {
 
 // set reads the value of a variable or a flag. An empty one switches a text off
 // and leaves everything else as it was.
-func (c *Config) set(l leaf, typed string, from Place, at places) (err error) {
+func (c *Config) set(l leaf, typed string, from Place, at keyPlaces) (err error) {
 	field, text := reflect.ValueOf(c).Elem().FieldByIndex(l.index), Typed(typed)
 	switch {
 	case field.Kind() == reflect.Slice:
@@ -149,7 +149,7 @@ func (c *Config) set(l leaf, typed string, from Place, at places) (err error) {
 }
 
 // locate adds to each *ValueError of a validation the place that set the value.
-func (p places) locate(err error) error {
+func (p keyPlaces) locate(err error) error {
 	return eachError(err, func(err error) error {
 		var v *ValueError
 		if errors.As(err, &v) {

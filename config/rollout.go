@@ -35,7 +35,7 @@ const (
 
 const (
 	stepUsually      = "25%"
-	healthForUsually = 30 * time.Second
+	defaultHealthFor = 30 * time.Second
 )
 
 // Rules returns the rules of valid settings, or nil if there are none.
@@ -43,7 +43,7 @@ func (r Rollout) Rules() *manifest.RolloutRules {
 	if r == (Rollout{}) {
 		return nil
 	}
-	rules := manifest.RolloutRules{Canary: max(r.Canary, 1), HealthFor: cmp.Or(r.HealthFor.Std(), healthForUsually), Pause: r.OnFailure == OnFailurePause}
+	rules := manifest.RolloutRules{Canary: max(r.Canary, 1), HealthFor: cmp.Or(r.HealthFor.Std(), defaultHealthFor), Pause: r.OnFailure == OnFailurePause}
 	rules.StepPercent, rules.StepNodes, _ = parseStep(r.Step)
 	return &rules
 }
@@ -74,12 +74,12 @@ func ParseRollout(s string) (Rollout, error) {
 			return r, fmt.Errorf("%s: %w", key, err)
 		}
 	}
-	var f faults
+	var f valueErrors
 	checkRollout(&f, "", r)
 	return r, errors.Join(f...)
 }
 
-func checkRollout(f *faults, key string, r Rollout) {
+func checkRollout(f *valueErrors, key string, r Rollout) {
 	if r.Canary < 0 {
 		f.bad(key+"canary", strconv.Itoa(r.Canary), "is negative: name how many nodes get a change first")
 	}

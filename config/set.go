@@ -48,7 +48,7 @@ func withValue(file []byte, key, value string) ([]byte, error) {
 		}
 		return nil, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
 	}
-	if err := want.set(all[i], value, Place{}, places{}); err != nil {
+	if err := want.set(all[i], value, Place{}, keyPlaces{}); err != nil {
 		return nil, err
 	}
 	text, doc, err := document(file)

@@ -25,7 +25,7 @@ const FromDefault = "default"
 const secretKey = "http_token"
 
 // settings lists all keys in the order of the settings file.
-func (c Config) settings(at places) (list []Setting) {
+func (c Config) settings(at keyPlaces) (list []Setting) {
 	usual := Default()
 	text := func(key string, v reflect.Value) (value, raw string) {
 		if raw = shown(v); key == secretKey && raw != "" {
@@ -49,7 +49,7 @@ func (c Config) settings(at places) (list []Setting) {
 }
 
 // origin names the place that has set a key.
-func (p places) origin(key string) string {
+func (p keyPlaces) origin(key string) string {
 	place, ok := p[key]
 	if !ok {
 		return FromDefault

@@ -18,7 +18,7 @@ var namePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
 // Validate returns everything that is wrong, not only the first error.
 func (c Config) Validate() error {
-	var f faults
+	var f valueErrors
 	c.checkAddresses(&f)
 	for i := range c.Trees {
 		c.checkTree(&f, i)
@@ -34,22 +34,22 @@ func (c Config) Validate() error {
 	return errors.Join(f...)
 }
 
-// faults are *ValueErrors.
-type faults []error
+// valueErrors are *ValueErrors.
+type valueErrors []error
 
-func (f *faults) bad(key, value, reason string) {
+func (f *valueErrors) bad(key, value, reason string) {
 	*f = append(*f, &ValueError{Key: key, Value: value, Reason: reason})
 }
 
 // word checks a value that has to be one of a few words.
-func (f *faults) word(key, value string) {
+func (f *valueErrors) word(key, value string) {
 	known := words(strings.TrimPrefix(key[strings.LastIndex(key, "]")+1:], "."))
 	if !slices.Contains(known, value) {
 		f.bad(key, value, "is not one of "+strings.Join(known, ", "))
 	}
 }
 
-func (f *faults) address(key, value string) {
+func (f *valueErrors) address(key, value string) {
 	if why := badAddress(value); why != "" {
 		f.bad(key, value, why)
 	}
@@ -59,7 +59,7 @@ func (f *faults) address(key, value string) {
 const shortestToken = 12
 
 // checkAddresses checks the node's name, its addresses, and how it reaches others.
-func (c Config) checkAddresses(f *faults) {
+func (c Config) checkAddresses(f *valueErrors) {
 	if c.Name == "" {
 		f.bad("name", c.Name, "is missing: the name of this node, like gw1")
 	} else if !namePattern.MatchString(c.Name) {
@@ -95,7 +95,7 @@ func (c Config) checkAddresses(f *faults) {
 }
 
 // checkTree checks the i-th tree by itself and against the trees before it.
-func (c Config) checkTree(f *faults, i int) {
+func (c Config) checkTree(f *valueErrors, i int) {
 	t := c.Trees[i]
 	key := fmt.Sprintf("trees[%d].", i)
 	if !namePattern.MatchString(t.Name) {
@@ -137,7 +137,7 @@ func (c Config) checkTree(f *faults, i int) {
 
 // checkDirection refuses unknown words, and write: never in a directory that
 // other nodes share, because those nodes propose the edits that are made there.
-func (c Config) checkDirection(f *faults) {
+func (c Config) checkDirection(f *valueErrors) {
 	known := func(key, write, edits string) {
 		if write != "" {
 			f.word(key+"write", write)
@@ -158,7 +158,7 @@ func (c Config) checkDirection(f *faults) {
 
 // checkShare keeps the share apart from the data directory and from the trees,
 // because in a tree it would be replicated.
-func (c Config) checkShare(f *faults) {
+func (c Config) checkShare(f *valueErrors) {
 	if c.Share == "" {
 		return
 	}
@@ -177,7 +177,7 @@ func (c Config) checkShare(f *faults) {
 }
 
 // checkCluster checks the settings on which all members should agree.
-func (c Config) checkCluster(f *faults) {
+func (c Config) checkCluster(f *valueErrors) {
 	if c.MembersMax < 0 || c.MembersMax > 0 && c.MembersMax < c.Voters {
 		f.bad("members_max", strconv.Itoa(c.MembersMax), "is neither 0 (no limit) nor at least as many as voters")
 	}
@@ -196,7 +196,7 @@ func (c Config) checkCluster(f *faults) {
 }
 
 // checkDuties checks the settings of this node's background tasks, and their limits.
-func (c Config) checkDuties(f *faults) {
+func (c Config) checkDuties(f *valueErrors) {
 	if n := c.Guard.MaxDelete.Count; n < 0 {
 		f.bad("guard.max_delete.count", strconv.Itoa(n), "is negative")
 	}
@@ -214,7 +214,7 @@ func (c Config) checkDuties(f *faults) {
 	}
 }
 
-func (c Config) checkTLS(f *faults) {
+func (c Config) checkTLS(f *valueErrors) {
 	if c.TLS.Own() && (c.TLS.CA == "" || c.TLS.Cert == "" || c.TLS.Key == "") {
 		f.bad("tls", "", "needs all three of ca, cert and key when certificates of an own PKI are used")
 	}

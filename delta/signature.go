@@ -23,10 +23,10 @@ const (
 )
 
 var (
-	// ErrMalformed: the input is no signature or delta, or its result is larger than
+	// ErrMalformed means that the input is no signature or delta, or its result is larger than
 	// the caller allows.
 	ErrMalformed = errors.New("malformed delta")
-	// ErrShort: the content is shorter than announced.
+	// ErrShort means that the content is shorter than announced.
 	ErrShort = errors.New("content is shorter than announced")
 )
 

@@ -15,7 +15,7 @@ type RolloutRules struct {
 	StepPercent, StepNodes int
 	// HealthFor is how long the nodes that have the change must be healthy before the next step.
 	HealthFor time.Duration
-	// Pause: after a failure a person decides. Otherwise the change is taken back.
+	// Pause makes a person decide after a failure. Otherwise the change is taken back.
 	Pause bool
 }
 
@@ -31,11 +31,11 @@ func (r RolloutRules) Step(nodes int) int {
 type RolloutState uint8
 
 const (
-	// RolloutRunning: the leader goes on as the rules say.
+	// RolloutRunning means that the leader goes on as the rules say.
 	RolloutRunning RolloutState = 0
-	// RolloutPaused: nothing happens until a person decides.
+	// RolloutPaused means that nothing happens until a person decides.
 	RolloutPaused RolloutState = 1
-	// RolloutReturning: the leader takes the change back everywhere.
+	// RolloutReturning means that the leader takes the change back everywhere.
 	RolloutReturning RolloutState = 2
 )
 

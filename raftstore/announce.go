@@ -26,11 +26,11 @@ type announcer struct {
 	closed  bool
 	index   uint64 // the newest entry that is known to be committed
 	term    uint64 // its term
-	members map[raft.ServerID]*announced
+	members map[raft.ServerID]*memberProgress
 }
 
-// announced records how much of the log one member has, and knows to be committed.
-type announced struct {
+// memberProgress records how much of the log one member has, and knows to be committed.
+type memberProgress struct {
 	address raft.ServerAddress
 	has     raft.AppendEntriesRequest // names the last entry that the member has stored for this node
 	told    uint64                    // it knows that everything up to this entry is committed
@@ -44,7 +44,7 @@ func (a *announcer) stored(id raft.ServerID, to raft.ServerAddress, r *raft.Appe
 	defer a.mu.Unlock()
 	m := a.members[id]
 	if m == nil {
-		m = &announced{}
+		m = &memberProgress{}
 		a.members[id] = m
 	}
 	m.address = to
@@ -55,10 +55,10 @@ func (a *announcer) stored(id raft.ServerID, to raft.ServerAddress, r *raft.Appe
 }
 
 // having returns the members whose last entry is this one, stored for this node as the leader of a term.
-func (a *announcer) having(index, term uint64) map[raft.ServerID]announced {
+func (a *announcer) having(index, term uint64) map[raft.ServerID]memberProgress {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	level := map[raft.ServerID]announced{}
+	level := map[raft.ServerID]memberProgress{}
 	for id, m := range a.members {
 		if m.has.PrevLogEntry == index && m.has.Term == term {
 			level[id] = *m
@@ -103,7 +103,7 @@ func (a *announcer) committed(index, term uint64) {
 }
 
 // announce tells a member what it does not know yet, if it has stored it. a.mu is held.
-func (a *announcer) announce(id raft.ServerID, m *announced) {
+func (a *announcer) announce(id raft.ServerID, m *memberProgress) {
 	if a.closed || m.busy || m.has.Term < a.term || m.has.PrevLogEntry < a.index || m.told >= a.index {
 		return
 	}

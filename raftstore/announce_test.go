@@ -9,14 +9,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// told collects what an announcer sends, as "member term/prev/commit".
-type told struct {
+// announcementLog collects what an announcer sends, as "member term/prev/commit".
+type announcementLog struct {
 	mu   sync.Mutex
 	list []string
 	gate chan struct{} // if it is set, each request waits for a value
 }
 
-func (s *told) send(id raft.ServerID, _ raft.ServerAddress, r *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) error {
+func (s *announcementLog) send(id raft.ServerID, _ raft.ServerAddress, r *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) error {
 	if s.gate != nil {
 		<-s.gate
 	}
@@ -51,8 +51,8 @@ func TestAnnouncerSaysOnlyWhatTheMemberCanKnow(t *testing.T) {
 			a.stored("b", "b", entries(4, 9, 5))
 		}, []string{"b 4/9/7"}},
 	} {
-		s := &told{}
-		a := &announcer{send: s.send, members: map[raft.ServerID]*announced{}}
+		s := &announcementLog{}
+		a := &announcer{send: s.send, members: map[raft.ServerID]*memberProgress{}}
 		c.do(a)
 		a.close()
 		if !slices.Equal(s.list, c.want) {
@@ -63,8 +63,8 @@ func TestAnnouncerSaysOnlyWhatTheMemberCanKnow(t *testing.T) {
 
 // A member that does not answer costs one request, and then learns the newest.
 func TestAnnouncerAsksAMemberOneThingAtATime(t *testing.T) {
-	s := &told{gate: make(chan struct{})}
-	a := &announcer{send: s.send, members: map[raft.ServerID]*announced{}}
+	s := &announcementLog{gate: make(chan struct{})}
+	a := &announcer{send: s.send, members: map[raft.ServerID]*memberProgress{}}
 	a.stored("b", "b", entries(2, 9, 0))
 	for i := range uint64(9) {
 		a.committed(i+1, 2)

@@ -37,8 +37,8 @@ func (s *Store) Barrier(ctx context.Context) error {
 	}
 }
 
-// barrierTry is how long one attempt to commit a barrier may take.
-const barrierTry = 2 * time.Second
+// barrierTimeout is how long one attempt to commit a barrier may take.
+const barrierTimeout = 2 * time.Second
 
 // barriers are the empty entries with which readers learn the commit index. At most one is being
 // committed, and at most one waits for its turn. A new caller joins the waiting one, because the
@@ -119,7 +119,7 @@ func (s *Store) sendBarriers(b *barrier) {
 // lost, because all later callers wait for it.
 func (s *Store) sendBarrier(ctx context.Context) (index uint64, err error) {
 	for {
-		try, cancel := context.WithTimeout(ctx, barrierTry)
+		try, cancel := context.WithTimeout(ctx, barrierTimeout)
 		_, index, err = s.do(try, machine.NewNoop())
 		late := try.Err() != nil
 		cancel()

@@ -29,7 +29,7 @@ func TestReadersShareABarrier(t *testing.T) {
 				if err := s.Barrier(c.ctx()); err != nil {
 					t.Error(err)
 				}
-				if !has(s, "before") {
+				if !hasPath(s, "before") {
 					t.Error("a reader does not see what was acknowledged before")
 				}
 			})
@@ -70,7 +70,7 @@ func TestPromise_Order_ABarrierIsNotSharedWithThePast(t *testing.T) {
 		name := string(rune('a'+i%26)) + string(rune('0'+i/26))
 		c.mkdir(writer, name)
 		c.must(reader.Barrier(c.ctx()))
-		if !has(reader, name) {
+		if !hasPath(reader, name) {
 			t.Fatalf("%s was acknowledged, and is not seen behind a barrier", name)
 		}
 	}
@@ -106,20 +106,20 @@ func TestAReaderThatGivesUpTakesNobodyAlong(t *testing.T) {
 	}
 	c.mkdir(leader, "d")
 	c.must(s.Barrier(c.ctx()))
-	if !has(s, "d") {
+	if !hasPath(s, "d") {
 		t.Error("d is not seen")
 	}
 }
 
-// losesNoop is a Forwarder that carries a barrier to the leader and loses the answer. It does so
+// noopDropper is a Forwarder that carries a barrier to the leader and loses the answer. It does so
 // once, or each time while deaf is set.
-type losesNoop struct {
+type noopDropper struct {
 	forwarder
 	deaf  atomic.Bool
 	asked atomic.Int32
 }
 
-func (f *losesNoop) Forward(ctx context.Context, leader cluster.NodeID, cmd *pb.Command) (*pb.Outcome, uint64, error) {
+func (f *noopDropper) Forward(ctx context.Context, leader cluster.NodeID, cmd *pb.Command) (*pb.Outcome, uint64, error) {
 	out, index, err := f.forwarder.Forward(ctx, leader, cmd)
 	if err == nil && cmd.GetNoop() != nil && (f.asked.Add(1) == 1 || f.deaf.Load()) {
 		<-ctx.Done() // the answer is lost, and the caller would wait for ever
@@ -135,13 +135,13 @@ func TestPromise_Order_ABarrierWhoseAnswerIsLost(t *testing.T) {
 	c := newTestCluster(t)
 	stores := c.found(3)
 	_, others := c.leader(stores)
-	f := &losesNoop{forwarder: forwarder{string(others[0].cfg.ID), c.net}}
+	f := &noopDropper{forwarder: forwarder{string(others[0].cfg.ID), c.net}}
 	s := c.reopen(others[0], f)
 
 	waits := make(chan error)
 	const readers = 5
 	c.await(s, "asks another one, and anew", func() bool {
-		c.follows(s)
+		c.waitUntilFollower(s)
 		for range readers { // the first is on its way, the others wait for its end
 			go func() { waits <- s.Barrier(c.ctx()) }()
 		}
@@ -156,7 +156,7 @@ func TestPromise_Order_ABarrierWhoseAnswerIsLost(t *testing.T) {
 	// If every answer is lost, a reader waits until its own deadline, and nothing goes on asking.
 	f.deaf.Store(true)
 	c.await(s, "all answers are lost, and there is a quorum", func() bool {
-		c.follows(s)
+		c.waitUntilFollower(s)
 		ctx, cancel := context.WithTimeout(c.ctx(), 100*time.Millisecond)
 		defer cancel()
 		err := s.Barrier(ctx)

@@ -22,7 +22,7 @@ func BenchmarkLoneCommit(b *testing.B) {
 		name := fmt.Sprint("d", i)
 		began := time.Now()
 		c.mkdir(others[0], name)
-		for !has(others[1], name) {
+		for !hasPath(others[1], name) {
 			<-news
 		}
 		took = append(took, time.Since(began))

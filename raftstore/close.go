@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// handOverWithin bounds how long Close tries to hand leadership over.
-	handOverWithin = time.Second
-	// drainWithin bounds how long Close waits for commands inside Raft.
-	drainWithin = time.Second
-	// stopWithin bounds how long Close waits for Raft. Only a disk or a network
+	// handOverTimeout bounds how long Close tries to hand leadership over.
+	handOverTimeout = time.Second
+	// drainTimeout bounds how long Close waits for commands inside Raft.
+	drainTimeout = time.Second
+	// stopTimeout bounds how long Close waits for Raft. Only a disk or a network
 	// that hangs takes so long.
-	stopWithin = 5 * time.Second
+	stopTimeout = 5 * time.Second
 )
 
 // Close hands leadership over if possible, stops Raft and waits for every
@@ -33,13 +33,13 @@ func (s *Store) close() error {
 	s.entering.Lock()
 	close(s.closing)
 	s.entering.Unlock()
-	within(drainWithin, s.inside.Wait)
+	within(drainTimeout, s.inside.Wait)
 	stopping := s.raft.Shutdown()
 	// The connections are closed now, because Raft would only close them at its
 	// end, and it may wait for another node until then.
 	s.transport.CloseStreams()
 	_ = s.transport.Close()
-	stopped := within(stopWithin, func() {
+	stopped := within(stopTimeout, func() {
 		_ = stopping.Error() // always nil
 		s.stream.wait()
 		s.running.Wait()
@@ -68,10 +68,10 @@ func (s *Store) handOver() {
 	if !s.leadsOthers() || s.Silent() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), handOverWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
 	if err := s.Transfer(ctx); err != nil {
-		s.log.Warn("leadership was not handed over; the others will elect a leader", "err", err)
+		s.logger.Warn("leadership was not handed over; the others will elect a leader", "err", err)
 	}
 }
 

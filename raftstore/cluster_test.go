@@ -313,9 +313,9 @@ func (c *testCluster) asLeader(stores []*Store, do func(*Store) error) (leader *
 	return leader
 }
 
-// follows waits until a node knows a leader other than itself. If the node has become the leader on
+// waitUntilFollower waits until a node knows a leader other than itself. If the node has become the leader on
 // a busy machine, it hands over.
-func (c *testCluster) follows(s *Store) {
+func (c *testCluster) waitUntilFollower(s *Store) {
 	c.t.Helper()
 	c.await(s, "another one leads", func() bool {
 		if s.raft.State() == raft.Leader {
@@ -344,7 +344,7 @@ func (c *testCluster) agree(stores ...*Store) {
 	}
 }
 
-func has(s *Store, name string) bool {
+func hasPath(s *Store, name string) bool {
 	v, ok := s.View("server")
 	return ok && !v.Manifest.Entry(manifest.Path(name)).Absent()
 }

@@ -24,7 +24,7 @@ type Config struct {
 	Log     *slog.Logger     // nil: no messages
 	Forward Forwarder        // nil: only the leader accepts commands
 	Tuning  Tuning           // zero values: defaults
-	Loops   *pulse.Board     // learns of loops that stand still; nil: nothing does
+	Loops   *pulse.Board     // reports loops that are stuck; may be nil
 	// FirstSequence is the smallest number of this node's proposals. A node whose
 	// log was set aside has already used smaller ones.
 	FirstSequence uint64
@@ -97,13 +97,13 @@ func (c *Config) raftConfig() *raft.Config {
 }
 
 var (
-	// ErrExists: the directory for a new log already holds one.
+	// ErrExists means that the directory for a new log already holds one.
 	ErrExists = errors.New("the directory already holds a log; a node that is a member is started with gatesync run")
-	// ErrClosed: the store was closed.
+	// ErrClosed means that the store was closed.
 	ErrClosed = errors.New("the log is closed")
-	// ErrNoRoom: the disk is too full for the log to grow.
+	// ErrNoRoom means that the disk is too full for the log to grow.
 	ErrNoRoom = errors.New("no room for the log")
-	// ErrNotStopped: Close stopped waiting, most likely for a disk that hangs.
+	// ErrNotStopped means that Close stopped waiting, most likely for a disk that hangs.
 	ErrNotStopped = errors.New("raft did not stop in time; is the disk of the data directory hanging?")
 )
 

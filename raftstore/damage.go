@@ -70,7 +70,7 @@ func (s *Store) whole(kept *snapshots) error {
 	case max(newest, end) < last:
 		gap = fmt.Errorf("a snapshot reached up to entry %d, and snapshot and log now end with %d", last, max(newest, end))
 	case len(damaged) > 0:
-		s.log.Warn("an older snapshot and the log make up for the damaged one", "snapshot", newest, "log_from", first, "log_to", end)
+		s.logger.Warn("an older snapshot and the log make up for the damaged one", "snapshot", newest, "log_from", first, "log_to", end)
 	}
 	if gap == nil && end > 0 && end < newest {
 		// A crash came between the installation of a snapshot and the removal of the entries before
@@ -168,7 +168,7 @@ func (s *Store) report(err error) {
 	}
 	err = promised(err)
 	if s.damage.CompareAndSwap(nil, &err) {
-		s.log.Error("the log is damaged; this node stops", "err", err)
+		s.logger.Error("the log is damaged; this node stops", "err", err)
 		s.stream.fence(logDamaged)
 		close(s.damaged)
 	}
@@ -211,7 +211,7 @@ func (s *Store) renewSnapshots(ctx context.Context, wanted <-chan struct{}) {
 		}
 		pulse.Busy(ctx, pulse.Long)
 		if err := s.raft.Snapshot().Error(); err != nil && !s.isClosing() {
-			s.log.Warn("cannot make a new snapshot in place of the damaged one yet", "err", err)
+			s.logger.Warn("cannot make a new snapshot in place of the damaged one yet", "err", err)
 		}
 	}
 }

@@ -54,8 +54,8 @@ func replay(t testing.TB, dir string) (state []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{cfg: Config{Dir: dir}, log: slog.New(slog.DiscardHandler), disk: d}
-	kept := &snapshots{SnapshotStore: files, dir: dir, log: s.log, renew: func() {}}
+	s := &Store{cfg: Config{Dir: dir}, logger: slog.New(slog.DiscardHandler), disk: d}
+	kept := &snapshots{SnapshotStore: files, dir: dir, logger: s.logger, renew: func() {}}
 	if err := s.whole(kept); err != nil {
 		return nil, promised(err)
 	}
@@ -200,7 +200,7 @@ func TestADamagedSnapshotIsMadeUpFor(t *testing.T) {
 	flip(states[1])
 	s := c.open("n-1")
 	c.must(s.Barrier(c.ctx()))
-	if s.Revision() != 50 || !has(s, "a0") || !has(s, "b9") || !has(s, "c9") {
+	if s.Revision() != 50 || !hasPath(s, "a0") || !hasPath(s, "b9") || !hasPath(s, "c9") {
 		t.Fatalf("revision %d", s.Revision())
 	}
 	c.mkdir(s, "again")
@@ -321,7 +321,7 @@ func TestOnlyAWholeSnapshotBecomesOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept := &snapshots{SnapshotStore: inner, dir: dir, log: slog.New(slog.DiscardHandler), made: func(uint64) error { return nil }, renew: func() {}}
+	kept := &snapshots{SnapshotStore: inner, dir: dir, logger: slog.New(slog.DiscardHandler), made: func(uint64) error { return nil }, renew: func() {}}
 	m := machine.NewMachine()
 	m.Apply(&pb.Command{Format: machine.Format, Do: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c-1"}}})
 	m.Apply(&pb.Command{Format: machine.Format, Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: machine.FromMember(member("n-1"))}}})

@@ -18,8 +18,8 @@ import (
 // divergedKey holds a verdict. A log that has one is not used again.
 var divergedKey = []byte("gatesync-diverged")
 
-// verdict explains why a log differs from the cluster's.
-type verdict struct {
+// divergenceReason explains why a log differs from the cluster's.
+type divergenceReason struct {
 	Why string `json:"why"`
 	// Shared bounds the entries that the leader can have in common with this log; 0: unknown.
 	Shared uint64 `json:"shared,omitempty"`
@@ -28,9 +28,9 @@ type verdict struct {
 // divergence records whether the state of a Store differs from the cluster's. Safe for concurrent
 // use.
 type divergence struct {
-	verdict     atomic.Pointer[verdict] // the first one stays
-	agreedTerm  atomic.Uint64           // the leader of this term has all entries that are applied here
-	lastAtStart uint64                  // index of the last entry when the log was opened
+	verdict     atomic.Pointer[divergenceReason] // the first one stays
+	agreedTerm  atomic.Uint64                    // the leader of this term has all entries that are applied here
+	lastAtStart uint64                           // index of the last entry when the log was opened
 
 	saving sync.Mutex
 	saved  bool
@@ -51,13 +51,13 @@ func (s *Store) Abandon(why string, leaderLast uint64) error {
 	if s.raft.LastIndex() != s.divergence.lastAtStart {
 		leaderLast = 0 // the last entries came from the leader, and leaderLast may be older than they are
 	}
-	return s.abandon(verdict{Why: why, Shared: leaderLast})
+	return s.abandon(divergenceReason{Why: why, Shared: leaderLast})
 }
 
-func (s *Store) abandon(v verdict) error {
+func (s *Store) abandon(v divergenceReason) error {
 	d := &s.divergence
 	if d.verdict.CompareAndSwap(nil, &v) {
-		s.log.Error("this node's state is not the cluster's; it rebuilds its state from the cluster", "why", v.Why)
+		s.logger.Error("this node's state is not the cluster's; it rebuilds its state from the cluster", "why", v.Why)
 		s.Silence()
 	}
 	d.saving.Lock()
@@ -77,7 +77,7 @@ func (s *Store) abandon(v verdict) error {
 // diverge abandons the log, and returns an ErrDiverged for the operation that found the reason.
 func (s *Store) diverge(shared uint64, format string, args ...any) error {
 	why := fmt.Sprintf(format, args...)
-	return errors.Join(fmt.Errorf("%w: %s", ErrDiverged, why), s.abandon(verdict{Why: why, Shared: shared}))
+	return errors.Join(fmt.Errorf("%w: %s", ErrDiverged, why), s.abandon(divergenceReason{Why: why, Shared: shared}))
 }
 
 // admit refuses the requests that Raft must not see: entries that replace applied ones, and

@@ -67,8 +67,8 @@ func TestPromise_Order_AnAppliedEntryIsNotReplaced(t *testing.T) {
 	rebuilt := c.open("n-3")
 	c.await(rebuilt, "catches up", rebuilt.CaughtUp)
 	c.agree(append(stores, rebuilt)...)
-	if has(rebuilt, "lost") || !has(rebuilt, "common") || rebuilt.Diverged() != "" || rebuilt.voteFloor.Load() != nil {
-		t.Errorf("after the rebuild: lost %v, common %v, %q", has(rebuilt, "lost"), has(rebuilt, "common"), rebuilt.Diverged())
+	if hasPath(rebuilt, "lost") || !hasPath(rebuilt, "common") || rebuilt.Diverged() != "" || rebuilt.voteFloor.Load() != nil {
+		t.Errorf("after the rebuild: lost %v, common %v, %q", hasPath(rebuilt, "lost"), hasPath(rebuilt, "common"), rebuilt.Diverged())
 	}
 }
 
@@ -90,7 +90,7 @@ func TestEntriesThatTheTreesHaveCountAsApplied(t *testing.T) {
 	s, err = Open(cfg)
 	c.must(err)
 	defer c.close(s)
-	if !has(s, "placed") || has(s, "later") {
+	if !hasPath(s, "placed") || hasPath(s, "later") {
 		t.Errorf("revision %d after the start, want %d", s.Revision(), placed)
 	}
 }

@@ -17,10 +17,10 @@
 //   - A node whose disk hangs or fails closes its Raft connections, so that
 //     another node can lead (watchdog.go, stable.go).
 //   - Raft never waits for the network with its vote: a snapshot is complete on
-//     disk before Raft reads it (incoming.go).
+//     disk before Raft reads it (incomingsnapshot.go).
 //   - After a restart, the node knows everything that was committed before, also
 //     without a quorum (resume.go).
-//   - A member that is back gets what it has missed at once (absent.go).
+//   - A member that is back gets what it has missed at once (offlinepeers.go).
 //   - The members store an entry while the leader does (early.go).
 //
 // An observer is no member of Raft. Its Store gets committed entries, or a

@@ -93,7 +93,7 @@ func (l earlyLogs) StoreLogs(entries []*raft.Log) error {
 }
 
 // sendEarly sends new entries to the members that have all earlier ones, if this node leads.
-func (t *strict) sendEarly(entries []*raft.Log) {
+func (t *validatingTransport) sendEarly(entries []*raft.Log) {
 	for id, m := range t.announcer.having(entries[0].Index-1, entries[0].Term) {
 		if t.leads(id, m.has.Term) {
 			m.has.Entries, m.has.LeaderCommitIndex = fitting(entries), t.raft.CommitIndex()

@@ -79,7 +79,7 @@ func TestMembersStoreAnEntryWhileTheLeaderDoes(t *testing.T) {
 			})
 			c.agree(stores...)
 			for _, s := range stores {
-				if !has(s, fmt.Sprint("d", dirs)) || int(s.Revision()-before) != dirs {
+				if !hasPath(s, fmt.Sprint("d", dirs)) || int(s.Revision()-before) != dirs {
 					t.Errorf("%s has gone from revision %d to %d for %d directories", s.cfg.ID, before, s.Revision(), dirs)
 				}
 			}

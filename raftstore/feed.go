@@ -18,9 +18,9 @@ import (
 // stays safe whichever node feeds another.
 
 var (
-	// ErrBehind: the parent knows fewer entries of the log than the observer.
+	// ErrBehind means that the parent knows fewer entries of the log than the observer.
 	ErrBehind = errors.New("this node's log ends before the follower's")
-	// ErrDiverged: two logs have different entries at an index that is committed.
+	// ErrDiverged means that two logs have different entries at an index that is committed.
 	ErrDiverged = errors.New("the follower's log is not a part of this cluster's")
 )
 
@@ -98,9 +98,9 @@ const (
 	// message takes seconds.
 	feedEntries = 256
 	feedBytes   = 32 << 10
-	// feedLook is how often a feed checks for entries that belong to Raft itself,
+	// feedPollInterval is how often a feed checks for entries that belong to Raft itself,
 	// which no event announces.
-	feedLook = 100 * time.Millisecond
+	feedPollInterval = 100 * time.Millisecond
 )
 
 // Feed begins after the entries that an observer has. The error is ErrBehind if
@@ -158,7 +158,7 @@ func (f *Feed) Next(ctx context.Context) (Portion, error) {
 		if max(f.s.raft.CommitIndex(), f.s.raft.AppliedIndex()) > f.prev {
 			return f.behind()
 		}
-		timer := time.NewTimer(feedLook)
+		timer := time.NewTimer(feedPollInterval)
 		select {
 		case <-moved:
 		case <-timer.C:

@@ -93,9 +93,9 @@ func (c *testCluster) same(parent, child *Store) {
 	})
 }
 
-// knows waits until a parent knows that everything is committed that a child has applied. The child
+// waitForParent waits until a parent knows that everything is committed that a child has applied. The child
 // may have it from another parent.
-func (c *testCluster) knows(parent, child *Store) {
+func (c *testCluster) waitForParent(parent, child *Store) {
 	c.t.Helper()
 	c.await(parent, "knows as much as its child", func() bool { return parent.raft.CommitIndex() >= child.AppliedIndex() })
 }
@@ -134,7 +134,7 @@ func TestAFollowerIsFedAndProposes(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	c.must(two.Barrier(c.ctx()))
-	if !has(two, "from-below") || !has(two, "d19") {
+	if !hasPath(two, "from-below") || !hasPath(two, "d19") {
 		t.Error("the follower's follower lacks something")
 	}
 	if servers, err := stores[0].Servers(); err != nil || len(servers) != 3 {
@@ -191,7 +191,7 @@ func TestPromise_Order_AFeedThatBreaksAnywhere(t *testing.T) {
 		for far := 0; ; far++ {
 			left := far
 			parent := stores[far%3]
-			c.knows(parent, child)
+			c.waitForParent(parent, child)
 			err := feed(c.ctx(), parent, child, parent.AppliedIndex(), func() bool { messages++; left--; return left < 0 })
 			if err == nil {
 				break
@@ -211,7 +211,7 @@ func TestPromise_Order_AFeedThatBreaksAnywhere(t *testing.T) {
 	}
 	c.close(child)
 	child = c.open("f-1")
-	c.knows(stores[2], child)
+	c.waitForParent(stores[2], child)
 	c.must(feed(c.ctx(), stores[2], child, stores[2].AppliedIndex(), never))
 	c.same(stores[2], child)
 }
@@ -313,7 +313,7 @@ func TestMembersAndFollowersChangePlaces(t *testing.T) {
 	c.must(others[0].Barrier(c.ctx()))
 	c.must(feed(c.ctx(), others[0], leader, others[0].AppliedIndex(), never))
 	c.same(others[0], leader)
-	if has(leader, "lost") || !has(leader, "kept") {
+	if hasPath(leader, "lost") || !hasPath(leader, "kept") {
 		t.Error("the demoted leader holds what was not committed")
 	}
 	c.await(leader, "follows", func() bool { return leader.raft.State() == raft.Follower })
@@ -321,6 +321,6 @@ func TestMembersAndFollowersChangePlaces(t *testing.T) {
 	leader.Unfed()
 	c.asLeader(others, func(s *Store) error { return s.AddNonVoter(c.ctx(), leader.cfg.ID) })
 	c.mkdir(others[0], "again")
-	c.await(leader, "is fed by Raft", func() bool { return has(leader, "again") })
+	c.await(leader, "is fed by Raft", func() bool { return hasPath(leader, "again") })
 	c.await(leader, "has caught up", leader.CaughtUp)
 }

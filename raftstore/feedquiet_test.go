@@ -137,7 +137,7 @@ func TestWaitingAsAFollowerEndsWithTheFeeding(t *testing.T) {
 	child := c.openFollower("f-1")
 	// This parent knows no leader, so the Store itself waits for nothing.
 	c.must(child.Take(c.ctx(), ParentState{Quorum: true}, 0, 0, nil))
-	waited, ctx := make(chan bool, 1), awaited{c.ctx(), wait.NewSignal()}
+	waited, ctx := make(chan bool, 1), observedContext{c.ctx(), wait.NewSignal()}
 	go func() {
 		fed, _ := child.fedUp(ctx)
 		waited <- fed
@@ -205,13 +205,13 @@ func TestPromise_Converge_APortionFitsASlowLink(t *testing.T) {
 	}
 }
 
-// awaited is a context that says when a goroutine begins to wait for it.
-type awaited struct {
+// observedContext is a context that says when a goroutine begins to wait for it.
+type observedContext struct {
 	context.Context
 	begun wait.Signal
 }
 
-func (a awaited) Done() <-chan struct{} {
+func (a observedContext) Done() <-chan struct{} {
 	a.begun.Send()
 	return a.Context.Done()
 }

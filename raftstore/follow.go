@@ -55,9 +55,9 @@ func (s *Store) follow(ctx context.Context) {
 func (s *Store) tellLeader(id cluster.NodeID, first bool) {
 	switch {
 	case id != "":
-		s.log.Info("the log has a leader", "leader", id, "self", id == s.cfg.ID)
+		s.logger.Info("the log has a leader", "leader", id, "self", id == s.cfg.ID)
 	case !first:
-		s.log.Warn("the log has no leader; writes wait until a majority of the voters answers")
+		s.logger.Warn("the log has no leader; writes wait until a majority of the voters answers")
 	}
 }
 
@@ -90,14 +90,14 @@ func (s *Store) catchUp(ctx context.Context) {
 	}
 }
 
-// silence holds the nodes that did not answer the latest heartbeat of this
+// silentPeers holds the nodes that did not answer the latest heartbeat of this
 // leader. Safe for concurrent use.
-type silence struct {
+type silentPeers struct {
 	mu  sync.Mutex
 	who map[cluster.NodeID]bool
 }
 
-func (s *silence) set(id cluster.NodeID, silent bool) {
+func (s *silentPeers) set(id cluster.NodeID, silent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.who == nil {
@@ -106,14 +106,14 @@ func (s *silence) set(id cluster.NodeID, silent bool) {
 	s.who[id] = silent
 }
 
-func (s *silence) is(id cluster.NodeID) bool {
+func (s *silentPeers) is(id cluster.NodeID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.who[id]
 }
 
 // forget deletes all entries, because each leader sends heartbeats of its own.
-func (s *silence) forget() {
+func (s *silentPeers) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.who = nil

@@ -77,7 +77,7 @@ func TestPromise_NoLoss_ANewLifeHasTheOldOnesState(t *testing.T) {
 	c.must(os.Rename(dir, s.cfg.Dir))
 
 	again := c.open(s.cfg.ID)
-	if again.Incarnation() != 2 || !has(again, "kept") {
+	if again.Incarnation() != 2 || !hasPath(again, "kept") {
 		t.Fatalf("incarnation %d, revision %d at the start", again.Incarnation(), again.Revision())
 	}
 	c.mkdir(again, "new")

@@ -71,7 +71,7 @@ func makeDisk(file string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(bolt.StoreLog(end{}.entry()), bolt.Close()); err != nil {
+	if err := errors.Join(bolt.StoreLog(logEnd{}.entry()), bolt.Close()); err != nil {
 		return err
 	}
 	if err := os.Rename(beside, file); err != nil {
@@ -172,7 +172,7 @@ func (d *disk) verify(readOnly bool) error {
 			d.first, d.last = 0, 0
 		}
 	}
-	return d.write(func() error { return d.bolt.StoreLog(end{last: d.last}.entry()) })
+	return d.write(func() error { return d.bolt.StoreLog(logEnd{last: d.last}.entry()) })
 }
 
 // damaged makes all calls from now on fail.
@@ -295,7 +295,7 @@ func (d *disk) StoreLogs(entries []*raft.Log) error {
 		last = max(last, e.Index)
 		stored = append(stored, seal(e))
 	}
-	stored = append(stored, end{last: last}.entry())
+	stored = append(stored, logEnd{last: last}.entry())
 	if err := d.write(func() error { return d.bolt.StoreLogs(stored) }); err != nil {
 		return err
 	}
@@ -333,9 +333,9 @@ func (d *disk) deleteRange(from, to uint64) error {
 	d.setEnds(start, left) // before the deletion, as above
 	// Three transactions. After a crash, verify completes the deletion.
 	for i, step := range []func() error{
-		func() error { return d.bolt.StoreLog(end{last: last, cutting: true, cut: left}.entry()) },
+		func() error { return d.bolt.StoreLog(logEnd{last: last, cutting: true, cut: left}.entry()) },
 		func() error { return d.bolt.DeleteRange(from, to) },
-		func() error { return d.bolt.StoreLog(end{last: left}.entry()) },
+		func() error { return d.bolt.StoreLog(logEnd{last: left}.entry()) },
 	} {
 		if err := d.write(step); err != nil {
 			if i < 2 { // the entries are still there
@@ -395,15 +395,15 @@ func (d *disk) Close() error {
 
 func indexKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
 
-// end is the content of entry 0: the index of the last entry and, while the tail
+// logEnd is the content of entry 0: the index of the last entry and, while the tail
 // is being deleted, the index of the future last entry.
-type end struct {
+type logEnd struct {
 	last    uint64
 	cutting bool
 	cut     uint64
 }
 
-func (e end) entry() *raft.Log {
+func (e logEnd) entry() *raft.Log {
 	b := binary.BigEndian.AppendUint64(nil, e.last)
 	if e.cutting {
 		b = binary.BigEndian.AppendUint64(b, e.cut)
@@ -411,12 +411,12 @@ func (e end) entry() *raft.Log {
 	return seal(&raft.Log{Type: raft.LogNoop, Data: b})
 }
 
-func endOf(entry raft.Log) (e end, ok bool) {
+func endOf(entry raft.Log) (e logEnd, ok bool) {
 	switch b := entry.Data; len(b) {
 	case 16:
-		return end{last: binary.BigEndian.Uint64(b), cutting: true, cut: binary.BigEndian.Uint64(b[8:])}, true
+		return logEnd{last: binary.BigEndian.Uint64(b), cutting: true, cut: binary.BigEndian.Uint64(b[8:])}, true
 	case 8:
-		return end{last: binary.BigEndian.Uint64(b)}, true
+		return logEnd{last: binary.BigEndian.Uint64(b)}, true
 	}
 	return e, false
 }

@@ -61,7 +61,7 @@ func TestTheLogsDiskKnowsItsEnds(t *testing.T) {
 		}
 	}
 	// After a crash during a truncation, opening the file completes it.
-	if err := errors.Join(d.bolt.StoreLog(end{last: 40, cutting: true, cut: 30}.entry()), d.Close()); err != nil {
+	if err := errors.Join(d.bolt.StoreLog(logEnd{last: 40, cutting: true, cut: 30}.entry()), d.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if d, err = openDisk(dir); err != nil {

@@ -9,15 +9,15 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// losesAnswer is a Forwarder that cuts the leader off after it has applied the first changeset, and
+// answerDropper is a Forwarder that cuts the leader off after it has applied the first changeset, and
 // before its answer travels back.
-type losesAnswer struct {
+type answerDropper struct {
 	forwarder
 	once sync.Once
 	lost chan cluster.NodeID // the leader that was cut off
 }
 
-func (f *losesAnswer) Forward(ctx context.Context, leader cluster.NodeID, cmd *pb.Command) (*pb.Outcome, uint64, error) {
+func (f *answerDropper) Forward(ctx context.Context, leader cluster.NodeID, cmd *pb.Command) (*pb.Outcome, uint64, error) {
 	out, index, err := f.forwarder.Forward(ctx, leader, cmd)
 	if err == nil && cmd.GetPropose() != nil {
 		f.once.Do(func() {
@@ -35,9 +35,9 @@ func TestALostAnswerIsAskedForAgainAndAppliedOnce(t *testing.T) {
 	c := newTestCluster(t)
 	stores := c.found(3)
 	_, others := c.leader(stores)
-	f := &losesAnswer{forwarder: forwarder{string(others[0].cfg.ID), c.net}, lost: make(chan cluster.NodeID, 1)}
+	f := &answerDropper{forwarder: forwarder{string(others[0].cfg.ID), c.net}, lost: make(chan cluster.NodeID, 1)}
 	s := c.reopen(others[0], f)
-	c.follows(s)
+	c.waitUntilFollower(s)
 
 	if r := c.mkdir(s, "d"); r.Revision != 1 {
 		t.Fatalf("revision %d: the second application made one of its own, or found the path in force", r.Revision)

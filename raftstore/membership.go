@@ -22,8 +22,8 @@ func (s *Store) AddNonVoter(ctx context.Context, id cluster.NodeID) error {
 	})
 }
 
-// storesWithin bounds how long Promote waits for the new voter's disk.
-const storesWithin = 3 * time.Second
+// catchUpTimeout bounds how long Promote waits for the new voter's disk.
+const catchUpTimeout = 3 * time.Second
 
 // Promote makes a non-voter a voter. Its vote counts at once, so it must have stored the
 // whole log before. A member whose disk is full or hangs still answers, and with its vote
@@ -38,7 +38,7 @@ func (s *Store) Promote(ctx context.Context, id cluster.NodeID) error {
 	case "":
 		return fmt.Errorf("promote %s: it does not receive the log yet; add it as a non-voter first", id)
 	}
-	if index := s.raft.LastIndex(); !s.transport.announcer.await(ctx, raft.ServerID(id), index, storesWithin) {
+	if index := s.raft.LastIndex(); !s.transport.announcer.await(ctx, raft.ServerID(id), index, catchUpTimeout) {
 		return fmt.Errorf("promote %s: it has not stored the log up to entry %d", id, index)
 	}
 	s.voting.Lock()

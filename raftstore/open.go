@@ -27,15 +27,15 @@ import (
 // it. All methods are safe for concurrent use.
 type Store struct {
 	cfg       Config
-	log       *slog.Logger
+	logger    *slog.Logger
 	machine   *machine.Machine
 	fsm       *fsm
 	disk      *disk
 	logs      *watchedLogs
-	stable    *steadfast
+	stable    *retryingStableStore
 	failed    chan error // the last failure of the disk, see Failed
 	stream    *stream
-	transport *strict
+	transport *validatingTransport
 	kept      *snapshots
 	raft      *raft.Raft
 	sequence  *sequence
@@ -44,7 +44,7 @@ type Store struct {
 	watchers watchers
 	leaders  wait.Broadcast // signalled when the leader may have changed
 	applied  wait.Broadcast // signalled when the machine has applied an entry
-	silent   silence
+	silent   silentPeers
 	outdated chan uint32
 
 	voting sync.Mutex // held by Promote and Demote, so that a promotion cannot undo a later demotion
@@ -55,7 +55,7 @@ type Store struct {
 	divergence divergence
 	voteFloor  atomic.Pointer[position] // set while the log is rebuilt, see mayVoteFor
 
-	led      led
+	led      leadershipCheck
 	slots    chan struct{} // bounds the commands inside Raft
 	caughtUp atomic.Bool
 	free     atomic.Int64 // bytes on the disk
@@ -185,7 +185,7 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 		return nil, fmt.Errorf("open the log: %w", promised(err))
 	}
 	s := &Store{
-		cfg: cfg, log: cfg.Log, machine: machine.NewMachine(), disk: disk, stream: newStream(cfg.Stream, cfg.ID, cfg.Tuning.RPC),
+		cfg: cfg, logger: cfg.Log, machine: machine.NewMachine(), disk: disk, stream: newStream(cfg.Stream, cfg.ID, cfg.Tuning.RPC),
 		slots: make(chan struct{}, maxInside), closing: make(chan struct{}), damaged: make(chan struct{}),
 		outdated: make(chan uint32, 1), failed: make(chan error, 1),
 	}
@@ -195,8 +195,8 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 		_ = s.diverge(0, "the leader's snapshot of entry %d lacks revision %d as this node has applied it", snapshot, revision)
 	}
 	s.logs = &watchedLogs{logs: wrap(disk)}
-	s.stable = &steadfast{
-		StableStore: cfg.saves(guardedStable{disk, s}), log: s.log, closing: s.closing, failed: s.failed, fence: func() { s.stream.fence(termNotSaved) },
+	s.stable = &retryingStableStore{
+		StableStore: cfg.saves(guardedStable{disk, s}), logger: s.logger, closing: s.closing, failed: s.failed, fence: func() { s.stream.fence(termNotSaved) },
 	}
 	s.lookAtDisk()
 	if err := s.start(); err != nil {
@@ -220,7 +220,7 @@ func (s *Store) start() (err error) {
 	}
 	renew := make(chan struct{}, 1)
 	kept := &snapshots{
-		SnapshotStore: files, dir: s.cfg.Dir, log: s.log,
+		SnapshotStore: files, dir: s.cfg.Dir, logger: s.logger,
 		made:  func(index uint64) error { return s.disk.SetUint64(snapshotKey, index) },
 		renew: func() { nudge(renew) },
 	}
@@ -231,10 +231,10 @@ func (s *Store) start() (err error) {
 	if err != nil {
 		return err
 	}
-	s.transport = newStrict(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	s.transport = newValidatingTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s.stream, Logger: config.Logger, MaxPool: 3, Timeout: s.cfg.Tuning.RPC,
 		MaxRPCsInFlight: 1, // pipelining can stop the replication to a node for ever
-	}), s.log, s.cfg.Dir)
+	}), s.logger, s.cfg.Dir)
 	s.kept, s.transport.admit = kept, s.admit
 	proven := s.provenRevision()
 	if s.raft, err = raft.NewRaft(config, s.fsm, cache, ownVote{s.stable, s}, kept, s.transport); err != nil {
@@ -245,7 +245,7 @@ func (s *Store) start() (err error) {
 	}
 	s.divergence.lastAtStart = s.raft.LastIndex()
 	if err := s.resume(proven); err != nil {
-		s.log.Warn("the committed entries of before the start are not known yet", "err", err)
+		s.logger.Warn("the committed entries of before the start are not known yet", "err", err)
 	}
 	s.started.Store(true)
 	s.transport.serve(s.raft)
@@ -253,7 +253,7 @@ func (s *Store) start() (err error) {
 	s.loop("disk", s.watchdog)
 	s.loop("leader", s.follow)
 	s.loop("snapshots", func(ctx context.Context) { s.renewSnapshots(ctx, renew) })
-	s.loop("Raft", s.askRaft)
+	s.loop("Raft", s.probeRaft)
 	return nil
 }
 

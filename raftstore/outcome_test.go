@@ -62,7 +62,7 @@ func TestAnErrorTellsWhetherTheOutcomeIsKnown(t *testing.T) {
 	}
 	c.must(leader.Barrier(c.ctx()))
 	for _, name := range append(nowhere, "d") {
-		if has(leader, name) {
+		if hasPath(leader, name) {
 			t.Errorf("%s was surely not committed, and stands in the tree", name)
 		}
 	}

@@ -101,7 +101,7 @@ func putSnapshot(t *testing.T, dir string, index uint64, state io.WriterTo) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept := &snapshots{SnapshotStore: files, dir: dir, log: slog.New(slog.DiscardHandler), made: func(uint64) error { return nil }}
+	kept := &snapshots{SnapshotStore: files, dir: dir, logger: slog.New(slog.DiscardHandler), made: func(uint64) error { return nil }}
 	_, encoder := raft.NewInmemTransport("n-1")
 	sink, err := kept.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 1, encoder)
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/gatesync/gatesync/testkit/powercut"
 )
 
-// cutting records what a power cut leaves before the nth disk operation of a log, and what was
+// powerCutter records what a power cut leaves before the nth disk operation of a log, and what was
 // acknowledged until then. The operations happen one after the other. Some of them have no caller
 // that waits, because a leader adds entries of its own.
-type cutting struct {
+type powerCutter struct {
 	power *powercut.Disk
 	at    int
 
@@ -28,7 +28,7 @@ type cutting struct {
 	err   error
 }
 
-func (c *cutting) step() {
+func (c *powerCutter) step() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.n++; c.n == c.at {
@@ -36,13 +36,13 @@ func (c *cutting) step() {
 	}
 }
 
-func (c *cutting) over() bool {
+func (c *powerCutter) over() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.at > 0 && c.n >= c.at
 }
 
-func (c *cutting) ack(p manifest.Path) {
+func (c *powerCutter) ack(p manifest.Path) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.acked = append(c.acked, p)
@@ -51,7 +51,7 @@ func (c *cutting) ack(p manifest.Path) {
 // cutLogs and cutStable list every method, as an operation or as none. So a new method of either
 // interface does not compile until it is listed.
 type cutLogs struct {
-	of *cutting
+	of *powerCutter
 	in logs
 }
 
@@ -65,7 +65,7 @@ func (c cutLogs) StoreLogs(l []*raft.Log) error      { c.of.step(); return c.in.
 func (c cutLogs) DeleteRange(from, to uint64) error  { c.of.step(); return c.in.DeleteRange(from, to) }
 
 type cutStable struct {
-	of *cutting
+	of *powerCutter
 	in raft.StableStore
 }
 
@@ -88,7 +88,7 @@ func TestPromise_Order_PowerCutInTheLog(t *testing.T) {
 	}
 	for n, more := 2, true; more; n += stride {
 		t.Run(fmt.Sprintf("operation %d", n), func(t *testing.T) {
-			cut := &cutting{power: powercut.New(t), at: n}
+			cut := &powerCutter{power: powercut.New(t), at: n}
 			c := newTestCluster(t)
 			c.dir = filepath.Join(cut.power.Path, "data")
 			c.tune.TrailingLogs = 3
@@ -105,7 +105,7 @@ func TestPromise_Order_PowerCutInTheLog(t *testing.T) {
 			c.must(err)
 			c.must(s.Barrier(c.ctx()))
 			for _, p := range cut.kept {
-				if !has(s, string(p)) {
+				if !hasPath(s, string(p)) {
 					t.Errorf("%s was acknowledged and is gone", p)
 				}
 			}
@@ -128,7 +128,7 @@ func openLog(c *testCluster, wrap func(logs) logs, saves func(raft.StableStore) 
 }
 
 // live writes to a log until its power is cut.
-func (c *cutting) live(t *testCluster) {
+func (c *powerCutter) live(t *testCluster) {
 	s, err := openLog(t, func(l logs) logs { return cutLogs{c, l} }, func(st raft.StableStore) raft.StableStore { return cutStable{c, st} })
 	t.must(err)
 	defer t.close(s)

@@ -176,6 +176,6 @@ func (s *Store) Stats() map[string]string { return s.raft.Stats() }
 // Follows reports whether the log lists a node as an observer.
 func (s *Store) Follows(id cluster.NodeID) bool { return s.machine.Follows(id) }
 
-// Incarnation returns the life of the cluster to which this node's log belongs.
+// Incarnation returns the incarnation to which this node's log belongs.
 // For a log without entries it is the first.
 func (s *Store) Incarnation() cluster.Incarnation { return s.machine.Incarnation() }

@@ -75,7 +75,7 @@ func Abandoned(dir string) (why string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	v, err := readValue[verdict](d, divergedKey)
+	v, err := readValue[divergenceReason](d, divergedKey)
 	if v == nil {
 		return "", err
 	}
@@ -144,7 +144,7 @@ func voteFloorAfter(old *disk, dir string) (position, error) {
 	if earlier != nil && floor.before(*earlier) { // the rebuild before this one had not ended
 		floor = *earlier
 	}
-	v, err := readValue[verdict](old, divergedKey)
+	v, err := readValue[divergenceReason](old, divergedKey)
 	if v != nil && v.Shared > 0 {
 		floor.Index = min(floor.Index, v.Shared)
 	}
@@ -177,7 +177,7 @@ func (s *Store) endRebuild() {
 		err = s.disk.Set(voteFloorKey, nil)
 	}
 	if err != nil {
-		s.log.Warn("cannot save that the log is rebuilt; the next start notes it", "err", err)
+		s.logger.Warn("cannot save that the log is rebuilt; the next start notes it", "err", err)
 	}
 	s.voteFloor.Store(nil)
 }

@@ -94,9 +94,9 @@ func snapshotsIn(dir string) (*snapshots, error) {
 	if _, err := os.Stat(filepath.Join(dir, snapshotDir)); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	log := Config{}.withDefaults().Log
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, newRaftLogger(log))
-	return &snapshots{SnapshotStore: files, dir: dir, log: log}, err
+	logger := Config{}.withDefaults().Log
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, keepSnapshots, newRaftLogger(logger))
+	return &snapshots{SnapshotStore: files, dir: dir, logger: logger}, err
 }
 
 func number(disk *disk, key string) (uint64, error) {

@@ -14,8 +14,8 @@ import (
 // committedKey is the index of an entry that is committed, as are all before it.
 var committedKey = []byte("gatesync-committed")
 
-// markEvery is how often the newest committed entry is noted, if it has changed.
-const markEvery = time.Second
+// markInterval is how often the newest committed entry is noted, if it has changed.
+const markInterval = time.Second
 
 // provenRevision returns the revision up to which the entries after the mark are known to be
 // committed. They must be applied at the start, so that a leader cannot replace them unnoticed.
@@ -70,7 +70,7 @@ func (s *Store) resume(proven manifest.Revision) error {
 // markCommitted notes the newest committed entry for the next start, until the
 // store closes.
 func (s *Store) markCommitted(ctx context.Context) {
-	tick := time.NewTicker(markEvery)
+	tick := time.NewTicker(markInterval)
 	defer tick.Stop()
 	for noted := uint64(0); ; {
 		pulse.Idle(ctx)

@@ -26,7 +26,7 @@ func TestARestartWithoutAQuorumKnowsWhatWasCommitted(t *testing.T) {
 		c.close(s)
 	}
 	alone := c.open("n-3")
-	if got := alone.Revision(); got != want || !has(alone, "b") || !alone.Removed("n-9") {
+	if got := alone.Revision(); got != want || !hasPath(alone, "b") || !alone.Removed("n-9") {
 		t.Errorf("revision %d after the restart, want %d", got, want)
 	}
 	if v := alone.machine.Voters(); len(v) != 3 {
@@ -58,7 +58,7 @@ func TestALogThatEndsBeforeTheSnapshotIsEmptied(t *testing.T) {
 	c.must(d.Close())
 	s = c.open("n-1")
 	c.mkdir(s, "b")
-	if first, _ := s.disk.ends(); first <= newest-1 || !has(s, "a") {
+	if first, _ := s.disk.ends(); first <= newest-1 || !hasPath(s, "a") {
 		t.Errorf("the log begins with entry %d behind a snapshot of %d", first, newest)
 	}
 }

@@ -27,10 +27,10 @@ import (
 // those before the state. A state that is no complete snapshot never becomes one.
 type snapshots struct {
 	raft.SnapshotStore
-	dir   string // raft's directory
-	log   *slog.Logger
-	made  func(index uint64) error // called before a snapshot becomes valid
-	renew func()                   // asks for a new snapshot, because one is damaged
+	dir    string // raft's directory
+	logger *slog.Logger
+	made   func(index uint64) error // called before a snapshot becomes valid
+	renew  func()                   // asks for a new snapshot, because one is damaged
 }
 
 // snapshotDir and damagedDir lie in Raft's directory.
@@ -239,7 +239,7 @@ func (s *snapshots) setAside(id string, why error) {
 	if err == nil {
 		err = os.Rename(from, to)
 	}
-	s.log.Error("a snapshot of the log is damaged; check the disk", "file", from, "why", why, "moved_to", to, "move_err", err)
+	s.logger.Error("a snapshot of the log is damaged; check the disk", "file", from, "why", why, "moved_to", to, "move_err", err)
 }
 
 // inspect reads every snapshot that is there and sets the damaged ones aside;

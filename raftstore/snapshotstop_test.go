@@ -15,10 +15,10 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// stopping is the network of a node that stops, as on SIGSTOP or a power cut,
+// stoppingLayer is the network of a node that stops, as on SIGSTOP or a power cut,
 // after it has sent a number of bytes on one connection. Its connections stay
 // open and carry nothing.
-type stopping struct {
+type stoppingLayer struct {
 	*layer
 	mu      sync.Mutex
 	after   int // 0: never
@@ -28,11 +28,11 @@ type stopping struct {
 
 type stoppingConn struct {
 	net.Conn
-	of   *stopping
+	of   *stoppingLayer
 	sent int
 }
 
-func (s *stopping) isStopped() bool {
+func (s *stoppingLayer) isStopped() bool {
 	select {
 	case <-s.stopped:
 		return true
@@ -41,7 +41,7 @@ func (s *stopping) isStopped() bool {
 	}
 }
 
-func (s *stopping) Dial(a raft.ServerAddress, d time.Duration) (net.Conn, error) {
+func (s *stoppingLayer) Dial(a raft.ServerAddress, d time.Duration) (net.Conn, error) {
 	if s.isStopped() {
 		return nil, net.ErrClosed
 	}
@@ -96,7 +96,7 @@ func leaderStopsInASnapshot(t *testing.T) bool {
 	c.tune.RPC = time.Minute // an election must not wait for this
 	c.must(Bootstrap(c.config("n-1"), &pb.InitCluster{ClusterId: "c-1"}, member("n-1")))
 	cfg := c.config("n-1")
-	network := &stopping{layer: c.net.layer(t, "n-1"), stopped: make(chan struct{}), over: make(chan struct{})}
+	network := &stoppingLayer{layer: c.net.layer(t, "n-1"), stopped: make(chan struct{}), over: make(chan struct{})}
 	cfg.Stream, cfg.Forward = network, forwarder{"n-1", c.net}
 	first, err := Open(cfg)
 	c.must(err)
@@ -135,7 +135,7 @@ func leaderStopsInASnapshot(t *testing.T) bool {
 		return second.raft.State() == raft.Leader || third.raft.State() == raft.Leader
 	})
 	c.mkdir(second, "goes-on")
-	c.await(third, "goes on", func() bool { return has(third, "goes-on") })
+	c.await(third, "goes on", func() bool { return hasPath(third, "goes-on") })
 	return true
 }
 

@@ -12,16 +12,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// saveAgain is the pause after the term or the vote could not be saved.
-const saveAgain = 500 * time.Millisecond
+// saveRetryInterval is the pause after the term or the vote could not be saved.
+const saveRetryInterval = 500 * time.Millisecond
 
-// steadfast saves Raft's term and vote. Raft would panic if the term cannot be saved, so this store
+// retryingStableStore saves Raft's term and vote. Raft would panic if the term cannot be saved, so this store
 // blocks instead. Meanwhile Raft's main goroutine waits, too, and the watchdog fences the node, so
 // that no other node hears of an unsaved term. The store retries while the disk is full or
 // read-only. All other errors of the disk are final, and it reports them to failed.
-type steadfast struct {
+type retryingStableStore struct {
 	raft.StableStore
-	log     *slog.Logger
+	logger  *slog.Logger
 	closing <-chan struct{}
 	fence   func()       // shuts the connections, for good
 	failed  chan<- error // with room for one
@@ -31,12 +31,12 @@ type steadfast struct {
 }
 
 // Set implements raft.StableStore.
-func (s *steadfast) Set(key, val []byte) error {
+func (s *retryingStableStore) Set(key, val []byte) error {
 	return s.save(func() error { return s.StableStore.Set(key, val) })
 }
 
 // SetUint64 implements raft.StableStore.
-func (s *steadfast) SetUint64(key []byte, val uint64) error {
+func (s *retryingStableStore) SetUint64(key []byte, val uint64) error {
 	// A start saves the term that it has just read: that must not wait for room.
 	if now, err := s.GetUint64(key); err == nil && now == val {
 		return nil
@@ -44,7 +44,7 @@ func (s *steadfast) SetUint64(key []byte, val uint64) error {
 	return s.save(func() error { return s.StableStore.SetUint64(key, val) })
 }
 
-func (s *steadfast) save(do func() error) error {
+func (s *retryingStableStore) save(do func() error) error {
 	now := time.Now()
 	s.begun.Store(&now)
 	defer s.begun.Store(nil)
@@ -52,17 +52,17 @@ func (s *steadfast) save(do func() error) error {
 		err := do()
 		if err == nil {
 			if s.trouble.Swap(nil) != nil {
-				s.log.Info("Raft's term and vote can be saved again")
+				s.logger.Info("Raft's term and vote can be saved again")
 			}
 			return nil
 		}
 		var again <-chan time.Time // never, where a second attempt proves nothing
 		if passing(err) {
-			again = time.After(saveAgain)
+			again = time.After(saveRetryInterval)
 		}
 		why := err.Error()
 		if s.trouble.Swap(&why) == nil {
-			s.log.Error("Raft's term or vote cannot be saved; this node stays silent until it can", "err", err)
+			s.logger.Error("Raft's term or vote cannot be saved; this node stays silent until it can", "err", err)
 		}
 		if again == nil {
 			select {
@@ -89,7 +89,7 @@ func passing(err error) bool {
 }
 
 // stalled reports whether a write has failed, or takes longer than limit.
-func (s *steadfast) stalled(limit time.Duration) bool {
+func (s *retryingStableStore) stalled(limit time.Duration) bool {
 	begun := s.begun.Load()
 	return s.trouble.Load() != nil || begun != nil && time.Since(*begun) > limit
 }

@@ -30,10 +30,10 @@ func (r *refusingStable) SetUint64(key []byte, val uint64) error {
 	return r.StableStore.SetUint64(key, val)
 }
 
-func newSteadfast(disk raft.StableStore) (s *steadfast, closing chan struct{}, failed chan error, fenced *bool) {
+func newSteadfast(disk raft.StableStore) (s *retryingStableStore, closing chan struct{}, failed chan error, fenced *bool) {
 	closing, failed, fenced = make(chan struct{}), make(chan error, 1), new(bool)
-	return &steadfast{
-		StableStore: disk, log: slog.New(slog.DiscardHandler), closing: closing, failed: failed,
+	return &retryingStableStore{
+		StableStore: disk, logger: slog.New(slog.DiscardHandler), closing: closing, failed: failed,
 		fence: func() { *fenced = true },
 	}, closing, failed, fenced
 }
@@ -54,7 +54,7 @@ func TestATermWaitsForRoom(t *testing.T) {
 		if err := <-saved; err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(begun); took != 3*saveAgain {
+		if took := time.Since(begun); took != 3*saveRetryInterval {
 			t.Errorf("saved after %v", took)
 		}
 		if n, err := s.GetUint64([]byte("term")); n != 7 || err != nil {

@@ -179,7 +179,7 @@ func TestRestartFromTheLogAndFromASnapshot(t *testing.T) {
 	applied := s.fsm.applied.Load()
 	c.close(s)
 	s = c.open("n-1")
-	if !has(s, "before") || s.Stats()["last_snapshot_index"] == "0" {
+	if !hasPath(s, "before") || s.Stats()["last_snapshot_index"] == "0" {
 		t.Fatal("a restarted node should begin at its snapshot, before it has a leader")
 	}
 	c.await(s, "caught up", s.CaughtUp)
@@ -217,7 +217,7 @@ func TestASnapshotReachesAFollowerThatLags(t *testing.T) {
 	c.mkdir(leader, "last")
 	lagging = c.open(id)
 	c.must(lagging.Barrier(c.ctx()))
-	if !has(lagging, "last") || !has(lagging, "d0") {
+	if !hasPath(lagging, "last") || !hasPath(lagging, "d0") {
 		t.Fatal("the follower lacks what it missed")
 	}
 	c.await(lagging, "a snapshot", func() bool { return lagging.Stats()["last_snapshot_index"] != "0" })
@@ -406,7 +406,7 @@ func TestALoneCommitReachesFollowersAtOnce(t *testing.T) {
 	began := time.Now()
 	c.mkdir(stores[0], "d")
 	for _, s := range stores {
-		c.await(s, "the commit", func() bool { return has(s, "d") })
+		c.await(s, "the commit", func() bool { return hasPath(s, "d") })
 	}
 	t.Logf("visible on all after %v", time.Since(began))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 )
 
-// dialWithin bounds a connection attempt, for which Close may have to wait.
-const dialWithin = 2 * time.Second
+// dialTimeout bounds a connection attempt, for which Close may have to wait.
+const dialTimeout = 2 * time.Second
 
 // stream is a raft.StreamLayer that knows its connections. Raft does not close
 // the connections that it has accepted when it stops, and a goroutine reads from
@@ -27,17 +27,17 @@ type stream struct {
 
 	mu     sync.Mutex
 	conns  map[*streamConn]struct{}
-	why    reason // set: fenced
+	why    fenceReason // set: fenced
 	closed bool
 }
 
-// reason is why a node has closed its Raft connections. Several reasons may hold
+// fenceReason is why a node has closed its Raft connections. Several reasons may hold
 // at a time. Only a disk that hangs can recover, and all other reasons are
 // permanent.
-type reason uint8
+type fenceReason uint8
 
 const (
-	diskHangs reason = 1 << iota
+	diskHangs fenceReason = 1 << iota
 	logDamaged
 	termNotSaved // and the store closes
 	silenced     // see Store.Silence
@@ -77,7 +77,7 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	if shut {
 		return nil, errFenced
 	}
-	c, err := s.StreamLayer.Dial(address, min(timeout, dialWithin))
+	c, err := s.StreamLayer.Dial(address, min(timeout, dialTimeout))
 	if err != nil {
 		return nil, dialError{err}
 	}
@@ -108,7 +108,7 @@ func (s *stream) track(c net.Conn, accepted bool) (net.Conn, error) {
 }
 
 // fence closes the connections to the other nodes, for one reason more.
-func (s *stream) fence(why reason) {
+func (s *stream) fence(why fenceReason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.why |= why
@@ -116,14 +116,14 @@ func (s *stream) fence(why reason) {
 }
 
 // lift removes a reason. The connections stay closed while another reason holds.
-func (s *stream) lift(why reason) {
+func (s *stream) lift(why fenceReason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.why &^= why
 }
 
 // fenced returns why the connections are closed, and 0 if they are not.
-func (s *stream) fenced() reason {
+func (s *stream) fenced() fenceReason {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.why

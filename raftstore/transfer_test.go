@@ -37,7 +37,7 @@ func TestPromise_Available_LeadershipIsNotHandedToTheDead(t *testing.T) {
 		// These nodes will not notice by themselves that the leader is gone.
 		tuned.HeartbeatTimeout, tuned.ElectionTimeout = time.Minute, time.Minute
 		c.must(s.raft.ReloadConfig(tuned))
-		c.await(s, "the commit", func() bool { return has(s, "before") })
+		c.await(s, "the commit", func() bool { return hasPath(s, "before") })
 	}
 	c.close(dead)
 	c.await(leader, "notices the dead", func() bool { return leader.silent.is(dead.cfg.ID) })

@@ -58,26 +58,26 @@ func (s *Store) watchdog(ctx context.Context) {
 		}
 		pulse.Busy(ctx, pulse.Short)
 		s.lookAtDisk()
-		if err := s.room(); err != nil && time.Since(yielded) > yieldEvery && s.leadsOthers() {
+		if err := s.room(); err != nil && time.Since(yielded) > yieldInterval && s.leadsOthers() {
 			yielded = time.Now()
-			s.log.Warn("this node leads and has no room for the log; handing over", "err", err)
+			s.logger.Warn("this node leads and has no room for the log; handing over", "err", err)
 			s.handOver()
 		}
 	}
 }
 
-// yieldEvery bounds how often leadership moves if no disk has room.
-const yieldEvery = 10 * time.Second
+// yieldInterval bounds how often leadership moves if no disk has room.
+const yieldInterval = 10 * time.Second
 
 func (s *Store) lookAtDisk() {
 	stalled := s.logs.stalled(s.cfg.Tuning.Stall) || s.stable.stalled(s.cfg.Tuning.Stall)
 	if was := s.stream.fenced()&diskHangs != 0; was != stalled { // this goroutine alone changes it
 		if stalled {
 			s.stream.fence(diskHangs)
-			s.log.Error("the disk of the log hangs or fails; this node stays silent until it answers, so that another can lead", "dir", s.cfg.Dir)
+			s.logger.Error("the disk of the log hangs or fails; this node stays silent until it answers, so that another can lead", "dir", s.cfg.Dir)
 		} else {
 			s.stream.lift(diskHangs)
-			s.log.Info("the disk of the log answers again", "dir", s.cfg.Dir)
+			s.logger.Info("the disk of the log answers again", "dir", s.cfg.Dir)
 		}
 		s.leaders.Send()
 		s.watchers.notify()

@@ -148,7 +148,7 @@ func TestAStallIsNotTakenFromTheWallClock(t *testing.T) {
 // When a disk answers again, only the fence for the hanging disk is lifted.
 func TestAFenceForGoodIsNotLifted(t *testing.T) {
 	t.Parallel()
-	for _, why := range []reason{logDamaged, termNotSaved, silenced} {
+	for _, why := range []fenceReason{logDamaged, termNotSaved, silenced} {
 		for _, first := range []bool{true, false} { // before and after the disk hung
 			s := newStream(nil, "n-1", time.Second)
 			if first {

@@ -80,12 +80,12 @@ func TestDamageIsSeen(t *testing.T) {
 	}
 }
 
-type failing struct{}
+type failingWriter struct{}
 
-func (failing) Write([]byte) (int, error) { return 0, errors.New("no room") }
+func (failingWriter) Write([]byte) (int, error) { return 0, errors.New("no room") }
 
 func TestTheFirstErrorSticks(t *testing.T) {
-	w := NewWriter(failing{}, 16)
+	w := NewWriter(failingWriter{}, 16)
 	_ = w.Put(data(strings.Repeat("x", 100)))
 	if w.Err() == nil || w.Put(data("y")) != w.Err() {
 		t.Errorf("the error is %v", w.Err())

@@ -47,17 +47,17 @@ func inspect(file string, content func(r io.ReaderAt, size int64) error) error {
 	if err != nil {
 		return err
 	}
-	if err := content(insistent{f}, fi.Size()); err != nil {
+	if err := content(retryReaderAt{f}, fi.Size()); err != nil {
 		return &DamagedError{File: file, Err: err}
 	}
 	return nil
 }
 
-// insistent retries a read that fails. A part that fails every time is lost.
-type insistent struct{ io.ReaderAt }
+// retryReaderAt retries a read that fails. A part that fails every time is lost.
+type retryReaderAt struct{ io.ReaderAt }
 
 // ReadAt implements io.ReaderAt.
-func (r insistent) ReadAt(b []byte, offset int64) (n int, err error) {
+func (r retryReaderAt) ReadAt(b []byte, offset int64) (n int, err error) {
 	const tries = 3
 	for range tries {
 		if n, err = r.ReaderAt.ReadAt(b, offset); !errors.Is(err, unix.EIO) {

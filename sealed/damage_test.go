@@ -48,9 +48,9 @@ func history(t testing.TB, file string, n int) contents {
 	return want
 }
 
-// survives opens a damaged file and uses it. Either all values are right, or the error names the
+// checkDamagedFile opens a damaged file and uses it. Either all values are right, or the error names the
 // file.
-func survives(t testing.TB, dir string, b []byte, want contents, what string) {
+func checkDamagedFile(t testing.TB, dir string, b []byte, want contents, what string) {
 	t.Helper()
 	file := filepath.Join(dir, "damaged")
 	if err := os.WriteFile(file, b, 0o600); err != nil {
@@ -99,13 +99,13 @@ func TestEveryFlippedByteIsNoticed(t *testing.T) {
 		b[i] ^= byte(1 + rnd.IntN(255))
 		if checkContent(bytes.NewReader(b), int64(len(b)), buckets) != nil {
 			if rnd.IntN(100) == 0 {
-				survives(t, dir, b, want, fmt.Sprintf("byte %d", i))
+				checkDamagedFile(t, dir, b, want, fmt.Sprintf("byte %d", i))
 			}
 			continue
 		}
 		passed++
 		if passed%50 == 0 || i < 100 {
-			survives(t, dir, b, want, fmt.Sprintf("byte %d", i))
+			checkDamagedFile(t, dir, b, want, fmt.Sprintf("byte %d", i))
 		}
 	}
 	t.Logf("of %d bytes %d mean nothing", len(whole), passed)
@@ -141,7 +141,7 @@ func TestDamageOfManyPagesIsNoticed(t *testing.T) {
 	begun := time.Now()
 	for round := 0; round < 40 && time.Since(begun) < 5*time.Second; round++ {
 		for name, do := range damage {
-			survives(t, dir, do(slices.Clone(whole)), want, name)
+			checkDamagedFile(t, dir, do(slices.Clone(whole)), want, name)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func TestAStalePageIsNoticed(t *testing.T) {
 		if checkContent(bytes.NewReader(b), int64(len(b)), buckets) != nil {
 			noticed++
 		} else {
-			survives(t, dir, b, want, fmt.Sprintf("stale page %d", at/page))
+			checkDamagedFile(t, dir, b, want, fmt.Sprintf("stale page %d", at/page))
 		}
 	}
 	if noticed == 0 {
@@ -261,13 +261,13 @@ func TestSalvageFindsTheRest(t *testing.T) {
 	}
 }
 
-// stumblingDisk fails its first reads.
-type stumblingDisk struct {
+// flakyDisk fails its first reads.
+type flakyDisk struct {
 	io.ReaderAt
 	fails int
 }
 
-func (s *stumblingDisk) ReadAt(b []byte, offset int64) (int, error) {
+func (s *flakyDisk) ReadAt(b []byte, offset int64) (int, error) {
 	if s.fails--; s.fails >= 0 {
 		return 0, &os.PathError{Op: "read", Path: "f", Err: unix.EIO}
 	}
@@ -278,7 +278,7 @@ func (s *stumblingDisk) ReadAt(b []byte, offset int64) (int, error) {
 func TestOneFailedReadIsNoDamage(t *testing.T) {
 	for fails, lost := range map[int]bool{0: false, 1: false, 2: false, 3: true} {
 		b := make([]byte, 4)
-		_, err := insistent{&stumblingDisk{strings.NewReader("text"), fails}}.ReadAt(b, 0)
+		_, err := retryReaderAt{&flakyDisk{strings.NewReader("text"), fails}}.ReadAt(b, 0)
 		if errors.Is(err, unix.EIO) != lost || !lost && string(b) != "text" {
 			t.Errorf("after %d failures: %q, %v", fails, b, err)
 		}

@@ -41,7 +41,7 @@ func (s *Syncer) Differences(ctx context.Context, fn func(Difference) error) err
 	if !ok {
 		return fmt.Errorf("the log does not know tree %q yet; wait for the node to catch up", s.cfg.Tree)
 	}
-	return s.survey(ctx, anc, view, false, func(v surveyed) error {
+	return s.survey(ctx, anc, view, false, func(v surveyedPath) error {
 		d, differs := v.difference(status)
 		if !differs {
 			return nil
@@ -65,8 +65,8 @@ func (s *Syncer) snapshot(ctx context.Context) (loop.Status, *loop.AncestorMap, 
 	return b.status, b.anc, err
 }
 
-// surveyed is one path in its three states.
-type surveyed struct {
+// surveyedPath is one path in its three states.
+type surveyedPath struct {
 	path manifest.Path
 	obs  loop.Observation
 	anc  loop.Ancestor
@@ -76,7 +76,7 @@ type surveyed struct {
 	rested time.Time // when the file will have rested, if it only has to rest
 }
 
-func (v surveyed) difference(st loop.Status) (d Difference, differs bool) {
+func (v surveyedPath) difference(st loop.Status) (d Difference, differs bool) {
 	disk := v.obs.Entry
 	if v.obs.Result == loop.Gone {
 		disk = manifest.Entry{}
@@ -134,11 +134,11 @@ func changeWord(from, to manifest.Entry) string {
 	return "change"
 }
 
-// lookTogether is how many paths a survey looks at before it reports them in path order.
-const lookTogether = 256
+// surveyBatchSize is how many paths a survey looks at before it reports them in path order.
+const surveyBatchSize = 256
 
 // atOnce calls look for each path, on as many goroutines as there are processors.
-func atOnce(list []surveyed, look func(*surveyed)) {
+func atOnce(list []surveyedPath, look func(*surveyedPath)) {
 	var next atomic.Int64
 	var lookers sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), len(list)) {
@@ -153,7 +153,7 @@ func atOnce(list []surveyed, look func(*surveyed)) {
 
 // survey looks at every path of disk, ancestor and log in path order. Files that
 // must rest first come last. With rehash it reads every file.
-func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifest.View, rehash bool, fn func(surveyed) error) error {
+func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifest.View, rehash bool, fn func(surveyedPath) error) error {
 	g, done, err := s.tree.Root().Borrow()
 	if err != nil {
 		return err
@@ -169,7 +169,7 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 	}
 	paths = union(union(paths, anc.All), view.Manifest.All)
 	digests := newDigester()
-	look := func(v *surveyed) {
+	look := func(v *surveyedPath) {
 		was := v.anc
 		if rehash {
 			was.Stamp = loop.Stamp{}
@@ -179,15 +179,15 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 			v.obs.Result, v.obs.Why = loop.Unreadable, fmt.Sprintf("its content is not compared: %v", v.unread)
 		}
 	}
-	tell := func(v surveyed) error {
+	tell := func(v surveyedPath) error {
 		if s.cfg.Ignore.Match(v.path, v.obs.Entry.IsDir() || v.node.Entry.IsDir()) {
 			return nil
 		}
 		return fn(v)
 	}
-	var resting []surveyed // files that must rest where leases do not work
-	seen := make([]surveyed, 0, lookTogether)
-	for some := range slices.Chunk(paths, lookTogether) {
+	var resting []surveyedPath // files that must rest where leases do not work
+	seen := make([]surveyedPath, 0, surveyBatchSize)
+	for some := range slices.Chunk(paths, surveyBatchSize) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -196,7 +196,7 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 			if manifest.UnderAny(p, unread) {
 				continue // its state is unknown, and its directory is reported
 			}
-			v := surveyed{path: p, unread: unread[p]}
+			v := surveyedPath{path: p, unread: unread[p]}
 			v.anc, _ = anc.Get(p)
 			v.node, _ = view.Manifest.Get(p)
 			seen = append(seen, v)

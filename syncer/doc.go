@@ -18,9 +18,9 @@
 // # The files
 //
 // syncer.go has the goroutine that owns the loop, and inbox.go its queue of events.
-// watch.go (with notifier.go and echoes.go) and scan.go find paths that may differ.
+// watch.go (with notifier.go and echofilter.go) and scan.go find paths that may differ.
 // lookers.go, propose.go, fetch.go and lanes.go carry out the loop's effects. guardroot.go
-// looks for a lost root. commits.go reads the log, less often in a flood (flood.go).
+// looks for a lost root. commits.go reads the log, less often under load (committhrottle.go).
 //
 // mountdetector.go finds out whether other nodes have the same directory, by the
 // rules of mountview.go. stewardship.go makes sure that one node at a time writes

@@ -11,7 +11,7 @@ import (
 )
 
 // A tree takes no edits, on a real disk. Nothing is proposed, the committed files
-// come back, and the edits are kept aside.
+// come back, and the edits are saved as conflicts.
 func TestPromise_NoLoss_EditsRepaired(t *testing.T) {
 	t.Parallel()
 	h := newHub()

@@ -122,7 +122,7 @@ func (b *inbox) post(ev loop.Event) {
 	defer b.mu.Unlock()
 	if n := len(b.events); n > 0 {
 		switch last := b.events[n-1].(type) {
-		case inRoot:
+		case rootEvent:
 			if both, ok := last.merge(ev); ok {
 				b.events[n-1] = both
 				return

@@ -24,7 +24,7 @@ func (m *sharedTree) staging(id string) string {
 }
 
 // The files that a removed node has left beside a shared tree are collected.
-// Content that no other node has is kept aside.
+// Content that no other node has is saved as a conflict.
 func TestPromise_NoLoss_WhatRemovedNodesLeaveBesideTheTree(t *testing.T) {
 	t.Parallel()
 	m := newSharedTree(t)

@@ -28,7 +28,7 @@ type lookers struct {
 	inUse int
 	small chan struct{} // tokens: few or many is not empty
 	large chan struct{}
-	pace  pace
+	pace  readPacer
 }
 
 func newLookers(s *Syncer) *lookers {
@@ -168,6 +168,6 @@ func (l *lookers) chunk(ctx context.Context, paths []loop.LookAt, big bool) {
 	}
 	if ctx.Err() == nil && len(out) > 0 {
 		l.s.closes.looked(out)
-		l.s.inbox.post(inRoot{Event: loop.Looked{Observations: out}, find: find})
+		l.s.inbox.post(rootEvent{Event: loop.Looked{Observations: out}, find: find})
 	}
 }

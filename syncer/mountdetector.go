@@ -43,18 +43,18 @@ type Mounts interface {
 
 const (
 	noncePrefix = "nonce-"
-	// sayWithin bounds one attempt to inform the log. sayRetry is the pause after
+	// reportTimeout bounds one attempt to inform the log. reportRetryInterval is the pause after
 	// a failed attempt.
-	sayWithin = 5 * time.Second
-	sayRetry  = 500 * time.Millisecond
+	reportTimeout       = 5 * time.Second
+	reportRetryInterval = 500 * time.Millisecond
 	// missTries is how many looks must fail to find a nonce before it counts as
 	// missing. missPause is the time between them.
 	missTries = 4
 	missPause = 700 * time.Millisecond
 )
 
-// miss counts the failed looks for a nonce.
-type miss struct {
+// missCounter counts the failed looks for a nonce.
+type missCounter struct {
 	nonce string
 	looks int
 }
@@ -80,13 +80,13 @@ type mountDetector struct {
 	refuses       bool
 	nonceTrouble  string // why the nonce could not be written, or the others' not be read
 	reportTrouble string // why the last report to the log failed
-	misses        map[cluster.NodeID]miss
+	misses        map[cluster.NodeID]missCounter
 	holdsUnknown  bool
 	stagersRoot   *worktree.OpenedRoot // the opened root whose staging directories of removed nodes were listed
 }
 
 func newMountDetector(s *Syncer) *mountDetector {
-	p := &mountDetector{s: s, wake: wait.NewSignal(), misses: map[cluster.NodeID]miss{}}
+	p := &mountDetector{s: s, wake: wait.NewSignal(), misses: map[cluster.NodeID]missCounter{}}
 	if s.cfg.Mounts == nil {
 		return p
 	}
@@ -266,7 +266,7 @@ func (p *mountDetector) readNonces(root vfs.Shared) (map[cluster.NodeID]string, 
 
 // update decides where the tree is, informs the loop, and returns what to do
 // next.
-func (p *mountDetector) update() verdict {
+func (p *mountDetector) update() mountDecision {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.view.shares = p.s.cfg.Mounts.Shares()
@@ -277,7 +277,7 @@ func (p *mountDetector) update() verdict {
 	p.refuses = false
 	switch {
 	case p.view.nonce == "" && p.nonceTrouble != "":
-		n = verdict{}
+		n = mountDecision{}
 	case n.location.Mount != "" && p.s.cfg.Loop.Edits != manifest.EditsOffered:
 		n.location = unknownLocation("write: never does not work in a directory that other nodes also use, because they propose the edits in it: set write: any, or give this node a directory of its own; until then this node does not change the tree")
 		p.refuses = true
@@ -355,7 +355,7 @@ func (p *mountDetector) opened() bool {
 func (p *mountDetector) step(ctx context.Context) time.Duration {
 	pause := time.Duration(0)
 	if p.retryNonce() {
-		pause = beatEvery
+		pause = noteCheckInterval
 	}
 	again := p.checkMissed()
 	n := p.update()
@@ -369,7 +369,7 @@ func (p *mountDetector) step(ctx context.Context) time.Duration {
 		n, pause = p.update(), missPause
 	}
 	if n.report != nil {
-		ctx, cancel := context.WithTimeout(ctx, sayWithin)
+		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		err := p.s.cfg.Mounts.Say(ctx, *n.report)
 		cancel()
 		p.mu.Lock()
@@ -380,25 +380,25 @@ func (p *mountDetector) step(ctx context.Context) time.Duration {
 		p.update()
 		if err != nil {
 			p.s.logger.Debug("cannot report yet what this node sees beside the tree", "err", err)
-			return sayRetry
+			return reportRetryInterval
 		}
 	}
 	if p.inherit(ctx) && pause == 0 {
-		pause = beatEvery
+		pause = noteCheckInterval
 	}
 	if !p.isSteward() {
 		if p.s.noteCheck.failed.Load() { // the root may answer again, and this node could then be the steward
-			if p.s.probe() != nil && (pause == 0 || pause > beatEvery) {
-				pause = beatEvery
+			if p.s.probe() != nil && (pause == 0 || pause > noteCheckInterval) {
+				pause = noteCheckInterval
 			}
 		}
 		return pause
 	}
-	if pause == 0 || pause > beatEvery {
-		pause = beatEvery
+	if pause == 0 || pause > noteCheckInterval {
+		pause = noteCheckInterval
 	}
 	if p.takeUp() {
-		pause = beatFor
+		pause = noteCheckTTL
 	}
 	return pause
 }
@@ -444,7 +444,7 @@ func (p *mountDetector) lookFor() error {
 		}
 		m := p.misses[id]
 		if m.nonce != theirs.Nonce { // it looks into another directory now
-			m = miss{nonce: theirs.Nonce}
+			m = missCounter{nonce: theirs.Nonce}
 		}
 		m.looks++
 		if p.misses[id] = m; m.looks >= missTries {

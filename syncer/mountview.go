@@ -54,9 +54,9 @@ type mountView struct {
 	name      func(cluster.NodeID) string
 }
 
-// verdict is the result of decide: where the tree is, what to report to the log
+// mountDecision is the result of decide: where the tree is, what to report to the log
 // (nil: nothing), and whether to look for nonces.
-type verdict struct {
+type mountDecision struct {
 	location      Location
 	report        *cluster.MountReport
 	lookForNonces bool
@@ -66,8 +66,8 @@ type verdict struct {
 // decide is pure. Two nodes have one directory if each reads the nonce that the
 // other has announced last. They have different ones if a nonce was looked for
 // and is missing. Until that is known, the node that has seen something waits.
-func (s mountView) decide() verdict {
-	var n verdict
+func (s mountView) decide() mountDecision {
+	var n mountDecision
 	mine, said := s.shares.Of(s.self)
 	var open, mates []cluster.NodeID
 	claimed, known := false, false

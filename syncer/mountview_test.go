@@ -13,25 +13,25 @@ import (
 type detectors struct {
 	shares cluster.Shares
 	dirs   map[string]map[cluster.NodeID]string // directory → nonces in it
-	nodes  map[cluster.NodeID]*boat
+	nodes  map[cluster.NodeID]*simulatedNode
 	gone   map[cluster.NodeID]bool // nodes that are not members any more
 }
 
-type boat struct {
+type simulatedNode struct {
 	dir    string
 	s      mountView
 	starts int
 }
 
 func newDetectors() *detectors {
-	return &detectors{dirs: map[string]map[cluster.NodeID]string{}, nodes: map[cluster.NodeID]*boat{}, gone: map[cluster.NodeID]bool{}}
+	return &detectors{dirs: map[string]map[cluster.NodeID]string{}, nodes: map[cluster.NodeID]*simulatedNode{}, gone: map[cluster.NodeID]bool{}}
 }
 
 // start starts a node, or starts it again, with its tree in a directory.
 func (w *detectors) start(id cluster.NodeID, dir, storage string) {
 	b := w.nodes[id]
 	if b == nil {
-		b = &boat{}
+		b = &simulatedNode{}
 		w.nodes[id] = b
 	}
 	b.starts++
@@ -48,7 +48,7 @@ func (w *detectors) start(id cluster.NodeID, dir, storage string) {
 	b.read(w)
 }
 
-func (b *boat) read(w *detectors) {
+func (b *simulatedNode) read(w *detectors) {
 	b.s.found = map[cluster.NodeID]string{}
 	for id, nonce := range w.dirs[b.dir] {
 		if id != b.s.self {

@@ -18,9 +18,9 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// batchMost is the largest number of events in a batch. The loop gets hints
+// maxEventBatch is the largest number of events in a batch. The loop gets hints
 // that come together in one event.
-const batchMost = 1024
+const maxEventBatch = 1024
 
 // fileEvent is one file event below a root.
 type fileEvent struct {
@@ -54,7 +54,7 @@ type notifier struct {
 }
 
 func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
-	w, err := fsnotify.NewBufferedWatcher(batchMost)
+	w, err := fsnotify.NewBufferedWatcher(maxEventBatch)
 	if err != nil {
 		return nil, fmt.Errorf("inotify: %w", err)
 	}
@@ -206,7 +206,7 @@ func (n *notifier) read() (batch []fileEvent, err error) {
 	case <-n.overflow:
 		return nil, errOverflow
 	}
-	for len(batch) < batchMost {
+	for len(batch) < maxEventBatch {
 		select {
 		case ev, ok := <-n.watch.Events:
 			if !ok {

@@ -12,7 +12,7 @@ import (
 )
 
 // Without the records, no node knows what a staged file was. It may be the only
-// copy of an edit that was displaced, so it is kept aside.
+// copy of an edit that was displaced, so it is saved as a conflict.
 func TestPromise_NoLoss_DisplacedEditAndDamagedRecords(t *testing.T) {
 	t.Parallel()
 	for _, what := range []string{"damaged", "removed"} {

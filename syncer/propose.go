@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// spreadTimeout and slowestLink bound the time in which content must reach a
+	// replicateTimeout and slowestLink bound the time in which content must reach a
 	// majority. After that the loop tries again.
-	spreadTimeout  = 20 * time.Second
-	slowestLink    = 256 << 10 // bytes a second
-	proposeTimeout = 15 * time.Second
+	replicateTimeout = 20 * time.Second
+	slowestLink      = 256 << 10 // bytes a second
+	proposeTimeout   = 15 * time.Second
 )
 
 // propose makes the content of a batch durable on a majority, proposes the batch,
@@ -105,7 +105,7 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 
 // spread flushes the content here while it travels to the other nodes.
 func (s *Syncer) spread(ctx context.Context, refs []manifest.BlobRef, bases manifest.Bases, size int64) (receipts []manifest.Receipt, err error) {
-	ctx, cancel := context.WithTimeout(ctx, spreadTimeout+time.Duration(size/slowestLink)*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, replicateTimeout+time.Duration(size/slowestLink)*time.Second)
 	defer cancel()
 	var both errgroup.Group
 	both.Go(func() error {

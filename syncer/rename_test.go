@@ -69,7 +69,7 @@ func TestAFileIsWrittenWhileItIsRenamed(t *testing.T) {
 }
 
 // A file that another program has put at the old name is none of the rename. The log has
-// deleted that name, so the file is kept aside.
+// deleted that name, so the file is saved as a conflict.
 func TestAnotherFileTakesTheOldName(t *testing.T) {
 	t.Parallel()
 	var sw errorfs.Switch

@@ -28,13 +28,13 @@ func failOnce(op string, armed *atomic.Bool) errorfs.Injector {
 	})
 }
 
-// failing is a record file of which one transaction fails after it was armed.
-type failing struct {
+// failingDatabase is a record file of which one transaction fails after it was armed.
+type failingDatabase struct {
 	worktree.Database
 	armed atomic.Bool
 }
 
-func (f *failing) Update(fn func(*sealed.Tx) error) error {
+func (f *failingDatabase) Update(fn func(*sealed.Tx) error) error {
 	if f.armed.CompareAndSwap(true, false) {
 		return errors.New("EIO")
 	}
@@ -46,7 +46,7 @@ func (f *failing) Update(fn func(*sealed.Tx) error) error {
 func TestPromise_NoSurpriseDelete_NewMarkerThenAFailure(t *testing.T) {
 	t.Parallel()
 	var armed atomic.Bool
-	bad := &failing{}
+	bad := &failingDatabase{}
 	for what, arm := range map[string]*atomic.Bool{"the staging directory": &armed, "the records": &bad.armed} {
 		t.Run(what, func(t *testing.T) {
 			h := newHub()
@@ -174,8 +174,8 @@ func TestLateWordOfALostRootIsVoid(t *testing.T) {
 	b.inject = hang
 	b.start()
 	<-hang.Entered()
-	b.s.inbox.post(inRoot{Event: loop.Scanned{}, find: find + 7})
-	b.s.inbox.post(inRoot{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find + 7})
+	b.s.inbox.post(rootEvent{Event: loop.Scanned{}, find: find + 7})
+	b.s.inbox.post(rootEvent{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find + 7})
 	st, err := b.s.Status(ctxOf(t))
 	must(t, err)
 	if st.Loop.Scanned {
@@ -273,17 +273,17 @@ func TestLooksThatWereUnderWayWhenTheRootWasFoundAnew(t *testing.T) {
 	defer timer.Stop()
 	find := s.firstRoot.Find
 	looks := func() (n int) { return len(s.lookers.few) }
-	s.handle(t.Context(), inRoot{Event: loop.RootBack{}, find: find}, timer)
+	s.handle(t.Context(), rootEvent{Event: loop.RootBack{}, find: find}, timer)
 	s.handle(t.Context(), loop.Hinted{Paths: []manifest.Path{"f"}}, timer)
 	if looks() != 1 {
 		t.Fatalf("%d looks are asked for, want one", looks())
 	}
-	s.handle(t.Context(), inRoot{Event: loop.RootBack{}, find: find + 1}, timer)
-	s.handle(t.Context(), inRoot{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find}, timer)
+	s.handle(t.Context(), rootEvent{Event: loop.RootBack{}, find: find + 1}, timer)
+	s.handle(t.Context(), rootEvent{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find}, timer)
 	if looks() != 2 {
 		t.Fatal("what was under way is never looked at again")
 	}
-	s.handle(t.Context(), inRoot{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find + 1}, timer)
+	s.handle(t.Context(), rootEvent{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find + 1}, timer)
 	if works := strings.Join(s.loop.Works(), "\n"); strings.Contains(works, " looking ") {
 		t.Fatal("the answer of this finding does not count")
 	}

@@ -53,7 +53,7 @@ func (r *rulings) end(id uint64) {
 //
 // While the root is lost for want of a marker, a decision about everything gives it
 // a new one. After Restore the directory is filled with what is committed, and
-// everything else in it is kept aside. After Approve the directory is right, and
+// everything else in it is saved as a conflict. After Approve the directory is right, and
 // the other nodes follow it. Restore also makes a root that does not exist.
 func (s *Syncer) Rule(ctx context.Context, verb loop.Verb, paths ...manifest.Path) (ruled int, err error) {
 	lost, bare := s.tree.Root().State()

@@ -24,8 +24,8 @@ const (
 	// limitedInterval is the scan interval of a tree that cannot be watched
 	// completely.
 	limitedInterval = 5 * time.Second
-	// scanRetry is the pause after a failed scan.
-	scanRetry = time.Second
+	// scanRetryInterval is the pause after a failed scan.
+	scanRetryInterval = time.Second
 )
 
 // scanner compares the tree with the stamps of the ancestor, and posts hints for
@@ -149,7 +149,7 @@ func (sc *scanner) tryAgain() {
 		return
 	}
 	if sc.retryAt.IsZero() {
-		sc.retryAt = time.Now().Add(min(loop.Backoff(scanRetry, sc.s.cfg.ScanInterval, sc.retries), sc.s.cfg.ScanInterval))
+		sc.retryAt = time.Now().Add(min(loop.Backoff(scanRetryInterval, sc.s.cfg.ScanInterval, sc.retries), sc.s.cfg.ScanInterval))
 		sc.retries++
 	}
 }
@@ -163,7 +163,7 @@ func (sc *scanner) pause() time.Duration {
 	sc.mu.Lock()
 	defer sc.mu.Unlock()
 	if sc.failed != nil {
-		return scanRetry
+		return scanRetryInterval
 	}
 	if !sc.s.scans() {
 		return never
@@ -202,7 +202,7 @@ func (sc *scanner) next(ctx context.Context) (scanned, whole bool) {
 	}
 	sc.mu.Unlock()
 	if ticket > 0 && err == nil {
-		sc.s.inbox.post(inRoot{Event: loop.Scanned{Unread: slices.Clone(sc.unread)}, find: find})
+		sc.s.inbox.post(rootEvent{Event: loop.Scanned{Unread: slices.Clone(sc.unread)}, find: find})
 	}
 	sc.tryAgain()
 	sc.done.Send()

@@ -27,7 +27,7 @@ func (s *Syncer) scans() bool {
 	return at.Mount == "" || string(at.Steward) == s.cfg.Self && taken == at.Epoch
 }
 
-// keepAside records content that is kept aside without a step. If that fails, the
+// keepAside records content that is saved as a conflict without a step. If that fails, the
 // content stays in the blob store until the next collection.
 func (s *Syncer) keepAside(e loop.Keep) {
 	s.background.Go(func() {

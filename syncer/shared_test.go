@@ -288,7 +288,7 @@ func TestStewardWhoseRootIsBeingAsked(t *testing.T) {
 	if at, taken := s.mounts.current(); taken != at.Epoch {
 		t.Error("the office was given up because of another question")
 	}
-	s.noteCheck.pending.Store(s.clock() - int64(2*hungAfter))
+	s.noteCheck.pending.Store(s.clock() - int64(2*hangTimeout))
 	if s.mounts.takeUp() {
 		t.Error("a root that is silent for long is taken for one that is being asked")
 	}

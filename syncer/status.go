@@ -10,11 +10,11 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// unreadMost is how many unreadable directories are listed one by one.
-const unreadMost = 5
+// maxUnreadableDirs is how many unreadable directories are listed one by one.
+const maxUnreadableDirs = 5
 
-// lastStatusFor is how long the last answer is reused while the loop is busy.
-const lastStatusFor = 30 * time.Second
+// statusCacheTTL is how long the last answer is reused while the loop is busy.
+const statusCacheTTL = 30 * time.Second
 
 // Status describes the state of a Syncer.
 type Status struct {
@@ -55,20 +55,20 @@ func (s *Syncer) Status(ctx context.Context) (Status, error) {
 	var err error
 	st.Loop, err = ask(ctx, s, (*loop.Loop).Status)
 	for i, t := range st.Loop.Unread {
-		if i == unreadMost {
+		if i == maxUnreadableDirs {
 			st.Warnings = append(st.Warnings, fmt.Sprintf("and %d more directories", len(st.Loop.Unread)-i))
 			break
 		}
 		st.Warnings = append(st.Warnings, fmt.Sprintf("directory %q cannot be read, so changes in it are not replicated: %s", t.Path, t.Why))
 	}
 	if err == nil {
-		s.lastStatus.Store(&pastStatus{st, time.Now()})
+		s.lastStatus.Store(&cachedStatus{st, time.Now()})
 	}
 	return st, err
 }
 
-// pastStatus is an earlier answer of Status.
-type pastStatus struct {
+// cachedStatus is an earlier answer of Status.
+type cachedStatus struct {
 	Status
 	at time.Time
 }
@@ -78,7 +78,7 @@ type pastStatus struct {
 func (s *Syncer) StatusOrLast(ctx context.Context) (Status, error) {
 	st, err := s.Status(ctx)
 	last := s.lastStatus.Load()
-	if lost, _ := s.tree.Root().State(); err == nil || lost != "" || last == nil || time.Since(last.at) > lastStatusFor {
+	if lost, _ := s.tree.Root().State(); err == nil || lost != "" || last == nil || time.Since(last.at) > statusCacheTTL {
 		return st, err
 	}
 	st = last.Status

@@ -34,7 +34,7 @@ func TestTheLastStatusStandsInForABusyLoop(t *testing.T) {
 	if st.Loop.Entries != 1 {
 		t.Errorf("%d entries, want 1", st.Loop.Entries)
 	}
-	b.s.lastStatus.Store(&pastStatus{before, time.Now().Add(-2 * lastStatusFor)})
+	b.s.lastStatus.Store(&cachedStatus{before, time.Now().Add(-2 * statusCacheTTL)})
 	if _, err := b.s.StatusOrLast(over); !errors.Is(err, context.Canceled) {
 		t.Errorf("a loop that has not answered for long: %v", err)
 	}

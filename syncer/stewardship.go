@@ -14,17 +14,17 @@ import (
 
 const (
 	stewardNote = "steward"
-	// beatEvery is how often a steward checks whether another one has written its
+	// noteCheckInterval is how often a steward checks whether another one has written its
 	// note beside the tree.
-	beatEvery = 2 * time.Second
+	noteCheckInterval = 2 * time.Second
 	// SureFor is how long a steward goes on after it last knew of a leader. It is
 	// shorter than the time after which the leader names another steward.
 	SureFor = 2500 * time.Millisecond
-	// beatFor is how long the last check of the steward's note counts.
-	beatFor = 200 * time.Millisecond
-	// hungAfter is the time without an answer after which this node stops writing
+	// noteCheckTTL is how long the last check of the steward's note counts.
+	noteCheckTTL = 200 * time.Millisecond
+	// hangTimeout is the time without an answer after which this node stops writing
 	// to a root.
-	hungAfter = 3 * time.Second
+	hangTimeout = 3 * time.Second
 )
 
 // stewardRecord is the steward's note beside a shared tree. It names the node that
@@ -102,7 +102,7 @@ func (s *Syncer) question(ask func(vfs.Shared) error) (err error) {
 	if !s.noteCheck.pending.CompareAndSwap(0, s.clock()) {
 		since := s.noteCheck.pending.Load()
 		silent := time.Duration(s.clock() - since)
-		if since == 0 || silent < hungAfter {
+		if since == 0 || silent < hangTimeout {
 			return fmt.Errorf("%w: %w", worktree.ErrNotSteward, errAsking)
 		}
 		return fmt.Errorf("%w: the root has not answered for %s", worktree.ErrNotSteward, silent.Round(time.Second))
@@ -173,7 +173,7 @@ func (s *Syncer) mayWrite() error {
 		return nil
 	case string(at.Steward) != s.cfg.Self || taken != at.Epoch || time.Since(s.cfg.Mounts.Heard()) > SureFor:
 		return worktree.ErrNotSteward
-	case s.noteCheck.epoch.Load() == at.Epoch && s.clock()-s.noteCheck.at.Load() < int64(beatFor):
+	case s.noteCheck.epoch.Load() == at.Epoch && s.clock()-s.noteCheck.at.Load() < int64(noteCheckTTL):
 		return nil
 	}
 	return s.checkBeat(at, false)
@@ -187,7 +187,7 @@ func (s *Syncer) Steady() bool {
 	refuses := s.mounts.refuses
 	s.mounts.mu.Unlock()
 	since := s.noteCheck.pending.Load()
-	return !refuses && lost == "" && !s.noteCheck.failed.Load() && (since == 0 || s.clock()-since < int64(hungAfter))
+	return !refuses && lost == "" && !s.noteCheck.failed.Load() && (since == 0 || s.clock()-since < int64(hangTimeout))
 }
 
 // clock returns the time since the Syncer was opened, which no clock change

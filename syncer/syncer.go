@@ -35,11 +35,11 @@ type Syncer struct {
 	lookers      *lookers
 	scanner      *scanner
 	watcher      *watcher
-	echoes       echoes
+	echoes       echoFilter
 	lanes        lanes
 	closes       *closeWatch
 	mounts       *mountDetector
-	flood        flood
+	flood        commitThrottle
 	rulings      rulings
 	rootLooks    rootLooks
 	noteCheck    noteCheck
@@ -49,9 +49,9 @@ type Syncer struct {
 
 	newMarkerAllowed atomic.Bool // the next look for the root may make a new marker
 	running          atomic.Bool
-	caughtUp         atomic.Bool                // the log has been, in this run
-	lastStatus       atomic.Pointer[pastStatus] // nil: nobody has asked
-	firstRoot        *worktree.Found            // the root that Open found; nil: none
+	caughtUp         atomic.Bool                  // the log has been, in this run
+	lastStatus       atomic.Pointer[cachedStatus] // nil before the first call of Status
+	firstRoot        *worktree.Found              // the root that Open found; nil: none
 
 	background    sync.WaitGroup    // goroutines that effects have started
 	rounds        wait.Broadcast    // sent after each round of the loop
@@ -187,15 +187,15 @@ func (s *Syncer) Close() error {
 	return errors.Join(s.watcher.close(), s.tree.Close())
 }
 
-// sweepEvery is how often an idle loop is told the time, so that it can free what its deletion
+// sweepInterval is how often an idle loop is told the time, so that it can free what its deletion
 // guard remembers of new files.
-const sweepEvery = 30 * time.Second
+const sweepInterval = 30 * time.Second
 
 // runLoop is the goroutine that owns the Loop.
 func (s *Syncer) runLoop(ctx context.Context) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	sweep := time.NewTicker(sweepEvery)
+	sweep := time.NewTicker(sweepInterval)
 	defer sweep.Stop()
 	s.handle(ctx, loop.Tick{}, timer)
 	for {
@@ -227,7 +227,7 @@ func (s *Syncer) runLoop(ctx context.Context) {
 func (s *Syncer) handle(ctx context.Context, ev loop.Event, timer *time.Timer) {
 	// Results from before the root was lost say nothing about the root that was
 	// found later.
-	if seen, ok := ev.(inRoot); ok {
+	if seen, ok := ev.(rootEvent); ok {
 		ev = seen.Event
 		if _, back := ev.(loop.RootBack); !back && seen.find != s.finding {
 			return

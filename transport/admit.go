@@ -13,9 +13,9 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 )
 
-// arrival is a connection after its handshake, with the protocol and the instance that the caller
+// incomingConn is a connection after its handshake, with the protocol and the instance that the caller
 // has named.
-type arrival struct {
+type incomingConn struct {
 	*peerConn
 	raw      net.Conn
 	protocol string
@@ -63,8 +63,8 @@ func (s *Server) admit(raw net.Conn) {
 }
 
 // shake does the handshake.
-func (s *Server) shake(ctx context.Context, raw net.Conn) (*arrival, error) {
-	in := &arrival{raw: raw}
+func (s *Server) shake(ctx context.Context, raw net.Conn) (*incomingConn, error) {
+	in := &incomingConn{raw: raw}
 	c := tls.Server(raw, serverConfig(s.cfg.Identity.now.Load(), &in.is, &in.proof))
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func (s *Server) shake(ctx context.Context, raw net.Conn) (*arrival, error) {
 
 // weigh decides whether a caller is accepted. other is the run that speaks
 // against it, and err says why it is refused.
-func (s *Server) weigh(in *arrival) (v verdict, other string, err error) {
+func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	if in.protocol == protoJoin {
 		remove, ok := s.joiners.addEvicting(in.peerConn)
 		if !ok {
@@ -102,7 +102,7 @@ func (s *Server) weigh(in *arrival) (v verdict, other string, err error) {
 
 // greet sends the caller the verdict, and reports whether the connection
 // continues.
-func (s *Server) greet(in *arrival, v verdict, other string, why error) bool {
+func (s *Server) greet(in *incomingConn, v verdict, other string, why error) bool {
 	g := greeting{Verdict: v, Clock: s.cfg.Now().UnixNano(), Cluster: s.cfg.ClusterID, Node: s.cfg.Self, Instance: s.cfg.Instance, Other: other, Proof: s.cfg.Proof()}
 	s.cfg.Formats.tell(&g)
 	err := writeGreeting(in.Conn, g)
@@ -118,7 +118,7 @@ func (s *Server) greet(in *arrival, v verdict, other string, why error) bool {
 }
 
 // judge identifies the caller, stores its identity in c, and decides whether it is accepted.
-func (s *Server) judge(c *peerConn, addr string, m *material, presented []*x509.Certificate) (verdict, error) {
+func (s *Server) judge(c *peerConn, addr string, m *keyMaterial, presented []*x509.Certificate) (verdict, error) {
 	v := verifier{roots: m.roots, clusterID: s.cfg.ClusterID, lookup: s.cfg.Lookup}
 	id, chain, err := v.identify(addr, presented, x509.ExtKeyUsageClientAuth)
 	if err != nil {
@@ -165,7 +165,7 @@ func (s *Server) judgeRun(to *peerConn, is Instance, raw net.Conn, cas []*x509.C
 // members for a certificate and joiners for none. The certificate is judged after
 // the handshake, which has proved that the caller holds its key. So the caller
 // can be told why it is refused.
-func serverConfig(m *material, is *Instance, proof *string) *tls.Config {
+func serverConfig(m *keyMaterial, is *Instance, proof *string) *tls.Config {
 	conf := func(cert tls.Certificate, auth tls.ClientAuthType, protos ...string) *tls.Config {
 		return &tls.Config{
 			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{cert}, ClientAuth: auth, NextProtos: protos,

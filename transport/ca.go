@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	caLife   = 10 * 365 * 24 * time.Hour
-	nodeLife = 365 * 24 * time.Hour
+	caLifetime   = 10 * 365 * 24 * time.Hour
+	nodeLifetime = 365 * 24 * time.Hour
 	// Certificates begin a little in the past, because the clocks of a cluster
 	// differ.
 	caBackdate   = 24 * time.Hour
@@ -54,7 +54,7 @@ func newCA(clusterID string, now time.Time) (certPEM, keyPEM []byte, err error) 
 		SerialNumber:          serial,
 		Subject:               pkix.Name{CommonName: "gatesync CA of " + clusterID},
 		NotBefore:             now.Add(-caBackdate),
-		NotAfter:              now.Add(caLife),
+		NotAfter:              now.Add(caLifetime),
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature,
 		BasicConstraintsValid: true,
 		IsCA:                  true,
@@ -166,7 +166,7 @@ func (c CA) Sign(csrDER []byte, id cluster.NodeID, name string, now time.Time) (
 	if err != nil {
 		return nil, err
 	}
-	life := cmp.Or(c.Life, nodeLife)
+	life := cmp.Or(c.Life, nodeLifetime)
 	t := &x509.Certificate{
 		SerialNumber:          serial,
 		Subject:               pkix.Name{CommonName: name},

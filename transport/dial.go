@@ -22,8 +22,8 @@ const (
 	protoJoin = "gatesync-join/1"
 )
 
-// defaultHandshake bounds everything from the TCP connection to the verdict.
-const defaultHandshake = 10 * time.Second
+// defaultHandshakeTimeout bounds everything from the TCP connection to the verdict.
+const defaultHandshakeTimeout = 10 * time.Second
 
 // dialer makes outgoing connections.
 type dialer struct {
@@ -69,7 +69,7 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	if peer == "" {
 		peer = g.Node // own PKI without a lookup: the name is believed
 	}
-	// The incarnation is compared first, because the log of another life has no
+	// The incarnation is compared first, because the log of another incarnation has no
 	// meaning here.
 	err = d.sameLife(addr, peer, g, slices.Concat(chain[1:], m.roots))
 	if err == nil {
@@ -83,7 +83,7 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 }
 
 // judge combines this node's view of the peer with the peer's view of this node.
-func (d dialer) judge(addr string, m *material, chain []*x509.Certificate, g greeting) error {
+func (d dialer) judge(addr string, m *keyMaterial, chain []*x509.Certificate, g greeting) error {
 	now := time.Now()
 	if err := dates(addr, nameOf(chain[0]), chain, now, g.clock()); err != nil {
 		return err
@@ -188,7 +188,7 @@ func shake(ctx context.Context, timeout time.Duration, addr string, node cluster
 	if err != nil {
 		_ = raw.Close()
 		if ctx.Err() != nil {
-			err = &wordedError{noAnswer, ctx.Err()}
+			err = &explainedError{noAnswer, ctx.Err()}
 		}
 		return nil, g, handshakeError(addr, node, err)
 	}
@@ -229,11 +229,11 @@ func plain(err error) error {
 	if proxy := (*ProxyError)(nil); errors.As(err, &proxy) {
 		return err // this error is complete
 	}
-	if worded := (*wordedError)(nil); errors.As(err, &worded) {
+	if worded := (*explainedError)(nil); errors.As(err, &worded) {
 		return worded
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
-		return &wordedError{"no answer in time", err}
+		return &explainedError{"no answer in time", err}
 	}
 	var call *os.SyscallError
 	if errors.As(err, &call) {

@@ -27,14 +27,14 @@ func (e *UnreachableError) Error() string {
 	return text + ": check that gatesync runs there and that no firewall closes the port"
 }
 
-// wordedError explains an error of the system or a library in plain words.
-type wordedError struct {
+// explainedError explains an error of the system or a library in plain words.
+type explainedError struct {
 	words string
 	err   error
 }
 
-func (e *wordedError) Error() string { return e.words }
-func (e *wordedError) Unwrap() error { return e.err }
+func (e *explainedError) Error() string { return e.words }
+func (e *explainedError) Unwrap() error { return e.err }
 
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.Err }

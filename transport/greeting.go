@@ -42,7 +42,7 @@ type greeting struct {
 	// other run.
 	Instance Instance `json:"instance,omitzero"`
 	Other    string   `json:"other,omitempty"`
-	// Proof that the server's incarnation exists, see life.go.
+	// Proof that the server's incarnation exists, see incarnation.go.
 	Proof string `json:"proof,omitempty"`
 }
 

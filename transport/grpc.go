@@ -37,9 +37,9 @@ const (
 	connWindow   = 4 << 20
 	maxStreams   = 256 // per connection
 
-	keepaliveEvery   = 10 * time.Second
-	keepaliveTimeout = 5 * time.Second
-	connectTimeout   = 5 * time.Second
+	keepaliveInterval = 10 * time.Second
+	keepaliveTimeout  = 5 * time.Second
+	connectTimeout    = 5 * time.Second
 )
 
 // caller is the identity that gRPC stores for a connection after its handshake.
@@ -77,15 +77,15 @@ func isJoining(c net.Conn) bool {
 	return ok && p.busy.Load() > 0
 }
 
-// finished implements gRPC's credentials for connections that are secured and identified already,
+// securedCredentials implements gRPC's credentials for connections that are secured and identified already,
 // as *peerConn.
-type finished struct{}
+type securedCredentials struct{}
 
-func (finished) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return finished{}.ServerHandshake(c)
+func (securedCredentials) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return securedCredentials{}.ServerHandshake(c)
 }
 
-func (finished) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (securedCredentials) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	pc, ok := c.(*peerConn)
 	if !ok {
 		return nil, nil, errors.New("transport: a connection without an identity")
@@ -93,22 +93,22 @@ func (finished) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, err
 	return pc, caller{CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}, id: pc.peer, conn: pc}, nil
 }
 
-func (finished) Info() credentials.ProtocolInfo {
+func (securedCredentials) Info() credentials.ProtocolInfo {
 	return credentials.ProtocolInfo{SecurityProtocol: "tls"}
 }
-func (finished) Clone() credentials.TransportCredentials { return finished{} }
-func (finished) OverrideServerName(string) error         { return nil }
+func (securedCredentials) Clone() credentials.TransportCredentials { return securedCredentials{} }
+func (securedCredentials) OverrideServerName(string) error         { return nil }
 
 // serverOptions are the options of both gRPC servers. They have no compression,
 // because gRPC knows only the compressors that a program links, and this program
 // links none.
 func serverOptions() []grpc.ServerOption {
 	return append(StatusServerOptions(),
-		grpc.Creds(finished{}),
+		grpc.Creds(securedCredentials{}),
 		grpc.WaitForHandlers(true), // Close waits for the handlers
 		grpc.MaxSendMsgSize(maxMessage), grpc.MaxHeaderListSize(maxHeader),
-		grpc.ConnectionTimeout(defaultHandshake), // of HTTP/2's own
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveEvery / 2, PermitWithoutStream: true}),
+		grpc.ConnectionTimeout(defaultHandshakeTimeout), // of HTTP/2's own
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveInterval / 2, PermitWithoutStream: true}),
 	)
 }
 
@@ -124,8 +124,8 @@ func newMemberServer(member func(cluster.NodeID) bool, refusals *Refusals) *grpc
 	return grpc.NewServer(append(serverOptions(),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.MaxRecvMsgSize(maxRequest),
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connWindow),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveEvery, Timeout: keepaliveTimeout}),
-		grpc.StatsHandler(watchCalls{refusals}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout}),
+		grpc.StatsHandler(refusalRecorder{refusals}),
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 			if err := check(ctx); err != nil {
 				return nil, err
@@ -163,7 +163,7 @@ func newJoinServer() *grpc.Server {
 		grpc.InitialWindowSize(maxJoinRequest), grpc.InitialConnWindowSize(maxJoinRequest),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			MaxConnectionIdle: 30 * time.Second, MaxConnectionAge: time.Minute, MaxConnectionAgeGrace: 30 * time.Second,
-			Time: keepaliveEvery, Timeout: keepaliveTimeout,
+			Time: keepaliveInterval, Timeout: keepaliveTimeout,
 		}),
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 			c := callerOf(ctx)
@@ -190,11 +190,11 @@ func newClient(dial func(context.Context) (*peerConn, error), translate func(err
 			}
 			return c, nil
 		}),
-		grpc.WithTransportCredentials(finished{}),
+		grpc.WithTransportCredentials(securedCredentials{}),
 		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connWindow),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveTimeout, PermitWithoutStream: true}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout, PermitWithoutStream: true}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: connectTimeout,

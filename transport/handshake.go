@@ -19,7 +19,7 @@ type Met struct {
 
 // Handshake is DialAs, and returns what the handshake has shown.
 func Handshake(ctx context.Context, addr string, id *Identity, clusterID string, self Instance) (Met, *grpc.ClientConn, error) {
-	d := dialer{clusterID: clusterID, identity: id, timeout: defaultHandshake, self: self}
+	d := dialer{clusterID: clusterID, identity: id, timeout: defaultHandshakeTimeout, self: self}
 	var met Met
 	first := true
 	dial := func(ctx context.Context) (*peerConn, error) {

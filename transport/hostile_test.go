@@ -81,7 +81,7 @@ func TestRefusalsAreToldOnceAndThenCounted(t *testing.T) {
 	if n := l.count(""); n != 3 {
 		t.Errorf("%d lines:\n%s", n, l.String())
 	}
-	now = now.Add(refusalEvery)
+	now = now.Add(refusalLogInterval)
 	r.Note("n-1", "content", errors.New("wrong digest"))
 	if l.count("n-1", "content", "times=1000000") != 1 {
 		t.Errorf("no count:\n%s", l.String())
@@ -149,14 +149,14 @@ func TestConnectionEndsWithItsCertificate(t *testing.T) {
 	ca, b := newTestCA(t), newBook()
 	var ended atomic.Bool
 	_, l := loggedNode(t, ca, b, func(c *Config) { // the certificate ends soon
-		end := time.Now().Add(nodeLife)
+		end := time.Now().Add(nodeLifetime)
 		c.Now = func() time.Time { // the clock is fixed, so the handshake may be slow
 			if ended.Load() {
 				return end.Add(time.Second)
 			}
 			return end.Add(-2 * time.Second)
 		}
-		c.Identity = mustLoad(t, ca.issue(t, "n-1", time.Now().Add(nodeLife/2)))
+		c.Identity = mustLoad(t, ca.issue(t, "n-1", time.Now().Add(nodeLifetime/2)))
 	})
 	id := ca.identity(t, "n-2")
 	addr, _ := b.resolve("n-1")
@@ -196,7 +196,7 @@ func TestCertificatesAreJudgedByTheClock(t *testing.T) {
 	for _, c := range []struct {
 		off  time.Duration
 		want verdict
-	}{{0, verdictOK}, {2 * nodeLife, verdictClock}, {-2 * nodeBackdate, verdictClock}, {nodeLife - time.Hour, verdictOK}} {
+	}{{0, verdictOK}, {2 * nodeLifetime, verdictClock}, {-2 * nodeBackdate, verdictClock}, {nodeLifetime - time.Hour, verdictOK}} {
 		clock.Store(int64(c.off))
 		conn, g, err := shake(testContext(t), time.Minute, addr, "", conf)
 		if err != nil {
@@ -222,7 +222,7 @@ func TestWhoIsRefusedIsLoggedOnce(t *testing.T) {
 		says string
 	}{
 		"removed":       {ca.identity(t, "n-removed").now.Load().cert, verdictNotMember, "n-removed"},
-		"expired":       {mustLoad(t, ca.issue(t, "n-old", time.Now().Add(-2*nodeLife))).now.Load().cert, verdictClock, "n-old"},
+		"expired":       {mustLoad(t, ca.issue(t, "n-old", time.Now().Add(-2*nodeLifetime))).now.Load().cert, verdictClock, "n-old"},
 		"not yet valid": {mustLoad(t, ca.issue(t, "n-early", time.Now().Add(48*time.Hour))).now.Load().cert, verdictClock, "n-early"},
 		"other cluster": {theirs.identity(t, "n-2").now.Load().cert, verdictWrongCluster, "127.0.0.1"},
 	} {

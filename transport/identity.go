@@ -35,11 +35,11 @@ func FilesIn(dir string) Files {
 type Identity struct {
 	files  Files
 	reload sync.Mutex // one Reload at a time
-	now    atomic.Pointer[material]
+	now    atomic.Pointer[keyMaterial]
 }
 
-// material is the content of the files. It never changes.
-type material struct {
+// keyMaterial is the content of the files. It never changes.
+type keyMaterial struct {
 	caPEM  []byte
 	roots  []*x509.Certificate
 	cert   tls.Certificate
@@ -71,7 +71,7 @@ func (i *Identity) Reload() error {
 	return nil
 }
 
-func readMaterial(f Files) (*material, error) {
+func readMaterial(f Files) (*keyMaterial, error) {
 	caPEM, err := os.ReadFile(f.CA)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA: %w", err)
@@ -89,7 +89,7 @@ func readMaterial(f Files) (*material, error) {
 
 // fitting makes an identity from the content of the files, and returns an error
 // if the files do not belong together.
-func fitting(f Files, caPEM, certPEM, keyPEM []byte) (*material, error) {
+func fitting(f Files, caPEM, certPEM, keyPEM []byte) (*keyMaterial, error) {
 	roots, err := parseCerts(caPEM)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.CA, err)
@@ -116,7 +116,7 @@ func fitting(f Files, caPEM, certPEM, keyPEM []byte) (*material, error) {
 			return nil, fmt.Errorf("%s is not signed by a CA in %s for both ends of a connection (serverAuth, clientAuth): %w", f.Cert, f.CA, err)
 		}
 	}
-	m := &material{caPEM: caPEM, roots: roots, cert: cert, leaf: presented[0], full: cert}
+	m := &keyMaterial{caPEM: caPEM, roots: roots, cert: cert, leaf: presented[0], full: cert}
 	m.full.Certificate = slices.Clone(cert.Certificate)
 	for _, root := range roots {
 		chain, err := chainTo(presented, []*x509.Certificate{root}, x509.ExtKeyUsageServerAuth)

@@ -67,13 +67,13 @@ func TestTwoRunsOfOneNode(t *testing.T) {
 	gone()
 	_, gone = claim(restarted, verdictOK) // it is alive
 	claim(twin, verdictWait)
-	now = now.Add(contestFor)
+	now = now.Add(contestTimeout)
 	claim(twin, verdictTwin)
 
 	late := Instance{Start: 4, Nonce: "late", Term: 3, Last: 20}
 	claim(late, verdictWait)
 	gone() // its connection was cut
-	now = now.Add(contestFor)
+	now = now.Add(contestTimeout)
 	claim(late, verdictOK) // the other did not come back
 	claim(restarted, verdictPast)
 

@@ -8,9 +8,9 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 )
 
-// contestFor is how long an earlier run has to show that it is alive, when
+// contestTimeout is how long an earlier run has to show that it is alive, when
 // another run claims its identity. Members send heartbeats every second.
-const contestFor = 3 * time.Second
+const contestTimeout = 3 * time.Second
 
 // Known is this node's record of the latest run of a member.
 type Known struct {
@@ -34,11 +34,11 @@ type Instances struct {
 	changed func() // called without locks when a new run of a member has replaced the old one
 
 	mu    sync.Mutex
-	known map[cluster.NodeID]*runs
+	known map[cluster.NodeID]*memberRuns
 }
 
-// runs is the latest run of one member, and the run that contests it.
-type runs struct {
+// memberRuns is the latest run of one member, and the run that contests it.
+type memberRuns struct {
 	Known
 	open      map[net.Conn]struct{} // connections that were accepted from it
 	contester string                // nonce of the run that claims its identity
@@ -50,9 +50,9 @@ func NewInstances(self cluster.NodeID, own Instance, known map[cluster.NodeID]Kn
 	if changed == nil {
 		changed = func() {}
 	}
-	i := &Instances{self: self, own: own, now: time.Now, changed: changed, known: map[cluster.NodeID]*runs{}}
+	i := &Instances{self: self, own: own, now: time.Now, changed: changed, known: map[cluster.NodeID]*memberRuns{}}
 	for id, k := range known {
-		i.known[id] = &runs{Known: k, open: map[net.Conn]struct{}{}}
+		i.known[id] = &memberRuns{Known: k, open: map[net.Conn]struct{}{}}
 	}
 	return i
 }
@@ -142,7 +142,7 @@ func (i *Instances) judge(id cluster.NodeID, is Instance, addr string) (v verdic
 	r := i.known[id]
 	switch {
 	case r == nil, r.Nonce == "", is.incarnation() > r.incarnation():
-		i.known[id] = &runs{Known: Known{Instance: is, Addr: addr}, open: map[net.Conn]struct{}{}}
+		i.known[id] = &memberRuns{Known: Known{Instance: is, Addr: addr}, open: map[net.Conn]struct{}{}}
 		return verdictOK, "", true, nil
 	case is.Nonce == r.Nonce:
 		return verdictOK, "", false, nil
@@ -166,8 +166,8 @@ func (i *Instances) judge(id cluster.NodeID, is Instance, addr string) (v verdic
 // contest finds out whether the latest run is still alive, now that a later start
 // claims its identity. The connections of an ended process are usually closed. If
 // not, they are closed here, and a living run connects again at once.
-func (i *Instances) contest(r *runs, nonce string) (v verdict, cut []net.Conn) {
-	if r.contester != nonce && i.now().Sub(r.contested) >= contestFor {
+func (i *Instances) contest(r *memberRuns, nonce string) (v verdict, cut []net.Conn) {
+	if r.contester != nonce && i.now().Sub(r.contested) >= contestTimeout {
 		r.contester = "" // an earlier contest, which has ended
 	}
 	if len(r.open) == 0 && r.contester == "" {
@@ -181,7 +181,7 @@ func (i *Instances) contest(r *runs, nonce string) (v verdict, cut []net.Conn) {
 		return verdictWait, cut
 	}
 	switch {
-	case i.now().Sub(r.contested) < contestFor:
+	case i.now().Sub(r.contested) < contestTimeout:
 		return verdictWait, nil
 	case len(r.open) > 0:
 		return verdictTwin, nil // it has connected again

@@ -16,7 +16,7 @@ import (
 // member may be at the address, and DialAs returns which one it is. The
 // connection is open, and the caller must close it.
 func DialAs(ctx context.Context, addr string, id *Identity, clusterID string, self Instance) (*grpc.ClientConn, cluster.NodeID, error) {
-	return dialer{clusterID: clusterID, identity: id, timeout: defaultHandshake, self: self}.open(ctx, addr)
+	return dialer{clusterID: clusterID, identity: id, timeout: defaultHandshakeTimeout, self: self}.open(ctx, addr)
 }
 
 func (d dialer) open(ctx context.Context, addr string) (*grpc.ClientConn, cluster.NodeID, error) {
@@ -54,7 +54,7 @@ func dialJoin(ctx context.Context, addr string, tok Token) (*peerConn, error) {
 		}
 		return verifyFingerprint(addr, cs.PeerCertificates, tok.Fingerprint)
 	}
-	c, g, err := shake(ctx, defaultHandshake, addr, "", conf)
+	c, g, err := shake(ctx, defaultHandshakeTimeout, addr, "", conf)
 	if err != nil {
 		return nil, err
 	}

@@ -10,11 +10,11 @@ import (
 
 // Messages between these sizes mostly carry a piece of content.
 const (
-	pieceLeast = 32 << 10
-	pieceMost  = 320 << 10
+	minPieceSize = 32 << 10
+	maxPieceSize = 320 << 10
 )
 
-func isPiece(size int) bool { return pieceLeast < size && size <= pieceMost }
+func isPiece(size int) bool { return minPieceSize < size && size <= maxPieceSize }
 
 // pieceCodec is gRPC's codec for protobuf with other buffers for pieces of content. gRPC would take
 // a megabyte for each and clear it, which costs more than the encryption. The bytes on the wire are
@@ -49,7 +49,7 @@ func (c pieceCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	return c.CodecV2.Unmarshal(mem.BufferSlice{whole}, v)
 }
 
-// piecePool lends buffers of up to pieceMost bytes. It does not clear them, so a user must write
+// piecePool lends buffers of up to maxPieceSize bytes. It does not clear them, so a user must write
 // all of their length.
 type piecePool struct{ free sync.Pool }
 
@@ -58,7 +58,7 @@ func (p *piecePool) Get(length int) *[]byte {
 	buf, ok := p.free.Get().(*[]byte)
 	if !ok {
 		buf = new([]byte)
-		*buf = make([]byte, pieceMost)
+		*buf = make([]byte, maxPieceSize)
 	}
 	*buf = (*buf)[:length]
 	return buf

@@ -14,7 +14,7 @@ func TestPiecesKeepTheirBytes(t *testing.T) {
 	codec := newValidText()
 	var sent, received []*wrapperspb.BytesValue
 	const head = 4 // of a message of these sizes
-	for i, size := range []int{pieceMost + 1, pieceMost, 256 << 10, pieceLeast + 1, pieceLeast, 100} {
+	for i, size := range []int{maxPieceSize + 1, maxPieceSize, 256 << 10, minPieceSize + 1, minPieceSize, 100} {
 		m := wrapperspb.Bytes(bytes.Repeat([]byte{byte(i + 1)}, size-head))
 		want, _ := proto.Marshal(m)
 		wire, err := codec.Marshal(m)

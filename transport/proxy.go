@@ -17,8 +17,8 @@ import (
 	"golang.org/x/net/http/httpproxy"
 )
 
-// proxyAnswer is how many bytes a proxy may send before the tunnel begins.
-const proxyAnswer = 64 << 10
+// maxProxyResponse is how many bytes a proxy may send before the tunnel begins.
+const maxProxyResponse = 64 << 10
 
 // connect makes a TCP connection to a node or a target. It goes through the HTTP
 // proxy that HTTPS_PROXY (https_proxy) names, unless NO_PROXY (no_proxy) exempts
@@ -118,7 +118,7 @@ func askTunnel(c net.Conn, proxy *url.URL, addr string) error {
 	}
 	// Only the proxy sends anything before this node does, so all bytes that are
 	// read here belong to its answer.
-	br := bufio.NewReader(io.LimitReader(c, proxyAnswer))
+	br := bufio.NewReader(io.LimitReader(c, maxProxyResponse))
 	res, err := http.ReadResponse(br, req)
 	if err != nil {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

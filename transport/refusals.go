@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// refusalEvery is how often one kind of refusal is logged for one peer.
-	refusalEvery = time.Minute
+	// refusalLogInterval is how often one kind of refusal is logged for one peer.
+	refusalLogInterval = time.Minute
 	// maxRefusals bounds the number of peers and kinds that are counted
 	// separately.
 	maxRefusals = 512
@@ -24,8 +24,8 @@ const (
 // neither the log file nor the memory. Safe for concurrent use. It has no
 // goroutine: the first refusal after the minute logs the count.
 type Refusals struct {
-	log *slog.Logger
-	now func() time.Time
+	logger *slog.Logger
+	now    func() time.Time
 
 	mu    sync.Mutex
 	known map[refusalKey]*refusalCount
@@ -39,11 +39,11 @@ type refusalCount struct {
 }
 
 // NewRefusals logs to log; nil: nowhere.
-func NewRefusals(log *slog.Logger) *Refusals {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
+func NewRefusals(logger *slog.Logger) *Refusals {
+	if logger == nil {
+		logger = slog.New(slog.DiscardHandler)
 	}
-	return &Refusals{log: log, now: time.Now, known: map[refusalKey]*refusalCount{}}
+	return &Refusals{logger: logger, now: time.Now, known: map[refusalKey]*refusalCount{}}
 }
 
 // Note records a refusal. peer is a node's id, or an address if the node is
@@ -52,9 +52,9 @@ func (r *Refusals) Note(peer, kind string, why error) {
 	times := r.due(refusalKey{peer, kind})
 	switch {
 	case times == 1:
-		r.log.Warn("refused", "peer", peer, "what", kind, "err", why)
+		r.logger.Warn("refused", "peer", peer, "what", kind, "err", why)
 	case times > 1:
-		r.log.Warn("refused again and again", "peer", peer, "what", kind, "times", times, "err", why)
+		r.logger.Warn("refused again and again", "peer", peer, "what", kind, "times", times, "err", why)
 	}
 }
 
@@ -77,7 +77,7 @@ func (r *Refusals) due(key refusalKey) (times int) {
 		}
 	}
 	c.untold++
-	if !c.told.IsZero() && now.Sub(c.told) < refusalEvery {
+	if !c.told.IsZero() && now.Sub(c.told) < refusalLogInterval {
 		return 0
 	}
 	times, c.untold, c.told = c.untold, 0, now
@@ -86,26 +86,26 @@ func (r *Refusals) due(key refusalKey) (times int) {
 
 func (r *Refusals) forgetOld(now time.Time) {
 	for k, c := range r.known {
-		if now.Sub(c.told) >= refusalEvery {
+		if now.Sub(c.told) >= refusalLogInterval {
 			delete(r.known, k)
 		}
 	}
 }
 
-// watchCalls records each call that failed through a mistake of the caller. It
+// refusalRecorder records each call that failed through a mistake of the caller. It
 // includes calls that gRPC itself refuses before any handler or interceptor sees
 // them.
-type watchCalls struct{ refusals *Refusals }
+type refusalRecorder struct{ refusals *Refusals }
 
 type methodKey struct{}
 
 // TagRPC implements stats.Handler.
-func (watchCalls) TagRPC(ctx context.Context, i *stats.RPCTagInfo) context.Context {
+func (refusalRecorder) TagRPC(ctx context.Context, i *stats.RPCTagInfo) context.Context {
 	return context.WithValue(ctx, methodKey{}, i.FullMethodName)
 }
 
 // HandleRPC implements stats.Handler.
-func (w watchCalls) HandleRPC(ctx context.Context, s stats.RPCStats) {
+func (w refusalRecorder) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	end, ok := s.(*stats.End)
 	if !ok || end.Error == nil {
 		return
@@ -119,7 +119,7 @@ func (w watchCalls) HandleRPC(ctx context.Context, s stats.RPCStats) {
 }
 
 // TagConn implements stats.Handler.
-func (watchCalls) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (refusalRecorder) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
 
 // HandleConn implements stats.Handler.
-func (watchCalls) HandleConn(context.Context, stats.ConnStats) {}
+func (refusalRecorder) HandleConn(context.Context, stats.ConnStats) {}

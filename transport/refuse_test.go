@@ -62,7 +62,7 @@ func TestSameCAOtherCluster(t *testing.T) {
 func TestExpiredCertificates(t *testing.T) {
 	ca, b := newTestCA(t), newBook()
 	for name, at := range map[string]time.Time{
-		"expired": time.Now().Add(-2 * nodeLife), "not yet valid": time.Now().Add(48 * time.Hour),
+		"expired": time.Now().Add(-2 * nodeLifetime), "not yet valid": time.Now().Add(48 * time.Hour),
 	} {
 		t.Run("caller "+name, func(t *testing.T) {
 			s := startNode(t, ca, b, "n-1")

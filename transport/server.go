@@ -75,7 +75,7 @@ type Server struct {
 	raft     *streamLayer
 	pending  *conns // handshakes
 	joiners  *conns
-	admitted admitted
+	admitted admittedConns
 	refusals *Refusals
 	peers    peers
 	live     liveConns // of members, in both directions
@@ -115,7 +115,7 @@ func Listen(cfg Config) (*Server, error) {
 		cfg.Now = time.Now
 	}
 	if cfg.HandshakeTimeout <= 0 {
-		cfg.HandshakeTimeout = defaultHandshake
+		cfg.HandshakeTimeout = defaultHandshakeTimeout
 	}
 	if cfg.MaxHandshakes <= 0 {
 		cfg.MaxHandshakes = 128

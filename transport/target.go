@@ -37,7 +37,7 @@ func TargetHandshake(ctx context.Context, raw net.Conn, addr string, tok Token) 
 		}
 		return &WrongTargetError{Addr: addr, Want: tok.Fingerprint, Err: err}
 	}
-	ctx, cancel := context.WithTimeout(ctx, defaultHandshake)
+	ctx, cancel := context.WithTimeout(ctx, defaultHandshakeTimeout)
 	defer cancel()
 	c := tls.Client(raw, conf)
 	if err := c.HandshakeContext(ctx); err != nil {
@@ -50,7 +50,7 @@ func TargetHandshake(ctx context.Context, raw net.Conn, addr string, tok Token) 
 	return c, nil
 }
 
-// WrongTargetError: the target at the address is not the one of the token.
+// WrongTargetError reports that the target at the address is not the one of the token.
 type WrongTargetError struct {
 	Addr, Want string // the fingerprint that the token names
 	Err        error
@@ -65,7 +65,7 @@ func (e *WrongTargetError) Unwrap() error { return e.Err }
 
 // DialTarget connects to a target's port.
 func DialTarget(ctx context.Context, addr string, tok Token) (net.Conn, error) {
-	dctx, cancel := context.WithTimeout(ctx, defaultHandshake)
+	dctx, cancel := context.WithTimeout(ctx, defaultHandshakeTimeout)
 	defer cancel()
 	raw, err := connect(dctx, addr)
 	if err != nil {

@@ -29,7 +29,7 @@ func newTestCA(t *testing.T) testCA {
 	ca := testCA{id: cluster.NewClusterID()}
 	var err error
 	// This CA is old enough to have signed certificates that have expired.
-	if ca.cert, ca.key, err = newCA(ca.id, time.Now().Add(-5*nodeLife)); err != nil {
+	if ca.cert, ca.key, err = newCA(ca.id, time.Now().Add(-5*nodeLifetime)); err != nil {
 		t.Fatal(err)
 	}
 	return ca

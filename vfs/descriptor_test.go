@@ -17,17 +17,17 @@ func TestADescriptorStaysOpenForACallThatUsesIt(t *testing.T) {
 	defer reader.close()
 	ok(t, writer.do(func(fd int) error {
 		ok(t, writer.close())
-		is(t, "a later call", writer.do(func(int) error { return nil }), fs.ErrClosed)
+		checkErrorIs(t, "a later call", writer.do(func(int) error { return nil }), fs.ErrClosed)
 		_, err := unix.Write(fd, []byte("x"))
 		return err
 	}))
-	is(t, "a second close", writer.close(), fs.ErrClosed)
+	checkErrorIs(t, "a second close", writer.close(), fs.ErrClosed)
 	two := func(fd FD) (int, error) { return fd.Read(make([]byte, 2)) }
 	if n, err := reader.read(two); n != 1 || err != nil {
 		t.Fatalf("read %d bytes, %v", n, err)
 	}
 	_, err := reader.read(two)
-	is(t, "the other end after the call", err, io.EOF)
+	checkErrorIs(t, "the other end after the call", err, io.EOF)
 }
 
 func TestAFileReadsAsPackageIOSays(t *testing.T) {
@@ -38,5 +38,5 @@ func TestAFileReadsAsPackageIOSays(t *testing.T) {
 	ok(t, iotest.TestReader(f, content))
 	ok(t, f.Close())
 	_, err = f.Read(make([]byte, 1))
-	is(t, "a read after Close", err, fs.ErrClosed)
+	checkErrorIs(t, "a read after Close", err, fs.ErrClosed)
 }

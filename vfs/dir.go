@@ -156,18 +156,18 @@ func lstatat(dirfd int, name string) (Stat, error) {
 	return st, err
 }
 
-// mounted says whether something is mounted at a path.
-type mounted uint8
+// mountState says whether something is mounted at a path.
+type mountState uint8
 
 const (
-	unknownMount mounted = iota // before Linux 5.8, or in a sandbox without statx
+	unknownMount mountState = iota // before Linux 5.8, or in a sandbox without statx
 	notMounted
 	isMounted
 )
 
 // statAt is fstatat that continues after a signal. It uses statx, which reports in the same call
 // whether a file or directory is mounted there. Of a directory it leaves Volume at 0.
-func statAt(dirfd int, name string, flags int) (Stat, mounted, error) {
+func statAt(dirfd int, name string, flags int) (Stat, mountState, error) {
 	var st unix.Statx_t
 	err := RetryEINTR(func() error {
 		return unix.Statx(dirfd, name, flags|unix.AT_NO_AUTOMOUNT, unix.STATX_BASIC_STATS, &st)

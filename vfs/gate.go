@@ -10,9 +10,9 @@ import (
 
 // How long a call into a mount may take before it counts as hung.
 const (
-	gatePatience = 5 * time.Second // for most
-	gateLong     = time.Minute     // for flushes and listings, which can take long
-	gateHurry    = time.Second     // for all calls once the program is about to end
+	gateTimeout         = 5 * time.Second // for most
+	gateLongTimeout     = time.Minute     // for flushes and listings, which can take long
+	gateShutdownTimeout = time.Second     // for all calls once the program is about to end
 )
 
 // ErrHung reports that the mount does not answer.
@@ -56,13 +56,13 @@ type Gate struct {
 	mu    sync.Mutex
 	real  string // path without symlinks, after Resolve
 	mount int    // id of the mount, as of the last look; 0: unknown
-	stuck map[*passage]struct{}
+	stuck map[*gateCall]struct{}
 	owed  []func() error // closings that were refused; they run when the gate opens
 	ended bool
 }
 
-// passage is one running call.
-type passage struct {
+// gateCall is one running call.
+type gateCall struct {
 	op    string
 	begun time.Time
 	mount int  // the mount that it went into, if known
@@ -72,8 +72,8 @@ type passage struct {
 
 // NewGate makes the gate of a path. It does not touch the file system.
 func NewGate(path string) *Gate {
-	g := &Gate{path: path, real: path, mountOf: MountOf, patience: gatePatience, long: gateLong,
-		hurried: make(chan struct{}), stuck: map[*passage]struct{}{}}
+	g := &Gate{path: path, real: path, mountOf: MountOf, patience: gateTimeout, long: gateLongTimeout,
+		hurried: make(chan struct{}), stuck: map[*gateCall]struct{}{}}
 	g.mount = g.mountID()
 	return g
 }
@@ -147,7 +147,7 @@ func (g *Gate) Hung() error {
 func (g *Gate) hungIn(mount int) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	var oldest *passage
+	var oldest *gateCall
 	for p := range g.stuck {
 		if p.mount == mount && (oldest == nil || p.begun.Before(oldest.begun)) {
 			oldest = p
@@ -257,7 +257,7 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 	if err := g.hungIn(mount); err != nil {
 		return none, err
 	}
-	p := &passage{op: op, begun: time.Now(), mount: mount}
+	p := &gateCall{op: op, begun: time.Now(), mount: mount}
 	done := make(chan result[T], 1)
 	go func() { // it ends with fn; a call that hangs in the kernel cannot be ended
 		var v T
@@ -285,7 +285,7 @@ func pass[T any](g *Gate, mount int, op string, patience time.Duration, fn func(
 			return r.value, r.err
 		case <-hurried:
 			hurried = nil
-			if soon := time.Now().Add(gateHurry); soon.Before(until) {
+			if soon := time.Now().Add(gateShutdownTimeout); soon.Before(until) {
 				until = soon
 			}
 			timer.Reset(time.Until(until))
@@ -320,7 +320,7 @@ func (g *Gate) ask(op string) error {
 
 // came notes that a call has ended. It reports whether its caller still waits, and returns the refused
 // closings if no call is stuck any more.
-func (g *Gate) came(p *passage) (wanted bool, owed []func() error) {
+func (g *Gate) came(p *gateCall) (wanted bool, owed []func() error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p.back = true
@@ -332,7 +332,7 @@ func (g *Gate) came(p *passage) (wanted bool, owed []func() error) {
 }
 
 // leave marks a call as left behind, unless it has ended.
-func (g *Gate) leave(p *passage) error {
+func (g *Gate) leave(p *gateCall) error {
 	now := g.mountID()
 	g.mu.Lock()
 	defer g.mu.Unlock()

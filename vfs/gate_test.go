@@ -20,7 +20,7 @@ func at(mount *int) *Gate {
 	return g
 }
 
-// The caller of a call that hangs gets an error after gatePatience. Until the call has ended,
+// The caller of a call that hangs gets an error after gateTimeout. Until the call has ended,
 // later callers get an error at once, and their calls are not started.
 func TestGateIsShutWhileACallIsStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -33,7 +33,7 @@ func TestGateIsShutWhileACallIsStuck(t *testing.T) {
 		if !errors.Is(err, ErrHung) || !errors.As(err, &hung) || hung.Op != "stat" || !hung.Since.Equal(begun) {
 			t.Fatalf("got %v", err)
 		}
-		if took := time.Since(begun); took != gatePatience {
+		if took := time.Since(begun); took != gateTimeout {
 			t.Errorf("waited %s", took)
 		}
 		before := runtime.NumGoroutine()
@@ -98,7 +98,7 @@ func TestGateOpensForAnotherMount(t *testing.T) {
 	})
 }
 
-// A caller of Long waits for up to gateLong. It gets the error earlier if another mount takes
+// A caller of Long waits for up to gateLongTimeout. It gets the error earlier if another mount takes
 // the place of the one that hangs.
 func TestGateWaitsLongForOneMountOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -110,13 +110,13 @@ func TestGateWaitsLongForOneMountOnly(t *testing.T) {
 		release := make(chan struct{})
 		hang := func() error { <-release; return nil }
 		begun := time.Now()
-		if err := g.Long("open root", hang); !errors.Is(err, ErrHung) || time.Since(begun) != gateLong {
+		if err := g.Long("open root", hang); !errors.Is(err, ErrHung) || time.Since(begun) != gateLongTimeout {
 			t.Errorf("%v after %s", err, time.Since(begun))
 		}
 		mount.Store(2)
 		begun = time.Now()
 		time.AfterFunc(12*time.Second, func() { mount.Store(3) })
-		if err := g.Long("open root", hang); !errors.Is(err, ErrHung) || time.Since(begun) != 3*gatePatience {
+		if err := g.Long("open root", hang); !errors.Is(err, ErrHung) || time.Since(begun) != 3*gateTimeout {
 			t.Errorf("another mount was there after 12 s: %v after %s", err, time.Since(begun))
 		}
 		if err := g.Do("open root", func() error { return nil }); err != nil {
@@ -127,7 +127,7 @@ func TestGateWaitsLongForOneMountOnly(t *testing.T) {
 	})
 }
 
-// After Hurry, a call that hangs delays its caller for gateHurry at most.
+// After Hurry, a call that hangs delays its caller for gateShutdownTimeout at most.
 func TestGateHurries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mount := 1
@@ -138,7 +138,7 @@ func TestGateHurries(t *testing.T) {
 		if err := g.Long("fsync", func() error { <-release; return nil }); !errors.Is(err, ErrHung) {
 			t.Error(err)
 		}
-		if took := time.Since(begun); took > 100*time.Millisecond+gateHurry {
+		if took := time.Since(begun); took > 100*time.Millisecond+gateShutdownTimeout {
 			t.Errorf("it waited %s", took)
 		}
 		g.Hurry()
@@ -261,7 +261,7 @@ func TestGatedRootOfAMountThatWasReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mount := 1
 		g := at(&mount)
-		old := Behind(g, &hangingFree{Root: below, release: make(chan struct{})}).(*gated)
+		old := Behind(g, &hangingFree{Root: below, release: make(chan struct{})}).(*gatedFS)
 		if _, err := old.Free(); !errors.Is(err, ErrHung) {
 			t.Fatal(err)
 		}

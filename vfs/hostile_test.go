@@ -151,7 +151,7 @@ func TestSwappedBetweenLookAndChange(t *testing.T) {
 			func() error { return os.Symlink(dir, made) },
 		} {
 			swap(r, func() { ok(t, errors.Join(os.Remove(made), bad())) })
-			is(t, "Mkdir", r.Mkdir("d", 0o700), ErrChanged)
+			checkErrorIs(t, "Mkdir", r.Mkdir("d", 0o700), ErrChanged)
 			if fi, err := os.Lstat(made); err == nil && fi.IsDir() {
 				ok(t, os.Rename(made, dir))
 			}
@@ -178,7 +178,7 @@ func TestSwappedBetweenLookAndChange(t *testing.T) {
 		swap(r, func() {
 			ok(t, errors.Join(os.Remove(filepath.Join(r.path, "f")), os.Rename(filepath.Join(r.path, "d"), filepath.Join(r.path, "f"))))
 		})
-		is(t, "TakeOut", r.TakeOut("f", "out"), ErrIsDir)
+		checkErrorIs(t, "TakeOut", r.TakeOut("f", "out"), ErrIsDir)
 		if got := read(t, r, "f/inner"); got != "kept" {
 			t.Errorf("read %q", got)
 		}

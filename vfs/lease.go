@@ -14,7 +14,7 @@ import (
 
 // leaseKeeper owns the leases of a Root and releases each one that another program wants to
 // break. The kernel then sends SIGIO, which does not tell which lease it means, so every
-// signal makes the leaseKeeper check all of them. It also checks them every pollEvery, because
+// signal makes the leaseKeeper check all of them. It also checks them every leasePollInterval, because
 // a signal can get lost (a library masks it, a thread ends). It has one goroutine from
 // newLeaseKeeper to close.
 type leaseKeeper struct {
@@ -30,9 +30,9 @@ type leaseKeeper struct {
 	closed  bool
 }
 
-// pollEvery is how long a writer waits at most if the signal is lost. The kernel itself breaks
+// leasePollInterval is how long a writer waits at most if the signal is lost. The kernel itself breaks
 // a lease after 45 s.
-const pollEvery = 100 * time.Millisecond
+const leasePollInterval = 100 * time.Millisecond
 
 func newLeaseKeeper() *leaseKeeper {
 	k := &leaseKeeper{
@@ -51,7 +51,7 @@ func newLeaseKeeper() *leaseKeeper {
 func (k *leaseKeeper) run() {
 	defer close(k.done)
 	defer signal.Stop(k.signals)
-	ticker := time.NewTicker(pollEvery)
+	ticker := time.NewTicker(leasePollInterval)
 	defer ticker.Stop()
 	ticker.Stop()
 	for {
@@ -59,7 +59,7 @@ func (k *leaseKeeper) run() {
 		case <-k.stop:
 			return
 		case <-k.taken:
-			ticker.Reset(pollEvery)
+			ticker.Reset(leasePollInterval)
 			continue
 		case <-k.signals:
 		case <-ticker.C:

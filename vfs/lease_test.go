@@ -35,12 +35,12 @@ func TestLeaseIsRefusedWhileSomebodyWrites(t *testing.T) {
 	w, err := os.OpenFile(path, os.O_WRONLY, 0)
 	ok(t, err)
 	_, err = f.Lease()
-	is(t, "with a writer", err, ErrWriter)
+	checkErrorIs(t, "with a writer", err, ErrWriter)
 	ok(t, w.Close())
 	l, err := f.Lease()
 	ok(t, err)
 	_, err = f.Lease()
-	is(t, "a second one", err, ErrLeased)
+	checkErrorIs(t, "a second one", err, ErrLeased)
 	if !l.Intact() || !l.Release() || !l.Release() || l.Intact() {
 		t.Error("an undisturbed lease: Intact until released, Release tells the same twice")
 	}
@@ -68,7 +68,7 @@ func TestWriterIsLetInAtOnce(t *testing.T) {
 			t.Fatal("the lease calls itself intact although somebody has the file open")
 		}
 		_, err = f.Lease()
-		is(t, "while he writes", err, ErrWriter)
+		checkErrorIs(t, "while he writes", err, ErrWriter)
 		ok(t, w.Close())
 	}
 }
@@ -161,14 +161,14 @@ func TestCalibrationTurnsWriterIntoNoLease(t *testing.T) {
 	ok(t, err)
 	defer w.Close()
 	_, err = f.Lease()
-	is(t, "where leases do not work", err, ErrNoLease)
+	checkErrorIs(t, "where leases do not work", err, ErrNoLease)
 	// NFSv4 grants a lease now and then, and breaks it when the file is moved.
 	ok(t, os.WriteFile(filepath.Join(filepath.Dir(path), "g"), nil, 0o600))
 	g, err := r.Open("g")
 	ok(t, err)
 	defer g.Close()
 	_, err = g.Lease()
-	is(t, "where leases do not work, and one would be granted", err, ErrNoLease)
+	checkErrorIs(t, "where leases do not work, and one would be granted", err, ErrNoLease)
 }
 
 func TestExchangeKeepsALease(t *testing.T) {

@@ -51,8 +51,8 @@ func ok(t testing.TB, err error) {
 	}
 }
 
-// is fails the test unless err is the wanted one.
-func is(t testing.TB, what string, err, want error) {
+// checkErrorIs fails the test unless err is the wanted one.
+func checkErrorIs(t testing.TB, what string, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Errorf("%s: %v, want %v", what, err, want)

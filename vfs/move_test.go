@@ -16,7 +16,7 @@ func TestExchangeSwapsAndShowsWhatCameOut(t *testing.T) {
 		if !r.Capabilities().Exchange {
 			stage(t, r, "s", "new")
 			write(t, r, "f", "old")
-			is(t, "Exchange", r.Exchange("s", "f"), ErrNoExchange)
+			checkErrorIs(t, "Exchange", r.Exchange("s", "f"), ErrNoExchange)
 			return
 		}
 		write(t, r, "a/b/f", "old")
@@ -28,8 +28,8 @@ func TestExchangeSwapsAndShowsWhatCameOut(t *testing.T) {
 		if got := readStaged(t, r, "s"); got != "old" {
 			t.Errorf("came out: %q", got)
 		}
-		is(t, "with nothing in the tree", r.Exchange("s", "a/none"), fs.ErrNotExist)
-		is(t, "with nothing staged", r.Exchange("none", "a/b/f"), fs.ErrNotExist)
+		checkErrorIs(t, "with nothing in the tree", r.Exchange("s", "a/none"), fs.ErrNotExist)
+		checkErrorIs(t, "with nothing staged", r.Exchange("none", "a/b/f"), fs.ErrNotExist)
 		ok(t, r.StageLink("l", "target"))
 		ok(t, r.Exchange("l", "a/b/f"))
 		if target, err := r.Readlink("a/b/f"); err != nil || target != "target" {
@@ -42,9 +42,9 @@ func TestPlaceNeverReplaces(t *testing.T) {
 	eachWalk(t, func(t *testing.T, r *Root) {
 		write(t, r, "d/f", "old")
 		stage(t, r, "s", "new")
-		is(t, "onto a file", r.Place("s", "d/f"), fs.ErrExist)
-		is(t, "onto a directory", r.Place("s", "d"), fs.ErrExist)
-		is(t, "below nothing", r.Place("s", "none/f"), fs.ErrNotExist)
+		checkErrorIs(t, "onto a file", r.Place("s", "d/f"), fs.ErrExist)
+		checkErrorIs(t, "onto a directory", r.Place("s", "d"), fs.ErrExist)
+		checkErrorIs(t, "below nothing", r.Place("s", "none/f"), fs.ErrNotExist)
 		if got := read(t, r, "d/f"); got != "old" {
 			t.Errorf("replaced by %q", got)
 		}
@@ -53,7 +53,7 @@ func TestPlaceNeverReplaces(t *testing.T) {
 			t.Errorf("read %q", got)
 		}
 		_, err := r.StatStaged("s")
-		is(t, "still staged", err, fs.ErrNotExist)
+		checkErrorIs(t, "still staged", err, fs.ErrNotExist)
 	})
 }
 
@@ -63,12 +63,12 @@ func TestTakeOutAndBack(t *testing.T) {
 		before, err := r.Lstat("d/f")
 		ok(t, err)
 		stage(t, r, "taken", "y")
-		is(t, "onto a staged name", r.TakeOut("d/f", "taken"), fs.ErrExist)
-		is(t, "of a directory", r.TakeOut("d", "out"), ErrIsDir)
-		is(t, "of nothing", r.TakeOut("d/none", "out"), fs.ErrNotExist)
+		checkErrorIs(t, "onto a staged name", r.TakeOut("d/f", "taken"), fs.ErrExist)
+		checkErrorIs(t, "of a directory", r.TakeOut("d", "out"), ErrIsDir)
+		checkErrorIs(t, "of nothing", r.TakeOut("d/none", "out"), fs.ErrNotExist)
 		ok(t, r.TakeOut("d/f", "out"))
 		_, err = r.Lstat("d/f")
-		is(t, "after TakeOut", err, fs.ErrNotExist)
+		checkErrorIs(t, "after TakeOut", err, fs.ErrNotExist)
 		st, err := r.StatStaged("out")
 		ok(t, err)
 		if !st.SameFile(before) || st.MTime != before.MTime {
@@ -86,7 +86,7 @@ func TestLinkOutAndReplace(t *testing.T) {
 	write(t, r, "f", "old")
 	stage(t, r, "s", "new")
 	ok(t, r.LinkOut("f", "aside"))
-	is(t, "a second time", r.LinkOut("f", "aside"), fs.ErrExist)
+	checkErrorIs(t, "a second time", r.LinkOut("f", "aside"), fs.ErrExist)
 	ok(t, r.Replace("s", "f"))
 	if got := read(t, r, "f"); got != "new" {
 		t.Errorf("in the tree: %q", got)
@@ -100,14 +100,14 @@ func TestRename(t *testing.T) {
 	eachWalk(t, func(t *testing.T, r *Root) {
 		write(t, r, "d/f", "x")
 		write(t, r, "g", "y")
-		is(t, "onto a file", r.Rename("d/f", "g"), fs.ErrExist)
-		is(t, "of nothing", r.Rename("d/none", "h"), fs.ErrNotExist)
+		checkErrorIs(t, "onto a file", r.Rename("d/f", "g"), fs.ErrExist)
+		checkErrorIs(t, "of nothing", r.Rename("d/none", "h"), fs.ErrNotExist)
 		ok(t, r.Rename("d/f", "h"))
 		if got := read(t, r, "h"); got != "x" {
 			t.Errorf("read %q", got)
 		}
 		_, err := r.Lstat("d/f")
-		is(t, "the old name", err, fs.ErrNotExist)
+		checkErrorIs(t, "the old name", err, fs.ErrNotExist)
 	})
 }
 
@@ -120,14 +120,14 @@ func TestMoveWithoutRenameFlags(t *testing.T) {
 	ok(t, os.WriteFile(filepath.Join(dir, "a"), []byte("a"), 0o600))
 	ok(t, os.WriteFile(filepath.Join(dir, "b"), []byte("b"), 0o600))
 	ok(t, d.do(func(fd int) error {
-		is(t, "onto another", linkMove(fd, "a", fd, "b"), fs.ErrExist)
+		checkErrorIs(t, "onto another", linkMove(fd, "a", fd, "b"), fs.ErrExist)
 		return linkMove(fd, "a", fd, "c")
 	}))
 	if b, err := os.ReadFile(filepath.Join(dir, "c")); err != nil || string(b) != "a" {
 		t.Errorf("%q %v", b, err)
 	}
 	_, err = os.Lstat(filepath.Join(dir, "a"))
-	is(t, "the old name", err, fs.ErrNotExist)
+	checkErrorIs(t, "the old name", err, fs.ErrNotExist)
 }
 
 func TestMkdirAndModes(t *testing.T) {
@@ -135,7 +135,7 @@ func TestMkdirAndModes(t *testing.T) {
 	defer unix.Umask(old)
 	eachWalk(t, func(t *testing.T, r *Root) {
 		ok(t, r.Mkdir("d", 0o775))
-		is(t, "again", r.Mkdir("d", 0o755), fs.ErrExist)
+		checkErrorIs(t, "again", r.Mkdir("d", 0o755), fs.ErrExist)
 		ok(t, r.Mkdir("d/e", 0o750))
 		for p, mode := range map[manifest.Path]uint32{"d": 0o775, "d/e": 0o750} {
 			if st, err := r.Lstat(p); err != nil || st.Mode != mode || st.Kind != manifest.Dir {
@@ -154,9 +154,9 @@ func TestMkdirAndModes(t *testing.T) {
 		}
 		ok(t, w.Sync())
 
-		is(t, "not empty", r.Rmdir("d"), ErrNotEmpty)
+		checkErrorIs(t, "not empty", r.Rmdir("d"), ErrNotEmpty)
 		write(t, r, "f", "x")
-		is(t, "a file", r.Rmdir("f"), ErrNotDir)
+		checkErrorIs(t, "a file", r.Rmdir("f"), ErrNotDir)
 		ok(t, r.Rmdir("d/e"))
 		ok(t, r.Rmdir("d"))
 	})
@@ -185,11 +185,11 @@ func TestChmodHitsOnlyTheExpectedInode(t *testing.T) {
 		}
 		stage(t, r, "s", "y") // while the old inode exists, so that its number is not used again
 		ok(t, r.Replace("s", "d/f"))
-		is(t, "another file", r.Chmod("d/f", st, 0o777), ErrChanged)
+		checkErrorIs(t, "another file", r.Chmod("d/f", st, 0o777), ErrChanged)
 		ok(t, os.Symlink("f", filepath.Join(r.path, "d/l")))
 		link, err := r.Lstat("d/l")
 		ok(t, err)
-		is(t, "a symlink", r.Chmod("d/l", link, 0o777), ErrChanged)
+		checkErrorIs(t, "a symlink", r.Chmod("d/l", link, 0o777), ErrChanged)
 		if st, err := r.Lstat("d/f"); err != nil || st.Mode != 0o644 {
 			t.Errorf("%+v %v", st, err)
 		}
@@ -206,6 +206,6 @@ func TestSync(t *testing.T) {
 	r := open(t)
 	write(t, r, "d/f", "x")
 	ok(t, errors.Join(r.SyncFile("d/f"), r.SyncDir("d"), r.SyncDir(""), r.SyncFS(), r.SyncStaging()))
-	is(t, "SyncDir of a file", r.SyncDir("d/f"), ErrNotDir)
-	is(t, "SyncFile of nothing", r.SyncFile("d/g"), fs.ErrNotExist)
+	checkErrorIs(t, "SyncDir of a file", r.SyncDir("d/f"), ErrNotDir)
+	checkErrorIs(t, "SyncFile of nothing", r.SyncFile("d/g"), fs.ErrNotExist)
 }

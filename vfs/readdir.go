@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	// statTogether is how many entries of a directory are worth a goroutine.
-	statTogether = 500
-	// statersMost bounds these goroutines, because the gateway needs processors, too.
-	statersMost = 4
+	// statBatchSize is how many entries of a directory are worth a goroutine.
+	statBatchSize = 500
+	// maxStatWorkers bounds these goroutines, because the gateway needs processors, too.
+	maxStatWorkers = 4
 )
 
 // ReadDir implements Looker.
 func (r *Root) ReadDir(p manifest.Path) ([]Entry, error) {
 	return r.list(p, func(fd int, list []Entry) error {
-		if len(list) <= statTogether {
+		if len(list) <= statBatchSize {
 			return statEach(fd, list)
 		}
 		var parts errgroup.Group
-		parts.SetLimit(min(runtime.GOMAXPROCS(0), statersMost))
-		for part := range slices.Chunk(list, statTogether) {
+		parts.SetLimit(min(runtime.GOMAXPROCS(0), maxStatWorkers))
+		for part := range slices.Chunk(list, statBatchSize) {
 			parts.Go(func() error { return statEach(fd, part) })
 		}
 		return parts.Wait()

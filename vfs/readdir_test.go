@@ -11,7 +11,7 @@ import (
 )
 
 func TestEachEntryOfALargeDirectoryHasItsOwnAttributes(t *testing.T) {
-	const count = 2*statTogether + 1
+	const count = 2*statBatchSize + 1
 	r := open(t)
 	for i := range count {
 		write(t, r, fmt.Sprintf("%05d", i), strings.Repeat("x", i))

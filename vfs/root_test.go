@@ -50,7 +50,7 @@ func TestPromise_OwnTree(t *testing.T) {
 		}
 		for name, op := range ops {
 			for _, p := range through {
-				is(t, name+" "+string(p), op(p), fs.ErrNotExist)
+				checkErrorIs(t, name+" "+string(p), op(p), fs.ErrNotExist)
 			}
 			for _, p := range []manifest.Path{"../outside/secret", "/etc/passwd", "dir/../../outside/secret", "dir/./f", "dir//f", "a\x00b", ".gatesync/marker.json", ".."} {
 				var bad *manifest.PathError
@@ -60,16 +60,16 @@ func TestPromise_OwnTree(t *testing.T) {
 			}
 		}
 		_, err := r.Open("file")
-		is(t, "Open of a symlink", err, ErrNotRegular)
+		checkErrorIs(t, "Open of a symlink", err, ErrNotRegular)
 		_, err = r.ReadDir("rel")
-		is(t, "ReadDir of a symlink", err, ErrNotDir)
-		is(t, "SyncDir of a symlink", r.SyncDir("rel"), ErrNotDir)
+		checkErrorIs(t, "ReadDir of a symlink", err, ErrNotDir)
+		checkErrorIs(t, "SyncDir of a symlink", r.SyncDir("rel"), ErrNotDir)
 		for _, name := range []string{"", ".", "..", "a/b", "../tree/x", "/x", "a\x00b", strings.Repeat("n", 256)} {
 			_, err := r.Create(name, 0o600)
-			is(t, "Create "+name, err, ErrName)
-			is(t, "TakeOut to "+name, r.TakeOut("dir/f", name), ErrName)
-			is(t, "RemoveStaged "+name, r.RemoveStaged(name), ErrName)
-			is(t, "StageLink "+name, r.StageLink(name, "x"), ErrName)
+			checkErrorIs(t, "Create "+name, err, ErrName)
+			checkErrorIs(t, "TakeOut to "+name, r.TakeOut("dir/f", name), ErrName)
+			checkErrorIs(t, "RemoveStaged "+name, r.RemoveStaged(name), ErrName)
+			checkErrorIs(t, "StageLink "+name, r.StageLink(name, "x"), ErrName)
 		}
 		if b, err := os.ReadFile(secret); err != nil || string(b) != "secret" {
 			t.Errorf("outside: %q %v", b, err)
@@ -85,17 +85,17 @@ func TestAFileAsParentIsAbsence(t *testing.T) {
 		write(t, r, "f", "x")
 		for _, p := range []manifest.Path{"f/x", "f/x/y", "none/x", "none"} {
 			_, err := r.Lstat(p)
-			is(t, "Lstat "+string(p), err, fs.ErrNotExist)
+			checkErrorIs(t, "Lstat "+string(p), err, fs.ErrNotExist)
 			_, err = r.ReadDir(p)
-			is(t, "ReadDir "+string(p), err, fs.ErrNotExist)
+			checkErrorIs(t, "ReadDir "+string(p), err, fs.ErrNotExist)
 		}
 		_, err := r.ReadDir("f")
-		is(t, "ReadDir of a file", err, ErrNotDir)
+		checkErrorIs(t, "ReadDir of a file", err, ErrNotDir)
 		if errors.Is(err, fs.ErrNotExist) {
 			t.Error("a file that is listed must not read as absence")
 		}
 		_, err = r.Readlink("f")
-		is(t, "Readlink of a file", err, ErrNotSymlink)
+		checkErrorIs(t, "Readlink of a file", err, ErrNotSymlink)
 	})
 }
 
@@ -172,13 +172,13 @@ func TestFIFOsAndDevicesAreNotOpened(t *testing.T) {
 	r := open(t)
 	ok(t, unix.Mkfifo(filepath.Join(r.path, "pipe"), 0o600))
 	_, err := r.Open("pipe") // would block for ever
-	is(t, "Open of a FIFO", err, ErrNotRegular)
-	is(t, "SyncFile of a FIFO", r.SyncFile("pipe"), ErrNotRegular)
+	checkErrorIs(t, "Open of a FIFO", err, ErrNotRegular)
+	checkErrorIs(t, "SyncFile of a FIFO", r.SyncFile("pipe"), ErrNotRegular)
 	_, err = r.Open("none")
-	is(t, "Open of nothing", err, fs.ErrNotExist)
+	checkErrorIs(t, "Open of nothing", err, fs.ErrNotExist)
 	write(t, r, "d/f", "")
 	_, err = r.Open("d")
-	is(t, "Open of a directory", err, ErrNotRegular)
+	checkErrorIs(t, "Open of a directory", err, ErrNotRegular)
 }
 
 func TestCheck(t *testing.T) {
@@ -187,33 +187,33 @@ func TestCheck(t *testing.T) {
 	write(t, r, "f", "x")
 	away := r.path + ".away"
 	ok(t, os.Rename(r.path, away))
-	is(t, "moved away", r.Check(), ErrRootMissing)
+	checkErrorIs(t, "moved away", r.Check(), ErrRootMissing)
 	ok(t, os.Mkdir(r.path, 0o755))
-	is(t, "another in its place", r.Check(), ErrRootReplaced)
+	checkErrorIs(t, "another in its place", r.Check(), ErrRootReplaced)
 	if got := read(t, r, "f"); got != "x" { // operations use the opened directory
 		t.Errorf("read %q", got)
 	}
 	ok(t, os.Remove(r.path))
 	ok(t, os.WriteFile(r.path, nil, 0o644))
-	is(t, "a file in its place", r.Check(), ErrRootReplaced)
+	checkErrorIs(t, "a file in its place", r.Check(), ErrRootReplaced)
 	ok(t, os.Remove(r.path))
 	ok(t, os.Rename(away, r.path))
 	ok(t, r.Check())
 	ok(t, os.RemoveAll(r.Staging()))
-	is(t, "its staging directory was removed", r.Check(), ErrRootReplaced)
+	checkErrorIs(t, "its staging directory was removed", r.Check(), ErrRootReplaced)
 	ok(t, r.Close())
-	is(t, "after Close", r.Check(), fs.ErrClosed)
+	checkErrorIs(t, "after Close", r.Check(), fs.ErrClosed)
 	_, err := r.Lstat("f")
-	is(t, "Lstat after Close", err, fs.ErrClosed)
+	checkErrorIs(t, "Lstat after Close", err, fs.ErrClosed)
 }
 
 func TestOpenRootNeedsADirectory(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "none")
 	_, err := OpenRoot(path, Options{})
-	is(t, "missing", err, fs.ErrNotExist)
+	checkErrorIs(t, "missing", err, fs.ErrNotExist)
 	ok(t, os.WriteFile(path, nil, 0o644))
 	_, err = OpenRoot(path, Options{})
-	is(t, "a file", err, unix.ENOTDIR)
+	checkErrorIs(t, "a file", err, unix.ENOTDIR)
 }
 
 func TestStagingBesideIsPrivateAndLeavesNoTrace(t *testing.T) {
@@ -264,7 +264,7 @@ func TestStagingOnAnotherFilesystemIsRefused(t *testing.T) {
 		t.Skip("no second filesystem")
 	}
 	_, err = OpenRoot(root, Options{Staging: filepath.Join(other, "s")})
-	is(t, "staging elsewhere", err, unix.EXDEV)
+	checkErrorIs(t, "staging elsewhere", err, unix.EXDEV)
 	if left, _ := os.ReadDir(other); len(left) != 0 {
 		t.Errorf("left behind: %v", left)
 	}
@@ -292,7 +292,7 @@ func TestLeftoversAreListed(t *testing.T) {
 func TestMarker(t *testing.T) {
 	r := open(t)
 	_, err := r.ReadMarker()
-	is(t, "no marker", err, fs.ErrNotExist)
+	checkErrorIs(t, "no marker", err, fs.ErrNotExist)
 	for _, content := range []string{"one", "two, longer", ""} {
 		ok(t, r.WriteMarker([]byte(content)))
 		if got, err := r.ReadMarker(); err != nil || string(got) != content {
@@ -305,7 +305,7 @@ func TestMarker(t *testing.T) {
 	ok(t, os.RemoveAll(filepath.Join(r.path, ".gatesync")))
 	ok(t, os.Symlink(t.TempDir(), filepath.Join(r.path, ".gatesync")))
 	_, err = r.ReadMarker()
-	is(t, "a symlink in the marker's place", err, fs.ErrNotExist)
+	checkErrorIs(t, "a symlink in the marker's place", err, fs.ErrNotExist)
 	if err := r.WriteMarker([]byte("x")); err == nil {
 		t.Error("wrote through a symlink")
 	}

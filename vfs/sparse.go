@@ -10,9 +10,9 @@ const (
 	// holeBlock is the unit in which zeros are looked for: a page, and a block of most
 	// file systems.
 	holeBlock = 4 << 10
-	// holeLeast is the shortest run of zeros that becomes a hole. Shorter ones are
+	// minHoleSize is the shortest run of zeros that becomes a hole. Shorter ones are
 	// written, so that a file does not fall into many pieces.
-	holeLeast = 64 << 10
+	minHoleSize = 64 << 10
 )
 
 var zeroBlock [holeBlock]byte
@@ -43,7 +43,7 @@ func WriteSparse(f *os.File, b []byte, off int64, write func(f *os.File, b []byt
 // findHole finds the first long run of zero blocks in b, which will be written at off. If
 // there is none, start and end are the length of b.
 func findHole(b []byte, off int64) (start, end int) {
-	least := min(holeLeast, len(b)) // a small write of nothing but zeros is part of a longer run
+	least := min(minHoleSize, len(b)) // a small write of nothing but zeros is part of a longer run
 	first := int(-off & (holeBlock - 1))
 	start = first
 	for at := first; ; at += holeBlock {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// noticed is how long a job must run before it is reported.
-const noticed = 2 * time.Second
+// minReportedDuration is how long a job must run before it is reported.
+const minReportedDuration = 2 * time.Second
 
 // Board lists the long-running jobs of one daemon. The zero value is ready for use. A nil Board
 // records nothing.
@@ -86,7 +86,7 @@ func (b *Board) Status(now time.Time) (list []Status) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, j := range b.jobs {
-		if now.Sub(j.meter.begun) >= noticed {
+		if now.Sub(j.meter.begun) >= minReportedDuration {
 			list = append(list, j.status(now))
 		}
 	}

@@ -12,53 +12,53 @@ import (
 type Code uint32
 
 const (
-	// Done: the command was applied. For a changeset, Result has the details of
+	// Done means that the command was applied. For a changeset, Result has the details of
 	// each path.
 	Done Code = 0
-	// CodeMalformed: the command is invalid in every version.
+	// CodeMalformed means that the command is invalid in every version.
 	CodeMalformed Code = 1
-	// CodeFormat: this version or the active format does not have the command.
+	// CodeFormat means that this version or the active format does not have the command.
 	CodeFormat Code = 2
-	// CodeUnknownTree: the cluster has no tree of that name.
+	// CodeUnknownTree means that the cluster has no tree of that name.
 	CodeUnknownTree Code = 3
-	// CodeNotMember: the proposer is no member, or was removed.
+	// CodeNotMember means that the proposer is no member, or was removed.
 	CodeNotMember Code = 4
-	// CodeReceipts: too few voters have the content on their disks.
+	// CodeReceipts means that too few voters have the content on their disks.
 	CodeReceipts Code = 5
-	// CodeStale: the sequence is older than the outcomes that are remembered.
+	// CodeStale means that the sequence is older than the outcomes that are remembered.
 	CodeStale Code = 6
-	// CodeParts: a part came without the parts before it; send them again.
+	// CodeParts means that a part came without the parts before it; send them again.
 	CodeParts Code = 7
-	// CodeTooLarge: a changeset, all parts together, is over the limit.
+	// CodeTooLarge means that a changeset, all parts together, is over the limit.
 	CodeTooLarge Code = 8
-	// CodeTokenUnknown: there is no such token. It may have expired long ago or
+	// CodeTokenUnknown means that there is no such token. It may have expired long ago or
 	// may have been revoked.
 	CodeTokenUnknown Code = 9
-	// CodeTokenExpired: the token has expired, by the clock of the member that
+	// CodeTokenExpired means that the token has expired, by the clock of the member that
 	// the joiner asked.
 	CodeTokenExpired Code = 10
-	// CodeTokenUsedUp: as many nodes have joined with the token as may.
+	// CodeTokenUsedUp means that as many nodes have joined with the token as may.
 	CodeTokenUsedUp Code = 11
-	// CodeTokenSecret: the secret is not the token's.
+	// CodeTokenSecret means that the secret is not the token's.
 	CodeTokenSecret Code = 12
-	// CodeNameTaken: another member has that name.
+	// CodeNameTaken means that another member has that name.
 	CodeNameTaken Code = 13
-	// CodeRemoved: the id belongs to a member that was removed; ids never come back.
+	// CodeRemoved means that the id belongs to a member that was removed; ids never come back.
 	CodeRemoved Code = 14
-	// CodeMemberExists: a token cannot take over the id of a present member.
+	// CodeMemberExists means that a token cannot take over the id of a present member.
 	CodeMemberExists Code = 15
-	// CodeInitialized: the log already belongs to another cluster.
+	// CodeInitialized means that the log already belongs to another cluster.
 	CodeInitialized Code = 16
-	// CodeAuthority: the replacement of the CA has not reached this step, or is
+	// CodeAuthority means that the replacement of the CA has not reached this step, or is
 	// past it.
 	CodeAuthority Code = 40
-	// CodeMount: the mount has another epoch or other members than the command
+	// CodeMount means that the mount has another epoch or other members than the command
 	// expects.
 	CodeMount Code = 50
-	// CodeTarget: the target has another epoch or pusher than the command
+	// CodeTarget means that the target has another epoch or pusher than the command
 	// expects.
 	CodeTarget Code = 80
-	// CodeRollout: the tree has no rollout, or it has gone on since the decision.
+	// CodeRollout means that the tree has no rollout, or it has gone on since the decision.
 	CodeRollout Code = 120
 )
 

@@ -42,7 +42,7 @@ func (s *state) setFollower(m *pb.Member, role cluster.Role) *pb.Member {
 	return changed
 }
 
-// promoted makes a Raft member of the node that begins a life of the cluster
+// promoted makes a Raft member of the node that begins an incarnation of the cluster
 // alone.
 func (m *Machine) promoted(id string) {
 	m.mu.Lock()

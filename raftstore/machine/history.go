@@ -7,9 +7,9 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// kept is a commit as the history keeps it. It shares the nodes of the manifests, because
+// keptCommit is a commit as the history keeps it. It shares the nodes of the manifests, because
 // most of the committed entries are still the newest ones.
-type kept struct {
+type keptCommit struct {
 	about   manifest.Commit // without its changes
 	changes []keptChange
 }
@@ -22,7 +22,7 @@ type keptChange struct {
 }
 
 // commit returns the commit as others know it.
-func (k kept) commit() manifest.Commit {
+func (k keptCommit) commit() manifest.Commit {
 	c := k.about
 	c.Changes = make([]manifest.Committed, len(k.changes))
 	for i, ch := range k.changes {
@@ -38,8 +38,8 @@ func (k kept) commit() manifest.Commit {
 }
 
 // keep returns a commit as the history keeps it. nodes is its tree, or nil.
-func keep(c manifest.Commit, nodes *manifest.Manifest) kept {
-	k := kept{about: c, changes: make([]keptChange, len(c.Changes))}
+func keep(c manifest.Commit, nodes *manifest.Manifest) keptCommit {
+	k := keptCommit{about: c, changes: make([]keptChange, len(c.Changes))}
 	k.about.Changes = nil
 	for i, ch := range c.Changes {
 		k.changes[i].path = ch.Path
@@ -79,7 +79,7 @@ func (m *Machine) Since(tree string, after manifest.Revision) ([]manifest.Commit
 
 // since returns the commits above a revision. Callers share the slice, which is
 // only ever appended to or replaced.
-func (s *state) since(after manifest.Revision) ([]kept, bool) {
+func (s *state) since(after manifest.Revision) ([]keptCommit, bool) {
 	if after >= s.revision {
 		return nil, true
 	}
@@ -127,7 +127,7 @@ func (s *state) commit(about manifest.Commit, changes []keptChange) {
 	for _, ch := range changes {
 		s.files.replace(about.Tree, ch.path, ch.old, ch.new)
 	}
-	s.history = append(s.history, kept{about, changes})
+	s.history = append(s.history, keptCommit{about, changes})
 }
 
 // trimHistory deletes the commits below a revision. The others move to a new

@@ -7,19 +7,19 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// An incarnation is one life of a cluster. The first begins with init. The next
+// An incarnation is one generation of a cluster. The first begins with init. The next
 // one begins when an operator gives up a lost majority (recover) or makes a
 // cluster from a backup (restore-cluster). Nodes of different incarnations do not
 // exchange their logs, and package transport keeps them apart.
 
-// Incarnation returns the life of the cluster to which the log belongs.
+// Incarnation returns the incarnation to which the log belongs.
 func (m *Machine) Incarnation() cluster.Incarnation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.incarnation
 }
 
-// beginIncarnation begins the next life of the cluster. All roots are then
+// beginIncarnation begins the next incarnation of the cluster. All roots are then
 // treated as those of joiners, and all tokens end. If the command has a founder,
 // all other members are removed for good.
 func (s *state) beginIncarnation(b *pb.BeginIncarnation, now int64) *pb.Outcome {
@@ -42,8 +42,8 @@ func (s *state) beginIncarnation(b *pb.BeginIncarnation, now int64) *pb.Outcome 
 	return accepted()
 }
 
-// generation returns a tree with the generation of this life. The roots of any
-// other life have another generation, even if that life has the same number.
+// generation returns a tree with the generation of this incarnation. The roots of any
+// other incarnation have another generation, even if that incarnation has the same number.
 func (s *state) generation(p *pb.PutTree, id string) *pb.PutTree {
 	return &pb.PutTree{Name: p.GetName(), Id: id, Generation: max(p.GetGeneration(), uint64(s.incarnation))}
 }
@@ -70,7 +70,7 @@ func (s *state) found(b *pb.BeginIncarnation, now int64) *pb.Outcome {
 	return nil
 }
 
-// Begin applies the first command of a new life to a state from a log or a
+// Begin applies the first command of a new incarnation to a state from a log or a
 // backup. self becomes its only voter.
 func (m *Machine) Begin(b *pb.BeginIncarnation, self string, now int64) error {
 	out := m.Apply(&pb.Command{Format: m.Format(), TimeNs: now, Do: &pb.Command_BeginIncarnation{BeginIncarnation: b}})

@@ -32,11 +32,11 @@ type state struct {
 	tokens   map[string]*token
 	sessions map[string]*session
 	targets  targets
-	parts    []*partial
-	history  []kept            // consecutive revisions, the newest last
+	parts    []*partialChangeset
+	history  []keptCommit      // consecutive revisions, the newest last
 	below    manifest.Revision // the oldest revision in history
 	files    FilesDigest       // of all trees; derived from them, so not written into snapshots
-	// incarnation is the life of the cluster to which this log belongs.
+	// incarnation is the incarnation to which this log belongs.
 	incarnation cluster.Incarnation
 }
 

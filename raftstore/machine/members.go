@@ -164,7 +164,7 @@ func (s *state) removeMember(r *pb.RemoveMember) *pb.Outcome {
 	delete(s.members, id)
 	delete(s.sessions, id)
 	s.leave(id)
-	s.dropParts(func(p *partial) bool { return p.id.Node == id })
+	s.dropParts(func(p *partialChangeset) bool { return p.id.Node == id })
 	s.removed[id] = true
 	if s.has(revocationFormat) {
 		s.tokens = make(map[string]*token) // the removed node may have kept one

@@ -18,16 +18,16 @@ const mountsFormat feature = 2
 // maxSeen bounds the nodes that one report lists as seen, and as missing.
 const maxSeen = 256
 
-// places holds the reports about the roots of one tree. Frozen states share the values, so they are
+// treeRoots holds the reports about the roots of one tree. Frozen states share the values, so they are
 // replaced and never changed.
-type places struct {
+type treeRoots struct {
 	sightings map[string]*pb.PutSighting // by node
 	mounts    []*pb.SnapshotMount        // by id
 	epochs    uint64                     // the newest epoch of any steward; it never decreases, also when a mount ends
 }
 
-func (p *places) clone() places {
-	return places{sightings: maps.Clone(p.sightings), mounts: slices.Clone(p.mounts), epochs: p.epochs}
+func (p *treeRoots) clone() treeRoots {
+	return treeRoots{sightings: maps.Clone(p.sightings), mounts: slices.Clone(p.mounts), epochs: p.epochs}
 }
 
 // Member returns the name of a member, and false if there is no member with that
@@ -183,7 +183,7 @@ func (s *state) leave(node string) {
 // groups lists the nodes that share a directory. Each group is connected by pairs
 // of nodes that see each other. A node that sees no other node, and that others
 // need not know, is in no group.
-func (p *places) groups() (out [][]string) {
+func (p *treeRoots) groups() (out [][]string) {
 	nodes := slices.Sorted(maps.Keys(p.sightings))
 	in := map[string]bool{}
 	for _, first := range nodes {
@@ -213,7 +213,7 @@ func (p *places) groups() (out [][]string) {
 // in the group that has most of its members. If two groups have equally many, it
 // continues in the group of its steward, and otherwise in that of the node that
 // reported last, because that node is alive. All other groups become new mounts.
-func (p *places) regroup(spoke string) {
+func (p *treeRoots) regroup(spoke string) {
 	type pair struct {
 		group, old, shared int
 		steward, spoke     bool
@@ -296,7 +296,7 @@ func (f *Frozen) writePlaces(w snapshotWriter) {
 	}
 }
 
-func (r *restoring) addSighting(p *pb.PutSighting) error {
+func (r *stateRestorer) addSighting(p *pb.PutSighting) error {
 	if o := r.sightingFits(p); o != nil {
 		return errors.New(o.GetMessage())
 	}
@@ -313,7 +313,7 @@ func (r *restoring) addSighting(p *pb.PutSighting) error {
 
 // addMount relies on the order of a snapshot: reports come before mounts, and
 // mounts are sorted by id.
-func (r *restoring) addMount(m *pb.SnapshotMount) error {
+func (r *stateRestorer) addMount(m *pb.SnapshotMount) error {
 	t := r.trees[m.GetTree()]
 	if !r.has(mountsFormat) || t == nil || !validName(m.GetId()) || !validText(m.GetSteward()) || len(m.GetMembers()) == 0 {
 		return errors.New("a malformed mount")

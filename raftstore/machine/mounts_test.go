@@ -22,8 +22,8 @@ func mounted(t testing.TB) *Machine {
 	return m
 }
 
-// sees is the report of a node with its nonce, and with the nonces of others that it has read.
-func sees(node, nonce string, others ...cluster.NodeNonce) *pb.Command {
+// mountReportCommand is the report of a node with its nonce, and with the nonces of others that it has read.
+func mountReportCommand(node, nonce string, others ...cluster.NodeNonce) *pb.Command {
 	return sightingOf(cluster.MountReport{Node: cluster.NodeID(node), Nonce: nonce, Sees: others, Storage: "auto", Mount: "m-of-" + node})
 }
 
@@ -54,45 +54,45 @@ func wantMounts(t *testing.T, m *Machine, want string) {
 // directory may be a copy.
 func TestMountsAreSeenFromBothSides(t *testing.T) {
 	m := mounted(t)
-	mustDo(t, m, sees("n-1", "a"))
+	mustDo(t, m, mountReportCommand("n-1", "a"))
 	wantMounts(t, m, "") // it sees no other node
-	mustDo(t, m, sees("n-2", "b", at("n-1", "a")))
+	mustDo(t, m, mountReportCommand("n-2", "b", at("n-1", "a")))
 	wantMounts(t, m, `m-of-n-2[n-2] steward "" epoch 0; `) // alone, as it may be a copy
-	mustDo(t, m, sees("n-1", "a", at("n-2", "old")))
+	mustDo(t, m, mountReportCommand("n-1", "a", at("n-2", "old")))
 	wantMounts(t, m, `m-of-n-1[n-1] steward "" epoch 0; m-of-n-2[n-2] steward "" epoch 0; `)
-	mustDo(t, m, sees("n-1", "a", at("n-2", "b")))
+	mustDo(t, m, mountReportCommand("n-1", "a", at("n-2", "b")))
 	wantMounts(t, m, `m-of-n-1[n-1 n-2] steward "" epoch 0; `)
 	mustDo(t, m, steward("m-of-n-1", "n-2", 0))
-	mustDo(t, m, sees("n-3", "c", at("n-1", "a"), at("n-2", "b")))
-	mustDo(t, m, sees("n-2", "b", at("n-1", "a"), at("n-3", "c")))
+	mustDo(t, m, mountReportCommand("n-3", "c", at("n-1", "a"), at("n-2", "b")))
+	mustDo(t, m, mountReportCommand("n-2", "b", at("n-1", "a"), at("n-3", "c")))
 	wantMounts(t, m, `m-of-n-1[n-1 n-2 n-3] steward "n-2" epoch 1; `)
 
 	// A restarted node has a new nonce. It is off the mount until both sides have read the new
 	// nonces. The mount keeps its id and epoch.
-	mustDo(t, m, sees("n-2", "b2", at("n-1", "a"), at("n-3", "c")))
+	mustDo(t, m, mountReportCommand("n-2", "b2", at("n-1", "a"), at("n-3", "c")))
 	wantMounts(t, m, `m-of-n-1[n-2] steward "n-2" epoch 1; m-of-n-1.1[n-1] steward "" epoch 1; m-of-n-3[n-3] steward "" epoch 1; `)
-	mustDo(t, m, sees("n-1", "a", at("n-2", "b2")))
-	mustDo(t, m, sees("n-3", "c", at("n-2", "b2")))
+	mustDo(t, m, mountReportCommand("n-1", "a", at("n-2", "b2")))
+	mustDo(t, m, mountReportCommand("n-3", "c", at("n-2", "b2")))
 	wantMounts(t, m, `m-of-n-1[n-1 n-2 n-3] steward "n-2" epoch 1; `)
 }
 
 // If one of two nodes restarts, the other one stays the steward.
 func TestARestartLeavesTheStewardAlone(t *testing.T) {
 	m := mounted(t)
-	mustDo(t, m, sees("n-1", "a", at("n-2", "b")))
-	mustDo(t, m, sees("n-2", "b", at("n-1", "a")))
+	mustDo(t, m, mountReportCommand("n-1", "a", at("n-2", "b")))
+	mustDo(t, m, mountReportCommand("n-2", "b", at("n-1", "a")))
 	mustDo(t, m, steward("m-of-n-1", "n-1", 0))
-	mustDo(t, m, sees("n-2", "b2", at("n-1", "a")))
+	mustDo(t, m, mountReportCommand("n-2", "b2", at("n-1", "a")))
 	wantMounts(t, m, `m-of-n-1[n-1] steward "n-1" epoch 1; m-of-n-2[n-2] steward "" epoch 1; `)
-	mustDo(t, m, sees("n-1", "a", at("n-2", "b2")))
+	mustDo(t, m, mountReportCommand("n-1", "a", at("n-2", "b2")))
 	wantMounts(t, m, `m-of-n-1[n-1 n-2] steward "n-1" epoch 1; `)
 }
 
 // A late command about a steward names an old epoch, and is refused.
 func TestStewardsHaveEpochs(t *testing.T) {
 	m := mounted(t)
-	mustDo(t, m, sees("n-1", "a", at("n-2", "b")))
-	mustDo(t, m, sees("n-2", "b", at("n-1", "a")))
+	mustDo(t, m, mountReportCommand("n-1", "a", at("n-2", "b")))
+	mustDo(t, m, mountReportCommand("n-2", "b", at("n-1", "a")))
 	mustDo(t, m, steward("m-of-n-1", "n-1", 0))
 	wantCode(t, m.Apply(steward("m-of-n-1", "n-2", 0)), CodeMount)
 	wantCode(t, m.Apply(steward("m-of-n-1", "n-3", 1)), CodeMount)
@@ -101,17 +101,17 @@ func TestStewardsHaveEpochs(t *testing.T) {
 	wantMounts(t, m, `m-of-n-1[n-1 n-2] steward "n-2" epoch 2; `)
 	mustDo(t, m, &pb.Command{Format: Format, Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: "n-2"}}})
 	wantMounts(t, m, `m-of-n-1[n-1] steward "" epoch 2; `)
-	wantCode(t, m.Apply(sees("n-2", "b")), CodeNotMember)
+	wantCode(t, m.Apply(mountReportCommand("n-2", "b")), CodeNotMember)
 }
 
 func TestSightingsNeedTheirFormat(t *testing.T) {
 	m := founded()
-	wantCode(t, m.Apply(sees("n-1", "a")), CodeFormat)
+	wantCode(t, m.Apply(mountReportCommand("n-1", "a")), CodeFormat)
 	m = mounted(t)
-	wantCode(t, m.Apply(sees("n-9", "a")), CodeNotMember)
-	wantCode(t, m.Apply(sees("n-1", "a\n")), CodeMalformed)
-	wantCode(t, m.Apply(sees("n-1", "a", at("", "b"))), CodeMalformed)
-	other := sees("n-1", "a")
+	wantCode(t, m.Apply(mountReportCommand("n-9", "a")), CodeNotMember)
+	wantCode(t, m.Apply(mountReportCommand("n-1", "a\n")), CodeMalformed)
+	wantCode(t, m.Apply(mountReportCommand("n-1", "a", at("", "b"))), CodeMalformed)
+	other := mountReportCommand("n-1", "a")
 	other.GetPutSighting().Tree = "none"
 	wantCode(t, m.Apply(other), CodeUnknownTree)
 }

@@ -14,9 +14,9 @@ const MaxBuffered = 64 << 20
 // maxPartial bounds how many changesets may wait for further parts at once.
 const maxPartial = 256
 
-// partial is a changeset whose last part is missing. The next part must have the
+// partialChangeset is a changeset whose last part is missing. The next part must have the
 // number len(parts).
-type partial struct {
+type partialChangeset struct {
 	id    manifest.ChangesetID
 	parts []*pb.Changeset
 	bytes int
@@ -48,12 +48,12 @@ func (s *state) gather(id manifest.ChangesetID, c *pb.Changeset) (whole *pb.Chan
 	whole = c
 	if p != nil {
 		whole = merge(p.parts, c)
-		s.dropParts(func(q *partial) bool { return q == p })
+		s.dropParts(func(q *partialChangeset) bool { return q == p })
 	}
 	return whole, nil
 }
 
-func (s *state) partial(id manifest.ChangesetID) *partial {
+func (s *state) partial(id manifest.ChangesetID) *partialChangeset {
 	for _, p := range s.parts {
 		if p.id == id {
 			return p
@@ -65,14 +65,14 @@ func (s *state) partial(id manifest.ChangesetID) *partial {
 // buffer stores a part. If there is no room, it drops the changeset that began
 // first. The proposer of that one has probably stopped, and otherwise it begins
 // again.
-func (s *state) buffer(p *partial, id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
+func (s *state) buffer(p *partialChangeset, id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 	size := proto.Size(c)
 	if p == nil {
-		p = &partial{id: id}
+		p = &partialChangeset{id: id}
 		s.parts = append(s.parts, p)
 	}
 	if p.bytes+size > MaxBuffered {
-		s.dropParts(func(q *partial) bool { return q == p })
+		s.dropParts(func(q *partialChangeset) bool { return q == p })
 		return refuse(CodeTooLarge, "changeset %s is over %d MB of paths; split it", id, MaxBuffered>>20)
 	}
 	p.parts = append(p.parts, c)
@@ -82,7 +82,7 @@ func (s *state) buffer(p *partial, id manifest.ChangesetID, c *pb.Changeset) *pb
 		if oldest == p {
 			oldest = s.parts[1] // p alone fits, so there is another
 		}
-		s.dropParts(func(q *partial) bool { return q == oldest })
+		s.dropParts(func(q *partialChangeset) bool { return q == oldest })
 	}
 	return accepted()
 }
@@ -96,8 +96,8 @@ func (s *state) bufferedBytes() (n int) {
 
 // dropParts deletes the partial changesets for which gone reports true. It
 // replaces the slice, because a frozen snapshot may hold the old one.
-func (s *state) dropParts(gone func(*partial) bool) {
-	var kept []*partial
+func (s *state) dropParts(gone func(*partialChangeset) bool) {
+	var kept []*partialChangeset
 	for _, p := range s.parts {
 		if !gone(p) {
 			kept = append(kept, p)

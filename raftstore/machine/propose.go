@@ -48,7 +48,7 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 		return o
 	}
 	atomic := manifest.Mode(c.GetMode()) == manifest.Atomic
-	w := work{nodes: t.nodes, revision: s.revision + 1, author: id.Node, refused: refused}
+	w := changesetApplier{nodes: t.nodes, revision: s.revision + 1, author: id.Node, refused: refused}
 	if atomic {
 		w.nodes = t.nodes.Clone()
 	}
@@ -159,8 +159,8 @@ func (s *state) receiptsSuffice(changes []manifest.Change, receipts []*pb.Receip
 	return nil
 }
 
-// work is the state while one changeset is applied.
-type work struct {
+// changesetApplier is the state while one changeset is applied.
+type changesetApplier struct {
 	nodes     *manifest.Manifest // changed in place
 	revision  manifest.Revision  // the revision of this changeset
 	author    string
@@ -168,14 +168,14 @@ type work struct {
 	refused   []manifest.Refusal
 }
 
-func (w *work) all(changes []manifest.Change) {
+func (w *changesetApplier) all(changes []manifest.Change) {
 	for _, c := range changes {
 		w.one(c)
 	}
 }
 
 // one applies one change to the state that the earlier changes have left.
-func (w *work) one(c manifest.Change) {
+func (w *changesetApplier) one(c manifest.Change) {
 	was := w.nodes.Node(c.Path)
 	var now manifest.Node
 	if was != nil {
@@ -204,7 +204,7 @@ func (w *work) one(c manifest.Change) {
 func inForce(now manifest.Node, c manifest.Change) bool { return now.Entry.Same(c.New) }
 
 // refusal returns why the change cannot be applied, or 0 if it can.
-func (w *work) refusal(now manifest.Node, c manifest.Change) manifest.Reason {
+func (w *changesetApplier) refusal(now manifest.Node, c manifest.Change) manifest.Reason {
 	switch parent := c.Path.Dir(); {
 	case now.Revision != c.Expect:
 		return manifest.Conflict

@@ -24,7 +24,7 @@ var ErrSnapshot = errors.New("unusable snapshot")
 // Restore replaces the state by that of a snapshot. If the snapshot is unusable
 // (ErrSnapshot), the machine does not change.
 func (m *Machine) Restore(in io.Reader) error {
-	fresh := restoring{state: newState(), authors: manifest.Authors{}}
+	fresh := stateRestorer{state: newState(), authors: manifest.Authors{}}
 	if err := fresh.read(in); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
@@ -34,15 +34,15 @@ func (m *Machine) Restore(in io.Reader) error {
 	return nil
 }
 
-// restoring builds a state from a snapshot. It checks everything, because the snapshot may come
+// stateRestorer builds a state from a snapshot. It checks everything, because the snapshot may come
 // from another node.
-type restoring struct {
+type stateRestorer struct {
 	state
 	tree    *tree // the tree of the nodes that follow
 	authors manifest.Authors
 }
 
-func (r *restoring) read(from io.Reader) error {
+func (r *stateRestorer) read(from io.Reader) error {
 	in := newSnapshotReader(from)
 	first, err := in.next()
 	if err != nil {
@@ -68,7 +68,7 @@ func (r *restoring) read(from io.Reader) error {
 	}
 }
 
-func (r *restoring) header(h *pb.SnapshotHeader) error {
+func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	switch f := h.GetFormat(); {
 	case f == 0:
 		return errors.New("of no format")
@@ -96,7 +96,7 @@ func (r *restoring) header(h *pb.SnapshotHeader) error {
 	return nil
 }
 
-func (r *restoring) record(rec *pb.SnapshotRecord) error {
+func (r *stateRestorer) record(rec *pb.SnapshotRecord) error {
 	switch of := rec.GetOf().(type) {
 	case *pb.SnapshotRecord_Tree:
 		return r.addTree(of.Tree)
@@ -124,7 +124,7 @@ func (r *restoring) record(rec *pb.SnapshotRecord) error {
 	return errors.New("of a kind that is not known here")
 }
 
-func (r *restoring) addTree(st *pb.SnapshotTree) error {
+func (r *stateRestorer) addTree(st *pb.SnapshotTree) error {
 	t := st.GetTree()
 	if _, ok := r.trees[t.GetName()]; ok || r.putTree(t).GetCode() != uint32(Done) {
 		return fmt.Errorf("malformed tree %q", t.GetName())
@@ -135,7 +135,7 @@ func (r *restoring) addTree(st *pb.SnapshotTree) error {
 }
 
 // addNode relies on the order of the paths: a directory comes before its entries.
-func (r *restoring) addNode(n *pb.SnapshotNode) error {
+func (r *stateRestorer) addNode(n *pb.SnapshotNode) error {
 	p, err := manifest.ParsePath(string(n.GetPath()))
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (r *restoring) addNode(n *pb.SnapshotNode) error {
 	return nil
 }
 
-func (r *restoring) addCommit(c *pb.Commit) error {
+func (r *stateRestorer) addCommit(c *pb.Commit) error {
 	commit, err := proto.ToCommit(c)
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func (r *restoring) addCommit(c *pb.Commit) error {
 	return nil
 }
 
-func (r *restoring) addMember(m *pb.Member) error {
+func (r *stateRestorer) addMember(m *pb.Member) error {
 	if o := r.admissible(m); o != nil {
 		return errors.New(o.GetMessage())
 	}
@@ -189,7 +189,7 @@ func (r *restoring) addMember(m *pb.Member) error {
 	return nil
 }
 
-func (r *restoring) addToken(t *pb.SnapshotToken) error {
+func (r *stateRestorer) addToken(t *pb.SnapshotToken) error {
 	put := t.GetToken()
 	if !validToken(put) || r.tokens[put.GetId()] != nil || len(r.tokens) >= maxTokens {
 		return fmt.Errorf("malformed token %q", put.GetId())
@@ -198,7 +198,7 @@ func (r *restoring) addToken(t *pb.SnapshotToken) error {
 	return nil
 }
 
-func (r *restoring) addSession(s *pb.SnapshotSession) error {
+func (r *stateRestorer) addSession(s *pb.SnapshotSession) error {
 	if _, ok := r.members[s.GetNode()]; !ok || s.GetSeq() == 0 || r.remembered(s.GetNode(), s.GetSeq()) != nil {
 		return fmt.Errorf("malformed session %s/%d", s.GetNode(), s.GetSeq())
 	}
@@ -210,7 +210,7 @@ func (r *restoring) addSession(s *pb.SnapshotSession) error {
 	return nil
 }
 
-func (r *restoring) addPart(c *pb.Changeset) error {
+func (r *stateRestorer) addPart(c *pb.Changeset) error {
 	id := proto.ToID(c.GetId())
 	if _, ok := r.members[id.Node]; !ok {
 		return fmt.Errorf("part of %s, who is no member", id)
@@ -222,7 +222,7 @@ func (r *restoring) addPart(c *pb.Changeset) error {
 }
 
 // complete runs the checks that need the whole snapshot.
-func (r *restoring) complete() error {
+func (r *stateRestorer) complete() error {
 	if have := r.below + manifest.Revision(len(r.history)); have != r.revision+1 {
 		return fmt.Errorf("history ends before revision %d, the snapshot's is %d", have, r.revision)
 	}

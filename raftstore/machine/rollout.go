@@ -167,7 +167,7 @@ func (s *state) revert(t *tree, c *pb.SteerRollout, now int64) *pb.Outcome {
 		return o
 	}
 	inOrder(changes)
-	w := work{nodes: t.nodes.Clone(), revision: s.revision + 1, author: c.GetNode()}
+	w := changesetApplier{nodes: t.nodes.Clone(), revision: s.revision + 1, author: c.GetNode()}
 	w.all(changes)
 	if len(w.refused) > 0 {
 		return refuse(CodeRollout, "%s cannot be taken back: %s", w.refused[0].Path, w.refused[0].Reason)
@@ -248,7 +248,7 @@ func (f *Frozen) writeRollouts(w snapshotWriter) {
 
 // addRollout relies on the order of a snapshot: trees, the history and members come before
 // rollouts.
-func (r *restoring) addRollout(m *pb.SnapshotRollout) error {
+func (r *stateRestorer) addRollout(m *pb.SnapshotRollout) error {
 	t := r.trees[m.GetTree()]
 	to := manifest.Rollout{
 		Base: manifest.Revision(m.GetBase()), Newest: manifest.Revision(m.GetNewest()), Rules: proto.ToRolloutRules(m.GetRules()),

@@ -61,5 +61,5 @@ func (s *state) remember(node string, seq uint64, o *pb.Outcome) {
 			delete(ses.outcomes, old)
 		}
 	}
-	s.dropParts(func(p *partial) bool { return p.id.Node == node && ses.stale(p.id.Seq) })
+	s.dropParts(func(p *partialChangeset) bool { return p.id.Node == node && ses.stale(p.id.Seq) })
 }

@@ -36,9 +36,9 @@ func (m *Machine) Freeze() *Frozen {
 	for node, s := range m.sessions {
 		f.sessions[node] = &session{newest: s.newest, outcomes: maps.Clone(s.outcomes)}
 	}
-	f.parts = make([]*partial, len(m.parts))
+	f.parts = make([]*partialChangeset, len(m.parts))
 	for i, p := range m.parts {
-		f.parts[i] = &partial{id: p.id, parts: p.parts, bytes: p.bytes}
+		f.parts[i] = &partialChangeset{id: p.id, parts: p.parts, bytes: p.bytes}
 	}
 	return f
 }

@@ -170,7 +170,7 @@ func (f *Frozen) writeTargets(w snapshotWriter) {
 }
 
 // addTarget relies on the order of a snapshot: members come before targets.
-func (r *restoring) addTarget(t *pb.SnapshotTarget) error {
+func (r *stateRestorer) addTarget(t *pb.SnapshotTarget) error {
 	p := t.GetTarget()
 	if o := r.targetFits(p); o != nil {
 		return errors.New(o.GetMessage())

@@ -190,7 +190,7 @@ func TestSnapshotsWithBadTargets(t *testing.T) {
 	} {
 		m := mounted(t)
 		mustDo(t, m, target("gw8", "gw8:7950"))
-		r := &restoring{state: m.state}
+		r := &stateRestorer{state: m.state}
 		r.targets = m.targets.clone()
 		r.targets.epochs = 1
 		if err := r.addTarget(good()); err != nil {

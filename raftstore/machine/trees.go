@@ -25,7 +25,7 @@ type tree struct {
 	// shared is a clone of nodes that readers got since the last write. All
 	// readers of one revision share one clone.
 	shared *manifest.Manifest
-	places places
+	places treeRoots
 	// rollout is set while not all nodes may take the newest revisions. rolloutEpochs is the
 	// newest epoch of any rollout of the tree.
 	rollout       *manifest.Rollout

@@ -10,23 +10,23 @@ import (
 // RecordsAhead is a record file that is read while the node still reads its log. Open takes it
 // over. A nil one has nothing. Safe for concurrent use.
 type RecordsAhead struct {
-	read chan readRecords // has one at most, and is closed then
+	read chan openRecordFile // has one at most, and is closed then
 
 	done       chan struct{} // closed when the fields below are set
 	floor      manifest.Revision
 	generation uint64
 }
 
-// readRecords is an open record file with its content.
-type readRecords struct {
+// openRecordFile is an open record file with its content.
+type openRecordFile struct {
 	records *records
-	known   loaded
+	known   recordState
 }
 
 // ReadAhead begins to read a record file. It leaves one that is missing or has any fault to Open.
 // The caller must call Close.
 func ReadAhead(file, bootID string) *RecordsAhead {
-	a := &RecordsAhead{read: make(chan readRecords, 1), done: make(chan struct{})}
+	a := &RecordsAhead{read: make(chan openRecordFile, 1), done: make(chan struct{})}
 	go func() {
 		defer close(a.done)
 		defer close(a.read)
@@ -56,7 +56,7 @@ func (a *RecordsAhead) Floor(generation uint64) manifest.Revision {
 }
 
 // take waits for the file. Only its first caller gets it.
-func (a *RecordsAhead) take() (r readRecords, ok bool) {
+func (a *RecordsAhead) take() (r openRecordFile, ok bool) {
 	if a != nil {
 		r, ok = <-a.read
 	}
@@ -71,22 +71,22 @@ func (a *RecordsAhead) Close() error {
 	return nil
 }
 
-func (r *records) readOrClose(bootID string) (readRecords, error) {
+func (r *records) readOrClose(bootID string) (openRecordFile, error) {
 	known, err := r.load(bootID)
 	if err != nil {
-		return readRecords{}, errors.Join(err, r.close())
+		return openRecordFile{}, errors.Join(err, r.close())
 	}
-	return readRecords{r, known}, nil
+	return openRecordFile{r, known}, nil
 }
 
-// readRecords opens and reads the record file, unless that was done ahead.
-func (t *Tree) readRecords() (readRecords, error) {
+// openRecordFile opens and reads the record file, unless that was done ahead.
+func (t *Tree) readRecords() (openRecordFile, error) {
 	if r, ok := t.cfg.Ahead.take(); ok {
 		return r, nil
 	}
 	r, err := t.openOrReplace()
 	if err != nil {
-		return readRecords{}, err
+		return openRecordFile{}, err
 	}
 	return r.readOrClose(t.cfg.BootID)
 }

@@ -213,7 +213,7 @@ func decodeConflict(id string, b []byte) (Conflict, error) {
 	return c, d.end("conflict")
 }
 
-func encodePlanned(p planned) []byte {
+func encodePlanned(p planEntry) []byte {
 	e := newEncoder()
 	e.str(string(p.path))
 	e.uint(p.ino)
@@ -222,8 +222,8 @@ func encodePlanned(p planned) []byte {
 	return e.b
 }
 
-func decodePlanned(name string, b []byte) (planned, error) {
+func decodePlanned(name string, b []byte) (planEntry, error) {
 	d := newDecoder(b)
-	p := planned{name: name, path: manifest.Path(d.str()), ino: d.uint(), expect: d.ancestor(), winner: manifest.Revision(d.uint())}
+	p := planEntry{name: name, path: manifest.Path(d.str()), ino: d.uint(), expect: d.ancestor(), winner: manifest.Revision(d.uint())}
 	return p, d.end("plan")
 }

@@ -103,7 +103,7 @@ func (t *Tree) DropConflict(id string) error {
 }
 
 // RestoreConflict puts content back into the tree as an edit like any other. The
-// edit is proposed, and it spreads unless another node has changed the path
+// edit is proposed, and it is replicated unless another node has changed the path
 // first. The file that is at the path now is checked as always, so an unseen edit
 // is not lost.
 func (t *Tree) RestoreConflict(ctx context.Context, id string) error {
@@ -173,12 +173,12 @@ func (t *Tree) settledLook(ctx context.Context, root vfs.FS, p manifest.Path) (l
 		select {
 		case <-ctx.Done():
 			return obs, fmt.Errorf("%q: %s: %w", p, obs.Why, ctx.Err())
-		case <-time.After(quarantineFirst):
+		case <-time.After(minQuarantineDelay):
 		}
 	}
 }
 
-// KeepAside records content that is kept aside without a step.
+// KeepAside records content that is saved as a conflict without a step.
 func (t *Tree) KeepAside(e loop.Keep) (Conflict, error) {
 	c := newConflict(e.Path, e.Aside.Lost, e.Aside.Winner, e.Aside.Why, t.cfg.Now())
 	if err := t.cfg.Blobs.Flush(); err != nil {

@@ -1,7 +1,7 @@
 // Package worktree looks at one directory and changes it safely.
 //
 // A Tree is a directory together with its records: the entries on which disk and
-// log last agreed (the ancestor), the conflicts that are kept aside, and the plan
+// log last agreed (the ancestor), the saved conflicts, and the plan
 // of the changes that are under way. It promises:
 //   - Look reads a file only while no program has it open for writing. It reports
 //     a file that changed during the look as busy.

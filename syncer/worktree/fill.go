@@ -21,9 +21,9 @@ const (
 	copyChunk = 256 << 10
 )
 
-// filling writes the content of a group's staged files while further ones are created. The
+// fillPool writes the content of a group's staged files while further ones are created. The
 // goroutine of the applier calls its methods.
-type filling struct {
+type fillPool struct {
 	a         *applier
 	flushEach bool // the files are few; otherwise one syncfs flushes them all
 	files     []*stagedFile
@@ -39,14 +39,14 @@ type stagedFile struct {
 }
 
 // startFilling starts the goroutines, which finish ends.
-func (a *applier) startFilling() *filling {
+func (a *applier) startFilling() *fillPool {
 	count, largest := 0, int64(1)
 	for _, j := range a.jobs {
 		if j.outcome == 0 && j.step.Op == loop.PutFile {
 			count, largest = count+1, max(largest, j.step.New.Entry.Size)
 		}
 	}
-	f := &filling{a: a, flushEach: count <= fewSyncs, queue: make(chan *stagedFile, fillQueue)}
+	f := &fillPool{a: a, flushEach: count <= fewSyncs, queue: make(chan *stagedFile, fillQueue)}
 	for range min(count, fillers) {
 		f.running.Go(func() {
 			buf := make([]byte, min(copyChunk, largest))
@@ -59,7 +59,7 @@ func (a *applier) startFilling() *filling {
 }
 
 // add hands over the empty file of a job.
-func (f *filling) add(j *stepJob, w vfs.WFile) {
+func (f *fillPool) add(j *stepJob, w vfs.WFile) {
 	file := &stagedFile{job: j, w: w}
 	f.files = append(f.files, file)
 	f.queue <- file
@@ -67,7 +67,7 @@ func (f *filling) add(j *stepJob, w vfs.WFile) {
 
 // finish waits until all files are written and flushed, and ends the jobs of those that could not
 // be. Its error concerns all files.
-func (f *filling) finish() error {
+func (f *fillPool) finish() error {
 	close(f.queue)
 	f.running.Wait()
 	for _, file := range f.files {

@@ -21,7 +21,7 @@ func FuzzCodec(f *testing.F) {
 	f.Add(encodeAncestor(loop.Ancestor{Entry: link}))
 	f.Add(encodeNote(loop.Note{Guard: loop.GuardUnfit, Why: "why", Time: 3, Entry: link, Base: 9}))
 	f.Add(encodeConflict(Conflict{Path: "a/b", Lost: a.Entry, Winner: 4, Time: 5, Why: "lost"}))
-	f.Add(encodePlanned(planned{path: "a/b", ino: 6, expect: a, winner: 7}))
+	f.Add(encodePlanned(planEntry{path: "a/b", ino: 6, expect: a, winner: 7}))
 	f.Add([]byte{codecFormat, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if v, err := decodeAncestor(b); err == nil {

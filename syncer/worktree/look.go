@@ -205,8 +205,8 @@ func (t *Tree) lookFile(ctx context.Context, root vfs.FS, open newFile, obs loop
 		return busy(obs, "a program is writing it")
 	case errors.Is(err, errOvertaken):
 		return busy(obs, err.Error())
-	case errors.Is(err, errRestless):
-		restless := (*restlessError)(nil)
+	case errors.Is(err, errNotQuiet):
+		restless := (*notQuietError)(nil)
 		errors.As(err, &restless)
 		obs = busy(obs, err.Error())
 		obs.Rest = restless.left

@@ -13,10 +13,10 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// during is a PutContent that does something before it reads.
-type during func()
+// beforePutHook is a PutContent that does something before it reads.
+type beforePutHook func()
 
-func (do during) Put(r io.Reader) (manifest.BlobRef, error) {
+func (do beforePutHook) Put(r io.Reader) (manifest.BlobRef, error) {
 	do()
 	return Digester{}.Put(r)
 }
@@ -45,12 +45,12 @@ func TestALookNoticesThatANewFileWasReplaced(t *testing.T) {
 		"removed":  func() error { return os.Remove(at) },
 	} {
 		b.write("f", "old")
-		obs, _ := tree.Look(t.Context(), root, loop.LookAt{Path: "f"}, false, during(func() { b.tick("f"); must(t, change()) }))
+		obs, _ := tree.Look(t.Context(), root, loop.LookAt{Path: "f"}, false, beforePutHook(func() { b.tick("f"); must(t, change()) }))
 		if obs.Result != loop.Busy {
 			t.Errorf("%s: the look says %v, %q", what, obs.Result, obs.Why)
 		}
 		b.write("f", "old")
-		obs, _ = tree.Look(t.Context(), root, loop.LookAt{Path: "f"}, false, during(func() {}))
+		obs, _ = tree.Look(t.Context(), root, loop.LookAt{Path: "f"}, false, beforePutHook(func() {}))
 		if obs.Result != loop.Seen || obs.Entry.Digest != manifest.DigestOf([]byte("old")) {
 			t.Errorf("at rest the look says %v, %q", obs.Result, obs.Why)
 		}
@@ -80,7 +80,7 @@ func TestAFileThatWaitsIsReadOnce(t *testing.T) {
 	reads := 0
 	look := func(read *loop.Observation, want string) *loop.Observation {
 		t.Helper()
-		obs, _ := tree.Look(t.Context(), root, loop.LookAt{Path: "f", Read: read}, false, during(func() { reads++ }))
+		obs, _ := tree.Look(t.Context(), root, loop.LookAt{Path: "f", Read: read}, false, beforePutHook(func() { reads++ }))
 		if obs.Result != loop.Seen || obs.Entry.Digest != manifest.DigestOf([]byte(want)) {
 			t.Fatalf("the look says %v, %q, want %q", obs.Result, obs.Why, want)
 		}
@@ -107,7 +107,7 @@ func TestAFileAboveTheLimitIsNotRead(t *testing.T) {
 	must(t, os.Truncate(filepath.Join(b.root, "f"), manifest.MaxSize+1))
 	for _, shared := range []bool{false, true} {
 		tree.hooks.Shared = func() bool { return shared }
-		obs, later := tree.Look(t.Context(), root, loop.LookAt{Path: "f"}, true, during(func() { t.Fatal("it is read") }))
+		obs, later := tree.Look(t.Context(), root, loop.LookAt{Path: "f"}, true, beforePutHook(func() { t.Fatal("it is read") }))
 		if later || obs.Result != loop.Unfit || !strings.Contains(obs.Why, "1 TiB") {
 			t.Errorf("shared %v: the look says %v, %q", shared, obs.Result, obs.Why)
 		}

@@ -190,7 +190,7 @@ func (a *applier) failed(j *stepJob, err error) {
 		j.end(loop.StepNoRoom, err)
 	case errors.Is(err, ErrNotSteward):
 		j.end(loop.StepSurprise, err)
-	case errors.Is(err, vfs.ErrWriter), errors.Is(err, errOvertaken), errors.Is(err, errRestless):
+	case errors.Is(err, vfs.ErrWriter), errors.Is(err, errOvertaken), errors.Is(err, errNotQuiet):
 		j.end(loop.StepBusy, err)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrExist), errors.Is(err, vfs.ErrChanged),
 		errors.Is(err, vfs.ErrNotRegular), errors.Is(err, vfs.ErrIsDir), errors.Is(err, vfs.ErrNotDir), errors.Is(err, vfs.ErrNotSymlink):
@@ -270,7 +270,7 @@ func (a *applier) cleanUp(j *stepJob) {
 	}
 	if j.planDone = j.planDone || errors.Is(err, fs.ErrNotExist); !j.planDone {
 		j.quarantined = true
-		a.t.quarantine.add(displaced{
+		a.t.quarantine.add(displacedFile{
 			name: j.name, plan: j.name, path: j.step.Path, neverDisplaced: !j.moveTried, ino: j.ino, expect: j.step.Expect.Entry, winner: j.step.New.Revision,
 		})
 	}
@@ -296,7 +296,7 @@ func (a *applier) plan() (rec Job) {
 			continue
 		}
 		if j.name != "" && !j.step.Expect.Entry.Absent() {
-			rec.plan = append(rec.plan, planned{
+			rec.plan = append(rec.plan, planEntry{
 				name: j.name, path: j.step.Path, ino: j.ino, expect: j.step.Expect, winner: j.step.New.Revision,
 			})
 		}

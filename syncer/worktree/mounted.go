@@ -16,9 +16,9 @@ import (
 // overwriting ends the staged name that marks an Overwrite which has begun.
 const overwriting = "!"
 
-// lateEditPatience is how long a step waits for a program that still writes to a file
+// lateEditTimeout is how long a step waits for a program that still writes to a file
 // which was replaced in a mounted volume.
-const lateEditPatience = 2 * time.Second
+const lateEditTimeout = 2 * time.Second
 
 // inVolume reports whether a step failed because its path is on a file system that is
 // mounted inside the tree.
@@ -60,7 +60,7 @@ func (a *applier) overwrite(j *stepJob) error {
 }
 
 // finishOverwrites completes the overwrites that a crash has interrupted.
-func (t *Tree) finishOverwrites(root vfs.FS, names []string, plan map[string]planned) error {
+func (t *Tree) finishOverwrites(root vfs.FS, names []string, plan map[string]planEntry) error {
 	for _, mark := range names {
 		name, marked := strings.CutSuffix(mark, overwriting)
 		if !marked || t.ofThisRun(name) {
@@ -113,7 +113,7 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 	if intact := h.lease.Release(); intact && err == nil && st.Size == h.st.Size && st.MTime == h.st.MTime {
 		return
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, lateEditPatience)
+	ctx, cancel := context.WithTimeout(a.ctx, lateEditTimeout)
 	defer cancel()
 	lost := manifest.Entry{Kind: manifest.File, Mode: a.t.modeOf(st, j.step.Expect.Entry)}
 	for {
@@ -126,7 +126,7 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 		case <-ctx.Done():
 			a.t.logger.Error("a program still writes to a file that a change has replaced; that edit is lost", "path", j.step.Path, "err", err)
 			return
-		case <-time.After(quarantineFirst):
+		case <-time.After(minQuarantineDelay):
 		}
 	}
 	if lost.SameContent(j.step.Expect.Entry) {

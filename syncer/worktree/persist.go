@@ -24,8 +24,8 @@ const (
 	// BigFile is the size from which on a file is handled in the slow lanes, so
 	// that small files do not wait for it.
 	BigFile = 4 << 20
-	// persistRetry is the pause after a failed transaction (a full disk).
-	persistRetry = time.Second
+	// persistRetryInterval is the pause after a failed transaction (a full disk).
+	persistRetryInterval = time.Second
 )
 
 // persister writes jobs to the record file in the order in which they came, many
@@ -49,8 +49,8 @@ type persister struct {
 	slow    sync.WaitGroup
 }
 
-func newPersister(rec *records, root *rootKeeper, log *slog.Logger) *persister {
-	return &persister{records: rec, root: root, logger: log, lateFlushes: map[manifest.Path]uint64{}, ready: wait.NewSignal(), damaged: make(chan error, 1)}
+func newPersister(rec *records, root *rootKeeper, logger *slog.Logger) *persister {
+	return &persister{records: rec, root: root, logger: logger, lateFlushes: map[manifest.Path]uint64{}, ready: wait.NewSignal(), damaged: make(chan error, 1)}
 }
 
 // add hands over a job. It never blocks.
@@ -154,7 +154,7 @@ func (p *persister) commit(ctx context.Context, jobs []Job) error {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(persistRetry):
+		case <-time.After(persistRetryInterval):
 		}
 	}
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// planned describes a staged name on disk. It is written before the first swap,
+// planEntry describes a staged name on disk. It is written before the first swap,
 // and removed when the displaced file has been dealt with. After a crash the
 // inode shows which files were staged and never swapped (they are removed) and
 // which ones came out of the tree (they are judged).
-type planned struct {
+type planEntry struct {
 	name   string
 	path   manifest.Path
 	ino    uint64 // inode of the staged file; 0 if the name was reserved for a displaced file
@@ -25,8 +25,8 @@ type planned struct {
 	winner manifest.Revision
 }
 
-func (r *records) planned() (map[string]planned, error) {
-	out := map[string]planned{}
+func (r *records) planned() (map[string]planEntry, error) {
+	out := map[string]planEntry{}
 	err := r.db.View(func(tx *sealed.Tx) error {
 		return tx.Bucket(bucketPlan).ForEach(func(k, v []byte) error {
 			p, err := decodePlanned(string(k), v)
@@ -99,7 +99,7 @@ func (t *Tree) ofThisRun(name string) bool { return strings.HasPrefix(name, t.ru
 
 // recoverOne deals with one staged name. unsure is true if a file without a plan
 // may still be one that came out of the tree.
-func (t *Tree) recoverOne(ctx context.Context, root vfs.FS, name string, p planned, known, unsure bool) error {
+func (t *Tree) recoverOne(ctx context.Context, root vfs.FS, name string, p planEntry, known, unsure bool) error {
 	st, err := root.StatStaged(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -123,12 +123,12 @@ func (t *Tree) recoverOne(ctx context.Context, root vfs.FS, name string, p plann
 		return root.RemoveStaged(name)
 	case !known:
 		// This may be the only copy of an edit.
-		p = planned{name: strings.TrimSuffix(name, "~"), path: manifest.Path("unknown-" + name)}
-		if err := t.records.db.Update(Job{plan: []planned{p}}.write); err != nil {
+		p = planEntry{name: strings.TrimSuffix(name, "~"), path: manifest.Path("unknown-" + name)}
+		if err := t.records.db.Update(Job{plan: []planEntry{p}}.write); err != nil {
 			return err
 		}
 	}
-	d := displaced{name: name, plan: p.name, path: p.path, expect: p.expect.Entry, winner: p.winner}
+	d := displacedFile{name: name, plan: p.name, path: p.path, expect: p.expect.Entry, winner: p.winner}
 	if err := t.judgeIn(ctx, root, d); err != nil {
 		t.logger.Info("a displaced file is judged later", "path", p.path, "err", err)
 		t.quarantine.add(d)

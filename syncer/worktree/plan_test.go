@@ -12,8 +12,8 @@ func TestPromise_NoLoss_AnotherDirectoryInTheRootsPlace(t *testing.T) {
 	b := newDirectory(t, "f", "old")
 	tree := b.open()
 	defer func() { must(t, tree.Close()) }()
-	away := planned{name: "away-1", path: "f"} // displaced in the missing directory
-	must(t, tree.records.db.Update(Job{plan: []planned{away}}.write))
+	away := planEntry{name: "away-1", path: "f"} // displaced in the missing directory
+	must(t, tree.records.db.Update(Job{plan: []planEntry{away}}.write))
 	b.write("f", "an unseen edit")
 	root, err := b.openRoot()
 	must(t, err)
@@ -50,7 +50,7 @@ func TestPromise_NoLoss_RootFoundUnderAStep(t *testing.T) {
 		}
 		st, err := root.StatStaged(swapping)
 		must(t, err)
-		must(t, tree.records.db.Update(Job{plan: []planned{{name: swapping, path: "f", ino: st.Ino}, {name: taking, path: "g"}}}.write))
+		must(t, tree.records.db.Update(Job{plan: []planEntry{{name: swapping, path: "f", ino: st.Ino}, {name: taking, path: "g"}}}.write))
 		must(t, tree.recoverStaging(t.Context(), root, other))
 		for _, name := range []string{swapping, fresh} {
 			if _, err := root.StatStaged(name); err != nil {

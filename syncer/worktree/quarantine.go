@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	quarantineFirst = 50 * time.Millisecond
-	quarantineMost  = 2 * time.Second
+	minQuarantineDelay = 50 * time.Millisecond
+	maxQuarantineDelay = 2 * time.Second
 )
 
-// displaced is a file that came out of the tree and may have an edit that no look
+// displacedFile is a file that came out of the tree and may have an edit that no look
 // has seen. Either a program had it open for writing, or it was not the expected
 // file. It stays in the plan until it is judged, so a crash does not lose it.
-type displaced struct {
+type displacedFile struct {
 	name           string        // where it is staged
 	plan           string        // its key in the plan
 	path           manifest.Path // where it was in the tree
@@ -39,13 +39,13 @@ type displaced struct {
 // for concurrent use.
 type quarantine struct {
 	mu    sync.Mutex
-	items []displaced
+	items []displacedFile
 	wake  wait.Signal
 }
 
 func newQuarantine() *quarantine { return &quarantine{wake: wait.NewSignal()} }
 
-func (q *quarantine) add(d displaced) {
+func (q *quarantine) add(d displacedFile) {
 	q.mu.Lock()
 	q.items = append(q.items, d)
 	q.mu.Unlock()
@@ -60,7 +60,7 @@ func (q *quarantine) len() int {
 
 // due removes and returns the files that are to be judged now. next is the time
 // until the next ones.
-func (q *quarantine) due(now time.Time) (out []displaced, next time.Duration) {
+func (q *quarantine) due(now time.Time) (out []displacedFile, next time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	next = time.Hour
@@ -91,15 +91,15 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 					return
 				}
 				d.tries++
-				pause := min(quarantineFirst<<min(d.tries, 10), quarantineMost)
+				pause := min(minQuarantineDelay<<min(d.tries, 10), maxQuarantineDelay)
 				d.at = time.Now().Add(pause)
 				next = min(next, pause)
-				if !errors.Is(err, vfs.ErrWriter) && !errors.Is(err, errRestless) && d.tries == 3 {
+				if !errors.Is(err, vfs.ErrWriter) && !errors.Is(err, errNotQuiet) && d.tries == 3 {
 					t.logger.Warn("a displaced file cannot be read yet and stays in the staging directory", "path", d.path, "err", err)
 				}
 				t.quarantine.add(d)
 			}
-			due[i] = displaced{}
+			due[i] = displacedFile{}
 		}
 		timer.Reset(next)
 		pulse.Idle(ctx)
@@ -112,7 +112,7 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 	}
 }
 
-func (t *Tree) judge(ctx context.Context, d displaced) error {
+func (t *Tree) judge(ctx context.Context, d displacedFile) error {
 	g, done, err := t.root.Borrow()
 	if err != nil {
 		return err
@@ -122,8 +122,8 @@ func (t *Tree) judge(ctx context.Context, d displaced) error {
 }
 
 // judgeIn deals with a displaced file. If its content is not the expected one, it
-// is kept aside as a conflict. Then the file is removed.
-func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displaced) error {
+// is saved as a conflict. Then the file is removed.
+func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displacedFile) error {
 	ours := d.neverDisplaced
 	if st, err := root.StatStaged(d.name); err == nil && d.ino != 0 && st.Ino == d.ino {
 		ours = true // it was never displaced
@@ -168,7 +168,7 @@ func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displaced) error {
 
 // captureStaged takes the content of a displaced file into the blob store when no
 // program writes to it any more, and describes it.
-func (t *Tree) captureStaged(ctx context.Context, root vfs.FS, d displaced) (lost manifest.Entry, err error) {
+func (t *Tree) captureStaged(ctx context.Context, root vfs.FS, d displacedFile) (lost manifest.Entry, err error) {
 	st, err := root.StatStaged(d.name)
 	if err != nil {
 		return lost, err

@@ -28,7 +28,7 @@ const (
 	metaRooted     = "rooted"     // present: the root has been given its marker
 	metaMarker     = "marker"     // name of the root's marker that the records belong to
 	metaUnplanned  = "unplanned"  // present: staged files may belong to the plan of an earlier record file
-	metaAside      = "aside"      // present, with joiner: files that the log does not have are kept aside
+	metaAside      = "aside"      // present, with joiner: files that the log does not have are saved as conflicts
 	metaGeneration = "generation" // of the marker that the records belong to
 	metaReached    = "reached"    // steps of revisions up to this one have begun
 	metaBegun      = "begun"      // present, with joiner: all revisions after metaFollowed are news to the disk
@@ -61,8 +61,8 @@ type Database interface {
 	Close() error
 }
 
-// loaded is the content of a record file, for the loop.
-type loaded struct {
+// recordState is the content of a record file, for the loop.
+type recordState struct {
 	state  loop.State
 	rooted bool
 	marker string // name of the marker that the records belong to, "" if unknown
@@ -113,7 +113,7 @@ func (e *NewerRecordsError) Error() string {
 }
 
 // load reads everything that the loop starts with.
-func (r *records) load(bootID string) (out loaded, err error) {
+func (r *records) load(bootID string) (out recordState, err error) {
 	out.state = loop.State{Ancestors: loop.NewAncestorMap(), Notes: map[manifest.Path]loop.Note{}}
 	r.boot = bootID
 	authors := manifest.Authors{}
@@ -258,7 +258,7 @@ type Job struct {
 
 	conflicts        []Conflict
 	droppedConflicts []string // ids
-	plan             []planned
+	plan             []planEntry
 	donePlans        []string // staged names that are finished
 
 	done func(error) // called when the job is on disk; may be nil
@@ -339,7 +339,7 @@ func writeConflicts(b *sealed.Bucket, kept []Conflict, dropped []string) error {
 	return nil
 }
 
-func writePlan(b *sealed.Bucket, plan []planned, done []string) error {
+func writePlan(b *sealed.Bucket, plan []planEntry, done []string) error {
 	for _, name := range done { // first, because a name may be planned again
 		if err := b.Delete([]byte(name)); err != nil {
 			return err

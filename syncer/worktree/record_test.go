@@ -52,7 +52,7 @@ func TestCodecReadsWhatItWrote(t *testing.T) {
 		if got, err := decodeAncestor(encodeAncestor(a)); err != nil || got != a {
 			t.Fatalf("%+v became %+v (%v)", a, got, err)
 		}
-		p := planned{name: "n", path: manifest.Path(rapid.String().Draw(t, "path")), ino: 7, expect: a, winner: 9}
+		p := planEntry{name: "n", path: manifest.Path(rapid.String().Draw(t, "path")), ino: 7, expect: a, winner: 9}
 		if got, err := decodePlanned("n", encodePlanned(p)); err != nil || got != p {
 			t.Fatalf("%+v became %+v (%v)", p, got, err)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/gatesync/gatesync/xmlmeaning"
 )
 
-// artifactMost is the largest size of an artifact whose meaning is compared.
-const artifactMost = 4 << 20
+// maxArtifactSize is the largest size of an artifact whose meaning is compared.
+const maxArtifactSize = 4 << 20
 
 // refusal finds out whether a changed or missing artifact looks like the work of a gateway
 // that has refused the version of the ancestor.
@@ -77,7 +77,7 @@ func (t *Tree) setBack(p manifest.Path, was, is manifest.Entry) loop.Refusal {
 // meaning returns the canonical form of an entry's XML. It returns false if the content is not
 // stored here, or is not XML.
 func (t *Tree) meaning(e manifest.Entry) (string, bool) {
-	if e.Size > artifactMost {
+	if e.Size > maxArtifactSize {
 		return "", false
 	}
 	r, err := t.cfg.Blobs.Open(e.Digest)

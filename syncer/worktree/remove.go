@@ -160,7 +160,7 @@ func differences(was, is vfs.Stat) string {
 }
 
 // putBack moves a file back into the tree that is not what was expected. If
-// something new exists at its path by now, the file is kept aside.
+// something new exists at its path by now, the file is saved as a conflict.
 func (a *applier) putBack(j *stepJob, differs string) error {
 	err := a.writable(j.step.Path, func() error { return a.fs.Place(j.name, j.step.Path) })
 	switch {
@@ -201,7 +201,7 @@ func (a *applier) removeOutdated() {
 // quarantine hands over a displaced file, which is judged when it is at rest.
 func (a *applier) quarantine(j *stepJob, name string) {
 	j.quarantined = true
-	a.t.quarantine.add(displaced{
+	a.t.quarantine.add(displacedFile{
 		name: name, plan: j.name, path: j.step.Path, expect: j.step.Expect.Entry, winner: j.step.New.Revision,
 	})
 }

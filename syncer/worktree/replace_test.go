@@ -12,7 +12,7 @@ import (
 func TestASecondNameOfAFileInTheTreeIsNoEdit(t *testing.T) {
 	b := newDirectory(t, "f", "old")
 	tree := b.open()
-	must(t, tree.records.db.Update(Job{plan: []planned{{name: "earlier-1", path: "f", ino: 1}}}.write))
+	must(t, tree.records.db.Update(Job{plan: []planEntry{{name: "earlier-1", path: "f", ino: 1}}}.write))
 	must(t, tree.Close())
 	root, err := b.openRoot()
 	must(t, err)

@@ -29,7 +29,7 @@ const (
 	// markerWatch is for how many checks a new marker is read again. Two nodes
 	// may make a marker for one directory at the same time, and then the marker
 	// that was written last counts.
-	markerChecksMost = 3
+	maxMarkerChecks = 3
 )
 
 // ErrRootLost means that the tree's root is missing or does not belong to this
@@ -54,8 +54,8 @@ type Marker struct {
 	vfs.DirIdentity
 }
 
-// readMarker is a Marker with the content of its file.
-type readMarker struct {
+// markerFileContent is a Marker with the content of its file.
+type markerFileContent struct {
 	Marker
 	content []byte
 }
@@ -85,7 +85,7 @@ type rootKeeper struct {
 	onFound  func(*Found) error
 	Kick     wait.Signal // ends a pause of the goroutine that looks for the root
 	free     atomic.Int64
-	accepted atomic.Pointer[readMarker] // the last one that was in order; it need not be parsed again
+	accepted atomic.Pointer[markerFileContent] // the last one that was in order; it need not be parsed again
 
 	mu           sync.Mutex
 	findings     uint64      // how often the root was found
@@ -97,9 +97,9 @@ type rootKeeper struct {
 	markerless   bool        // the root is lost because it has no marker, and approve makes a new one
 }
 
-func newRootKeeper(open func() (vfs.FS, error), want Marker, log *slog.Logger) *rootKeeper {
+func newRootKeeper(open func() (vfs.FS, error), want Marker, logger *slog.Logger) *rootKeeper {
 	k := &rootKeeper{
-		open: open, want: want, logger: log, lost: "not opened yet",
+		open: open, want: want, logger: logger, lost: "not opened yet",
 		onLost: func(string) {}, since: want.Generation, Kick: wait.NewSignal(),
 		onMake: func(string) error { return nil }, onFound: func(*Found) error { return nil },
 	}
@@ -147,7 +147,7 @@ func (k *rootKeeper) Verify(g *OpenedRoot) error {
 	fresh := err != nil && g == k.current && k.lost == ""
 	if fresh {
 		k.lost, k.markerless, k.cause = err.Error(), errors.Is(err, ErrNoMarker), err
-		k.onLost(k.lost) // under the lock, so that nobody reports the root as found before this
+		k.onLost(k.lost) // under the lock, so that no goroutine reports the root as found before this
 	}
 	k.mu.Unlock()
 	if err == nil {
@@ -189,7 +189,7 @@ func (k *rootKeeper) inspect(root vfs.FS) (m Marker, err error) {
 		return last.Marker, nil
 	}
 	if m, err = inspectMarker(b, k.want, k.since); err == nil {
-		k.accepted.Store(&readMarker{m, b})
+		k.accepted.Store(&markerFileContent{m, b})
 	}
 	return m, err
 }
@@ -253,7 +253,7 @@ func (k *rootKeeper) newMarker(root vfs.FS, first, older bool) (made string, err
 		made = rand.Text()
 	}
 	k.mu.Lock()
-	k.markerChecks = markerChecksMost
+	k.markerChecks = maxMarkerChecks
 	k.mu.Unlock()
 	return made, k.writeMarker(root, made, older)
 }

@@ -42,7 +42,7 @@ func inGitSyntax(saved []string) (patterns []string) {
 // committed files, and keeps others that it finds there aside.
 //
 // Records of an earlier version do not have the rules. They are taken to be the same.
-func (t *Tree) followRules(known loaded) error {
+func (t *Tree) followRules(known recordState) error {
 	now, err := json.Marshal(append(t.cfg.Ignore.Patterns(), gitSyntaxMark))
 	if err != nil || bytes.Equal(now, known.rules) {
 		return err

@@ -68,7 +68,7 @@ func (a *applier) makeRoom() {
 }
 
 // create makes the staged name of a job and remembers its inode.
-func (a *applier) create(j *stepJob, fill *filling) error {
+func (a *applier) create(j *stepJob, fill *fillPool) error {
 	switch j.step.Op {
 	case loop.PutFile:
 		j.name = a.t.stagedName()

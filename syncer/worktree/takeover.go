@@ -31,11 +31,11 @@ func (t *Tree) InheritFrom(ctx context.Context, root vfs.FS, id string, isCommit
 }
 
 // inheritOne takes over one staged file. It may be the only copy of a file that
-// was displaced from the tree, so unknown content is kept aside.
+// was displaced from the tree, so unknown content is saved as a conflict.
 func (t *Tree) inheritOne(ctx context.Context, root vfs.FS, id, name string, isCommitted func(manifest.BlobRef) bool) error {
 	as := t.stagedName()
-	plan := planned{name: as, path: manifest.Path("unknown-" + name)}
-	if err := t.records.db.Update(Job{plan: []planned{plan}}.write); err != nil {
+	plan := planEntry{name: as, path: manifest.Path("unknown-" + name)}
+	if err := t.records.db.Update(Job{plan: []planEntry{plan}}.write); err != nil {
 		return err
 	}
 	if err := root.TakeOver(id, name, as); err != nil {
@@ -49,7 +49,7 @@ func (t *Tree) inheritOne(ctx context.Context, root vfs.FS, id, name string, isC
 		t.persister.add(Job{donePlans: []string{as}})
 		return nil
 	}
-	t.quarantine.add(displaced{name: as, plan: as, path: plan.path})
+	t.quarantine.add(displacedFile{name: as, plan: as, path: plan.path})
 	return nil
 }
 

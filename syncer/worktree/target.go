@@ -24,9 +24,9 @@ type Target struct {
 	background  sync.WaitGroup
 }
 
-// busyPatience is how long a survey waits for files that a program is writing, and for the quiet
+// busyTimeout is how long a survey waits for files that a program is writing, and for the quiet
 // period where leases do not work.
-const busyPatience = 3 * time.Second
+const busyTimeout = 3 * time.Second
 
 // ErrRootBare means that the root has lost its marker.
 var ErrRootBare = errors.New("the root has no marker")
@@ -47,7 +47,7 @@ func OpenTarget(cfg Config, order manifest.Order, fresh bool) (*Target, error) {
 			err = fmt.Errorf("%w: %w", ErrRootBare, err)
 		}
 		if err == nil {
-			var known loaded
+			var known recordState
 			known, err = tree.records.load(cfg.BootID)
 			opened.State = known.state
 		}
@@ -93,7 +93,7 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 		return err
 	}
 	l := lister{ctx: ctx, root: g.FS, ignore: t.tree.cfg.Ignore}
-	deadline := sync.OnceValue(func() time.Time { return time.Now().Add(busyPatience) }) // from the first busy file on
+	deadline := sync.OnceValue(func() time.Time { return time.Now().Add(busyTimeout) }) // from the first busy file on
 	l.visit = func(p manifest.Path, st vfs.Stat, was loop.Ancestor) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -132,7 +132,7 @@ func (t *Target) restedLook(ctx context.Context, root vfs.FS, p manifest.Path, w
 		select {
 		case <-ctx.Done():
 			return obs, ctx.Err()
-		case <-time.After(quarantineFirst):
+		case <-time.After(minQuarantineDelay):
 		}
 	}
 }
@@ -249,7 +249,7 @@ func (t *Target) Agree(ctx context.Context, updates []loop.Update) error {
 func (t *Target) Settle(ctx context.Context) {
 	for {
 		due, _ := t.tree.quarantine.due(time.Now().Add(time.Hour))
-		var later []displaced
+		var later []displacedFile
 		for _, d := range due {
 			if err := t.tree.judge(ctx, d); err != nil {
 				later = append(later, d)
@@ -264,7 +264,7 @@ func (t *Target) Settle(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(quarantineFirst):
+		case <-time.After(minQuarantineDelay):
 		}
 	}
 }

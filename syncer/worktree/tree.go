@@ -132,7 +132,7 @@ type Tree struct {
 	root       *rootKeeper
 	persister  *persister
 	quarantine *quarantine
-	rests      *rests
+	rests      *quietTracker
 
 	neverMarked atomic.Bool            // the root has never had a marker of this node
 	reached     atomic.Uint64          // State.Reached, as saved
@@ -156,7 +156,7 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	cfg.SetDefaults()
 	t := &Tree{
 		cfg: cfg, hooks: hooks, logger: cfg.Logger.With("tree", cfg.Tree),
-		quarantine: newQuarantine(), rests: newRests(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
+		quarantine: newQuarantine(), rests: newQuietTracker(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
 	}
 	read, err := t.readRecords()
 	if err != nil {
@@ -178,8 +178,8 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 }
 
 // resume goes on from what the records say, and looks for the root.
-func (t *Tree) resume(known loaded) (out Opened, err error) {
-	if known, err = t.ofThisLife(known); err != nil {
+func (t *Tree) resume(known recordState) (out Opened, err error) {
+	if known, err = t.dropOlderIncarnation(known); err != nil {
 		return out, err
 	}
 	if !known.rooted && t.cfg.Joiner {

@@ -30,7 +30,7 @@ func twoDirs(t *testing.T) (a, b string) {
 	return filepath.Join(dir, "a"), filepath.Join(dir, "b")
 }
 
-func holds(t *testing.T, dir, want string) {
+func checkContent(t *testing.T, dir, want string) {
 	t.Helper()
 	if got, err := os.ReadFile(filepath.Join(dir, "file")); err != nil || string(got) != want {
 		t.Errorf("%s holds %q (%v), want %q", dir, got, err, want)
@@ -44,8 +44,8 @@ func TestExchangeWithAndWithoutFlags(t *testing.T) {
 			if err := (vfs.Renamer{Before: inject.Op}).Exchange(a, b); err != nil {
 				t.Fatal(err)
 			}
-			holds(t, a, "b")
-			holds(t, b, "a")
+			checkContent(t, a, "b")
+			checkContent(t, b, "a")
 			if left, err := os.ReadDir(filepath.Dir(a)); err != nil || len(left) != 2 {
 				t.Errorf("left behind: %v %v", left, err)
 			}
@@ -69,11 +69,11 @@ func TestExchangeIsFinishedAfterACrash(t *testing.T) {
 				}
 			}
 			if n <= 2 {
-				holds(t, a, "a")
-				holds(t, b, "b")
+				checkContent(t, a, "a")
+				checkContent(t, b, "b")
 			} else {
-				holds(t, a, "b")
-				holds(t, b, "a")
+				checkContent(t, a, "b")
+				checkContent(t, b, "a")
 			}
 		})
 	}
@@ -87,11 +87,11 @@ func TestRenameNewWithAndWithoutFlags(t *testing.T) {
 			if err := r.RenameNew(a, b); !errors.Is(err, fs.ErrExist) {
 				t.Errorf("onto a directory: %v", err)
 			}
-			holds(t, b, "b")
+			checkContent(t, b, "b")
 			if err := r.RenameNew(a, a+"2"); err != nil {
 				t.Fatal(err)
 			}
-			holds(t, a+"2", "a")
+			checkContent(t, a+"2", "a")
 			if err := r.RenameNew(a, a+"3"); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("of nothing: %v", err)
 			}

@@ -5,7 +5,7 @@ import (
 )
 
 // A node comes back to a cluster that was recovered without it. Files that equal
-// the recovered tree count as agreed, and all others are kept aside. The node
+// the recovered tree count as agreed, and all others are saved as conflicts. The node
 // proposes nothing of its own and causes no deletion.
 func TestPromise_NoLoss_AReturnersContentGoesAside(t *testing.T) {
 	t.Parallel()

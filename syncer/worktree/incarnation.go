@@ -6,9 +6,9 @@ import (
 	"github.com/gatesync/gatesync/sealed"
 )
 
-// ofThisLife makes the records of an older incarnation of the cluster void. Its
+// dropOlderIncarnation makes the records of an older incarnation of the cluster void. Its
 // revisions may have the same numbers as today's, with other content.
-func (t *Tree) ofThisLife(known loaded) (loaded, error) {
+func (t *Tree) dropOlderIncarnation(known recordState) (recordState, error) {
 	generation := binary.BigEndian.AppendUint64(nil, t.cfg.Generation)
 	if known.generation == 0 || known.generation >= t.cfg.Since {
 		if known.generation == t.cfg.Generation {

@@ -13,7 +13,7 @@ import (
 // look at a file comes after the looks at all others. The first look must not be
 // forgotten by then, or the tree is never read.
 func TestManyFilesRest(t *testing.T) {
-	l := newRests()
+	l := newQuietTracker()
 	const files, each = 20_000, 2 * time.Millisecond // the time of one look
 	now := time.Unix(1_700_000_000, 0)
 	round := func(stamp loop.Stamp) (rested int) {
@@ -36,7 +36,7 @@ func TestManyFilesRest(t *testing.T) {
 	}
 	// A file without further looks is forgotten in the end.
 	round(loop.Stamp{Ino: 2})
-	now = now.Add(restFor)
+	now = now.Add(quietFileTTL)
 	for i := range 2 * files {
 		_ = l.rested(manifest.Path(fmt.Sprintf("more/%d", i)), loop.Stamp{Ino: 3}, now)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyAFloodOfCommitsGathers(t *testing.T) {
-	var f flood
+	var f commitThrottle
 	now := time.Unix(1, 0)
 	for _, step := range []struct {
 		what           string
@@ -33,7 +33,7 @@ func TestOnlyAFloodOfCommitsGathers(t *testing.T) {
 
 func TestOwnCommitsDoNotWaitInAFlood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var f flood
+		var f commitThrottle
 		time.AfterFunc(time.Millisecond, func() { f.answered(7) })
 		for i, want := range []time.Duration{time.Millisecond, 0, 100 * time.Millisecond} {
 			begun, upTo := time.Now(), manifest.Revision(5+i)

@@ -8,7 +8,7 @@ import (
 // A file of 64 MB that changes all the time is read every two seconds, after three reads at
 // once. Another file does not wait for it.
 func TestPaceOfLargeFiles(t *testing.T) {
-	var c pace
+	var c readPacer
 	start := time.Now()
 	reads := map[int]int{}
 	for ms := range 20_000 {

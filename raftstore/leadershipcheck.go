@@ -8,17 +8,17 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 )
 
-// verifyWithin bounds how long a leader waits until a majority confirms that it
-// still leads. verifyFresh is how long that answer is used.
+// verifyTimeout bounds how long a leader waits until a majority confirms that it
+// still leads. verifyTTL is how long that answer is used.
 const (
-	verifyWithin = 500 * time.Millisecond
-	verifyFresh  = 200 * time.Millisecond
+	verifyTimeout = 500 * time.Millisecond
+	verifyTTL     = 200 * time.Millisecond
 )
 
-// led is the time at which a majority last confirmed that this node leads. One
+// leadershipCheck is the time at which a majority last confirmed that this node leads. One
 // question is open at a time. It ends with Raft's answer, at the latest when the
 // lease ends.
-type led struct {
+type leadershipCheck struct {
 	mu      sync.Mutex
 	at      time.Time
 	pending chan struct{} // closed when the question under way is answered
@@ -40,13 +40,13 @@ func (s *Store) verifyLeader(told func(error)) bool {
 	return true
 }
 
-// askEvery is how often askRaft probes Raft.
-const askEvery = 10 * time.Second
+// raftProbeInterval is how often probeRaft probes Raft.
+const raftProbeInterval = 10 * time.Second
 
-// askRaft asks Raft's own goroutine again and again. Any answer will do. While that
-// goroutine stands still, this loop does, too, and its pulse tells.
-func (s *Store) askRaft(ctx context.Context) {
-	tick := time.NewTicker(askEvery)
+// probeRaft sends a request to the main goroutine of Raft at an interval. Any answer will do. While that
+// goroutine is stuck, this loop is stuck, too, and is reported.
+func (s *Store) probeRaft(ctx context.Context) {
+	tick := time.NewTicker(raftProbeInterval)
 	defer tick.Stop()
 	for {
 		pulse.Busy(ctx, pulse.Short)
@@ -70,9 +70,9 @@ func (s *Store) askRaft(ctx context.Context) {
 
 // latest returns when this node last certainly led. It asks again unless the last
 // answer is fresh.
-func (l *led) latest(verify func(told func(error)) bool) time.Time {
+func (l *leadershipCheck) latest(verify func(told func(error)) bool) time.Time {
 	l.mu.Lock()
-	if time.Since(l.at) < verifyFresh {
+	if time.Since(l.at) < verifyTTL {
 		defer l.mu.Unlock()
 		return l.at
 	}
@@ -87,7 +87,7 @@ func (l *led) latest(verify func(told func(error)) bool) time.Time {
 	}
 	wait := l.pending
 	l.mu.Unlock()
-	timer := time.NewTimer(verifyWithin)
+	timer := time.NewTimer(verifyTimeout)
 	defer timer.Stop()
 	select {
 	case <-wait:
@@ -99,7 +99,7 @@ func (l *led) latest(verify func(told func(error)) bool) time.Time {
 }
 
 // told stores the answer to the open question.
-func (l *led) told(answered chan struct{}, asked time.Time, err error) {
+func (l *leadershipCheck) told(answered chan struct{}, asked time.Time, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err == nil {

@@ -18,10 +18,10 @@ const (
 	floodPause = 100 * time.Millisecond
 )
 
-// flood notices when commits come faster than it pays to follow them one by one. Those that are
+// commitThrottle notices when commits come faster than it pays to follow them one by one. Those that are
 // read together share their flushes, and only the last version of a file is written. The commits of
 // the tree's own edits never wait. One goroutine gathers, and any may call answered.
-type flood struct {
+type commitThrottle struct {
 	paid time.Time // when the commits so far would have come, one in each floodStep
 
 	mu     sync.Mutex
@@ -30,7 +30,7 @@ type flood struct {
 }
 
 // answered notes the revision that shows the result of a proposal.
-func (f *flood) answered(at manifest.Revision) {
+func (f *commitThrottle) answered(at manifest.Revision) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.own = max(f.own, at)
@@ -38,7 +38,7 @@ func (f *flood) answered(at manifest.Revision) {
 }
 
 // gather is called after commits were read up to a revision. In a flood it waits for more.
-func (f *flood) gather(ctx context.Context, commits int, upTo manifest.Revision) {
+func (f *commitThrottle) gather(ctx context.Context, commits int, upTo manifest.Revision) {
 	pause := f.pause(commits, time.Now())
 	f.mu.Lock()
 	own, newOwn := f.own, f.newOwn.Next()
@@ -54,7 +54,7 @@ func (f *flood) gather(ctx context.Context, commits int, upTo manifest.Revision)
 }
 
 // pause counts commits that were just read. It returns how long to wait before the next are read.
-func (f *flood) pause(commits int, now time.Time) time.Duration {
+func (f *commitThrottle) pause(commits int, now time.Time) time.Duration {
 	const free = floodFree * floodStep
 	ahead := min(max(f.paid.Sub(now), 0)+time.Duration(commits)*floodStep, free+floodPause)
 	f.paid = now.Add(ahead)

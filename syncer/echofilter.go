@@ -7,23 +7,23 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// echoesMost is the size of one generation of remembered files. At twice as many, the older half is
+// maxEchoes is the size of one generation of remembered files. At twice as many, the older half is
 // forgotten, because a directory that is not watched yet has no events.
-const echoesMost = 4096
+const maxEchoes = 4096
 
-// echoes remembers the files that steps move into the tree. The event of such a move needs no look
+// echoFilter remembers the files that steps move into the tree. The event of such a move needs no look
 // if that very file is at the path, because whatever else happens to it has an event of its own.
 // Safe for concurrent use.
-type echoes struct {
+type echoFilter struct {
 	mu           sync.Mutex
 	newer, older map[manifest.Path]worktree.Staged
 }
 
 // expect notes a file that is about to be moved to p.
-func (e *echoes) expect(p manifest.Path, file worktree.Staged) {
+func (e *echoFilter) expect(p manifest.Path, file worktree.Staged) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.newer == nil || len(e.newer) == echoesMost {
+	if e.newer == nil || len(e.newer) == maxEchoes {
 		e.newer, e.older = map[manifest.Path]worktree.Staged{}, e.newer
 	}
 	e.newer[p] = file
@@ -31,7 +31,7 @@ func (e *echoes) expect(p manifest.Path, file worktree.Staged) {
 
 // take returns the file that is expected at p, for the first event about p alone. After any other
 // event, a program may have moved the same file there.
-func (e *echoes) take(p manifest.Path) (file worktree.Staged, expected bool) {
+func (e *echoFilter) take(p manifest.Path) (file worktree.Staged, expected bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if file, expected = e.newer[p]; !expected {

@@ -68,12 +68,12 @@ func TestAStepAnnouncesTheFileThatItPlaces(t *testing.T) {
 }
 
 func TestOldEchoesAreForgotten(t *testing.T) {
-	var e echoes
-	for i := range 2*echoesMost + 1 {
+	var e echoFilter
+	for i := range 2*maxEchoes + 1 {
 		e.expect(manifest.Path(strconv.Itoa(i)), worktree.Staged{})
 	}
 	_, first := e.take("0")
-	_, later := e.take(manifest.Path(strconv.Itoa(echoesMost)))
+	_, later := e.take(manifest.Path(strconv.Itoa(maxEchoes)))
 	if first || !later {
 		t.Errorf("the first is expected: %v, and a later one: %v", first, later)
 	}

@@ -29,32 +29,32 @@ func (g *Gate) OpenRoot(o Options) (FS, error) {
 
 // Behind returns an FS whose calls go through a gate. For a call that hangs, the caller gets ErrHung.
 // Path and Capabilities do not touch the file system and do not need the gate.
-func Behind(g *Gate, below FS) FS { return &gated{FS: below, gate: g, mount: g.at()} }
+func Behind(g *Gate, below FS) FS { return &gatedFS{FS: below, gate: g, mount: g.at()} }
 
 // GateOf returns the gate of an FS, or nil if it has none. Use it for other calls on the Path of the
 // FS.
 func GateOf(f FS) *Gate {
-	if g, ok := f.(*gated); ok {
+	if g, ok := f.(*gatedFS); ok {
 		return g.gate
 	}
 	return nil
 }
 
-type gated struct {
+type gatedFS struct {
 	FS
 	gate  *Gate
 	mount int // the mount on which it was opened; calls that hang in others do not matter
 }
 
-var _ FS = (*gated)(nil)
+var _ FS = (*gatedFS)(nil)
 
 // do is Gate.Do, and adds operation and path to a *HungError.
-func (f *gated) do(op, path string, fn func() error) error {
+func (f *gatedFS) do(op, path string, fn func() error) error {
 	_, err := ask(f, op, path, func() (struct{}, error) { return struct{}{}, fn() }, nil)
 	return err
 }
 
-func (f *gated) long(op, path string, fn func() error) error {
+func (f *gatedFS) long(op, path string, fn func() error) error {
 	_, err := askLong(f, op, path, func() (struct{}, error) { return struct{}{}, fn() })
 	return err
 }
@@ -68,58 +68,58 @@ func hung(op, path string, err error) error {
 	return err
 }
 
-func ask[T any](f *gated, op, path string, fn func() (T, error), late func(T)) (T, error) {
+func ask[T any](f *gatedFS, op, path string, fn func() (T, error), late func(T)) (T, error) {
 	v, err := pass(f.gate, f.mount, op, f.gate.patience, fn, late)
 	return v, hung(op, path, err)
 }
 
-func askLong[T any](f *gated, op, path string, fn func() (T, error)) (T, error) {
+func askLong[T any](f *gatedFS, op, path string, fn func() (T, error)) (T, error) {
 	v, err := pass(f.gate, f.mount, op, f.gate.long, fn, nil)
 	return v, hung(op, path, err)
 }
 
-func (f *gated) close(path string, fn func() error) error {
+func (f *gatedFS) close(path string, fn func() error) error {
 	return hung("close", path, f.gate.closeIn(f.mount, "close", fn))
 }
 
 // Check reads the kernel's list of mounts first. So it also answers if the root is on a mount that
 // hangs and that was replaced by another one.
-func (f *gated) Check() error {
+func (f *gatedFS) Check() error {
 	if m, err := f.gate.Mount(); err == nil && m.ID != f.mount {
 		return pathError("check", f.Path(), ErrRootReplaced)
 	}
 	return f.do("check", "", f.FS.Check)
 }
 
-func (f *gated) Free() (int64, error) { return ask(f, "statfs", "", f.FS.Free, nil) }
-func (f *gated) Close() error         { return f.close("", f.FS.Close) }
+func (f *gatedFS) Free() (int64, error) { return ask(f, "statfs", "", f.FS.Free, nil) }
+func (f *gatedFS) Close() error         { return f.close("", f.FS.Close) }
 
-func (f *gated) Lstat(p manifest.Path) (Stat, error) {
+func (f *gatedFS) Lstat(p manifest.Path) (Stat, error) {
 	return ask(f, "lstat", string(p), func() (Stat, error) { return f.FS.Lstat(p) }, nil)
 }
 
 // ReadDir can take long, because it reads the attributes of each name.
-func (f *gated) ReadDir(p manifest.Path) ([]Entry, error) {
+func (f *gatedFS) ReadDir(p manifest.Path) ([]Entry, error) {
 	return askLong(f, "readdir", string(p), func() ([]Entry, error) { return f.FS.ReadDir(p) })
 }
 
-func (f *gated) ReadKinds(p manifest.Path) ([]Entry, error) {
+func (f *gatedFS) ReadKinds(p manifest.Path) ([]Entry, error) {
 	return askLong(f, "readdir", string(p), func() ([]Entry, error) { return f.FS.ReadKinds(p) })
 }
 
-func (f *gated) Readlink(p manifest.Path) (string, error) {
+func (f *gatedFS) Readlink(p manifest.Path) (string, error) {
 	return ask(f, "readlink", string(p), func() (string, error) { return f.FS.Readlink(p) }, nil)
 }
 
-func (f *gated) Open(p manifest.Path) (File, error) {
+func (f *gatedFS) Open(p manifest.Path) (File, error) {
 	return f.file("open", string(p), func() (File, error) { return f.FS.Open(p) })
 }
 
-func (f *gated) OpenStaged(name string) (File, error) {
+func (f *gatedFS) OpenStaged(name string) (File, error) {
 	return f.file("open", name, func() (File, error) { return f.FS.OpenStaged(name) })
 }
 
-func (f *gated) file(op, path string, open func() (File, error)) (File, error) {
+func (f *gatedFS) file(op, path string, open func() (File, error)) (File, error) {
 	file, err := ask(f, op, path, open, func(late File) { _ = late.Close() })
 	if err != nil {
 		return nil, err
@@ -127,15 +127,15 @@ func (f *gated) file(op, path string, open func() (File, error)) (File, error) {
 	return &gatedFile{File: file, fs: f, path: path}, nil
 }
 
-func (f *gated) Create(name string, mode uint32) (WFile, error) {
+func (f *gatedFS) Create(name string, mode uint32) (WFile, error) {
 	return f.stageFile("create", name, func() (WFile, error) { return f.FS.Create(name, mode) })
 }
 
-func (f *gated) Adopt(name string, mode uint32, file string) (WFile, error) {
+func (f *gatedFS) Adopt(name string, mode uint32, file string) (WFile, error) {
 	return f.stageFile("link", name, func() (WFile, error) { return f.FS.Adopt(name, mode, file) })
 }
 
-func (f *gated) stageFile(op, name string, stage func() (WFile, error)) (WFile, error) {
+func (f *gatedFS) stageFile(op, name string, stage func() (WFile, error)) (WFile, error) {
 	w, err := ask(f, op, name, stage, func(late WFile) { _ = late.Close() })
 	if err != nil {
 		return nil, err
@@ -143,103 +143,103 @@ func (f *gated) stageFile(op, name string, stage func() (WFile, error)) (WFile, 
 	return &gatedWFile{WFile: w, fs: f, name: name}, nil
 }
 
-func (f *gated) StageLink(name, target string) error {
+func (f *gatedFS) StageLink(name, target string) error {
 	return f.do("symlink", name, func() error { return f.FS.StageLink(name, target) })
 }
 
-func (f *gated) StatStaged(name string) (Stat, error) {
+func (f *gatedFS) StatStaged(name string) (Stat, error) {
 	return ask(f, "lstat", name, func() (Stat, error) { return f.FS.StatStaged(name) }, nil)
 }
 
-func (f *gated) ReadlinkStaged(name string) (string, error) {
+func (f *gatedFS) ReadlinkStaged(name string) (string, error) {
 	return ask(f, "readlink", name, func() (string, error) { return f.FS.ReadlinkStaged(name) }, nil)
 }
 
-func (f *gated) RemoveStaged(name string) error {
+func (f *gatedFS) RemoveStaged(name string) error {
 	return f.do("remove", name, func() error { return f.FS.RemoveStaged(name) })
 }
 
-func (f *gated) ListStaged() ([]string, error) {
+func (f *gatedFS) ListStaged() ([]string, error) {
 	return askLong(f, "list staging", "", f.FS.ListStaged)
 }
 
-func (f *gated) SyncStaging() error { return f.long("sync", "", f.FS.SyncStaging) }
+func (f *gatedFS) SyncStaging() error { return f.long("sync", "", f.FS.SyncStaging) }
 
-func (f *gated) Exchange(name string, p manifest.Path) error {
+func (f *gatedFS) Exchange(name string, p manifest.Path) error {
 	return f.do("exchange", string(p), func() error { return f.FS.Exchange(name, p) })
 }
 
-func (f *gated) Place(name string, p manifest.Path) error {
+func (f *gatedFS) Place(name string, p manifest.Path) error {
 	return f.do("place", string(p), func() error { return f.FS.Place(name, p) })
 }
 
-func (f *gated) PlaceNew(name string, p manifest.Path) (Stat, error) {
+func (f *gatedFS) PlaceNew(name string, p manifest.Path) (Stat, error) {
 	return ask(f, "place", string(p), func() (Stat, error) { return f.FS.PlaceNew(name, p) }, nil)
 }
 
-func (f *gated) Replace(name string, p manifest.Path) error {
+func (f *gatedFS) Replace(name string, p manifest.Path) error {
 	return f.do("replace", string(p), func() error { return f.FS.Replace(name, p) })
 }
 
-func (f *gated) TakeOut(p manifest.Path, name string) error {
+func (f *gatedFS) TakeOut(p manifest.Path, name string) error {
 	return f.do("take out", string(p), func() error { return f.FS.TakeOut(p, name) })
 }
 
-func (f *gated) Rename(from, to manifest.Path) error {
+func (f *gatedFS) Rename(from, to manifest.Path) error {
 	return f.do("rename", string(from), func() error { return f.FS.Rename(from, to) })
 }
 
-func (f *gated) LinkOut(p manifest.Path, name string) error {
+func (f *gatedFS) LinkOut(p manifest.Path, name string) error {
 	return f.do("link out", string(p), func() error { return f.FS.LinkOut(p, name) })
 }
 
-func (f *gated) PlaceCopy(name string, p manifest.Path, replace bool) error {
+func (f *gatedFS) PlaceCopy(name string, p manifest.Path, replace bool) error {
 	return f.long("place a copy", string(p), func() error { return f.FS.PlaceCopy(name, p, replace) })
 }
 
-func (f *gated) Overwrite(name string, p manifest.Path) error {
+func (f *gatedFS) Overwrite(name string, p manifest.Path) error {
 	return f.long("overwrite", string(p), func() error { return f.FS.Overwrite(name, p) })
 }
 
-func (f *gated) RemoveChecked(p manifest.Path, expect Stat) error {
+func (f *gatedFS) RemoveChecked(p manifest.Path, expect Stat) error {
 	return f.long("remove", string(p), func() error { return f.FS.RemoveChecked(p, expect) })
 }
 
-func (f *gated) Inherit(name string, p manifest.Path) error {
+func (f *gatedFS) Inherit(name string, p manifest.Path) error {
 	return f.do("inherit", string(p), func() error { return f.FS.Inherit(name, p) })
 }
 
-func (f *gated) Mkdir(p manifest.Path, mode uint32) error {
+func (f *gatedFS) Mkdir(p manifest.Path, mode uint32) error {
 	return f.do("mkdir", string(p), func() error { return f.FS.Mkdir(p, mode) })
 }
 
-func (f *gated) Rmdir(p manifest.Path) error {
+func (f *gatedFS) Rmdir(p manifest.Path) error {
 	return f.do("rmdir", string(p), func() error { return f.FS.Rmdir(p) })
 }
 
-func (f *gated) Chmod(p manifest.Path, expect Stat, mode uint32) error {
+func (f *gatedFS) Chmod(p manifest.Path, expect Stat, mode uint32) error {
 	return f.do("chmod", string(p), func() error { return f.FS.Chmod(p, expect, mode) })
 }
 
-func (f *gated) SyncDir(p manifest.Path) error {
+func (f *gatedFS) SyncDir(p manifest.Path) error {
 	return f.long("sync", string(p), func() error { return f.FS.SyncDir(p) })
 }
 
-func (f *gated) SyncFile(p manifest.Path) error {
+func (f *gatedFS) SyncFile(p manifest.Path) error {
 	return f.long("sync", string(p), func() error { return f.FS.SyncFile(p) })
 }
 
-func (f *gated) SyncFS() error { return f.long("syncfs", "", f.FS.SyncFS) }
+func (f *gatedFS) SyncFS() error { return f.long("syncfs", "", f.FS.SyncFS) }
 
-func (f *gated) ReadMarker() ([]byte, error) {
+func (f *gatedFS) ReadMarker() ([]byte, error) {
 	return ask(f, "read marker", "", f.FS.ReadMarker, nil)
 }
 
-func (f *gated) MarkerIdentity() (DirIdentity, error) {
+func (f *gatedFS) MarkerIdentity() (DirIdentity, error) {
 	return ask(f, "stat marker", "", f.FS.MarkerIdentity, nil)
 }
 
-func (f *gated) WriteMarker(content []byte) error {
+func (f *gatedFS) WriteMarker(content []byte) error {
 	return f.long("write marker", "", func() error { return f.FS.WriteMarker(content) })
 }
 
@@ -247,7 +247,7 @@ func (f *gated) WriteMarker(content []byte) error {
 // into its buffer long after its caller got an error.
 type gatedFile struct {
 	File
-	fs   *gated
+	fs   *gatedFS
 	path string
 	buf  []byte // for the next Read; nil while a Read uses it
 }
@@ -293,7 +293,7 @@ func (f *gatedFile) Close() error {
 
 type gatedWFile struct {
 	WFile
-	fs   *gated
+	fs   *gatedFS
 	name string
 }
 

@@ -12,17 +12,17 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// validText is gRPC's codec for protobuf, but for texts that are not valid
+// utf8Codec is gRPC's codec for protobuf, but for texts that are not valid
 // UTF-8. Protobuf refuses a whole message for one of them, and an error about a
 // file holds its name, which may be in any encoding. Such bytes are sent
 // escaped, as in "caf\xe9.xml".
-type validText struct{ encoding.CodecV2 }
+type utf8Codec struct{ encoding.CodecV2 }
 
-func newValidText() validText {
-	return validText{pieceCodec{encoding.GetCodecV2(grpcproto.Name), new(piecePool)}}
+func newValidText() utf8Codec {
+	return utf8Codec{pieceCodec{encoding.GetCodecV2(grpcproto.Name), new(piecePool)}}
 }
 
-func (c validText) Marshal(v any) (mem.BufferSlice, error) {
+func (c utf8Codec) Marshal(v any) (mem.BufferSlice, error) {
 	data, err := c.CodecV2.Marshal(v)
 	if err == nil {
 		return data, nil

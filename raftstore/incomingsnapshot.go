@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// incoming is a snapshot from a leader that is on this node's disk as a whole.
+// incomingSnapshot is a snapshot from a leader that is on this node's disk as a whole.
 // Raft reads a snapshot on its main goroutine, which also votes. If it read from
 // the network, a leader that stops in the middle would take this node's vote
 // along.
-type incoming struct {
+type incomingSnapshot struct {
 	rpc  raft.RPC
 	then uint64 // strict.changes when the leader began to send it
 }
@@ -25,7 +25,7 @@ var errOvertaken = errors.New("newer entries arrived while the snapshot was on i
 
 // receive reads a snapshot from the network into a file, and hands it to pass.
 // It returns when Raft has answered or the transport closes.
-func (t *strict) receive(rpc raft.RPC, req *raft.InstallSnapshotRequest, then uint64) {
+func (t *validatingTransport) receive(rpc raft.RPC, req *raft.InstallSnapshotRequest, then uint64) {
 	file, err := t.spool(rpc.Reader, req.Size)
 	if err != nil {
 		_, _ = io.Copy(io.Discard, rpc.Reader) // the next command begins behind the snapshot
@@ -35,7 +35,7 @@ func (t *strict) receive(rpc raft.RPC, req *raft.InstallSnapshotRequest, then ui
 	defer func() { _ = file.Close() }()
 	answer := make(chan raft.RPCResponse, 1)
 	select {
-	case t.arrived <- incoming{rpc: raft.RPC{Command: req, Reader: file, RespChan: answer}, then: then}:
+	case t.arrived <- incomingSnapshot{rpc: raft.RPC{Command: req, Reader: file, RespChan: answer}, then: then}:
 	case <-t.stop:
 		return
 	}
@@ -48,7 +48,7 @@ func (t *strict) receive(rpc raft.RPC, req *raft.InstallSnapshotRequest, then ui
 
 // spool copies size bytes into a file without a name, so that a crash leaves
 // nothing behind.
-func (t *strict) spool(from io.Reader, size int64) (file *os.File, err error) {
+func (t *validatingTransport) spool(from io.Reader, size int64) (file *os.File, err error) {
 	if file, err = os.CreateTemp(t.dir, "incoming-*.snapshot"); err != nil {
 		return nil, err
 	}

@@ -12,21 +12,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// strict wraps Raft's transport and rejects messages that no correct member sends. Raft trusts its
+// validatingTransport wraps Raft's transport and rejects messages that no correct member sends. Raft trusts its
 // peers. It ends the process if it cannot read an entry, and again at each start when the entry is
 // stored, and it accepts any term, even one after which no election is possible. Safe for
 // concurrent use. Its goroutines run until Close.
-type strict struct {
+type validatingTransport struct {
 	*raft.NetworkTransport
-	log *slog.Logger
-	dir string // for snapshots on their way
+	logger *slog.Logger
+	dir    string // for snapshots on their way
 
 	ready chan struct{} // closed when raft is set; earlier requests wait for it
 	raft  *raft.Raft
 	admit func(command any) error // judges well-formed requests by this node's own log; set before serve
 
 	passed  chan raft.RPC
-	arrived chan incoming
+	arrived chan incomingSnapshot
 	changes uint64 // entries and snapshots that a leader began to send; pass alone uses it
 	stop    chan struct{}
 	once    sync.Once
@@ -35,42 +35,42 @@ type strict struct {
 
 	announcer announcer
 	early     earlySender
-	absent    absentees
+	absent    offlinePeers
 }
 
 // sendEntries is AppendEntries of a raft.Transport.
 type sendEntries func(raft.ServerID, raft.ServerAddress, *raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error
 
 const (
-	// termsAhead and indexesAhead bound how far ahead another member may be. No
+	// maxTermsAhead and maxIndexesAhead bound how far ahead another member may be. No
 	// cluster lives long enough to exceed them.
-	termsAhead   = 1 << 32
-	indexesAhead = 1 << 40
+	maxTermsAhead   = 1 << 32
+	maxIndexesAhead = 1 << 40
 )
 
-func newStrict(inner *raft.NetworkTransport, log *slog.Logger, dir string) *strict {
-	t := &strict{
-		NetworkTransport: inner, log: log, dir: dir, arrived: make(chan incoming),
+func newValidatingTransport(inner *raft.NetworkTransport, logger *slog.Logger, dir string) *validatingTransport {
+	t := &validatingTransport{
+		NetworkTransport: inner, logger: logger, dir: dir, arrived: make(chan incomingSnapshot),
 		ready: make(chan struct{}), passed: make(chan raft.RPC), stop: make(chan struct{}),
 	}
-	t.announcer = announcer{send: inner.AppendEntries, members: map[raft.ServerID]*announced{}}
+	t.announcer = announcer{send: inner.AppendEntries, members: map[raft.ServerID]*memberProgress{}}
 	t.early = earlySender{send: inner.AppendEntries, sent: map[raft.ServerID]*earlyRequest{}}
-	t.absent = absentees{leads: t.leads, stop: t.stop}
+	t.absent = offlinePeers{leads: t.leads, stop: t.stop}
 	t.running.Go(t.pass)
 	return t
 }
 
 // serve starts to pass on requests, when Raft is ready.
-func (t *strict) serve(r *raft.Raft) {
+func (t *validatingTransport) serve(r *raft.Raft) {
 	t.raft = r
 	close(t.ready)
 }
 
 // Consumer implements raft.Transport.
-func (t *strict) Consumer() <-chan raft.RPC { return t.passed }
+func (t *validatingTransport) Consumer() <-chan raft.RPC { return t.passed }
 
 // SetHeartbeatHandler implements raft.Transport.
-func (t *strict) SetHeartbeatHandler(handle func(raft.RPC)) {
+func (t *validatingTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if t.accept(rpc) {
 			handle(rpc)
@@ -86,7 +86,7 @@ const appendBytes = 256 << 10
 
 // AppendEntries implements raft.Transport. It sends fewer entries than Raft asks
 // for if they are large. Raft reads back from args how many were sent.
-func (t *strict) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *validatingTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	send := func() error { return t.NetworkTransport.AppendEntries(id, to, args, resp) }
 	if isHeartbeat(args) {
 		return send()
@@ -104,7 +104,7 @@ func (t *strict) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *ra
 }
 
 // InstallSnapshot implements raft.Transport.
-func (t *strict) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *validatingTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	return t.absent.deliver(id, args.Term, func() error { return t.NetworkTransport.InstallSnapshot(id, to, args, resp, data) })
 }
 
@@ -120,7 +120,7 @@ func fitting(entries []*raft.Log) []*raft.Log {
 }
 
 // RequestVote implements raft.Transport.
-func (t *strict) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *validatingTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if err := t.NetworkTransport.RequestVote(id, to, args, resp); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (t *strict) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (t *strict) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *validatingTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if err := t.NetworkTransport.RequestPreVote(id, to, args, resp); err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (t *strict) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *r
 }
 
 // Close implements raft.WithClose; it may be called again.
-func (t *strict) Close() error {
+func (t *validatingTransport) Close() error {
 	t.once.Do(func() { close(t.stop) })
 	err := t.NetworkTransport.Close()
 	t.announcer.close()
@@ -146,7 +146,7 @@ func (t *strict) Close() error {
 }
 
 // pass gives Raft the requests that are acceptable, one after another.
-func (t *strict) pass() {
+func (t *validatingTransport) pass() {
 	for {
 		var rpc raft.RPC
 		select {
@@ -172,7 +172,7 @@ func (t *strict) pass() {
 }
 
 // begins starts to receive a snapshot and reports whether rpc is one.
-func (t *strict) begins(rpc raft.RPC) bool {
+func (t *validatingTransport) begins(rpc raft.RPC) bool {
 	switch c := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		if len(c.Entries) > 0 {
@@ -188,20 +188,20 @@ func (t *strict) begins(rpc raft.RPC) bool {
 }
 
 // accept reports whether a request is acceptable, and answers it if not.
-func (t *strict) accept(rpc raft.RPC) bool {
+func (t *validatingTransport) accept(rpc raft.RPC) bool {
 	err := t.check(rpc.Command)
 	if err == nil {
 		if err = t.admit(rpc.Command); err == nil {
 			return true
 		}
 	} else if !errors.Is(err, ErrClosed) && !t.refused.Swap(true) {
-		t.log.Error("a member says over Raft what cannot be; it is refused, and further ones are without a word", "err", err)
+		t.logger.Error("a member says over Raft what cannot be; it is refused, and further ones are without a word", "err", err)
 	}
 	rpc.Respond(nil, err)
 	return false
 }
 
-func (t *strict) check(command any) error {
+func (t *validatingTransport) check(command any) error {
 	switch c := command.(type) {
 	case *raft.AppendEntriesRequest:
 		return cmp.Or(t.reachable(c.Term), soundEntries(c))
@@ -219,13 +219,13 @@ func (t *strict) check(command any) error {
 }
 
 // reachable refuses a term after which no election could be won any more.
-func (t *strict) reachable(term uint64) error {
+func (t *validatingTransport) reachable(term uint64) error {
 	select {
 	case <-t.ready:
 	case <-t.stop:
 		return ErrClosed
 	}
-	if now := t.raft.CurrentTerm(); term > now && term-now > termsAhead {
+	if now := t.raft.CurrentTerm(); term > now && term-now > maxTermsAhead {
 		return fmt.Errorf("term %d, and this node is in term %d", term, now)
 	}
 	return nil
@@ -259,7 +259,7 @@ func soundSnapshot(c *raft.InstallSnapshotRequest, last uint64) error {
 	if c.SnapshotVersion != raft.SnapshotVersionMax {
 		return fmt.Errorf("a snapshot of version %d", c.SnapshotVersion)
 	}
-	if c.LastLogTerm > c.Term || c.LastLogIndex > last && c.LastLogIndex-last > indexesAhead {
+	if c.LastLogTerm > c.Term || c.LastLogIndex > last && c.LastLogIndex-last > maxIndexesAhead {
 		return fmt.Errorf("a snapshot up to entry %d of term %d, and this node is at entry %d", c.LastLogIndex, c.LastLogTerm, last)
 	}
 	_, err := decodeConfiguration(c.Configuration)

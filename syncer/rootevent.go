@@ -5,18 +5,18 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// inRoot is an event together with the finding of the root in which it was
+// rootEvent is an event together with the finding of the root in which it was
 // seen. The executor passes the event on to the loop only while that root is
 // still the tree's root.
-type inRoot struct {
+type rootEvent struct {
 	loop.Event
 	find   uint64 // number of the finding
 	marker string // with RootBack: the name of the root's marker
 }
 
 // merge returns the answers of two looks into the same root as one event.
-func (r inRoot) merge(next loop.Event) (both inRoot, ok bool) {
-	n, ok := next.(inRoot)
+func (r rootEvent) merge(next loop.Event) (both rootEvent, ok bool) {
+	n, ok := next.(rootEvent)
 	if !ok || n.find != r.find {
 		return r, false
 	}
@@ -30,6 +30,6 @@ func (r inRoot) merge(next loop.Event) (both inRoot, ok bool) {
 }
 
 // rootBack is the event for the loop that a root was found.
-func rootBack(f worktree.Found, aside bool) inRoot {
-	return inRoot{Event: loop.RootBack{Fresh: f.Fresh, Aside: f.Older && aside}, find: f.Find, marker: f.Marker}
+func rootBack(f worktree.Found, aside bool) rootEvent {
+	return rootEvent{Event: loop.RootBack{Fresh: f.Fresh, Aside: f.Older && aside}, find: f.Find, marker: f.Marker}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// room keeps the reserve free. Asking the file system for each small blob would take as long
+// spaceGuard keeps the reserve free. Asking the file system for each small blob would take as long
 // as writing it, so room asks for a larger amount at a time.
-type room struct {
+type spaceGuard struct {
 	dir     string
 	reserve int64
 	free    func(dir string) (int64, error)
@@ -28,16 +28,16 @@ type room struct {
 
 const (
 	grant    = 4 << 20
-	grantFor = time.Second // others fill the disk too
+	grantTTL = time.Second // others fill the disk too
 )
 
 // take answers for n bytes that are about to be written: RoomError. It signals low when
 // less than the reserve would be left above the reserve, or less than n, because a tree on
 // the same disk often needs the same again.
-func (r *room) take(n int64) error {
+func (r *spaceGuard) take(n int64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if n <= r.granted && time.Since(r.asked) < grantFor {
+	if n <= r.granted && time.Since(r.asked) < grantTTL {
 		r.granted -= n
 		return nil
 	}
@@ -61,7 +61,7 @@ func (r *room) take(n int64) error {
 	return nil
 }
 
-func (r *room) signal() {
+func (r *spaceGuard) signal() {
 	r.low.Send()
 }
 
@@ -74,7 +74,7 @@ type Shortage struct {
 	Large int64
 }
 
-func (r *room) shortage() (Shortage, error) {
+func (r *spaceGuard) shortage() (Shortage, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	free, err := r.free(r.dir)
@@ -92,7 +92,7 @@ func (s *Store) Low() <-chan struct{} { return s.room.low }
 func (s *Store) Shortage() (Shortage, error) { return s.room.shortage() }
 
 // explain turns the system's error into a *RoomError if the disk is full.
-func (r *room) explain(err error, n int64) error {
+func (r *spaceGuard) explain(err error, n int64) error {
 	if !errors.Is(err, unix.ENOSPC) && !errors.Is(err, unix.EDQUOT) {
 		return err
 	}

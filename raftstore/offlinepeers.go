@@ -11,13 +11,13 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// redialEvery is how often a member is dialed whose request is kept.
-const redialEvery = time.Second
+// redialInterval is how often a member is dialed whose request is kept.
+const redialInterval = time.Second
 
-// absentees keeps a leader's request for a member that cannot be dialed, until it can. Raft would
+// offlinePeers keeps a leader's request for a member that cannot be dialed, until it can. Raft would
 // pause longer after each failure, up to ten seconds, and nothing ends such a pause. To Raft, a
 // request that was kept is one that the network has delayed. Safe for concurrent use.
-type absentees struct {
+type offlinePeers struct {
 	leads func(id raft.ServerID, term uint64) bool // this node still leads the member in that term
 	stop  <-chan struct{}
 
@@ -26,7 +26,7 @@ type absentees struct {
 }
 
 // deliver calls send until it has got a connection, or the request is of no use any more.
-func (a *absentees) deliver(id raft.ServerID, term uint64, send func() error) error {
+func (a *offlinePeers) deliver(id raft.ServerID, term uint64, send func() error) error {
 	for {
 		news := a.news.Next()
 		err := send()
@@ -37,7 +37,7 @@ func (a *absentees) deliver(id raft.ServerID, term uint64, send func() error) er
 		case <-a.stop:
 			return err
 		case <-news:
-		case <-time.After(redialEvery):
+		case <-time.After(redialInterval):
 		}
 		if !a.leads(id, term) {
 			return err
@@ -47,7 +47,7 @@ func (a *absentees) deliver(id raft.ServerID, term uint64, send func() error) er
 
 // release gives Raft its requests back, for the rest of a term. A leader that hands over may wait
 // for the goroutine of such a request, and accepts no writes meanwhile.
-func (a *absentees) release(term uint64) {
+func (a *offlinePeers) release(term uint64) {
 	a.released.Store(term)
 	a.news.Send()
 }
@@ -56,7 +56,7 @@ func (a *absentees) release(term uint64) {
 func (s *Store) Redial() { s.transport.absent.news.Send() }
 
 // leads implements absentees.leads.
-func (t *strict) leads(id raft.ServerID, term uint64) bool {
+func (t *validatingTransport) leads(id raft.ServerID, term uint64) bool {
 	select {
 	case <-t.ready:
 	default:

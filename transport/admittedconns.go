@@ -17,8 +17,8 @@ const (
 	maxRafting = 16
 )
 
-// admitted holds the open connections of accepted peers.
-type admitted struct {
+// admittedConns holds the open connections of accepted peers.
+type admittedConns struct {
 	mu sync.Mutex
 	of map[admittedKey][]*peerConn // oldest first
 }
@@ -29,7 +29,7 @@ type admittedKey struct {
 }
 
 // add stores c until it is closed.
-func (a *admitted) add(c *peerConn, proto string) {
+func (a *admittedConns) add(c *peerConn, proto string) {
 	key := admittedKey{c.peer, proto}
 	most := maxCalling
 	if proto == protoRaft {
@@ -52,7 +52,7 @@ func (a *admitted) add(c *peerConn, proto string) {
 	}
 }
 
-func (a *admitted) remove(key admittedKey, c *peerConn) {
+func (a *admittedConns) remove(key admittedKey, c *peerConn) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	kept := a.of[key][:0:0]

@@ -12,25 +12,25 @@ import (
 )
 
 func TestWhatEndsTheWaitForAnAbsentMember(t *testing.T) {
-	const term, outage = 7, time.Hour + redialEvery/4
+	const term, outage = 7, time.Hour + redialInterval/4
 	away := dialError{errUnreachable}
 	for name, c := range map[string]struct {
 		answer  error // after the outage
 		deposed bool
-		then    func(a *absentees, stop chan struct{})
+		then    func(a *offlinePeers, stop chan struct{})
 		late    time.Duration
 	}{
-		"it is back and says so": {then: func(a *absentees, _ chan struct{}) { a.news.Send() }},
-		"it is back":             {late: redialEvery * 3 / 4},
-		"the request breaks off": {answer: io.EOF, late: redialEvery * 3 / 4},
-		"another node leads":     {answer: away, deposed: true, late: redialEvery * 3 / 4},
-		"the leader hands over":  {answer: away, then: func(a *absentees, _ chan struct{}) { a.release(term) }},
-		"the log closes":         {answer: away, then: func(_ *absentees, stop chan struct{}) { close(stop) }},
+		"it is back and says so": {then: func(a *offlinePeers, _ chan struct{}) { a.news.Send() }},
+		"it is back":             {late: redialInterval * 3 / 4},
+		"the request breaks off": {answer: io.EOF, late: redialInterval * 3 / 4},
+		"another node leads":     {answer: away, deposed: true, late: redialInterval * 3 / 4},
+		"the leader hands over":  {answer: away, then: func(a *offlinePeers, _ chan struct{}) { a.release(term) }},
+		"the log closes":         {answer: away, then: func(_ *offlinePeers, stop chan struct{}) { close(stop) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				end, stop := time.Now().Add(outage), make(chan struct{})
-				a := &absentees{stop: stop, leads: func(raft.ServerID, uint64) bool { return !c.deposed || time.Now().Before(end) }}
+				a := &offlinePeers{stop: stop, leads: func(raft.ServerID, uint64) bool { return !c.deposed || time.Now().Before(end) }}
 				a.release(term - 1)
 				if c.then != nil {
 					time.AfterFunc(outage, func() { c.then(a, stop) })
