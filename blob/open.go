@@ -164,7 +164,7 @@ func (s *Store) readPacks() error {
 	for _, e := range entries {
 		n, ok := packNumber(e.Name())
 		if !ok {
-			s.logger.Warn("blob store: a file in packs/ is none of ours and is left alone", "file", e.Name())
+			s.logger.Warn("blob store: ignoring an unknown file in packs/", "file", e.Name())
 			continue
 		}
 		numbers = append(numbers, n)
@@ -240,7 +240,7 @@ func (s *Store) readLoose() error {
 	for _, e := range entries {
 		d, err := manifest.ParseDigest(e.Name())
 		if err != nil || !e.Type().IsRegular() {
-			s.logger.Warn("blob store: a file in loose/ is none of ours and is left alone", "file", e.Name())
+			s.logger.Warn("blob store: ignoring an unknown file in loose/", "file", e.Name())
 			continue
 		}
 		fi, err := e.Info()

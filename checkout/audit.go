@@ -12,7 +12,7 @@ import (
 
 // errClock means that the clock was set back, so file times do not show whether the copy has
 // changed.
-var errClock = errors.New("the clock was put back")
+var errClock = errors.New("the clock was set back")
 
 // audit removes the entries that programs have changed in the copy since the last update, and
 // returns the remaining ones. An error means that the copy must be made anew.

@@ -128,7 +128,7 @@ func (r *fileReader) value(n *yaml.Node, to reflect.Value, key string) {
 	case to.Kind() == reflect.Slice:
 		r.list(n, to, key)
 	case n.Kind != yaml.ScalarNode:
-		r.bad(n, key, described(n), "stands where one value belongs")
+		r.bad(n, key, described(n), "was found where one value is expected")
 	default:
 		if err := setField(to, scalar(n)); err != nil {
 			r.errs = append(r.errs, located(err, Place{Line: n.Line}, key))
@@ -145,7 +145,7 @@ func (r *fileReader) group(n *yaml.Node, to reflect.Value, key string) {
 		}
 	}
 	if n.Kind != yaml.MappingNode {
-		r.bad(n, key, described(n), "stands where these keys belong: "+strings.Join(known, ", "))
+		r.bad(n, key, described(n), "was found where these keys are expected: "+strings.Join(known, ", "))
 		return
 	}
 	prefix := ""
@@ -161,7 +161,7 @@ func (r *fileReader) group(n *yaml.Node, to reflect.Value, key string) {
 			group := listIndex.ReplaceAllString(prefix, "")
 			r.errs = append(r.errs, &UnknownKeyError{Place: Place{Line: name.Line}, Key: group + name.Value, Nearest: nearest(name.Value, known, group)})
 		case twice:
-			r.errs = append(r.errs, &FileError{Place{Line: name.Line}, fmt.Sprintf("the key %q stands in line %d already: %s",
+			r.errs = append(r.errs, &FileError{Place{Line: name.Line}, fmt.Sprintf("the key %q is already set in line %d: %s",
 				prefix+name.Value, n.Content[first].Line, keepOne(name.Value, n.Content[first+1], n.Content[i+1]))})
 		default:
 			read[name.Value] = i

@@ -177,7 +177,7 @@ func TestPromise_Available_RollingUpgrade(t *testing.T) {
 		// The node is too old, and its data directory is older than the others know it. Which error
 		// comes first depends on which node connects first.
 		tooOld := strings.Contains(a.stderr, "log is of format 5") && strings.Contains(a.stderr, "install the version")
-		if past := strings.Contains(a.stderr, "put back from an older state"); a.code != 1 || !tooOld && !past {
+		if past := strings.Contains(a.stderr, "from an older state"); a.code != 1 || !tooOld && !past {
 			t.Errorf("exit code %d: %s", a.code, a.stderr)
 		}
 		old.data = raised

@@ -75,7 +75,7 @@ func (s *Store) mark(ctx context.Context) (uint64, error) {
 	if !s.Quorum() {
 		return 0, fmt.Errorf("%w (%w)", cluster.ErrNoQuorum, ctx.Err())
 	}
-	return 0, fmt.Errorf("what is committed could not be learnt in time: %w", ctx.Err())
+	return 0, fmt.Errorf("the newest committed entry could not be determined in time: %w", ctx.Err())
 }
 
 // joinBarrier returns the barrier that a new caller must wait for.

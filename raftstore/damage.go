@@ -70,7 +70,7 @@ func (s *Store) whole(kept *snapshots) error {
 	case max(newest, end) < last:
 		gap = fmt.Errorf("a snapshot reached up to entry %d, and snapshot and log now end with %d", last, max(newest, end))
 	case len(damaged) > 0:
-		s.logger.Warn("an older snapshot and the log make up for the damaged one", "snapshot", newest, "log_from", first, "log_to", end)
+		s.logger.Warn("an older snapshot and the log replace the damaged snapshot", "snapshot", newest, "log_from", first, "log_to", end)
 	}
 	if gap == nil && end > 0 && end < newest {
 		// A crash came between the installation of a snapshot and the removal of the entries before

@@ -19,9 +19,9 @@ import (
 
 var (
 	// ErrBehind means that the parent knows fewer entries of the log than the observer.
-	ErrBehind = errors.New("this node's log ends before the follower's")
+	ErrBehind = errors.New("this node's log ends before the observer's")
 	// ErrDiverged means that two logs have different entries at an index that is committed.
-	ErrDiverged = errors.New("the follower's log is not a part of this cluster's")
+	ErrDiverged = errors.New("the observer's log is not a part of this cluster's")
 )
 
 // Place is a position in a log.
@@ -108,7 +108,7 @@ const (
 func (s *Store) Feed(p Place) (*Feed, error) {
 	known, logged := s.committed()
 	if p.Applied > known {
-		return nil, fmt.Errorf("%w: at entry %d, the follower's at %d", ErrBehind, known, p.Applied)
+		return nil, fmt.Errorf("%w: at entry %d, the observer's at %d", ErrBehind, known, p.Applied)
 	}
 	// If the last entry of the observer is in this log, so are all entries before
 	// it. That last entry is sent again: after a restart, the observer does not

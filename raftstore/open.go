@@ -245,7 +245,7 @@ func (s *Store) start() (err error) {
 	}
 	s.divergence.lastAtStart = s.raft.LastIndex()
 	if err := s.resume(proven); err != nil {
-		s.logger.Warn("the committed entries of before the start are not known yet", "err", err)
+		s.logger.Warn("the entries that were committed before the start are not known yet", "err", err)
 	}
 	s.started.Store(true)
 	s.transport.serve(s.raft)

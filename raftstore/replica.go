@@ -163,7 +163,7 @@ func (p *Spool) Write(b []byte) (int, error) {
 func (p *Spool) Install(ctx context.Context, told ParentState) error {
 	s := p.s
 	if p.have != p.meta.Size {
-		return fmt.Errorf("%d of %d bytes of a snapshot have come", p.have, p.meta.Size)
+		return fmt.Errorf("%d of %d bytes of a snapshot have arrived", p.have, p.meta.Size)
 	}
 	if _, err := p.file.Seek(0, io.SeekStart); err != nil {
 		return err

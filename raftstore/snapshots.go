@@ -166,7 +166,7 @@ func (s *snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		return nil, nil, fmt.Errorf("a snapshot cannot be read: %w", err)
 	}
 	if err == nil && m.ID != id {
-		err = errors.Join(errors.New("it stands under another name"), in.Close())
+		err = errors.Join(errors.New("it is stored under the wrong name"), in.Close())
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", machine.ErrSnapshot, err)

@@ -195,7 +195,7 @@ func (t *validatingTransport) accept(rpc raft.RPC) bool {
 			return true
 		}
 	} else if !errors.Is(err, ErrClosed) && !t.refused.Swap(true) {
-		t.logger.Error("a member says over Raft what cannot be; it is refused, and further ones are without a word", "err", err)
+		t.logger.Error("refused an invalid Raft message from a member; further ones are not logged", "err", err)
 	}
 	rpc.Respond(nil, err)
 	return false

@@ -111,7 +111,7 @@ func (s *Store) Trouble() string {
 		return "Raft's term or vote cannot be saved in " + s.cfg.Dir + ": " + *why + "; this node stays silent until it can"
 	}
 	if s.stream.fenced()&diskHangs != 0 {
-		return "the disk of " + s.cfg.Dir + " hangs: a write has not come back for " + s.cfg.Tuning.Stall.String() +
+		return "the disk of " + s.cfg.Dir + " hangs: a write has been stuck for " + s.cfg.Tuning.Stall.String() +
 			"; this node stays silent until it answers, so that another can lead"
 	}
 	if err := s.room(); err != nil {

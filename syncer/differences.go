@@ -112,7 +112,8 @@ func (v surveyedPath) difference(st loop.Status) (d Difference, differs bool) {
 			d.What, d.Why = "held", "edited here, and this node's tree takes no edits (write: never)"
 		case st.Edits == manifest.EditsRepaired:
 			d.Local, d.Size = false, v.node.Entry.Size
-			d.What, d.Why = changeWord(disk, v.node.Entry), "edited here, and this node's tree takes no edits (write: never): the edit is kept aside"
+			d.What, d.Why = changeWord(disk, v.node.Entry),
+				"edited here, and this node's tree takes no edits (write: never): the edit is saved as a conflict"
 		}
 	case manifest.Materialize:
 		d.What = changeWord(disk, v.node.Entry)

@@ -33,10 +33,11 @@ func (s *Syncer) keepAside(e loop.Keep) {
 	s.background.Go(func() {
 		c, err := s.tree.KeepAside(e)
 		if err != nil {
-			s.logger.Error("cannot keep content aside", "path", e.Path, "err", err)
+			s.logger.Error("cannot save content as a conflict", "path", e.Path, "err", err)
 			return
 		}
-		s.logger.Warn("another change replaced a file of the shared tree; its content is kept aside", "path", e.Path, "conflict", c.ID, "why", e.Aside.Why)
+		s.logger.Warn("another change replaced a file of the shared tree; its content is saved as a conflict",
+			"path", e.Path, "conflict", c.ID, "why", e.Aside.Why)
 	})
 }
 

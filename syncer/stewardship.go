@@ -40,7 +40,7 @@ type stewardRecord struct {
 
 // errAsking means that another call is asking the root right now, and may get an
 // answer in a moment.
-var errAsking = errors.New("the root is being asked already")
+var errAsking = errors.New("a check of the root is already running")
 
 // noteCheck is the state of a steward's checks of its note beside the tree. Safe for concurrent
 // use.

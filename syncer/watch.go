@@ -166,7 +166,7 @@ func (w *watcher) readAll(ctx context.Context) {
 		case err == nil:
 		case errors.Is(err, errOverflow):
 			w.overflows.Add(1)
-			w.s.logger.Warn("more file events came than the kernel keeps: the tree is scanned instead (fs.inotify.max_queued_events)")
+			w.s.logger.Warn("the kernel's queue of file events overflowed, so the tree is scanned instead (fs.inotify.max_queued_events)")
 			w.s.scanner.request("")
 		default: // closed by reset or by the end of Run
 			w.mu.Lock()

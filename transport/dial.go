@@ -142,7 +142,8 @@ func (d dialer) sameLife(addr string, peer cluster.NodeID, g greeting, cas []*x5
 		return nil
 	}
 	if v, other := d.instances.met(peer, g.Instance, addr); v != verdictOK {
-		return fmt.Errorf("%s at %s is not the %s that was last at %s (%s): one of the two data directories is a copy, or was put back from an older state", peer, addr, peer, other, v)
+		return fmt.Errorf("%s at %s is not the %s that was last at %s (%s): "+
+			"one of the two data directories is a copy, or was restored from an older state", peer, addr, peer, other, v)
 	}
 	return nil
 }

@@ -113,7 +113,9 @@ func (e *TwinError) Error() string {
 	if e.Alive {
 		return fmt.Sprintf("another daemon with this node's identity runs at %s (says %s): this data directory or that one is a copy, and only one may run. The one that was there first goes on. Remove this copy; for a further node join it with a new data directory", where, e.Addr)
 	}
-	return fmt.Sprintf("another daemon with this node's identity ran at %s since this data directory was last used (says %s): this is a copy, or was put back from an older state. It may not come back as its old self. If the other one is still in use, remove this copy. Else "+cluster.ReplaceSelf, where, e.Addr)
+	return fmt.Sprintf("another daemon with this node's identity ran at %s since this data directory was last used (says %s): "+
+		"this is a copy, or was restored from an older state. It may not rejoin with its old identity. "+
+		"If the other one is still in use, remove this copy. Else "+cluster.ReplaceSelf, where, e.Addr)
 }
 
 // WentBackError reports that this node's log is shorter than it once reported to the others.
@@ -123,5 +125,8 @@ type WentBackError struct {
 }
 
 func (e *WentBackError) Error() string {
-	return fmt.Sprintf("this node's log ends before what it told %s earlier: the data directory was put back from an older state (a backup, a snapshot of the machine), or its disk lost what it had flushed. It may have voted and acknowledged since, so it may not come back as its old self: "+cluster.ReplaceSelf, e.Addr)
+	return fmt.Sprintf("this node's log ends before what it told %s earlier: "+
+		"the data directory was restored from an older state (a backup, a snapshot of the machine), "+
+		"or its disk lost what it had flushed. It may have voted and acknowledged since, "+
+		"so it may not rejoin with its old identity: "+cluster.ReplaceSelf, e.Addr)
 }

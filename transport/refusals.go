@@ -54,7 +54,7 @@ func (r *Refusals) Note(peer, kind string, why error) {
 	case times == 1:
 		r.logger.Warn("refused", "peer", peer, "what", kind, "err", why)
 	case times > 1:
-		r.logger.Warn("refused again and again", "peer", peer, "what", kind, "times", times, "err", why)
+		r.logger.Warn("refused repeatedly", "peer", peer, "what", kind, "times", times, "err", why)
 	}
 }
 

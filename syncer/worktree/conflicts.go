@@ -89,7 +89,7 @@ func (t *Tree) ConflictContent(id string) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if !c.Lost.HasContent() {
-		return nil, fmt.Errorf("%q kept a %s aside, which has no content", id, c.Lost)
+		return nil, fmt.Errorf("conflict %q is a %s, which has no content", id, c.Lost)
 	}
 	return t.cfg.Blobs.Open(c.Lost.Digest)
 }
@@ -197,7 +197,7 @@ func (t *Tree) Live(fn func(p manifest.Path, e manifest.Entry, why string)) erro
 	}
 	for _, c := range conflicts {
 		if c.Lost.HasContent() {
-			fn(c.Path, c.Lost, "kept aside as conflict "+c.ID)
+			fn(c.Path, c.Lost, "saved as conflict "+c.ID)
 		}
 	}
 	return t.records.db.View(func(tx *sealed.Tx) error {

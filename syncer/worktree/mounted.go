@@ -135,8 +135,9 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 	why := "was edited while another node's change replaced it"
 	c, err := a.t.KeepAside(loop.Keep{Path: j.step.Path, Aside: loop.Aside{Lost: lost, Winner: j.step.New.Revision, Why: why}})
 	if err != nil {
-		a.t.logger.Error("cannot keep an edit aside", "path", j.step.Path, "err", err)
+		a.t.logger.Error("cannot save an edit as a conflict", "path", j.step.Path, "err", err)
 		return
 	}
-	a.t.logger.Warn("a change replaced a file that was edited at that moment; the edit is kept aside", "path", j.step.Path, "conflict", c.ID)
+	a.t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a conflict",
+		"path", j.step.Path, "conflict", c.ID)
 }

@@ -130,7 +130,7 @@ func (t *Tree) recoverOne(ctx context.Context, root vfs.FS, name string, p planE
 	}
 	d := displacedFile{name: name, plan: p.name, path: p.path, expect: p.expect.Entry, winner: p.winner}
 	if err := t.judgeIn(ctx, root, d); err != nil {
-		t.logger.Info("a displaced file is judged later", "path", p.path, "err", err)
+		t.logger.Info("a displaced file will be checked later", "path", p.path, "err", err)
 		t.quarantine.add(d)
 	}
 	return nil

@@ -162,7 +162,7 @@ func (k *rootKeeper) Verify(g *OpenedRoot) error {
 
 var (
 	ErrNoMarker = errors.New("the tree's directory has no marker (.gatesync/marker.json), because it was emptied or its disk is not mounted. Nothing is deleted elsewhere. Mount it, or `gatesync restore` fills this directory anew. If it is right as it is, `gatesync approve` makes the other nodes follow it, and deletes there what it lacks")
-	errOurs     = errors.New("the root's marker is of this node, from before the cluster's new life")
+	errOurs     = errors.New("the root's marker is of this node, from an earlier incarnation of the cluster")
 	errCopy     = errors.New("the root is a copy of another directory")
 	errOlder    = errors.New("the root's marker is of an older generation than the cluster's")
 )
