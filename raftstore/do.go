@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -36,7 +37,7 @@ func stamp(cmd *pb.Command) {
 
 // do is Do, with the index of the log entry.
 func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error) {
-	const shortest, longest = 10 * time.Millisecond, 200 * time.Millisecond
+	retry := backoff.Backoff{First: 10 * time.Millisecond, Max: 200 * time.Millisecond}
 	cmd.Format = s.machine.Format()
 	nowhere := true // true while no attempt can have left the command in a log
 	end := func(err error) error {
@@ -45,7 +46,7 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 		}
 		return cluster.OutcomeUnknown(err)
 	}
-	for pause := shortest; ; pause = min(2*pause, longest) {
+	for {
 		changed := s.leaders.Next()
 		out, index, err := s.attempt(ctx, changed, cmd)
 		if err == nil {
@@ -56,7 +57,7 @@ func (s *Store) do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, e
 		if errors.Is(err, ErrClosed) || errors.As(err, &large) {
 			return nil, 0, end(err)
 		}
-		timer := time.NewTimer(pause)
+		timer := time.NewTimer(retry.Next())
 		select {
 		case <-changed:
 		case <-timer.C:

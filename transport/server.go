@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -231,7 +232,7 @@ func (s *Server) spawn(f func()) bool {
 
 // accept takes connections and never waits for any of them.
 func (s *Server) accept() error {
-	delay := time.Duration(0)
+	retry := backoff.Backoff{First: 10 * time.Millisecond, Max: time.Second}
 	for {
 		c, err := s.listener.Accept()
 		if err != nil {
@@ -245,7 +246,7 @@ func (s *Server) accept() error {
 			}
 			// There are no file descriptors left, or the caller has given up.
 			// Both pass.
-			delay = min(max(2*delay, 10*time.Millisecond), time.Second)
+			delay := retry.Next()
 			s.cfg.Log.Warn("cannot accept a connection, trying again", "error", err, "in", delay)
 			select {
 			case <-time.After(jitter(delay)):
@@ -254,7 +255,7 @@ func (s *Server) accept() error {
 			}
 			continue
 		}
-		delay = 0
+		retry.Reset()
 		done, ok := s.pending.addEvicting(c)
 		if !ok {
 			_ = c.Close()

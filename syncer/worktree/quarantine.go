@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/vfs"
@@ -91,7 +92,7 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 					return
 				}
 				d.tries++
-				pause := min(minQuarantineDelay<<min(d.tries, 10), maxQuarantineDelay)
+				pause := backoff.Delay(minQuarantineDelay, maxQuarantineDelay, d.tries)
 				d.at = time.Now().Add(pause)
 				next = min(next, pause)
 				if !errors.Is(err, vfs.ErrWriter) && !errors.Is(err, errNotQuiet) && d.tries == 3 {
