@@ -1,0 +1,47 @@
+package atomicfile
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+)
+
+// TempPattern follows the name of a file in the name of its temporary copy.
+const TempPattern = ".new-*"
+
+// Owner is the user and the group of a file.
+type Owner struct{ UID, GID int }
+
+// Replace writes content to a temporary file and renames it to path. It flushes the file and its
+// directory. If owner is nil, the file belongs to the user of this process.
+func Replace(path string, content []byte, mode os.FileMode, owner *Owner) error {
+	dir := filepath.Dir(path)
+	f, err := os.CreateTemp(dir, filepath.Base(path)+TempPattern)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(f.Name()) }() // fails once it was renamed
+	_, err = f.Write(content)
+	if owner != nil {
+		err = errors.Join(err, f.Chown(owner.UID, owner.GID))
+	}
+	if err = errors.Join(err, f.Chmod(mode)); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	return SyncDir(dir)
+}
+
+// SyncDir flushes the names in a directory.
+func SyncDir(path string) error {
+	d, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
