@@ -43,7 +43,11 @@ func (r Rollout) Rules() *manifest.RolloutRules {
 	if r == (Rollout{}) {
 		return nil
 	}
-	rules := manifest.RolloutRules{Canary: max(r.Canary, 1), HealthFor: cmp.Or(r.HealthFor.Std(), defaultHealthFor), Pause: r.OnFailure == OnFailurePause}
+	rules := manifest.RolloutRules{
+		Canary:    max(r.Canary, 1),
+		HealthFor: cmp.Or(r.HealthFor.Std(), defaultHealthFor),
+		Pause:     r.OnFailure == OnFailurePause,
+	}
 	rules.StepPercent, rules.StepNodes, _ = parseStep(r.Step)
 	return &rules
 }

@@ -321,7 +321,8 @@ func TestOnlyAWholeSnapshotBecomesOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept := &snapshots{SnapshotStore: inner, dir: dir, logger: slog.New(slog.DiscardHandler), made: func(uint64) error { return nil }, renew: func() {}}
+	kept := &snapshots{SnapshotStore: inner, dir: dir, logger: slog.New(slog.DiscardHandler),
+		made: func(uint64) error { return nil }, renew: func() {}}
 	m := machine.NewMachine()
 	m.Apply(&pb.Command{Format: machine.Format, Do: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c-1"}}})
 	m.Apply(&pb.Command{Format: machine.Format, Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: machine.FromMember(member("n-1"))}}})

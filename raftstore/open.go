@@ -196,7 +196,8 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 	}
 	s.logs = &watchedLogs{logs: wrap(disk)}
 	s.stable = &retryingStableStore{
-		StableStore: cfg.saves(guardedStable{disk, s}), logger: s.logger, closing: s.closing, failed: s.failed, fence: func() { s.stream.fence(termNotSaved) },
+		StableStore: cfg.saves(guardedStable{disk, s}), logger: s.logger, closing: s.closing, failed: s.failed,
+		fence: func() { s.stream.fence(termNotSaved) },
 	}
 	s.lookAtDisk()
 	if err := s.start(); err != nil {

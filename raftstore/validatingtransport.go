@@ -86,7 +86,9 @@ const appendBytes = 256 << 10
 
 // AppendEntries implements raft.Transport. It sends fewer entries than Raft asks
 // for if they are large. Raft reads back from args how many were sent.
-func (t *validatingTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *validatingTransport) AppendEntries(
+	id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	send := func() error { return t.NetworkTransport.AppendEntries(id, to, args, resp) }
 	if isHeartbeat(args) {
 		return send()
@@ -104,7 +106,9 @@ func (t *validatingTransport) AppendEntries(id raft.ServerID, to raft.ServerAddr
 }
 
 // InstallSnapshot implements raft.Transport.
-func (t *validatingTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *validatingTransport) InstallSnapshot(
+	id raft.ServerID, to raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	return t.absent.deliver(id, args.Term, func() error { return t.NetworkTransport.InstallSnapshot(id, to, args, resp, data) })
 }
 
@@ -120,7 +124,9 @@ func fitting(entries []*raft.Log) []*raft.Log {
 }
 
 // RequestVote implements raft.Transport.
-func (t *validatingTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *validatingTransport) RequestVote(
+	id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	if err := t.NetworkTransport.RequestVote(id, to, args, resp); err != nil {
 		return err
 	}
@@ -128,7 +134,9 @@ func (t *validatingTransport) RequestVote(id raft.ServerID, to raft.ServerAddres
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (t *validatingTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *validatingTransport) RequestPreVote(
+	id raft.ServerID, to raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	if err := t.NetworkTransport.RequestPreVote(id, to, args, resp); err != nil {
 		return err
 	}

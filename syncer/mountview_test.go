@@ -24,7 +24,8 @@ type simulatedNode struct {
 }
 
 func newDetectors() *detectors {
-	return &detectors{dirs: map[string]map[cluster.NodeID]string{}, nodes: map[cluster.NodeID]*simulatedNode{}, gone: map[cluster.NodeID]bool{}}
+	return &detectors{dirs: map[string]map[cluster.NodeID]string{}, nodes: map[cluster.NodeID]*simulatedNode{},
+		gone: map[cluster.NodeID]bool{}}
 }
 
 // start starts a node, or starts it again, with its tree in a directory.

@@ -283,7 +283,8 @@ func TestLooksThatWereUnderWayWhenTheRootWasFoundAnew(t *testing.T) {
 	if looks() != 2 {
 		t.Fatal("what was under way is never looked at again")
 	}
-	s.handle(t.Context(), rootEvent{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find + 1}, timer)
+	s.handle(t.Context(),
+		rootEvent{Event: loop.Looked{Observations: []loop.Observation{{Path: "f", Result: loop.Gone}}}, find: find + 1}, timer)
 	if works := strings.Join(s.loop.Works(), "\n"); strings.Contains(works, " looking ") {
 		t.Fatal("the answer of this finding does not count")
 	}

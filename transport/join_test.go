@@ -53,7 +53,8 @@ func TestJoin(t *testing.T) {
 // so that it can learn the time.
 func TestJoinIgnoresDates(t *testing.T) {
 	ca, b := newTestCA(t), newBook()
-	s := start(t, Config{Identity: mustLoad(t, ca.issue(t, "n-1", time.Now().Add(-3*nodeLifetime))), ClusterID: ca.id, Self: "n-1", Resolve: b.resolve}, nil)
+	s := start(t, Config{Identity: mustLoad(t, ca.issue(t, "n-1", time.Now().Add(-3*nodeLifetime))),
+		ClusterID: ca.id, Self: "n-1", Resolve: b.resolve}, nil)
 	cc, err := DialJoin(testContext(t), s.Addr().String(), newTestToken(t, ca))
 	if err != nil {
 		t.Fatal(err)

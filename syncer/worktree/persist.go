@@ -50,7 +50,8 @@ type persister struct {
 }
 
 func newPersister(rec *records, root *rootKeeper, logger *slog.Logger) *persister {
-	return &persister{records: rec, root: root, logger: logger, lateFlushes: map[manifest.Path]uint64{}, ready: wait.NewSignal(), damaged: make(chan error, 1)}
+	return &persister{records: rec, root: root, logger: logger, lateFlushes: map[manifest.Path]uint64{},
+		ready: wait.NewSignal(), damaged: make(chan error, 1)}
 }
 
 // add hands over a job. It never blocks.
