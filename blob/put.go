@@ -47,7 +47,7 @@ func (s *Store) Put(r io.Reader) (manifest.BlobRef, error) {
 	return s.putLarge(size, &prefixedReader{(*buf)[headerSize:], r})
 }
 
-// prefixedReader reads what was already read of r, and then the rest.
+// prefixedReader returns the bytes that were already read from r, and then the rest.
 type prefixedReader struct {
 	begun []byte
 	r     io.Reader

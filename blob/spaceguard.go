@@ -67,9 +67,9 @@ func (r *spaceGuard) signal() {
 
 // Shortage is the number of bytes that must be freed on the disk of a store.
 type Shortage struct {
-	// Usual is what is missing until Low has no signal for a while.
+	// Usual is the space missing until Low has no signal for a while.
 	Usual int64
-	// Large is what is missing for another blob, and a copy in a tree, of the size of the
+	// Large is the space missing for another blob, and a copy in a tree, of the size of the
 	// largest one that was stored or refused lately.
 	Large int64
 }

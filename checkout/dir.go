@@ -177,7 +177,7 @@ func copySparse(f *os.File, h manifest.Hasher, content io.Reader) (size int64, e
 	}
 }
 
-// Commit flushes what was staged and moves it into place. After an error the
+// Commit flushes the staged content and moves it into place. After an error the
 // directory may hold a part of it.
 func (d *Dir) Commit() error {
 	if err := d.flush(); err != nil {
@@ -225,7 +225,7 @@ func (d *Dir) flush() error {
 	return nil
 }
 
-// Abort removes what was staged, and the directory if Open has made it.
+// Abort removes the staged content, and the directory if Open has made it.
 func (d *Dir) Abort() error {
 	err := errors.Join(d.stage.Close(), d.root.RemoveAll(stageName))
 	if d.made && err == nil {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Incarnation identifies one generation of a cluster. `init` begins the first one, and `recover`
+// Incarnation numbers the foundings of a cluster. `init` begins the first one, and `recover`
 // and `restore-cluster` begin the next. The greater of two incarnations is the newer. The low bits
 // are random. So two nodes that were both recovered by mistake have different incarnations, and one
 // of them yields.

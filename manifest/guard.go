@@ -10,7 +10,7 @@ type DeleteLimit struct {
 // DefaultDeleteLimit is the guard.max_delete that a new node gets.
 func DefaultDeleteLimit() DeleteLimit { return DeleteLimit{Count: 20, Percent: 30} }
 
-// Deletions counts what a node is about to delete. Moved files do not count, and neither
+// Deletions counts the entries that a node is about to delete. Moved files do not count, and neither
 // do directories.
 type Deletions struct {
 	Pending int // deletions that wait to be proposed, are proposed, or are held

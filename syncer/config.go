@@ -24,7 +24,7 @@ type Log interface {
 	// View returns the committed tree. ok is false while the log does not know
 	// the tree.
 	View(tree string) (v manifest.View, ok bool)
-	// Since lists what was committed after a revision, oldest first. ok is false
+	// Since lists the commits after a revision, oldest first. ok is false
 	// if the history does not go back that far.
 	Since(tree string, after manifest.Revision) (commits []manifest.Commit, ok bool)
 	Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error)

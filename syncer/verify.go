@@ -90,7 +90,7 @@ func (v surveyedPath) drift() string {
 	return "content"
 }
 
-// digester digests what a survey reads, and keeps nothing. It uses its buffers again,
+// digester digests the files that a survey reads, and keeps nothing. It uses its buffers again,
 // because a tree can have very many files. Any number of goroutines may use it.
 type digester struct{ buffers sync.Pool }
 

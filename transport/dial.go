@@ -69,7 +69,7 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	if peer == "" {
 		peer = g.Node // own PKI without a lookup: the name is believed
 	}
-	// The incarnation is compared first, because the log of another incarnation has no
+	// The incarnation is compared first, because the log of another one has no
 	// meaning here.
 	err = d.sameLife(addr, peer, g, slices.Concat(chain[1:], m.roots))
 	if err == nil {

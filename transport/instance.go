@@ -15,7 +15,7 @@ import (
 // backup. A caller sends it as one more name in ALPN, which the handshake signs
 // and older programs ignore. A server sends it in its greeting.
 type Instance struct {
-	// Incarnation is the incarnation of the cluster that the node knows; 0 reads as 1.
+	// Incarnation is the cluster's incarnation as the node knows it; 0 reads as 1.
 	Incarnation cluster.Incarnation `json:"incarnation"`
 	// Start counts the starts of the data directory, this one included.
 	Start uint64 `json:"start"`

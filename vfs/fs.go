@@ -26,7 +26,7 @@ type FS interface {
 	Check() error
 	// Free returns how many bytes an unprivileged user can still write.
 	Free() (int64, error)
-	// Capabilities returns what works on this root, as OpenRoot has found out.
+	// Capabilities returns the features that work on this root, as OpenRoot has found out.
 	Capabilities() Capabilities
 	// Path returns the absolute path of the root, for messages and the watcher.
 	Path() string
@@ -165,7 +165,7 @@ type Shared interface {
 	RemoveNote(name string) error
 	// Stagers lists the other nodes with a staging directory for this root.
 	Stagers() ([]string, error)
-	// StagedBy lists what another node has staged. fs.ErrNotExist if it has no staging
+	// StagedBy lists the files that another node has staged. fs.ErrNotExist if it has no staging
 	// directory.
 	StagedBy(node string) ([]string, error)
 	// TakeOver moves a file that another node has staged into this node's staging directory,

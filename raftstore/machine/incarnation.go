@@ -7,7 +7,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// An incarnation is one generation of a cluster. The first begins with init. The next
+// An incarnation lasts until a cluster is founded again. The first begins with init. The next
 // one begins when an operator gives up a lost majority (recover) or makes a
 // cluster from a backup (restore-cluster). Nodes of different incarnations do not
 // exchange their logs, and package transport keeps them apart.
@@ -43,7 +43,7 @@ func (s *state) beginIncarnation(b *pb.BeginIncarnation, now int64) *pb.Outcome 
 }
 
 // generation returns a tree with the generation of this incarnation. The roots of any
-// other incarnation have another generation, even if that incarnation has the same number.
+// other incarnation have another generation, even if it has the same number.
 func (s *state) generation(p *pb.PutTree, id string) *pb.PutTree {
 	return &pb.PutTree{Name: p.GetName(), Id: id, Generation: max(p.GetGeneration(), uint64(s.incarnation))}
 }

@@ -36,7 +36,7 @@ type state struct {
 	history  []keptCommit      // consecutive revisions, the newest last
 	below    manifest.Revision // the oldest revision in history
 	files    FilesDigest       // of all trees; derived from them, so not written into snapshots
-	// incarnation is the incarnation to which this log belongs.
+	// incarnation is the one to which this log belongs.
 	incarnation cluster.Incarnation
 }
 

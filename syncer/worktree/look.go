@@ -113,7 +113,7 @@ type newFile struct {
 	settled bool
 }
 
-// firstLook returns what exists at a path. A file is opened at once if it has to be read
+// firstLook returns the entry at a path. A file is opened at once if it has to be read
 // anyway, because the ancestor does not have it or says nothing about its attributes.
 func (t *Tree) firstLook(root vfs.FS, at loop.LookAt) (st vfs.Stat, open newFile, err error) {
 	if at.Read == nil && (at.Was.Entry.Absent() || at.Was.Entry.Kind == manifest.File && at.Was.Stamp == (loop.Stamp{})) {

@@ -31,8 +31,8 @@ const busyTimeout = 3 * time.Second
 // ErrRootBare means that the root has lost its marker.
 var ErrRootBare = errors.New("the root has no marker")
 
-// OpenTarget loads what is known about the tree, and recovers what an unfinished
-// push has left. It does not wait for a root. The error is ErrRootLost if the
+// OpenTarget loads the records of the tree, and recovers from an unfinished
+// push. It does not wait for a root. The error is ErrRootLost if the
 // root is missing or not a target's, and also ErrRootBare if the root has lost
 // its marker. If fresh is set, such a root gets a new marker, and its content
 // counts as unknown. order is the one in which files come and go.
