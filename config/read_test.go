@@ -87,7 +87,8 @@ func TestFileOfTheFirstVersion(t *testing.T) {
 // Values that could mean something else are refused, with line, key and value.
 func TestRefusedValues(t *testing.T) {
 	for text, want := range map[string]string{
-		"history: {revisions: 100.000}":     `line 2: history.revisions: "100.000" can be read in two ways: write 100000, without a separator, or 100`,
+		"history: {revisions: 100.000}": `line 2: history.revisions: "100.000" can be read in two ways: ` +
+			`write 100000, without a separator, or 100`,
 		"free_reserve: 1.500 MB":            `line 2: free_reserve: "1.500 MB" can be read in two ways: write 1500, without a separator, or 1.5`,
 		"guard: {max_delete: {count: 2.5}}": `guard.max_delete.count: "2.5" is no whole number`,
 		"guard: {max_delete: {count: 020}}": `guard.max_delete.count: "020" begins with a zero`,
