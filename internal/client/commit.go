@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/web/overview"
 )
 
 // CommitOptions say who commits an edit and why, and which nodes to wait for.
@@ -136,7 +136,7 @@ func (c Client) settle(ctx context.Context, timeout time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if overview.AwaitsRollout(s, s.Node.Name) { // its edits wait, too
+	if diagnosis.AwaitsRollout(s, s.Node.Name) { // its edits wait, too
 		timeout = min(timeout, time.Second)
 	}
 	_, err = c.Wait(ctx, &pb.WaitRequest{Only: []string{s.Node.ID}, TimeoutNs: int64(timeout)})
