@@ -7,8 +7,8 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// aside is a recorded conflict: the path and the entry that lost.
-type aside struct {
+// conflict is a recorded conflict: the path and the entry that lost.
+type conflict struct {
 	path manifest.Path
 	lost manifest.Entry
 }
@@ -35,7 +35,7 @@ func (n *node) applyNow(e loop.Apply) {
 		if s.Aside != nil {
 			n.rules.loses(n, s)
 			n.store.flush()
-			n.saved.asides = append(n.saved.asides, aside{s.Path, s.Aside.Lost})
+			n.saved.conflicts = append(n.saved.conflicts, conflict{s.Path, s.Aside.Lost})
 		}
 	}
 	a := &applying{n: n, steps: steps}
@@ -194,6 +194,9 @@ func (n *node) place(s loop.Step) {
 	case loop.Remove:
 	default:
 		n.w.fail("unexpected op %d", s.Op)
+	}
+	if i != nil {
+		i.restored = s.Ordered
 	}
 	d.set(s.Path, i)
 	d.place(s.Path)

@@ -16,6 +16,8 @@ type brake struct {
 	flows  map[string][]flow   // files that each node added or removed in the last minute
 	offers map[string][]coming // new files that each node has offered; they count as present
 	made   map[string][]coming // files that each node's gateway has made
+
+	approved map[changeID]exception // proposed changes that an operator has approved; they do not count
 }
 
 type size struct {
@@ -47,7 +49,7 @@ const (
 )
 
 func newBrake() brake {
-	return brake{flows: map[string][]flow{}, offers: map[string][]coming{}, made: map[string][]coming{}}
+	return brake{flows: map[string][]flow{}, offers: map[string][]coming{}, made: map[string][]coming{}, approved: map[changeID]exception{}}
 }
 
 // wrote records what a node's gateway has left at a path.
@@ -95,6 +97,10 @@ func (b *brake) take(w *world, c manifest.Commit) {
 			b.agreed(w.now, n.id, ch.Path, contentOf(ch.New))
 		case was && !is:
 			after--
+			if b.approved[changeID{c.ID, ch.Path}] != "" {
+				w.use(b.approved[changeID{c.ID, ch.Path}])
+				continue
+			}
 			b.flows[n.id] = append(b.flows[n.id], flow{w.now, ch.Path.Base(), contentOf(ch.Old.Entry), -1, ch.New.Absent()})
 			if ch.New.Absent() {
 				deleted = append(deleted, contentOf(ch.Old.Entry))
@@ -102,7 +108,7 @@ func (b *brake) take(w *world, c manifest.Commit) {
 		}
 	}
 	b.sizes = append(b.sizes, size{w.now, after})
-	if len(deleted) > 0 && n.braked() {
+	if len(deleted) > 0 {
 		b.check(w, n, deleted, after)
 	}
 }
@@ -114,10 +120,10 @@ func (b *brake) counted(w *world, n *node, o coming) bool {
 	return c.Entry.IsLeaf() && (c.Author == n.id || contentOf(c.Entry) != o.what)
 }
 
-// braked reports whether the promise applies to a node. It does not after an operator's
-// command. After a changed clock or trimmed history, a restart begins a new minute.
-func (n *node) braked() bool {
-	return n.on == nil && !n.rules.spoken && n.skew == 0 && n.w.opt.Trims == 0 && !n.gone
+// windowMayBeReset reports whether the node has restarted within the last minute, and a changed
+// clock or a trimmed history hides its earlier deletions.
+func (n *node) windowMayBeReset() bool {
+	return n.life > 1 && n.w.now.Sub(n.upAt) < brakeWindow && (n.skew != 0 || n.w.oracle.machine.Oldest() > 1)
 }
 
 // check checks the minute before a commit that deleted files. The guard does not hold
@@ -173,11 +179,17 @@ func (b *brake) check(w *world, n *node, deleted []content, after int) {
 	if !slices.ContainsFunc(deleted, func(what content) bool { return unmoved[what] > 0 }) {
 		return
 	}
-	limit := w.opt.Limit
-	switch before := max(most, after+gone) + len(offered); {
-	case gone-replaced > limit.Count && (gone-replaced)*100 > before*limit.Percent:
-		w.fail("NoSurpriseDelete: node %d takes %d of %d files away within a minute", n.index, gone, before)
-	case after == 0 && len(offered) == 0 && !others:
+	limit, before := w.opt.Limit, max(most, after+gone)+len(offered)
+	tooMany := gone-replaced > limit.Count && (gone-replaced)*100 > before*limit.Percent
+	emptied := after == 0 && len(offered) == 0
+	switch {
+	case tooMany && n.windowMayBeReset():
+		w.use(windowReset)
+	case tooMany:
+		w.fail("NoSurpriseDelete: node %d deletes %d of %d files within a minute", n.index, gone, before)
+	case emptied && others:
+		w.use(concurrentDeletions)
+	case emptied:
 		w.fail("NoSurpriseDelete: node %d leaves the tree empty", n.index)
 	}
 }

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -53,12 +55,12 @@ func (w *world) checkTree(n *node, st loop.Status) {
 	}
 	want := w.oracle.view().Manifest
 	for _, p := range n.disk.below("") {
-		if have := n.disk.at[p].entry(); !have.Same(want.Entry(p)) && !n.noted(st, p) {
+		if have := n.disk.at[p].entry(); !have.Same(want.Entry(p)) && !n.reportsHeld(p) {
 			w.fail("Converge: node %d has %q as %s (%q), the log says %s", n.index, p, have, n.disk.at[p].text, want.Entry(p))
 		}
 	}
 	want.All(func(p manifest.Path, node manifest.Node) bool {
-		if n.disk.at[p] == nil && !n.noted(st, p) {
+		if n.disk.at[p] == nil && !n.reportsHeld(p) {
 			w.fail("Converge: node %d lacks %q, the log says %s", n.index, p, node.Entry)
 		}
 		return true
@@ -87,16 +89,14 @@ func (w *world) checkRefusals(n *node, st loop.Status) {
 	}
 }
 
-// noted reports whether status names p as held. On a mount, the status of any of its nodes counts.
-func (n *node) noted(st loop.Status, p manifest.Path) bool {
-	_, ok := st.Notes[p]
-	if n.on != nil {
-		for _, o := range n.on.nodes {
-			_, there := o.loop.Status().Notes[p]
-			ok = ok || there
-		}
+// reportsHeld reports whether status names p as held, and counts that as an exception. On a mount,
+// the status of each of its members counts.
+func (n *node) reportsHeld(p manifest.Path) bool {
+	held := slices.ContainsFunc(n.diskUsers(), func(o *node) bool { return !o.gone && o.holds(p) })
+	if held {
+		n.w.use(heldPath)
 	}
-	return ok
+	return held
 }
 
 // checkContent checks that a majority of the voters has all content of the log on disk, and
@@ -108,7 +108,7 @@ func (w *world) checkContent() {
 		}
 	}
 	for _, n := range w.nodes {
-		for _, a := range n.saved.asides {
+		for _, a := range n.saved.conflicts {
 			if a.lost.HasContent() && !n.gone && !n.store.durable[a.lost.Digest] {
 				w.fail("NoLoss: node %d has lost what it kept aside of %q", n.index, a.path)
 			}

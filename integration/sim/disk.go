@@ -14,23 +14,23 @@ type disk struct {
 	inos    uint64
 	changed func(p manifest.Path, was *inode)  // called before each change, unless nil
 	placed  map[manifest.Path]map[written]bool // everything that daemons have ever written
-	late    map[manifest.Path]map[written]bool // the part of placed that former stewards have written
 	undo    []func()                           // reverts the changes of directories and modes since the last flush, oldest first
 }
 
 type inode struct {
-	kind    manifest.Kind
-	mode    uint32
-	text    string // content, or a symlink's target
-	writers int    // processes that have the file open for writing
-	flushed string // the text that a power cut leaves
-	torn    bool   // a power cut has damaged the file
-	edit    bool   // the last change was a gateway's, not a daemon's
-	stamp   loop.Stamp
+	kind     manifest.Kind
+	mode     uint32
+	text     string // content, or a symlink's target
+	writers  int    // processes that have the file open for writing
+	flushed  string // the text that a power cut leaves
+	torn     bool   // a power cut has damaged the file
+	restored bool   // an operator has restored it, and no gateway has changed it since
+	edit     bool   // the last change was a gateway's, not a daemon's
+	stamp    loop.Stamp
 }
 
 func newDisk() *disk {
-	return &disk{at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[written]bool{}, late: map[manifest.Path]map[written]bool{}}
+	return &disk{at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[written]bool{}}
 }
 
 // tick is the resolution of file times in the kernel.
@@ -140,6 +140,16 @@ func (d *disk) bare() bool {
 		}
 	}
 	return true
+}
+
+// hasText reports whether a file of the disk has this content.
+func (d *disk) hasText(text string) bool {
+	for _, i := range d.at {
+		if i.text == text {
+			return true
+		}
+	}
+	return false
 }
 
 // below returns the paths below dir in order.

@@ -14,7 +14,7 @@ func (n *node) replace(p manifest.Path, text string) {
 	if n.root.away || !d.mkdir(p.Dir(), n.wall()) || p != "" && d.at[p] != nil && d.at[p].kind == manifest.Dir {
 		return
 	}
-	n.w.ledger.excuse(d.at[p], "replaced by its gateway")
+	n.w.ledger.excuse(d.at[p], overwrittenByGateway)
 	n.finished(p, d.put(p, text, n.wall()))
 }
 
@@ -24,7 +24,7 @@ func (n *node) link(p manifest.Path) {
 	if !d.mkdir(p.Dir(), n.wall()) || d.isDir(p) {
 		return
 	}
-	n.w.ledger.excuse(d.at[p], "replaced by its gateway")
+	n.w.ledger.excuse(d.at[p], overwrittenByGateway)
 	d.set(p, d.make(manifest.Symlink, 0o777, []string{"a", "b"}[n.w.rng.IntN(2)], n.wall()))
 	n.did(p)
 }
@@ -43,7 +43,7 @@ func (n *node) take(p manifest.Path) {
 	gone := append(n.disk.below(p), p)
 	slices.SortFunc(gone, func(a, b manifest.Path) int { return manifest.Compare(b, a) }) // children first
 	for _, q := range gone {
-		n.w.ledger.excuse(n.disk.at[q], "removed by its gateway")
+		n.w.ledger.excuse(n.disk.at[q], overwrittenByGateway)
 		n.disk.set(q, nil)
 	}
 	n.did(gone...)
@@ -59,15 +59,12 @@ func (n *node) finished(p manifest.Path, i *inode) {
 // have moved or removed it, or a daemon without leases may have displaced it.
 func (n *node) finishedInode(i *inode) {
 	n.w.ledger.wrote(n, i)
-	if n.didInode(i) {
-		return
+	displacedBy := func(o *node) bool {
+		return slices.ContainsFunc(o.saved.displaced, func(d displaced) bool { return d.inode == i })
 	}
-	for _, d := range n.saved.displaced {
-		if d.inode == i {
-			return
-		}
+	if !n.didInode(i) && !slices.ContainsFunc(n.diskUsers(), displacedBy) {
+		n.w.ledger.excuse(i, overwrittenByGateway)
 	}
-	n.w.ledger.excuse(i, "written to what its gateway had removed")
 }
 
 func (n *node) didInode(i *inode) (there bool) {
@@ -89,7 +86,10 @@ func (n *node) did(paths ...manifest.Path) {
 		hints = append(append(hints, p), n.disk.below(p)...)
 		for _, q := range append(n.disk.below(p), p) {
 			if i := n.disk.at[q]; i != nil {
-				i.edit = true
+				i.edit, i.restored = true, false
+			}
+			for _, o := range n.diskUsers() {
+				o.excuses.end(q)
 			}
 		}
 		for dir := p.Dir(); dir != ""; dir = dir.Dir() {
@@ -98,7 +98,9 @@ func (n *node) did(paths ...manifest.Path) {
 	}
 	for _, p := range hints {
 		n.rules.wrote(p, n.disk.at[p].entry())
-		n.w.oracle.brake.wrote(n.w.now, n.id, p, n.disk.at[p].entry())
+		for _, o := range n.diskUsers() {
+			n.w.oracle.brake.wrote(n.w.now, o.id, p, n.disk.at[p].entry())
+		}
 		n.rules.shuts(n, p)
 		n.mine(p)
 	}

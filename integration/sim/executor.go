@@ -46,7 +46,7 @@ func (n *node) do(e loop.Effect) {
 		n.persist(job{followed: e.Revision, looked: true})
 	case loop.Keep:
 		n.store.flush()
-		n.saved.asides = append(n.saved.asides, aside{e.Path, e.Aside.Lost})
+		n.saved.conflicts = append(n.saved.conflicts, conflict{e.Path, e.Aside.Lost})
 	case loop.Opened:
 		w.trace("node %d: what was edited while its tree took no edits is held", n.index)
 		n.persist(job{opened: true})

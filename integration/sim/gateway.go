@@ -80,7 +80,7 @@ func (n *node) writeInPlace(p manifest.Path) {
 		return
 	}
 	i.writers++
-	n.w.ledger.excuse(i, "written over by its gateway")
+	n.w.ledger.excuse(i, overwrittenByGateway)
 	whole := w.content()
 	var write func(piece int)
 	write = func(piece int) {
@@ -95,7 +95,7 @@ func (n *node) writeInPlace(p manifest.Path) {
 			return
 		}
 		i.text = fmt.Sprintf("torn %d of %s", piece, whole)
-		w.ledger.torn[manifest.DigestOf([]byte(i.text))] = true
+		w.ledger.partial[manifest.DigestOf([]byte(i.text))] = true
 		i.touch(n.wall(), true)
 		n.didInode(i)
 		w.after(w.some(600*time.Millisecond), func() { write(piece + 1) })

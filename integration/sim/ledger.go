@@ -1,106 +1,127 @@
 package sim
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"cmp"
+	"slices"
 
-// ledger has every content that a gateway has finished writing, and the excuse if it may be
-// lost. There are three excuses: its own gateway has replaced or removed it, a power cut came
-// before it was captured, or its node was removed.
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// ledger has every write that a gateway has finished, and the exception if it may be lost.
 type ledger struct {
-	texts  []string // in the order in which they were first written
-	fates  map[string]*fate
-	torn   map[manifest.Digest]bool // content of unfinished writes
-	untold map[manifest.Path]bool   // emptied files that may be taken for new ones
+	texts   []string // each content once, oldest first
+	writes  []*write // oldest first
+	byFile  map[fileVersion]*write
+	partial map[manifest.Digest]bool // content of unfinished writes
+	emptied map[changeID]bool        // proposed empty files for which an exception applied
 }
 
-type fate struct {
-	node   *node             // the last node that wrote the content
-	since  manifest.Revision // the newest revision of the log at that time
-	excuse string
+// fileVersion identifies a content in one file of one disk. A rename does not change it.
+type fileVersion struct {
+	inode *inode
+	text  string
+}
+
+type changeID struct {
+	changeset manifest.ChangesetID
+	path      manifest.Path
+}
+
+type write struct {
+	fileVersion
+	node   *node
+	digest manifest.Digest
+	since  manifest.Revision // the newest revision of the log at the time of the write
+	excuse exception
 }
 
 func newLedger() ledger {
-	return ledger{fates: map[string]*fate{}, torn: map[manifest.Digest]bool{}, untold: map[manifest.Path]bool{}}
+	return ledger{byFile: map[fileVersion]*write{}, partial: map[manifest.Digest]bool{}, emptied: map[changeID]bool{}}
 }
 
+// wrote records a finished write. It replaces an earlier write of the same content to the same file.
 func (l *ledger) wrote(n *node, i *inode) {
-	if l.fates[i.text] == nil {
+	if !slices.Contains(l.texts, i.text) {
 		l.texts = append(l.texts, i.text)
 	}
-	l.fates[i.text] = &fate{node: n, since: n.w.oracle.last}
+	v := fileVersion{i, i.text}
+	if l.byFile[v] == nil {
+		l.byFile[v] = &write{}
+		l.writes = append(l.writes, l.byFile[v])
+	}
+	*l.byFile[v] = write{fileVersion: v, node: n, digest: i.entry().Digest, since: n.w.oracle.last}
 }
 
-// excuse records why the content of i may be lost.
-func (l *ledger) excuse(i *inode, why string) {
-	if i == nil || i.kind != manifest.File {
-		return
+// writeOf returns the write that gave i its present content, or nil if no gateway finished one.
+func (l *ledger) writeOf(i *inode) *write {
+	if i == nil {
+		return nil
 	}
-	if f := l.fates[i.text]; f != nil {
-		f.excuse = why
+	return l.byFile[fileVersion{i, i.text}]
+}
+
+// excuse records why the present content of i may be lost.
+func (l *ledger) excuse(i *inode, reason exception) {
+	if wr := l.writeOf(i); wr != nil {
+		wr.excuse = reason
 	}
 }
 
-// hold removes the excuse for the content of i, which n still has. Another node may have written
-// the same content later, and removed it.
-func (l *ledger) hold(n *node, i *inode) {
-	if f := l.fates[i.text]; f != nil && i.kind == manifest.File {
-		f.node, f.excuse = n, ""
-	}
-}
+// survived removes the excuse for the present content of i.
+func (l *ledger) survived(i *inode) { l.excuse(i, "") }
 
-func (l *ledger) excuseText(d manifest.Digest, why string) {
-	for _, text := range l.texts {
-		if manifest.DigestOf([]byte(text)) == d {
-			l.fates[text].excuse = why
+// loseConflicts excuses the writes that the node has saved as conflicts.
+func (l *ledger) loseConflicts(n *node) {
+	for _, wr := range l.writes {
+		if wr.node.disk == n.disk && slices.ContainsFunc(n.saved.conflicts, func(c conflict) bool { return c.lost.Digest == wr.digest }) {
+			wr.excuse = lostWithDisk
 		}
 	}
 }
 
-func (l *ledger) excuseNode(n *node, why string) {
-	for _, f := range l.fates {
-		if f.node == n {
-			f.excuse = why
-		}
+// onRemovedDisk reports whether the written file is where no member can read it: in a tree whose
+// nodes were all removed, or in the quarantine of a removed node.
+func (wr *write) onRemovedDisk() bool {
+	users := wr.node.diskUsers()
+	if !slices.ContainsFunc(users, func(o *node) bool { return !o.gone }) && wr.node.disk.hasText(wr.text) {
+		return true
 	}
+	return slices.ContainsFunc(users, func(o *node) bool {
+		return o.gone && slices.ContainsFunc(o.saved.displaced, func(d displaced) bool { return d.inode == wr.inode })
+	})
 }
 
-// checkLedger checks that all finished content without an excuse is in the history, kept
-// aside, or still in its tree.
+// checkLedger checks that each finished write is in the history, saved as a conflict, or still in its tree.
 func (w *world) checkLedger() {
 	retained := map[manifest.Digest]bool{}
 	for _, d := range w.oracle.retained() {
 		retained[d] = true
 	}
-	for _, text := range w.ledger.texts {
-		f, d := w.ledger.fates[text], manifest.DigestOf([]byte(text))
+	w.ledger.writes = slices.DeleteFunc(w.ledger.writes, func(wr *write) bool {
 		// Content that was in the log later is not lost, even if its history was trimmed.
-		logged := retained[d] || w.oracle.seen[d] > f.since || w.oracle.left[d] > f.since
-		if f.excuse == "" && !logged && !w.kept(f.node, text) {
-			w.fail("NoLoss: %q, which the gateway of node %d has written, is nowhere", text, f.node.index)
+		switch d := wr.digest; {
+		case retained[d], w.oracle.seen[d] > wr.since, w.oracle.left[d] > wr.since, w.kept(wr):
+		case wr.excuse == "" && !wr.onRemovedDisk():
+			w.fail("NoLoss: %q, which the gateway of node %d has written, is nowhere", wr.text, wr.node.index)
+		default:
+			w.use(cmp.Or(wr.excuse, lostWithDisk))
+			return true // a later check does not count it again
 		}
-	}
+		return false
+	})
 }
 
-func (w *world) kept(n *node, text string) bool {
-	d := manifest.DigestOf([]byte(text))
+// kept reports whether a member has the content of a write as a conflict or in the tree of the write.
+func (w *world) kept(wr *write) bool {
 	for _, o := range w.nodes {
-		if !o.gone && o.keepsAside(d) {
-			return true
-		}
-	}
-	for _, i := range n.disk.at {
-		if i.text == text {
+		if !o.gone && (o.hasConflict(wr.digest) || o.disk == wr.node.disk && o.disk.hasText(wr.text)) {
 			return true
 		}
 	}
 	return false
 }
 
-// keepsAside reports whether the node has recorded content as a conflict and still has it.
-func (n *node) keepsAside(d manifest.Digest) bool {
-	for _, a := range n.saved.asides {
-		if a.lost.Digest == d && n.store.durable[d] {
-			return true
-		}
-	}
-	return false
+// hasConflict reports whether the node has saved content as a conflict and still has it.
+func (n *node) hasConflict(d manifest.Digest) bool {
+	return n.store.durable[d] && slices.ContainsFunc(n.saved.conflicts, func(c conflict) bool { return c.lost.Digest == d })
 }

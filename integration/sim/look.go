@@ -24,6 +24,7 @@ func (n *node) look(at loop.LookAt) {
 	obs := n.observe(at)
 	n.w.trace("node %d looks at %q: %d %s", n.index, at.Path, obs.Result, obs.Entry)
 	n.rules.looked(n, obs)
+	n.dropEndedExcuses(at.Path)
 	// The observation may be outdated when the loop gets it. Later changes have their own
 	// events, or the next scan finds them.
 	n.later(3*time.Millisecond, func() {
@@ -37,6 +38,9 @@ func (n *node) look(at loop.LookAt) {
 func (n *node) observe(at loop.LookAt) loop.Observation {
 	i := n.stale(at.Path)
 	n.rules.saw[at.Path] = i != nil && i.edit
+	if n.on != nil && i != nil && i.restored && n.w.oracle.view().Manifest.Entry(at.Path).Absent() {
+		n.excuses.grant(at.Path, restoredAndApproved)
+	}
 	obs := loop.Observation{Path: at.Path, Result: loop.Gone, Refusal: n.refusal(at, i)}
 	switch {
 	case !n.rooted(), !n.w.peace && n.w.chance(0.02):

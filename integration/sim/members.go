@@ -148,7 +148,7 @@ func (w *world) dismiss(n *node) {
 	w.after(w.some(3*time.Second), func() {
 		n.crash(false)
 		n.gone = true
-		w.ledger.excuseNode(n, "removed with its node")
+		w.ledger.loseConflicts(n)
 	})
 }
 
@@ -166,9 +166,7 @@ func (w *world) wipeSome() {
 	w.trace("node %d loses its blob store", n.index)
 	n.epoch++
 	n.store = newStore(fmt.Sprintf("%s-%d", n.store.id, n.epoch))
-	for _, a := range n.saved.asides {
-		w.ledger.excuseText(a.lost.Digest, "lost with the blob store")
-	}
-	n.saved.asides = nil
+	w.ledger.loseConflicts(n)
+	n.saved.conflicts = nil
 	w.after(w.some(4*time.Second), n.start)
 }

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -16,6 +16,7 @@ type mount struct {
 	nodes   []*node
 	steward *node
 	epoch   uint64
+	renewed bool                     // the directory was emptied and has got a new marker
 	named   int                      // length of the log that names the steward
 	shadows map[manifest.Path]shadow // the state of each path before its last change
 }
@@ -50,7 +51,7 @@ func (w *world) mountAll(nodes []*node) {
 func (m *mount) watch(w *world) {
 	s := m.steward
 	down := s == nil || !s.alive && w.now.Sub(s.downAt) >= stewardSilent
-	if w.leader(m.nodes[0]) != nil && (down || !w.peace && w.chance(0.02)) {
+	if w.quorate(w.voters) && (down || !w.peace && w.chance(0.02)) {
 		for _, n := range m.nodes {
 			if n.alive && n != s && !n.gone {
 				m.steward = n
@@ -64,7 +65,39 @@ func (m *mount) watch(w *world) {
 			}
 		}
 	}
+	for _, n := range m.nodes {
+		if m.renewed && n.alive && n.loop.Status().Joiner {
+			n.hearPlaceSoon() // another node may know the files by now
+		}
+	}
 	w.after(time.Second, func() { m.watch(w) })
+}
+
+// diskUsers returns the nodes that have the same disk as n, including n.
+func (n *node) diskUsers() []*node {
+	if n.on == nil {
+		return []*node{n}
+	}
+	return n.on.nodes
+}
+
+// markerRenewed is called when n has made or found a new marker. The other nodes accept that marker
+// without an operator.
+func (m *mount) markerRenewed(n *node) {
+	m.renewed = true
+	for _, o := range m.nodes {
+		o.root.remake = o.root.bare
+	}
+	n.post(loop.LocationChanged{Unknown: true})
+	n.acting = false
+	n.hearPlaceSoon()
+}
+
+// knownTo reports whether the log or another node of the mount tells n that the files are known.
+func (m *mount) knownTo(n *node) bool {
+	return !m.renewed || slices.ContainsFunc(m.nodes, func(o *node) bool {
+		return o != n && o.alive && !o.root.bare && !o.loop.UnknownHeld()
+	})
 }
 
 // hearPlaceSoon informs the node's loop as the real mountDetector does, which learns of a new
@@ -88,7 +121,7 @@ func (n *node) hearPlace() {
 		n.hearPlaceSoon()
 		return
 	}
-	p := loop.LocationChanged{Mount: n.on.id, Epoch: n.on.epoch, Acting: n.on.steward == n, Known: true}
+	p := loop.LocationChanged{Mount: n.on.id, Epoch: n.on.epoch, Acting: n.on.steward == n, Known: n.on.knownTo(n)}
 	n.w.trace("node %d hears of the steward of epoch %d", n.index, p.Epoch)
 	n.acting = p.Acting
 	n.post(p)
@@ -148,12 +181,14 @@ func (n *node) lateStep(s loop.Step) loop.StepOutcome {
 	if !n.disk.isDir(s.Path.Dir()) || n.disk.isDir(s.Path) || s.Op != loop.PutFile {
 		return loop.StepSurprise
 	}
-	n.w.ledger.excuse(n.disk.at[s.Path], fmt.Sprintf("written over by a late steward, node %d", n.index))
+	n.w.ledger.excuse(n.disk.at[s.Path], lateSteward)
 	n.place(s)
-	w := writtenOf(n.disk.at[s.Path].entry())
-	note(n.disk.late, s.Path, w)
+	late := n.disk.at[s.Path].entry()
 	for _, o := range n.on.nodes {
-		o.rules.lateOver(s.Path, w)
+		// The write looks like an edit if it replaces one that was not read, or changes only the mode.
+		if o.rules.unread[s.Path] || n.w.oracle.view().Manifest.Entry(s.Path).SameContent(late) {
+			o.excuses.grant(s.Path, lateSteward)
+		}
 	}
 	return loop.StepDone
 }

@@ -26,6 +26,7 @@ type node struct {
 	on     *mount // the shared mount with its tree, or nil for a local tree
 	acting bool   // it takes itself for the steward
 	downAt time.Time
+	upAt   time.Time
 
 	// State on the machine's disks.
 	disk    *disk
@@ -57,6 +58,7 @@ type node struct {
 	jobs    []job // to be persisted, in order
 	rest    map[manifest.Path]resting
 	rules   rules
+	excuses excuses
 	hooks   hookRunner
 	steers  steering
 }
@@ -65,7 +67,7 @@ type node struct {
 type saved struct {
 	ancestors map[manifest.Path]loop.Ancestor
 	notes     map[manifest.Path]loop.Note
-	asides    []aside
+	conflicts []conflict
 	displaced []displaced
 	joined    bool
 	begun     bool
@@ -83,7 +85,7 @@ func (w *world) newNode() *node {
 	}
 	n.id = fmt.Sprintf("n-%d", n.index)
 	n.store = newStore(fmt.Sprintf("s-%d", n.index))
-	n.rules = newRules()
+	n.rules, n.excuses = newRules(), excuses{}
 	n.edits = w.someEdits()
 	w.nodes = append(w.nodes, n)
 	return n
@@ -124,7 +126,7 @@ func (n *node) start() {
 	w.trace("node %d starts", n.index)
 	n.alive, n.wake, n.jobs = true, time.Time{}, nil
 	n.rest = map[manifest.Path]resting{}
-	n.life++
+	n.life, n.upAt = n.life+1, w.now
 	n.seq = (n.seq/raftRange + 1) * raftRange
 
 	n.machine, n.applied, n.backlog = machine.NewMachine(), 0, len(w.log)
@@ -153,7 +155,7 @@ func (n *node) start() {
 		cfg.Former = n.former
 	}
 	n.loop = loop.New(cfg, st)
-	n.rules.started(st.Joiner, n.saved.notes)
+	n.rules.started(n.saved.notes)
 	n.startHooks()
 	n.startSteering()
 	n.post(loop.Tick{})
@@ -175,6 +177,8 @@ func (n *node) housekeep() {
 	n.w.after(10*time.Second+n.w.some(10*time.Second), n.mortal(func() {
 		if n.on == nil || n.acting {
 			n.do(loop.Rescan{})
+		} else {
+			n.rooted() // the daemon also checks the marker regularly
 		}
 		n.hear()
 		if n.w.chance(0.3) {
@@ -251,7 +255,7 @@ func (n *node) readLog() {
 	commits, whole := n.machine.Since(treeName, r.at)
 	ev := loop.Committed{View: view, Jump: !whole}
 	if !whole {
-		n.forgetsTorn()
+		n.excuseUnrecorded()
 	}
 	if !r.read {
 		ev.Lately = n.lately()

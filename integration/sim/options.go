@@ -46,7 +46,8 @@ type Options struct {
 	Limit     manifest.DeleteLimit // limit of the mass-deletion guard
 	Batch     int                  // changes in a batch at most; 0: as in production
 
-	Trace func(string) // receives one line for each event, unless nil
+	Trace   func(string)        // receives one line for each event, unless nil
+	Excused func(reason string) // is called for each violation that a documented exception allows, unless nil
 }
 
 // DefaultOptions returns a run of moderate size, which takes some milliseconds of real time.
@@ -76,7 +77,7 @@ func DefaultOptions(seed uint64) Options {
 	if rng.IntN(3) == 0 {
 		o.ReadOnly = 0.4
 	}
-	if o.Rulings == 0 && rng.IntN(2) == 0 { // after an operator's command the guard is not checked
+	if o.Rulings == 0 && rng.IntN(2) == 0 {
 		o.Sweeps, o.Unmounts = 1+upTo(3), upTo(1)
 		o.Limit = manifest.DeleteLimit{Count: 2, Percent: 30}
 	}
@@ -95,7 +96,6 @@ func MountedOptions(seed uint64) Options {
 	rng := rand.New(rand.NewPCG(seed, 11))
 	o.Mounted = 2 + rng.IntN(o.Nodes-1)
 	o.ReadOnly = 0 // the settings refuse it on a shared mount
-	o.Removals, o.Unmounts, o.Rulings, o.Trims, o.Steps, o.Sweeps = 0, 0, 0, 0, 0, 0
-	o.Limit = manifest.DeleteLimit{Count: 1 << 30, Percent: 100}
+	o.Trims, o.Steps = 0, 0
 	return o
 }

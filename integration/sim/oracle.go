@@ -94,6 +94,9 @@ func (o *oracle) commit(w *world, c manifest.Commit) {
 	o.brake.take(w, c)
 	for _, ch := range c.Changes {
 		w.trace("revision %d by %s: %q is now %s", c.Revision, c.ID, ch.Path, ch.New)
+		for _, n := range w.nodes {
+			n.excuses.end(ch.Path)
+		}
 		if ch.New.Absent() {
 			o.deleted = w.now
 		}
@@ -110,7 +113,7 @@ func (o *oracle) commit(w *world, c manifest.Commit) {
 			continue
 		}
 		o.seen[ch.New.Digest] = c.Revision
-		if ch.New.Size == 0 && !w.ledger.untold[ch.Path] || w.ledger.torn[ch.New.Digest] && c.TakesBack == 0 {
+		if ch.New.Size == 0 && !w.ledger.emptied[changeID{c.ID, ch.Path}] || w.ledger.partial[ch.New.Digest] && c.TakesBack == 0 {
 			w.fail("NoTornFile: revision %d has half a file in %q", c.Revision, ch.Path)
 		}
 		if have := w.holders(ch.New.Digest, w.voters); have <= len(w.voters)/2 {

@@ -11,7 +11,7 @@ func (n *node) powerCut() {
 		return // the file server has not lost its power
 	}
 	for _, p := range d.below("") {
-		n.w.ledger.excuse(d.at[p], "lost with the power") // removed again below if the content survives
+		n.w.ledger.excuse(d.at[p], lostWithPower) // removed again below if the content survives
 	}
 	survive := n.w.rng.IntN(len(d.undo) + 1)
 	for k := len(d.undo) - 1; k >= survive; k-- {
@@ -26,24 +26,27 @@ func (n *node) powerCut() {
 	}
 	for k := range n.saved.displaced {
 		if i := n.saved.displaced[k].inode; i.text != i.flushed {
-			n.w.ledger.excuse(i, "lost with the power")
+			n.w.ledger.excuse(i, lostWithPower)
 			i.text, i.writers = i.flushed, 0
 		}
 	}
 	n.rules.adrift(d)
 	for _, p := range d.below("") {
 		if i := d.at[p]; i.text == i.flushed {
-			n.w.ledger.hold(n, i)
+			n.w.ledger.survived(i)
 		}
 	}
 }
 
-// forgetsTorn is called when nothing tells a damaged file that was never recorded from a new one any
-// more: the history does not reach back to what the disk has followed, or its root is approved.
-func (n *node) forgetsTorn() {
+// excuseUnrecorded is called when the history does not reach back to the revision that the disk has
+// followed. The daemon then cannot tell a damaged file or its own unrecorded write from an edit.
+func (n *node) excuseUnrecorded() {
 	for p, i := range n.disk.at {
-		if _, recorded := n.saved.ancestors[p]; i.torn && i.text == "" && !recorded {
-			n.w.ledger.untold[p] = true
+		switch a, recorded := n.saved.ancestors[p]; {
+		case i.torn && i.text == "" && !recorded:
+			n.excuses.grant(p, damagedAsNew)
+		case n.disk.placed[p][writtenOf(i.entry())] && !a.Entry.Same(i.entry()):
+			n.excuses.grant(p, unrecordedWrite)
 		}
 	}
 }

@@ -148,6 +148,12 @@ func (o *offer) submit() {
 	o.sent = true
 	n.seq++
 	o.cs.ID = manifest.ChangesetID{Node: n.id, Seq: n.seq}
+	for _, c := range o.cs.Changes {
+		w.oracle.brake.approved[changeID{o.cs.ID, c.Path}] = n.excuseFor(c.Path, approvedPath, approvedRoot)
+		if c.New.Kind == manifest.File && c.New.Size == 0 && n.excused(c.Path, damagedAsNew, approvedPath) {
+			w.ledger.emptied[changeID{o.cs.ID, c.Path}] = true
+		}
+	}
 	o.cmd = command(&pb.Command{TimeNs: n.wall(), Do: &pb.Command_Propose{Propose: proto.FromChangeset(o.cs)}})
 	o.deadline = w.now.Add(15 * time.Second)
 	if w.chance(0.1) {

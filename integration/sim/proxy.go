@@ -18,22 +18,25 @@ type proxy struct {
 // snapshotOfTree has the entries of a disk at one moment.
 type snapshotOfTree struct {
 	entries map[manifest.Path]manifest.Entry
-	edited  map[manifest.Path]bool // the entry, or its absence, is a local edit on which the log has not agreed
+	excuses map[manifest.Path]exception // why the entry, or its absence, may differ from the log
 }
 
 func (n *node) snapshotTree() snapshotOfTree {
-	s := snapshotOfTree{entries: map[manifest.Path]manifest.Entry{}, edited: map[manifest.Path]bool{}}
+	s := snapshotOfTree{entries: map[manifest.Path]manifest.Entry{}, excuses: map[manifest.Path]exception{}}
 	for p, i := range n.disk.at {
-		s.entries[p] = i.entry()
+		s.entries[p], s.excuses[p] = i.entry(), n.excuseFor(p, unrecordedWrite)
 	}
 	ancestors := n.loop.Ancestor()
 	for p := range n.rules.lately {
-		a, _ := ancestors.Get(p)
-		s.edited[p] = !a.Entry.Same(s.entries[p])
+		if a, _ := ancestors.Get(p); !a.Entry.Same(s.entries[p]) {
+			s.excuses[p] = loadedEdit
+		}
 	}
 	ancestors.All(func(p manifest.Path, _ loop.Ancestor) bool { // a directory may have been moved with its files
 		for dir := p.Dir(); dir != "" && s.entries[p].Absent(); dir = dir.Dir() {
-			s.edited[p] = s.edited[p] || n.rules.lately[dir] != nil
+			if n.rules.lately[dir][writtenOf(manifest.Entry{})] {
+				s.excuses[p] = loadedEdit
+			}
 		}
 		return true
 	})

@@ -43,7 +43,7 @@ func (n *node) judge() {
 		case !d.inode.entry().SameContent(d.expect):
 			n.store.put(d.inode.text)
 			n.store.flush()
-			n.saved.asides = append(n.saved.asides, aside{d.path, d.inode.entry()})
+			n.saved.conflicts = append(n.saved.conflicts, conflict{d.path, d.inode.entry()})
 		}
 	}
 	n.saved.displaced = rest

@@ -30,7 +30,7 @@ func (n *node) mayRefuse(s loop.Step, placed *inode) {
 			return
 		}
 		r := refused{ino: placed.stamp.Ino}
-		n.w.ledger.excuse(placed, "refused by its gateway")
+		n.w.ledger.excuse(placed, overwrittenByGateway)
 		n.disk.set(s.Path, nil)
 		// It writes back only content that was once a revision. Other content would be an edit.
 		if text, ok := n.store.blobs[s.Expect.Entry.Digest]; ok && n.w.oracle.hasHeld(s.Path, s.Expect.Entry) {

@@ -12,7 +12,7 @@ type root struct {
 	away     bool // it is not mounted
 	bare     bool // it is empty and has no marker
 	remake   bool // an operator wants a new marker
-	approved bool // … and takes the side of the files there
+	approved bool // the operator has also approved the files in it
 	lost     bool // the daemon has noticed that it is lost
 }
 
@@ -53,7 +53,7 @@ func (n *node) findRoot() {
 			n.saved.ancestors, n.saved.joined, n.saved.begun = map[manifest.Path]loop.Ancestor{}, false, false
 			n.saved.followed, n.saved.reached = 0, 0
 			if r.approved {
-				n.forgetsTorn()
+				n.excuseApprovedRoot()
 			}
 			if !n.reader.read {
 				n.reader = reader{began: loop.State{Joiner: true}}
@@ -61,6 +61,9 @@ func (n *node) findRoot() {
 		}
 		n.w.trace("node %d finds its root, fresh %v", n.index, fresh)
 		n.root = root{}
+		if fresh && n.on != nil {
+			n.on.markerRenewed(n)
+		}
 		n.post(loop.RootBack{Fresh: fresh})
 		n.do(loop.Rescan{})
 	}))
@@ -75,11 +78,13 @@ func (n *node) unmount() {
 	n.root.away = true
 	if !n.root.bare && n.w.chance(0.3) {
 		for _, p := range n.disk.below("") {
-			n.w.ledger.excuse(n.disk.at[p], "its gateway's disk was emptied")
+			n.w.ledger.excuse(n.disk.at[p], lostWithDisk)
 			n.disk.set(p, nil)
 		}
 		n.disk.flush()
-		n.root.bare = true
+		for _, o := range n.diskUsers() {
+			o.root.bare, o.root.remake = true, false
+		}
 	}
 	n.w.after(n.w.some(6*time.Second), n.mount)
 }

@@ -17,15 +17,12 @@ type rules struct {
 	lately map[manifest.Path]map[written]bool // the part of by since a daemon last wrote there
 	gone   map[manifest.Path]time.Time        // the first look that found a path missing, since it last existed
 	before map[manifest.Path]bool             // files that existed when the node joined and have not changed since
-	joiner bool                               // the node was a joiner at the start of this run
-	spoken bool                               // an operator has given a command
 	shut   map[manifest.Path]bool             // the last edit was made while the tree accepted none
 
 	// For a shared mount, which other daemons and gateways also change.
-	saw    map[manifest.Path]bool             // the last look saw an edit of a gateway
-	events map[manifest.Path]int              // events about this machine's gateway that the daemon has not received yet
-	unread map[manifest.Path]bool             // a gateway has changed the path, and no look has seen the result
-	over   map[manifest.Path]map[written]bool // what a late steward wrote over unread changes; it looks like the gateway's work
+	saw    map[manifest.Path]bool // the last look saw an edit of a gateway
+	events map[manifest.Path]int  // events about this machine's gateway that the daemon has not received yet
+	unread map[manifest.Path]bool // a gateway has changed the path, and no look has seen the result
 }
 
 // written identifies an entry without its times.
@@ -38,13 +35,15 @@ type written struct {
 func writtenOf(e manifest.Entry) written { return written{e.Kind, e.Mode, e.Digest} }
 
 func newRules() rules {
-	return rules{by: map[manifest.Path]map[written]bool{}, lately: map[manifest.Path]map[written]bool{}, gone: map[manifest.Path]time.Time{}, before: map[manifest.Path]bool{}, shut: map[manifest.Path]bool{},
-		saw: map[manifest.Path]bool{}, events: map[manifest.Path]int{}, unread: map[manifest.Path]bool{}, over: map[manifest.Path]map[written]bool{}}
+	return rules{
+		by: map[manifest.Path]map[written]bool{}, lately: map[manifest.Path]map[written]bool{},
+		gone: map[manifest.Path]time.Time{}, before: map[manifest.Path]bool{}, shut: map[manifest.Path]bool{},
+		saw: map[manifest.Path]bool{}, events: map[manifest.Path]int{}, unread: map[manifest.Path]bool{},
+	}
 }
 
 // started resets the state at a start of the daemon, except for paths with a saved note.
-func (r *rules) started(joiner bool, notes map[manifest.Path]loop.Note) {
-	r.joiner = joiner
+func (r *rules) started(notes map[manifest.Path]loop.Note) {
 	clear(r.events)
 	clear(r.unread)
 	maps.DeleteFunc(r.gone, func(p manifest.Path, _ time.Time) bool { _, noted := notes[p]; return !noted })
@@ -62,14 +61,6 @@ func (r *rules) told(paths []manifest.Path, more int) {
 	for _, p := range paths {
 		r.events[p] += more
 		r.unread[p] = true
-	}
-}
-
-// lateOver records that a late steward has replaced a gateway's edit that its daemon has not
-// seen yet.
-func (r *rules) lateOver(p manifest.Path, w written) {
-	if r.unread[p] {
-		note(r.over, p, w)
 	}
 }
 
@@ -118,8 +109,6 @@ func (r *rules) adrift(d *disk) {
 	}
 }
 
-func (r *rules) ruled(*node, loop.Verb, []manifest.Path) { r.spoken = true }
-
 func (r *rules) looked(n *node, obs loop.Observation) {
 	if (obs.Result == loop.Seen || obs.Result == loop.Gone) && r.events[obs.Path] == 0 {
 		delete(r.unread, obs.Path)
@@ -137,49 +126,62 @@ func (r *rules) looked(n *node, obs loop.Observation) {
 // offer checks that a node offers only edits of its gateway, and a deletion only after two
 // looks, a settle time apart, have found the path missing.
 func (r *rules) offer(n *node, e loop.Propose) {
-	n.w.oracle.brake.offered(n.w.now, n.id, e.Changes)
-	deleted, added := 0, false
+	for _, o := range n.diskUsers() {
+		n.w.oracle.brake.offered(n.w.now, o.id, e.Changes)
+	}
+	var deleted []manifest.Path
+	added := false
 	for _, c := range e.Changes {
 		n.w.trace("node %d offers %q as %s", n.index, c.Path, c.New)
-		seen := r.gone[c.Path]
-		if old := n.committed(c.Path); c.New.Absent() && old.IsLeaf() {
-			deleted++
+		if c.New.Absent() && n.committed(c.Path).IsLeaf() {
+			deleted = append(deleted, c.Path)
 		}
 		added = added || c.New.IsLeaf()
-		switch {
-		case !r.spoken && n.edits != manifest.EditsOffered:
-			n.w.fail("node %d offers %q as %s, and its tree takes no edits", n.index, c.Path, c.New)
-		case !r.spoken && r.shut[c.Path]:
-			n.w.fail("node %d offers %q as %s, which is of a time when its tree took no edits", n.index, c.Path, c.New)
-		case !r.spoken && n.echoes(c):
-			n.w.fail("NoEcho: node %d offers %q as %s, which is what its gateway does to a version that it refuses", n.index, c.Path, c.New)
-		case c.New.IsDir(), r.spoken:
-		case r.before[c.Path] && !n.adopt && !c.New.Absent():
-			n.w.fail("NoSurpriseDelete: node %d offers %q, which stood there before it joined", n.index, c.Path)
-		case n.on != nil && n.disk.placed[c.Path][writtenOf(c.New)] && n.w.oracle.view().Manifest.Entry(c.Path).Same(c.New): // already committed; an earlier steward wrote it
-		case n.on != nil && !c.New.Absent() && !r.saw[c.Path] && !n.excused(c):
-			n.w.fail("NoEcho: node %d offers %q as %s, which a daemon has put there", n.index, c.Path, c.New)
-		case n.forgotten() && n.disk.placed[c.Path][writtenOf(c.New)]: // the node's own write, which is no longer in the history
-		case n.on == nil && !c.New.Absent() && !r.lately[c.Path][writtenOf(c.New)]:
-			n.w.fail("NoEcho: node %d offers %q as %s, which its gateway never wrote", n.index, c.Path, c.New)
-		case c.New.Absent() && (seen.IsZero() || n.w.now.Sub(seen) < time.Second):
-			n.w.fail("NoSurpriseDelete: node %d offers the deletion of %q, first seen %v ago", n.index, c.Path, n.w.now.Sub(seen))
+		if why := r.violation(n, c); why != "" && !n.excused(c.Path, approvedPath, approvedRoot) {
+			n.w.fail("node %d offers %q as %s, and %s", n.index, c.Path, c.New, why)
 		}
 	}
-	if n.on != nil && n.w.now.Sub(n.w.oracle.deleted) < 2*time.Second {
-		return // another node of the mount may just have deleted the other files
-	}
-	if deleted > 1 && !added && n.disk.bare() && deleted == files(n.machine) && deleted == files(n.w.oracle.machine) && !r.spoken && !n.awaits() {
+	all := len(deleted) == files(n.machine) && len(deleted) == files(n.w.oracle.machine)
+	switch {
+	case len(deleted) < 2, added, !n.disk.bare(), !all, n.awaits():
+	case !slices.ContainsFunc(deleted, func(p manifest.Path) bool { return n.excuseFor(p, approvedPath) == "" }):
+		n.w.use(approvedPath)
+	case n.on != nil && n.w.now.Sub(n.w.oracle.deleted) < 2*time.Second:
+		n.w.use(concurrentDeletions) // another node of the mount has just deleted the other files
+	default:
 		n.w.fail("NoSurpriseDelete: node %d empties the tree", n.index)
 	}
 }
 
-// excused reports whether an offered entry is the work of a late steward that the guarantees
-// allow to be offered. Either it replaced an unread edit, or it has the newest content and
-// only an older mode.
-func (n *node) excused(c manifest.Change) bool {
-	w := writtenOf(c.New)
-	return n.rules.over[c.Path][w] || n.disk.late[c.Path][w] && n.committed(c.Path).SameContent(c.New)
+// violation returns why the node may offer a change only with an operator's approval, or "".
+func (r *rules) violation(n *node, c manifest.Change) string {
+	p, entry := c.Path, writtenOf(c.New)
+	switch {
+	case n.edits != manifest.EditsOffered:
+		return "its tree is read-only"
+	case r.shut[p]:
+		return "its tree was read-only at the time of the edit"
+	case n.echoes(c):
+		return "its gateway did that to a version that it rejects (NoEcho)"
+	case c.New.IsDir():
+	case c.New.Absent():
+		if n.on != nil && n.w.oracle.view().Manifest.Entry(p).Absent() && n.disk.placed[p][entry] {
+			break // it is already committed, and a steward has deleted the path
+		}
+		if seen := r.gone[p]; seen.IsZero() || n.w.now.Sub(seen) < time.Second {
+			return "it has not been missing for a second (NoSurpriseDelete)"
+		}
+	case r.before[p] && !n.adopt:
+		return "it existed before the node joined (NoSurpriseDelete)"
+	case n.on != nil:
+		committed := n.disk.placed[p][entry] && n.w.oracle.view().Manifest.Entry(p).Same(c.New) // an earlier steward wrote it
+		if !committed && !r.saw[p] && !n.excused(p, lateSteward, restoredAndApproved) {
+			return "a daemon has written that (NoEcho)"
+		}
+	case !r.lately[p][entry] && !n.excused(p, unrecordedWrite):
+		return "its gateway never wrote that (NoEcho)"
+	}
+	return ""
 }
 
 func (n *node) committed(p manifest.Path) manifest.Entry {
@@ -199,10 +201,6 @@ func files(m *machine.Machine) (files int) {
 	return files
 }
 
-// forgotten reports whether the history begins after the revision that the disk has followed.
-// Then an unrecorded write of the daemon cannot be told from an edit.
-func (n *node) forgotten() bool { return n.w.oracle.machine.Oldest() > n.saved.followed+1 }
-
 // step checks that nothing is materialized before the log has reached the ancestors of the
 // disk, and that no path returns to an older revision.
 func (r *rules) step(n *node, s loop.Step) {
@@ -219,12 +217,14 @@ func (r *rules) step(n *node, s loop.Step) {
 // another node's change won.
 func (r *rules) loses(n *node, s loop.Step) {
 	lost := s.Aside.Lost
+	edited := r.by[s.Path][writtenOf(lost)] && (n.on == nil || r.saw[s.Path])
+	ownCommit := s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry)
 	switch {
-	case r.spoken, r.joiner, n.forgotten():
-	case n.on != nil && n.w.oracle.hasHeld(s.Path, lost): // a late write of a steward, or one that a gateway overtook
-	case n.on != nil && !r.saw[s.Path], !r.by[s.Path][writtenOf(lost)]:
-		n.w.fail("node %d keeps %s of %q aside, which its gateway never wrote", n.index, lost, s.Path)
-	case s.Aside.Why == "another node's change was committed first" && s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry) && !n.w.oracle.reverts[s.New.Revision]:
+	case !edited && n.on != nil && n.w.oracle.hasHeld(s.Path, lost):
+		n.w.use(lateSteward)
+	case !edited && !n.excused(s.Path, unrecordedWrite):
+		n.w.fail("node %d saves %s of %q as a conflict, and its gateway never wrote that", n.index, lost, s.Path)
+	case s.Aside.Why == "another node's change was committed first" && ownCommit && !n.w.oracle.reverts[s.New.Revision]:
 		n.w.fail("node %d has a conflict with itself over %q", n.index, s.Path)
 	}
 }
@@ -237,13 +237,13 @@ func (r *rules) displaces(n *node, s loop.Step, i *inode) {
 	if i.writers > 0 && !n.leases {
 		return // the quarantine keeps it
 	}
-	if f := n.w.ledger.fates[i.text]; f != nil && slices.Contains(n.w.oracle.retained(), i.entry().Digest) {
+	if f := n.w.ledger.writeOf(i); f != nil && slices.Contains(n.w.oracle.retained(), i.entry().Digest) {
 		f.since = 0 // the history has it now, and may be trimmed later
 	}
-	if f, a := n.w.ledger.fates[i.text], n.saved.ancestors[s.Path]; f != nil && a.Entry.SameContent(i.entry()) {
+	if f, a := n.w.ledger.writeOf(i), n.saved.ancestors[s.Path]; f != nil && a.Entry.SameContent(i.entry()) {
 		f.since = min(f.since, a.Revision-1) // writing the same content again is no edit, so the log already had it
 	}
-	if !n.w.oracle.hasHeld(s.Path, i.entry()) && !n.keepsAside(i.entry().Digest) {
+	if !n.w.oracle.hasHeld(s.Path, i.entry()) && !n.hasConflict(i.entry().Digest) {
 		n.w.fail("NoLoss: node %d takes %q away from %q and keeps it nowhere", n.index, i.text, s.Path)
 	}
 	if s.Op == loop.PutFile && manifest.DigestOf([]byte(n.store.blobs[s.New.Entry.Digest])) != s.New.Entry.Digest {

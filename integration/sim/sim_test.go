@@ -3,65 +3,78 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
 var (
 	seedFlag  = flag.Uint64("seed", 0, "run only this seed; -v prints each event")
-	seedsFlag = flag.Uint64("seeds", 250, "number of seeds to run")
+	seedsFlag = flag.Uint64("seeds", 0, "number of seeds to run; 0: the default of each test")
 	fromFlag  = flag.Uint64("from", 1, "first seed")
 	mostFlag  = flag.Int("most", 1, "stop after this number of failed seeds")
 )
 
 // TestPromise_Converge_SimulatedMount simulates clusters in which several nodes share a mount.
 // Their stewards sometimes stop, and continue later in the middle of a step.
-func TestPromise_Converge_SimulatedMount(t *testing.T) {
-	simulate(t, "SimulatedMount", MountedOptions)
-}
+func TestPromise_Converge_SimulatedMount(t *testing.T) { simulate(t, MountedOptions, 150) }
 
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
 // No node ever places a change that was not released to it, a bad change stays in the step in which
-// it failed, and a change that has passed is not taken back because of a later one.
-func TestPromise_Gateway_SimulatedRollouts(t *testing.T) {
-	simulate(t, "SimulatedRollouts", RolloutOptions)
-}
+// it failed, and a change that has passed is not reverted because of a later one.
+func TestPromise_Gateway_SimulatedRollouts(t *testing.T) { simulate(t, RolloutOptions, 100) }
 
 // TestPromise_Gateway_SimulatedChecks simulates clusters whose nodes have a check. No edit stays
 // refused on a node whose tree passes it.
-func TestPromise_Gateway_SimulatedChecks(t *testing.T) {
-	simulate(t, "SimulatedChecks", CheckOptions)
-}
+func TestPromise_Gateway_SimulatedChecks(t *testing.T) { simulate(t, CheckOptions, 100) }
 
 // TestPromise_Truth_SimulatedHooks simulates gateways with slow and failing hooks. A record never
 // claims more than its gateway has loaded, and in the end each gateway has loaded its tree.
-func TestPromise_Truth_SimulatedHooks(t *testing.T) { simulate(t, "SimulatedHooks", HookOptions) }
+func TestPromise_Truth_SimulatedHooks(t *testing.T) { simulate(t, HookOptions, 100) }
 
 // TestPromise_Converge_Simulated simulates many clusters on virtual time. It also checks the
 // promises Order, NoLoss, NoTornFile, NoSurpriseDelete and NoEcho.
-func TestPromise_Converge_Simulated(t *testing.T) { simulate(t, "Simulated$", DefaultOptions) }
+func TestPromise_Converge_Simulated(t *testing.T) { simulate(t, DefaultOptions, 200) }
 
-func simulate(t *testing.T, name string, options func(seed uint64) Options) {
-	if *seedFlag != 0 {
-		opt := options(*seedFlag)
-		if testing.Verbose() {
-			opt.Trace = func(s string) { fmt.Println(s) }
-		}
-		if err := Run(opt); err != nil {
-			t.Fatalf("%v\nreplay it with: %s", err, replay(name, *seedFlag))
-		}
-		return
+// simulate runs the seeds that the flags select, and logs how often the oracles used each exception.
+func simulate(t *testing.T, options func(seed uint64) Options, seeds uint64) {
+	t.Parallel()
+	first := *fromFlag
+	switch {
+	case *seedFlag != 0:
+		first, seeds = *seedFlag, 1
+	case *seedsFlag != 0:
+		seeds = *seedsFlag
 	}
-	failed := 0
-	for seed := *fromFlag; seed < *fromFlag+*seedsFlag && failed < *mostFlag; seed++ {
-		if err := runGuarded(options(seed)); err != nil {
-			failed++
-			t.Errorf("seed %d: %v\nreplay it with: %s", seed, err, replay(name, seed))
+	uses, failed := map[string]int{}, 0
+	for seed := first; seed < first+seeds && failed < *mostFlag; seed++ {
+		opt, run := options(seed), runRecovering
+		opt.Excused = func(reason string) { uses[reason]++ }
+		if *seedFlag != 0 {
+			run = Run // a panic prints its stack
+			if testing.Verbose() {
+				opt.Trace = func(s string) { fmt.Println(s) }
+			}
 		}
+		if err := run(opt); err != nil {
+			failed++
+			t.Errorf("seed %d: %v\nreplay it with: go test ./integration/sim -run '%s$' -seed %d -v", seed, err, t.Name(), seed)
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(uses)) {
+		t.Logf("%6d × %s", uses[reason], reason)
 	}
 }
 
-// runGuarded makes an error of a panic, so that its seed is named and the other seeds still run.
-func runGuarded(opt Options) (err error) {
+// runRecovering returns a panic as an error, so that its seed is named and the other seeds still run.
+func runRecovering(opt Options) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("panic: %v", r)
@@ -70,6 +83,49 @@ func runGuarded(opt Options) (err error) {
 	return Run(opt)
 }
 
-func replay(name string, seed uint64) string {
-	return fmt.Sprintf("go test ./integration/sim -run '%s' -seed %d -v", name, seed)
+func TestExceptionsCiteTheManual(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "exceptions.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	citation, found := regexp.MustCompile(`^"([a-z-]+\.md)#([a-z-]+): `), 0
+	for node := range ast.Preorder(file) {
+		spec, ok := node.(*ast.ValueSpec)
+		if !ok || fmt.Sprint(spec.Type) != "exception" {
+			continue
+		}
+		found++
+		m := citation.FindStringSubmatch(spec.Values[0].(*ast.BasicLit).Value)
+		if m == nil {
+			t.Fatalf("%s cites no section", spec.Names[0])
+		}
+		page, err := os.ReadFile(filepath.Join("..", "..", "docs", m[1]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(strings.ToLower(string(page)), "# "+strings.ReplaceAll(m[2], "-", " ")+"\n") {
+			t.Errorf("%s cites the section %s, which docs/%s does not have", spec.Names[0], m[2], m[1])
+		}
+	}
+	if found == 0 {
+		t.Error("exceptions.go declares no exceptions")
+	}
+}
+
+func TestExcuseCoversOneNodeAndPathUntilTheNextWrite(t *testing.T) {
+	uses := 0
+	w := newWorld(Options{Excused: func(string) { uses++ }})
+	n, other := w.newNode(), w.newNode()
+	n.excuses.grant("a", damagedAsNew)
+	if n.excused("b", damagedAsNew) || other.excused("a", damagedAsNew) || n.excused("a", unrecordedWrite) {
+		t.Error("the excuse covers another path, node or reason")
+	}
+	if !n.excused("a", damagedAsNew) || uses != 1 {
+		t.Errorf("the excuse was used %d times, want 1", uses)
+	}
+	n.replace("a", "new")
+	n.dropEndedExcuses("a")
+	if n.excused("a", damagedAsNew) {
+		t.Error("the excuse outlives a write")
+	}
 }

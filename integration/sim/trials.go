@@ -15,17 +15,17 @@ type trials struct {
 	tolerated map[manifest.Digest]bool // contents for which people have repaired the gateways
 
 	// These belong to the present rollout.
-	passed  manifest.Revision           // the newest revision whose files have passed a step
-	doomed  bool                        // a person has aborted it, or the files of passed have failed
-	victims map[manifest.Digest][]*node // the gateways that have failed with each committed content
-	masked  map[manifest.Digest]bool    // contents that a local edit has hidden from a gateway
-	late    map[*node]manifest.Revision // the oldest revision at which each gateway was stopped
+	passed  manifest.Revision                   // the newest revision whose files have passed a step
+	doomed  bool                                // a person has aborted it, or the files of passed have failed
+	victims map[manifest.Digest][]*node         // the gateways that have failed with each committed content
+	hidden  map[manifest.Path]manifest.Revision // the revision of each path that a local edit has hidden from a gateway
+	late    map[*node]manifest.Revision         // the oldest revision at which each gateway was stopped
 }
 
 func newTrials() trials {
 	return trials{
 		manifests: []*manifest.Manifest{manifest.New()}, tolerated: map[manifest.Digest]bool{},
-		victims: map[manifest.Digest][]*node{}, masked: map[manifest.Digest]bool{}, late: map[*node]manifest.Revision{},
+		victims: map[manifest.Digest][]*node{}, hidden: map[manifest.Path]manifest.Revision{}, late: map[*node]manifest.Revision{},
 	}
 }
 
@@ -39,7 +39,9 @@ func (t *trials) tried(n *node, s snapshotOfTree) {
 		switch {
 		case v.Rollout == nil || n.w.defectOf(c.Entry, n.index) == harmless || v.Rollout.UpTo(n.id) < c.Revision:
 		case s.entries[p].Digest != d:
-			t.masked[d] = t.masked[d] || s.edited[p]
+			if s.excuses[p] != "" {
+				t.hidden[p] = c.Revision
+			}
 		case !slices.Contains(t.victims[d], n):
 			t.victims[d] = append(t.victims[d], n)
 		}
@@ -64,7 +66,7 @@ func (t *trials) take(w *world, before manifest.View, steer *pb.SteerRollout, ou
 	v.Manifest.All(func(_ manifest.Path, c manifest.Node) bool { t.tolerate(c.Entry); return true })
 	t.passed, t.doomed = 0, false
 	clear(t.victims)
-	clear(t.masked)
+	clear(t.hidden)
 	clear(t.late)
 }
 
@@ -114,9 +116,11 @@ func (t *trials) forgetGone(m *manifest.Manifest) {
 // checkPause fails the run if the leader asks for a person without one of the two known reasons.
 func (t *trials) checkPause(w *world, v manifest.View, why string) {
 	unmarked := v.Rollout.BackTo() < t.passed && t.passed < v.Rollout.Newest
-	if !unmarked && !strings.Contains(why, "to take it back would delete") {
-		w.fail("Unattended: the rollout of %s waits for a person: %s", v.Rollout.Doubted(), why)
+	if unmarked || strings.Contains(why, "would delete") {
+		w.use(revertNeedsHuman)
+		return
 	}
+	w.fail("Unattended: the rollout of %s waits for a person: %s", v.Rollout.Doubted(), why)
 }
 
 // checkRelease fails the run if a bad content goes beyond the step in which it has failed. The
@@ -126,17 +130,25 @@ func (t *trials) checkRelease(w *world, v manifest.View, to []string, furtherSte
 	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
 		d := c.Entry.Digest
 		isNew := func(id string) bool { return !hasContent(t.manifests[r.UpTo(id)], d) }
-		if t.masked[d] || c.Entry.Kind != manifest.File || to != nil && !slices.ContainsFunc(to, isNew) {
+		if c.Entry.Kind != manifest.File || to != nil && !slices.ContainsFunc(to, isNew) {
 			return true
 		}
-		failed := 0
+		failed, leftOut := 0, 0
 		for _, n := range t.victims[d] {
-			if at, late := t.late[n]; !late || at >= c.Revision { // the leader may not know yet that a late one has it
+			if at, late := t.late[n]; late && at < c.Revision { // the leader may not know yet that this gateway has the content
+				leftOut++
+			} else {
 				failed++
 			}
 		}
-		if furtherStep && (failed > 0 || w.defectOf(c.Entry, everyNode) != harmless) || failed >= r.Rules.Canary {
+		untried := furtherStep && w.defectOf(c.Entry, everyNode) != harmless
+		switch {
+		case furtherStep && failed > 0, failed >= r.Rules.Canary, untried && t.hidden[p] != c.Revision:
 			w.fail("Gateway: %q of revision %d has failed on %d gateways, and is released to %v", p, c.Revision, failed, to)
+		case untried:
+			w.use(hiddenByEdit)
+		case furtherStep && leftOut > 0, failed+leftOut >= r.Rules.Canary:
+			w.use(gatewayLeftOut)
 		}
 		return true
 	})

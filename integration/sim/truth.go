@@ -43,7 +43,11 @@ func (w *world) lacking(s snapshotOfTree, rev manifest.Revision) (manifest.Path,
 	paths := slices.SortedFunc(maps.Keys(s.entries), manifest.Compare)
 	since[0].All(func(p manifest.Path, _ manifest.Node) bool { paths = append(paths, p); return true })
 	for _, p := range paths {
-		if !s.edited[p] && !slices.ContainsFunc(since, func(m *manifest.Manifest) bool { return m.Entry(p).Same(s.entries[p]) }) {
+		switch {
+		case slices.ContainsFunc(since, func(m *manifest.Manifest) bool { return m.Entry(p).Same(s.entries[p]) }):
+		case s.excuses[p] != "":
+			w.use(s.excuses[p])
+		default:
 			return p, true
 		}
 	}
@@ -59,12 +63,23 @@ func (w *world) checkGateways() {
 			continue
 		}
 		r, held := n.hooks.tracker.Record(), len(n.held()) > 0
-		switch disk := n.snapshotTree(); {
+		switch {
 		case held && (n.hooks.tracker.Waits() != "" || n.sick() && failure(r) != ""):
+			w.use(blockedByEdit)
 		case !r.Current() || r.Healthy.Revision != w.oracle.last:
 			w.fail("Unattended: the record of node %d does not reach revision %d: %+v", n.index, w.oracle.last, r)
-		case !held && !maps.EqualFunc(disk.entries, n.proxy.loaded.entries, manifest.Entry.Same): // checkRecord covers a tree with held edits
-			w.fail("Truth: the gateway of node %d has loaded %v, its tree has %v", n.index, n.proxy.loaded.entries, disk.entries)
+		default:
+			n.checkLoaded()
+		}
+	}
+}
+
+// checkLoaded checks that the gateway has loaded each path of its tree that is not held.
+func (n *node) checkLoaded() {
+	loaded := n.proxy.loaded.entries
+	for _, p := range append(n.disk.below(""), slices.SortedFunc(maps.Keys(loaded), manifest.Compare)...) {
+		if have := n.disk.at[p].entry(); !have.Same(loaded[p]) && !n.reportsHeld(p) {
+			n.w.fail("Truth: the gateway of node %d has loaded %q as %s, and its tree has %s", n.index, p, loaded[p], have)
 		}
 	}
 }

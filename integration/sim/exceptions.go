@@ -1,0 +1,99 @@
+package sim
+
+import (
+	"maps"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// exception is a limit that docs/guarantees.md names. An oracle may accept a violation only for one
+// of these. The value is the section of the manual, and then what that section allows.
+type exception string
+
+const (
+	overwrittenByGateway exception = "guarantees.md#noloss: the gateway overwrites or deletes its own edit"
+	lostWithDisk         exception = "guarantees.md#noloss: an edit or a conflict is lost with its only disk"
+	lostWithPower        exception = "guarantees.md#noloss: a power cut damages a file that was not flushed"
+	damagedAsNew         exception = "guarantees.md#noloss: a damaged file is new after the history was trimmed"
+
+	approvedPath        exception = "guarantees.md#nosurprisedelete: an operator approves a held path"
+	approvedRoot        exception = "guarantees.md#nosurprisedelete: an operator approves a replaced directory"
+	restoredAndApproved exception = "guarantees.md#nosurprisedelete: a deletion on a mount is restored and approved at once"
+	concurrentDeletions exception = "guarantees.md#how-deletions-are-counted: two nodes empty a tree together"
+	windowReset         exception = "guarantees.md#how-deletions-are-counted: a restart resets the one-minute window"
+	unrecordedWrite     exception = "guarantees.md#restored-directories-and-crashes: an unrecorded write counts as an edit"
+
+	heldPath      exception = "guarantees.md#converge: status reports the path as held"
+	loadedEdit    exception = "guarantees.md#truth: a reload reads a local edit"
+	blockedByEdit exception = "guarantees.md#truth: a held edit keeps the gateway from loading a revision"
+
+	hiddenByEdit     exception = "guarantees.md#rollouts: a local edit hides a change from a canary"
+	gatewayLeftOut   exception = "guarantees.md#rollouts: a held or blocked gateway is left out"
+	revertNeedsHuman exception = "guarantees.md#rollouts: a rollout pauses because it cannot revert safely"
+
+	// docs/guarantees.md refers to this section for shared mounts.
+	lateSteward exception = "shared-mounts.md#what-can-be-lost-on-a-shared-directory: a former steward writes late"
+)
+
+// use counts that an oracle has accepted a violation because of an exception.
+func (w *world) use(e exception) {
+	w.trace("exception: %s", e)
+	if w.opt.Excused != nil {
+		w.opt.Excused(string(e))
+	}
+}
+
+// excuses has the exceptions that apply to the paths of one node. The next write or commit of a path
+// ends its exceptions. Until the node looks at the path again, they still cover what it saw before.
+type excuses map[excuse]excuseState
+
+type excuse struct {
+	path   manifest.Path
+	reason exception
+}
+
+type excuseState int
+
+const (
+	excuseValid excuseState = iota + 1
+	excuseEnded
+)
+
+func (x excuses) grant(p manifest.Path, reason exception) { x[excuse{p, reason}] = excuseValid }
+
+// end is called for each write and each commit of a path.
+func (x excuses) end(p manifest.Path) {
+	for e := range x {
+		if e.path == p {
+			x[e] = excuseEnded
+		}
+	}
+}
+
+// dropEndedExcuses is called for each look at a path. An approval stays while the path is held,
+// because it applies to the content that the next look finds.
+func (n *node) dropEndedExcuses(p manifest.Path) {
+	maps.DeleteFunc(n.excuses, func(e excuse, state excuseState) bool {
+		return e.path == p && state == excuseEnded && (e.reason != approvedPath || !n.holds(p))
+	})
+}
+
+// excuseFor returns the first of the reasons that applies to a path of the node, or "".
+func (n *node) excuseFor(p manifest.Path, reasons ...exception) exception {
+	for _, reason := range reasons {
+		if n.excuses[excuse{p, reason}] != 0 {
+			return reason
+		}
+	}
+	return ""
+}
+
+// excused reports whether one of the reasons applies to a path of the node, and counts its use.
+// An oracle calls it last, when it has found a violation.
+func (n *node) excused(p manifest.Path, reasons ...exception) bool {
+	reason := n.excuseFor(p, reasons...)
+	if reason != "" {
+		n.w.use(reason)
+	}
+	return reason != ""
+}
