@@ -13,8 +13,8 @@ type conflict struct {
 	lost manifest.Entry
 }
 
-// applying is the state of one loop.Apply.
-type applying struct {
+// applyRun is the state of one loop.Apply.
+type applyRun struct {
 	n       *node
 	steps   []loop.Step
 	results []loop.StepResult
@@ -22,7 +22,7 @@ type applying struct {
 }
 
 // apply executes the steps one after another, each at its own time, so that gateways act
-// and crashes happen between them. Content that is kept aside is durable before the first
+// and crashes happen between them. Content that is saved as a conflict is durable before the first
 // step.
 func (n *node) apply(e loop.Apply) {
 	n.begin(e.Begun, func() { n.applyNow(e) })
@@ -33,16 +33,16 @@ func (n *node) applyNow(e loop.Apply) {
 	n.saved.reached = max(n.saved.reached, e.Reached)
 	for _, s := range steps {
 		if s.Aside != nil {
-			n.rules.loses(n, s)
+			n.rules.checkConflict(n, s)
 			n.store.flush()
 			n.saved.conflicts = append(n.saved.conflicts, conflict{s.Path, s.Aside.Lost})
 		}
 	}
-	a := &applying{n: n, steps: steps}
+	a := &applyRun{n: n, steps: steps}
 	a.next()
 }
 
-func (a *applying) next() {
+func (a *applyRun) next() {
 	if len(a.results) == len(a.steps) {
 		a.n.later(2*time.Millisecond, a.finish)
 		return
@@ -51,26 +51,26 @@ func (a *applying) next() {
 		s := a.steps[len(a.results)]
 		res := loop.StepResult{Path: s.Path}
 		switch {
-		case !a.n.rooted():
+		case !a.n.hasRoot():
 			res.Outcome = loop.StepFailed
-		case !a.n.sure() && !s.Ordered:
+		case !a.n.mayWrite() && !s.Ordered:
 			res.Outcome = loop.StepSurprise
 		default:
-			if d := a.n.late(); d > 0 {
-				a.n.w.after(d, a.n.mortal(func() {
+			if d := a.n.stallDelay(); d > 0 {
+				a.n.w.after(d, a.n.whileRunning(func() {
 					res.Outcome = a.n.lateStep(s)
-					a.did(s, res)
+					a.recordResult(s, res)
 				}))
 				return
 			}
 			res.Outcome = a.n.step(s)
 		}
-		a.did(s, res)
+		a.recordResult(s, res)
 	})
 }
 
-// did records the outcome of a step and begins the next one.
-func (a *applying) did(s loop.Step, res loop.StepResult) {
+// recordResult records the outcome of a step and begins the next one.
+func (a *applyRun) recordResult(s loop.Step, res loop.StepResult) {
 	if res.Outcome == loop.StepDone {
 		if s.Op != loop.Remove {
 			res.Ancestor = a.n.ancestor(s)
@@ -78,14 +78,14 @@ func (a *applying) did(s loop.Step, res loop.StepResult) {
 		a.updates = append(a.updates, loop.Update{Path: s.Path, Ancestor: res.Ancestor})
 	}
 	a.results = append(a.results, res)
-	a.n.mishap()
+	a.n.maybeCrash()
 	a.next()
 }
 
 // finish flushes the disk, saves the new ancestors, and then reports the results.
-func (a *applying) finish() {
+func (a *applyRun) finish() {
 	n := a.n
-	if !n.rooted() {
+	if !n.hasRoot() {
 		a.updates = nil
 		for k := range a.results {
 			a.results[k].Outcome = loop.StepFailed
@@ -131,7 +131,7 @@ func (n *node) step(s loop.Step) loop.StepOutcome {
 	if o := n.expected(s, i); o != loop.StepDone {
 		return o
 	}
-	n.rules.displaces(n, s, i)
+	n.rules.checkDisplaced(n, s, i)
 	n.w.trace("node %d step %v %q at %d", n.index, s.Op, s.Path, s.New.Revision)
 	if s.Op == loop.SetMode {
 		d.chmod(i, s.New.Entry.Mode, n.wall())
@@ -202,6 +202,6 @@ func (n *node) place(s loop.Step) {
 	d.place(s.Path)
 	n.mayRefuse(s, i)
 	n.rules.placed(n, s.Path)
-	delete(n.rules.shut, s.Path)
-	n.mine(s.Path)
+	delete(n.rules.readOnly, s.Path)
+	n.markOwnChange(s.Path)
 }

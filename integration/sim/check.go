@@ -32,8 +32,8 @@ func (w *world) checkSettled() {
 	}
 }
 
-// checkPeace also checks that nothing is held any more.
-func (w *world) checkPeace() {
+// checkNothingHeld also checks that nothing is held any more.
+func (w *world) checkNothingHeld() {
 	w.checkSettled()
 	for _, n := range w.nodes {
 		if st := n.loop.Status(); !n.gone && len(st.Notes) > 0 {
@@ -84,7 +84,7 @@ func (w *world) checkRefusals(n *node, st loop.Status) {
 	for _, p := range n.disk.below("") {
 		tree[p] = n.disk.at[p].entry()
 	}
-	if w.passes(tree) {
+	if w.passesCheck(tree) {
 		w.fail("Gateway: the tree of node %d passes the check, and %q stay refused", n.index, refused)
 	}
 }
@@ -100,7 +100,7 @@ func (n *node) reportsHeld(p manifest.Path) bool {
 }
 
 // checkContent checks that a majority of the voters has all content of the log on disk, and
-// that each node still has what it kept aside.
+// that each node still has its conflicts.
 func (w *world) checkContent() {
 	for _, d := range w.oracle.retained() {
 		if have := w.holders(d, w.voters); have <= len(w.voters)/2 {
@@ -110,7 +110,7 @@ func (w *world) checkContent() {
 	for _, n := range w.nodes {
 		for _, a := range n.saved.conflicts {
 			if a.lost.HasContent() && !n.gone && !n.store.durable[a.lost.Digest] {
-				w.fail("NoLoss: node %d has lost what it kept aside of %q", n.index, a.path)
+				w.fail("NoLoss: node %d has lost its conflict of %q", n.index, a.path)
 			}
 		}
 	}

@@ -25,8 +25,8 @@ type checkedTree map[manifest.Path]manifest.Entry
 func isWrong(e manifest.Entry) bool  { return e.HasContent() && e.Digest[0]%8 == 0 }
 func includes(e manifest.Entry) bool { return e.HasContent() && e.Digest[0]%8 == 1 }
 
-// passes is the check of all nodes. It refuses wrong files, and files that lack what they include.
-func (w *world) passes(tree checkedTree) bool {
+// passesCheck is the check of all nodes. It refuses wrong files, and files that lack what they include.
+func (w *world) passesCheck(tree checkedTree) bool {
 	if w.lenient {
 		return true
 	}
@@ -51,7 +51,7 @@ func (n *node) check(e loop.Propose) {
 			return slices.ContainsFunc(e.Changes, func(c manifest.Change) bool { return c.Path == r.Path })
 		})
 		for _, e.Changes = range [][]manifest.Change{append(refused, e.Changes...), e.Changes} {
-			if n.hasContent(e.Changes) && n.w.passes(n.treeWith(e.Changes)) {
+			if n.hasContent(e.Changes) && n.w.passesCheck(n.treeWith(e.Changes)) {
 				n.later(50*time.Millisecond, func() { n.offer(e) })
 				return
 			}
@@ -88,7 +88,7 @@ func (w *world) correctSome() {
 		w.after(10*time.Second+w.some(20*time.Second), func() {
 			for _, p := range n.disk.below("") {
 				if p != "keep" && isWrong(n.disk.at[p].entry()) {
-					n.take(p)
+					n.removeAll(p)
 				}
 			}
 		})

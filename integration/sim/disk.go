@@ -12,9 +12,9 @@ import (
 type disk struct {
 	at      map[manifest.Path]*inode
 	inos    uint64
-	changed func(p manifest.Path, was *inode)  // called before each change, unless nil
-	placed  map[manifest.Path]map[written]bool // everything that daemons have ever written
-	undo    []func()                           // reverts the changes of directories and modes since the last flush, oldest first
+	changed func(p manifest.Path, was *inode)   // called before each change, unless nil
+	placed  map[manifest.Path]map[entryKey]bool // everything that daemons have ever written
+	undo    []func()                            // reverts the changes of directories and modes since the last flush, oldest first
 }
 
 type inode struct {
@@ -30,7 +30,7 @@ type inode struct {
 }
 
 func newDisk() *disk {
-	return &disk{at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[written]bool{}}
+	return &disk{at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[entryKey]bool{}}
 }
 
 // tick is the resolution of file times in the kernel.
@@ -126,7 +126,7 @@ func (d *disk) put(p manifest.Path, text string, wall int64) *inode {
 
 // place records that a daemon has written the entry at p.
 func (d *disk) place(p manifest.Path) {
-	note(d.placed, p, writtenOf(d.at[p].entry()))
+	note(d.placed, p, entryKeyOf(d.at[p].entry()))
 	if i := d.at[p]; i != nil {
 		i.edit = false
 	}

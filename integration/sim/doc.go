@@ -15,9 +15,10 @@
 //   - holds and rollouts (rollout.go), with heartbeats and terms of leaders (steering.go);
 //   - gateways (gateway.go, edit.go) and operators (operator.go).
 //
-// oracle.go checks each commit, rules.go each offer and each step, and ledger.go and
-// check.go the end of a run. truth.go checks what a record says about its gateway, and trials.go
-// each decision about a rollout.
+// oracle.go checks each commit, deletionoracle.go the deletion limit, nodeoracle.go each offer and
+// each step, and ledger.go and check.go the end of a run. truth.go checks the record of each
+// gateway, and rolloutoracle.go each decision about a rollout. An oracle accepts a violation only
+// for one of the documented limits in exceptions.go.
 //
 // Run returns the first failure, or nil. The test prints the command that replays it.
 package sim

@@ -26,17 +26,17 @@ func (n *node) link(p manifest.Path) {
 	}
 	n.w.ledger.excuse(d.at[p], overwrittenByGateway)
 	d.set(p, d.make(manifest.Symlink, 0o777, []string{"a", "b"}[n.w.rng.IntN(2)], n.wall()))
-	n.did(p)
+	n.reportChange(p)
 }
 
 func (n *node) makeDir(p manifest.Path) {
 	if n.disk.mkdir(p, n.wall()) {
-		n.did(p)
+		n.reportChange(p)
 	}
 }
 
-// take removes p with everything below it.
-func (n *node) take(p manifest.Path) {
+// removeAll removes p with everything below it.
+func (n *node) removeAll(p manifest.Path) {
 	if n.disk.at[p] == nil {
 		return
 	}
@@ -46,13 +46,13 @@ func (n *node) take(p manifest.Path) {
 		n.w.ledger.excuse(n.disk.at[q], overwrittenByGateway)
 		n.disk.set(q, nil)
 	}
-	n.did(gone...)
+	n.reportChange(gone...)
 }
 
 // finished records that a gateway has closed a file that it wrote.
 func (n *node) finished(p manifest.Path, i *inode) {
 	n.w.ledger.wrote(n, i)
-	n.did(p)
+	n.reportChange(p)
 }
 
 // finishedInode is finished for a file that may no longer be at its path. The gateway may
@@ -60,26 +60,26 @@ func (n *node) finished(p manifest.Path, i *inode) {
 func (n *node) finishedInode(i *inode) {
 	n.w.ledger.wrote(n, i)
 	displacedBy := func(o *node) bool {
-		return slices.ContainsFunc(o.saved.displaced, func(d displaced) bool { return d.inode == i })
+		return slices.ContainsFunc(o.saved.displaced, func(d displacedFile) bool { return d.inode == i })
 	}
-	if !n.didInode(i) && !slices.ContainsFunc(n.diskUsers(), displacedBy) {
+	if !n.reportInodeChange(i) && !slices.ContainsFunc(n.diskUsers(), displacedBy) {
 		n.w.ledger.excuse(i, overwrittenByGateway)
 	}
 }
 
-func (n *node) didInode(i *inode) (there bool) {
+func (n *node) reportInodeChange(i *inode) (there bool) {
 	for _, p := range n.disk.below("") {
 		if n.disk.at[p] == i {
-			n.did(p)
+			n.reportChange(p)
 			return true
 		}
 	}
 	return false
 }
 
-// did records that a gateway has changed paths. Unless the event is lost, it tells the
+// reportChange records that a gateway has changed paths. Unless the event is lost, it tells the
 // daemon to look at them, at their parents, and at everything below them.
-func (n *node) did(paths ...manifest.Path) {
+func (n *node) reportChange(paths ...manifest.Path) {
 	var hints []manifest.Path
 	for _, p := range paths {
 		n.w.trace("node %d gateway leaves %q as %s", n.index, p, n.disk.at[p])
@@ -99,15 +99,15 @@ func (n *node) did(paths ...manifest.Path) {
 	for _, p := range hints {
 		n.rules.wrote(p, n.disk.at[p].entry())
 		for _, o := range n.diskUsers() {
-			n.w.oracle.brake.wrote(n.w.now, o.id, p, n.disk.at[p].entry())
+			n.w.oracle.deletions.wrote(n.w.now, o.id, p, n.disk.at[p].entry())
 		}
-		n.rules.shuts(n, p)
-		n.mine(p)
+		n.rules.recordReadOnly(n, p)
+		n.markOwnChange(p)
 	}
 	if n.alive && !n.w.chance(0.1) {
-		n.rules.told(hints, 1)
+		n.rules.countEvents(hints, 1)
 		n.later(5*time.Millisecond, func() {
-			n.rules.told(hints, -1)
+			n.rules.countEvents(hints, -1)
 			n.post(loop.Hinted{Paths: hints, Witnessed: true})
 		})
 	}

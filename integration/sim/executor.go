@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -48,7 +49,7 @@ func (n *node) do(e loop.Effect) {
 		n.store.flush()
 		n.saved.conflicts = append(n.saved.conflicts, conflict{e.Path, e.Aside.Lost})
 	case loop.Opened:
-		w.trace("node %d: what was edited while its tree took no edits is held", n.index)
+		w.trace("node %d: holds the edits from the time when its tree was read-only", n.index)
 		n.persist(job{opened: true})
 	case loop.Ruled: // the operators here do not wait for the answer
 	case loop.Joined:
@@ -58,7 +59,7 @@ func (n *node) do(e loop.Effect) {
 	case loop.Wake:
 		if n.wake.IsZero() || e.At.Before(n.wake) || n.wake.Before(w.now) {
 			n.wake = e.At
-			w.after(max(e.At.Sub(w.now), 0), n.mortal(func() {
+			w.after(max(e.At.Sub(w.now), 0), n.whileRunning(func() {
 				n.wake = time.Time{}
 				n.post(loop.Tick{})
 			}))
@@ -70,20 +71,20 @@ func (n *node) do(e loop.Effect) {
 
 // fetch copies a blob from a member that has it.
 func (n *node) fetch(d manifest.Digest) {
-	if n.bring(d) {
+	if n.copyBlob(d) {
 		n.post(loop.Fetched{Have: []manifest.Digest{d}})
 	} else {
 		n.post(loop.Fetched{Failed: []manifest.Digest{d}})
 	}
 }
 
-func (n *node) bring(d manifest.Digest) bool {
+func (n *node) copyBlob(d manifest.Digest) bool {
 	if n.store.has(d) {
 		return true
 	}
 	for _, m := range n.machine.Members() {
 		o := n.w.node(string(m.ID))
-		if text, ok := o.store.blobs[d]; ok && n.w.connected(n, o) && (n.w.peace || !n.w.chance(0.05)) {
+		if text, ok := o.store.blobs[d]; ok && n.w.connected(n, o) && (n.w.faultsEnded || !n.w.chance(0.05)) {
 			n.store.put(text)
 			return true
 		}
@@ -91,12 +92,13 @@ func (n *node) bring(d manifest.Digest) bool {
 	return false
 }
 
-// scan tells the loop to look at each path that differs from its ancestor.
+// scan tells the loop to look at each path that differs from its ancestor or is held.
 func (n *node) scan() {
-	if !n.rooted() {
+	if !n.hasRoot() {
 		return
 	}
-	anc := n.loop.Ancestor()
+	expected := n.loop.Expected()
+	anc := expected.Ancestors
 	var hints []manifest.Path
 	for _, p := range n.disk.below("") {
 		if a, ok := anc.Get(p); !ok || !n.disk.at[p].unchanged(a) {
@@ -109,9 +111,9 @@ func (n *node) scan() {
 		}
 		return true
 	})
-	hints = append(hints, n.loop.Status().Noted[loop.GuardCheck]...)
+	hints = append(hints, slices.SortedFunc(slices.Values(expected.Noted), manifest.Compare)...)
 	n.later(30*time.Millisecond, func() {
-		if !n.rooted() {
+		if !n.hasRoot() {
 			return
 		}
 		if len(hints) > 0 {

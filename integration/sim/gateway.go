@@ -22,33 +22,33 @@ func (n *node) gatewayActs() {
 		n.replace(p, w.content())
 	case 2: // an editor that removes the old file first
 		if i != nil && i.kind == manifest.File {
-			n.take(p)
+			n.removeAll(p)
 			w.after(w.some(700*time.Millisecond), func() { n.replace(p, w.text()) })
 		}
 	case 3, 4, 5, 6: // a slow write in place
 		n.writeInPlace(p)
 	case 7, 8: // rm -rf
-		n.take(p)
+		n.removeAll(p)
 	case 9: // a slow rm -rf
-		n.takeSlowly(append(d.below(p), p))
+		n.removeSlowly(append(d.below(p), p))
 	case 10:
 		if i != nil && i.kind != manifest.Symlink {
 			d.chmod(i, []uint32{0o644, 0o755, 0o700}[w.rng.IntN(3)], n.wall())
-			n.did(p)
+			n.reportChange(p)
 		}
 	case 11, 12:
 		// Moving a file that a power cut has damaged would make the damage an edit.
 		if i != nil && d.at[q] == nil && q != p && !q.Under(p) && !d.tornIn(p) && d.mkdir(q.Dir(), n.wall()) {
 			d.rename(p, q, n.wall())
-			n.did(p, q)
+			n.reportChange(p, q)
 		}
 	case 13: // a file becomes a directory, or the reverse
 		switch {
 		case i != nil && i.kind != manifest.Dir:
-			n.take(p)
+			n.removeAll(p)
 			n.makeDir(p)
 		case i != nil:
-			n.take(p)
+			n.removeAll(p)
 			n.replace(p, w.text())
 		default:
 			n.makeDir(p)
@@ -57,10 +57,10 @@ func (n *node) gatewayActs() {
 		n.link(p)
 	case 15:
 		if w.chance(0.2) {
-			n.takeSlowly(d.below("")) // the whole tree
+			n.removeSlowly(d.below("")) // the whole tree
 		} else if i != nil && i.kind == manifest.File {
 			i.touch(n.wall(), true)
-			n.did(p)
+			n.reportChange(p)
 		}
 	}
 }
@@ -97,12 +97,12 @@ func (n *node) writeInPlace(p manifest.Path) {
 		i.text = fmt.Sprintf("torn %d of %s", piece, whole)
 		w.ledger.partial[manifest.DigestOf([]byte(i.text))] = true
 		i.touch(n.wall(), true)
-		n.didInode(i)
+		n.reportInodeChange(i)
 		w.after(w.some(600*time.Millisecond), func() { write(piece + 1) })
 	}
 	i.text = ""
 	i.touch(n.wall(), true)
-	n.did(p)
+	n.reportChange(p)
 	if w.chance(0.5) {
 		write(1)
 	} else {
@@ -110,12 +110,12 @@ func (n *node) writeInPlace(p manifest.Path) {
 	}
 }
 
-// takeSlowly removes paths one by one.
-func (n *node) takeSlowly(paths []manifest.Path) {
+// removeSlowly removes paths one by one.
+func (n *node) removeSlowly(paths []manifest.Path) {
 	for k, p := range paths {
 		n.w.after(time.Duration(k)*20*time.Millisecond, func() {
 			if !n.root.away && len(n.disk.below(p)) == 0 {
-				n.take(p)
+				n.removeAll(p)
 			}
 		})
 	}

@@ -32,7 +32,7 @@ type hookRunner struct {
 	tracker *gateway.Tracker // nil without hooks
 	woken   bool             // a step is scheduled
 	askAt   time.Time        // of the newest timer
-	checked claim            // what truth.go has checked last
+	checked claim            // the claim that checkRecord has checked last
 }
 
 func (n *node) startHooks() {
@@ -64,7 +64,7 @@ func (n *node) stepHooks() {
 		n.runHook(hook)
 	case !askAt.IsZero() && !askAt.Equal(n.hooks.askAt):
 		n.hooks.askAt = askAt
-		w.after(max(askAt.Sub(w.now), 0), n.mortal(n.wakeHooks))
+		w.after(max(askAt.Sub(w.now), 0), n.whileRunning(n.wakeHooks))
 	}
 }
 
@@ -74,21 +74,21 @@ func (n *node) runHook(hook gateway.Hook) {
 	w, t, begun := n.w, n.hooks.tracker, n.w.now
 	n.saved.gateway = t.Record()
 	n.later(50*time.Millisecond, func() {
-		if hook == gateway.Apply && n.mishap() {
+		if hook == gateway.Apply && n.maybeCrash() {
 			return
 		}
-		ok := w.peace || !w.chance(w.opt.Flaky)
+		ok := w.faultsEnded || !w.chance(w.opt.Flaky)
 		if hook == gateway.Apply {
 			ok = ok && n.reload()
 		} else {
-			ok = ok && !n.suffers(n.proxy.loaded, breaksHealth)
+			ok = ok && !n.hasDefect(n.proxy.loaded, breaksHealth)
 		}
 		n.later(100*time.Millisecond, func() {
 			t.Observe(w.now, n.loop.Placement())
 			t.Finish(w.now, gateway.Run{OK: ok, At: begun, Seconds: w.now.Sub(begun).Seconds()})
 			r := t.Record()
 			w.trace("node %d: %s ends, ok %v: placed %v, loaded %v, healthy %v", n.index, hook, ok, r.Placed, r.Loaded, r.Healthy)
-			if hook == gateway.Apply && n.mishap() {
+			if hook == gateway.Apply && n.maybeCrash() {
 				return
 			}
 			n.saved.gateway = r

@@ -87,7 +87,7 @@ func (wr *write) onRemovedDisk() bool {
 		return true
 	}
 	return slices.ContainsFunc(users, func(o *node) bool {
-		return o.gone && slices.ContainsFunc(o.saved.displaced, func(d displaced) bool { return d.inode == wr.inode })
+		return o.gone && slices.ContainsFunc(o.saved.displaced, func(d displacedFile) bool { return d.inode == wr.inode })
 	})
 }
 

@@ -30,9 +30,9 @@ func (w *world) append(r record) *pb.Outcome {
 	r.out = w.oracle.take(w, r)
 	w.log = append(w.log, r)
 	for _, n := range w.nodes {
-		w.after(w.mostly(20*time.Millisecond), n.hear)
-		if !w.peace && w.chance(0.1) {
-			w.after(w.some(time.Second), n.hear)
+		w.after(w.mostly(20*time.Millisecond), n.applyLog)
+		if !w.faultsEnded && w.chance(0.1) {
+			w.after(w.some(time.Second), n.applyLog)
 		}
 	}
 	return r.out
@@ -86,10 +86,10 @@ func (n *node) restore(s *snapshot) {
 	n.applied = s.at
 }
 
-// hear applies new records of the log if the node is a member and is connected to a leader.
+// applyLog applies new records of the log if the node is a member and is connected to a leader.
 // Sometimes it applies only some of them at first. A node that is far behind sometimes gets a
 // snapshot of the leader instead.
-func (n *node) hear() {
+func (n *node) applyLog() {
 	w := n.w
 	if !n.alive || !slices.Contains(w.servers, n.id) || w.leader(n) == nil {
 		return
@@ -99,9 +99,9 @@ func (n *node) hear() {
 	case end > n.applied+10 && w.chance(0.2):
 		w.trace("node %d gets a snapshot", n.index)
 		n.restore(w.freeze(w.oracle.machine, end))
-	case end > n.applied && !w.peace && w.chance(0.2):
+	case end > n.applied && !w.faultsEnded && w.chance(0.2):
 		end = n.applied + w.rng.IntN(end-n.applied)
-		n.later(10*time.Millisecond, n.hear)
+		n.later(10*time.Millisecond, n.applyLog)
 	}
 	for ; n.applied < end; n.applied++ {
 		r := w.log[n.applied]

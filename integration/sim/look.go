@@ -13,8 +13,8 @@ const (
 	quietPeriod = time.Second
 )
 
-// resting is a file that a daemon without leases has seen, and when it last changed.
-type resting struct {
+// quietFile is a file that a daemon without leases has seen, and when it last changed.
+type quietFile struct {
 	stamp loop.Stamp
 	since time.Time
 }
@@ -28,7 +28,7 @@ func (n *node) look(at loop.LookAt) {
 	// The observation may be outdated when the loop gets it. Later changes have their own
 	// events, or the next scan finds them.
 	n.later(3*time.Millisecond, func() {
-		if !n.rooted() {
+		if !n.hasRoot() {
 			obs = loop.Observation{Path: at.Path, Result: loop.Busy}
 		}
 		n.post(loop.Looked{Observations: []loop.Observation{obs}})
@@ -36,14 +36,14 @@ func (n *node) look(at loop.LookAt) {
 }
 
 func (n *node) observe(at loop.LookAt) loop.Observation {
-	i := n.stale(at.Path)
+	i := n.cachedInode(at.Path)
 	n.rules.saw[at.Path] = i != nil && i.edit
 	if n.on != nil && i != nil && i.restored && n.w.oracle.view().Manifest.Entry(at.Path).Absent() {
 		n.excuses.grant(at.Path, restoredAndApproved)
 	}
 	obs := loop.Observation{Path: at.Path, Result: loop.Gone, Refusal: n.refusal(at, i)}
 	switch {
-	case !n.rooted(), !n.w.peace && n.w.chance(0.02):
+	case !n.hasRoot(), !n.w.faultsEnded && n.w.chance(0.02):
 		obs.Result = loop.Busy
 		return obs
 	case i == nil:
@@ -58,8 +58,8 @@ func (n *node) observe(at loop.LookAt) loop.Observation {
 		obs.Stamp.Racy = true
 	case n.leases && i.writers > 0:
 		obs.Result = loop.Busy
-	case !n.leases && n.rests(at.Path, i) > 0:
-		obs.Result, obs.Rest = loop.Busy, n.rests(at.Path, i)
+	case !n.leases && n.quietTimeLeft(at.Path, i) > 0:
+		obs.Result, obs.Rest = loop.Busy, n.quietTimeLeft(at.Path, i)
 	default:
 		obs.Stamp.Racy = n.racy(i)
 		n.store.put(i.text)
@@ -79,11 +79,11 @@ func (i *inode) unchanged(a loop.Ancestor) bool {
 // racy reports whether a later write could leave the same file times.
 func (n *node) racy(i *inode) bool { return n.wall()-i.stamp.CTime < int64(racyWindow) }
 
-// rests returns how much longer a file must stay unchanged before it may be read.
-func (n *node) rests(p manifest.Path, i *inode) time.Duration {
+// quietTimeLeft returns how much longer a file must stay unchanged before it may be read.
+func (n *node) quietTimeLeft(p manifest.Path, i *inode) time.Duration {
 	r, ok := n.rest[p]
 	if !ok || r.stamp != i.stamp {
-		n.rest[p] = resting{i.stamp, n.w.now}
+		n.rest[p] = quietFile{i.stamp, n.w.now}
 		return quietPeriod
 	}
 	return quietPeriod - n.w.now.Sub(r.since)

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	retryChange = time.Second // pause before a change of membership is tried again
-	reapAfter   = time.Second // a dead voter loses its vote after this time
+	membershipRetryInterval = time.Second // pause before a change of membership is tried again
+	deadVoterTimeout        = time.Second // a dead voter loses its vote after this time
 )
 
 // reconfigure commits a new list of voters, if one node can lead both the old and the new
@@ -46,7 +46,7 @@ func (w *world) join() {
 
 func (w *world) admit(n *node) {
 	if !w.quorate(w.voters) {
-		w.after(retryChange, func() { w.admit(n) })
+		w.after(membershipRetryInterval, func() { w.admit(n) })
 		return
 	}
 	w.trace("node %d joins, adopt %v", n.index, n.adopt)
@@ -71,11 +71,11 @@ func (w *world) steer() {
 		}
 		m.Ready = n.alive && !w.oracle.removed[n.id] && n.loop.Status().Applied+3 >= w.oracle.machine.Revision()
 		if !n.alive {
-			m.Dead = reapAfter // at once, because dead nodes return within seconds
+			m.Dead = deadVoterTimeout // at once, because dead nodes return within seconds
 		}
 		members = append(members, m)
 	}
-	if step, ok := leader.NextStep(members, leader.Policy{Wanted: w.opt.Nodes, Reap: reapAfter}); ok {
+	if step, ok := leader.NextStep(members, leader.Policy{Wanted: w.opt.Nodes, Reap: deadVoterTimeout}); ok {
 		voters := slices.DeleteFunc(slices.Clone(w.voters), func(id string) bool { return id == string(step.ID) })
 		if step.Role == cluster.Voter {
 			voters = append(voters, string(step.ID))
@@ -89,7 +89,7 @@ func (w *world) steer() {
 func (w *world) replicate() {
 	for _, d := range w.oracle.retained() {
 		for _, id := range w.voters {
-			if n := w.node(id); n.alive && !n.store.durable[d] && n.bring(d) {
+			if n := w.node(id); n.alive && !n.store.durable[d] && n.copyBlob(d) {
 				n.store.flush()
 			}
 		}
@@ -108,9 +108,9 @@ func without(ids []string, id string) []string {
 	return slices.DeleteFunc(slices.Clone(ids), func(o string) bool { return o == id })
 }
 
-// spare reports whether a majority of the other voters holds all content. Only then may n be
+// canLose reports whether a majority of the other voters holds all content. Only then may n be
 // removed, and a careful operator checks that.
-func (w *world) spare(n *node) bool {
+func (w *world) canLose(n *node) bool {
 	others := without(w.voters, n.id)
 	for _, d := range w.oracle.retained() {
 		if w.holders(d, others) <= len(others)/2 {
@@ -122,14 +122,14 @@ func (w *world) spare(n *node) bool {
 
 // removeSome removes a random node for good.
 func (w *world) removeSome() {
-	if n := w.someNode(); !w.peace && len(w.servers) >= 3 && !w.remove(n) {
-		w.after(retryChange, w.removeSome)
+	if n := w.someNode(); !w.faultsEnded && len(w.servers) >= 3 && !w.remove(n) {
+		w.after(membershipRetryInterval, w.removeSome)
 	}
 }
 
 // remove removes a node for good if that is safe now, and reports whether it was.
 func (w *world) remove(n *node) bool {
-	if len(w.servers) < 3 || !w.spare(n) || w.oracle.removed[n.id] || !slices.Contains(w.servers, n.id) || !w.quorate(w.voters) {
+	if len(w.servers) < 3 || !w.canLose(n) || w.oracle.removed[n.id] || !slices.Contains(w.servers, n.id) || !w.quorate(w.voters) {
 		return false
 	}
 	w.trace("node %d is removed", n.index)
@@ -141,7 +141,7 @@ func (w *world) remove(n *node) bool {
 // dismiss removes the node from Raft, and ends its daemon a little later.
 func (w *world) dismiss(n *node) {
 	if slices.Contains(w.voters, n.id) && !w.reconfigure(without(w.voters, n.id)) {
-		w.after(retryChange, func() { w.dismiss(n) })
+		w.after(membershipRetryInterval, func() { w.dismiss(n) })
 		return
 	}
 	w.servers = without(w.servers, n.id)
@@ -156,10 +156,10 @@ func (w *world) dismiss(n *node) {
 func (w *world) wipeSome() {
 	n := w.someNode()
 	switch {
-	case w.peace:
+	case w.faultsEnded:
 		return
-	case !w.spare(n):
-		w.after(retryChange, w.wipeSome)
+	case !w.canLose(n):
+		w.after(membershipRetryInterval, w.wipeSome)
 		return
 	}
 	n.crash(false)

@@ -28,10 +28,10 @@ type shadow struct {
 }
 
 const (
-	// cacheAge is how old the state that a look returns may be.
-	cacheAge = 100 * time.Millisecond
-	// stewardSilent is how long a steward may be down before the leader names another one.
-	stewardSilent = 4 * time.Second
+	// maxCacheAge is how old the state that a look returns may be.
+	maxCacheAge = 100 * time.Millisecond
+	// stewardTimeout is how long a steward may be down before the leader names another one.
+	stewardTimeout = 4 * time.Second
 )
 
 // mountAll gives the nodes the same disk.
@@ -50,8 +50,8 @@ func (w *world) mountAll(nodes []*node) {
 // sometimes a living one, as if the leader could not reach it.
 func (m *mount) watch(w *world) {
 	s := m.steward
-	down := s == nil || !s.alive && w.now.Sub(s.downAt) >= stewardSilent
-	if w.quorate(w.voters) && (down || !w.peace && w.chance(0.02)) {
+	down := s == nil || !s.alive && w.now.Sub(s.downAt) >= stewardTimeout
+	if w.quorate(w.voters) && (down || !w.faultsEnded && w.chance(0.02)) {
 		for _, n := range m.nodes {
 			if n.alive && n != s && !n.gone {
 				m.steward = n
@@ -59,7 +59,7 @@ func (m *mount) watch(w *world) {
 				m.named = len(w.log)
 				w.trace("node %d is the steward, epoch %d", n.index, m.epoch)
 				for _, o := range m.nodes {
-					o.hearPlaceSoon()
+					o.notifyLocationSoon()
 				}
 				break
 			}
@@ -67,7 +67,7 @@ func (m *mount) watch(w *world) {
 	}
 	for _, n := range m.nodes {
 		if m.renewed && n.alive && n.loop.Status().Joiner {
-			n.hearPlaceSoon() // another node may know the files by now
+			n.notifyLocationSoon() // another node may know the files by now
 		}
 	}
 	w.after(time.Second, func() { m.watch(w) })
@@ -90,7 +90,7 @@ func (m *mount) markerRenewed(n *node) {
 	}
 	n.post(loop.LocationChanged{Unknown: true})
 	n.acting = false
-	n.hearPlaceSoon()
+	n.notifyLocationSoon()
 }
 
 // knownTo reports whether the log or another node of the mount tells n that the files are known.
@@ -100,25 +100,25 @@ func (m *mount) knownTo(n *node) bool {
 	})
 }
 
-// hearPlaceSoon informs the node's loop as the real mountDetector does, which learns of a new
+// notifyLocationSoon informs the node's loop as the real mountDetector does, which learns of a new
 // steward together with the commits. Sometimes it is just informing the log itself, which
-// takes some seconds at most (syncer.sayWithin). The delays of later would be too long, up to
+// takes some seconds at most. The delays of later would be too long, up to
 // half a minute.
-func (n *node) hearPlaceSoon() {
+func (n *node) notifyLocationSoon() {
 	most := time.Second
-	if !n.w.peace && n.w.chance(0.05) {
+	if !n.w.faultsEnded && n.w.chance(0.05) {
 		most = 5 * time.Second
 	}
-	n.w.after(n.w.some(most), n.mortal(n.hearPlace))
+	n.w.after(n.w.some(most), n.whileRunning(n.notifyLocation))
 }
 
-// hearPlace tells a node's loop who is the steward now.
-func (n *node) hearPlace() {
+// notifyLocation tells a node's loop which node is the steward now.
+func (n *node) notifyLocation() {
 	if n.on == nil {
 		return
 	}
 	if n.applied < n.on.named { // the node has not read this part of the log yet
-		n.hearPlaceSoon()
+		n.notifyLocationSoon()
 		return
 	}
 	p := loop.LocationChanged{Mount: n.on.id, Epoch: n.on.epoch, Acting: n.on.steward == n, Known: n.on.knownTo(n)}
@@ -127,34 +127,34 @@ func (n *node) hearPlace() {
 	n.post(p)
 }
 
-// sure reports whether the node may change the tree now. The real steward checks the log and the
+// mayWrite reports whether the node may change the tree now. The real steward checks the log and the
 // epoch file next to the tree before each step.
-func (n *node) sure() bool { return n.on == nil || n.acting && n.on.steward == n }
+func (n *node) mayWrite() bool { return n.on == nil || n.acting && n.on.steward == n }
 
-// late returns a delay between the check before a step and the step. It is not zero if the machine
+// stallDelay returns a delay between the check before a step and the step. It is not zero if the machine
 // sleeps in between.
-func (n *node) late() time.Duration {
-	if n.on == nil || n.w.peace || !n.w.chance(0.01) {
+func (n *node) stallDelay() time.Duration {
+	if n.on == nil || n.w.faultsEnded || !n.w.chance(0.01) {
 		return 0
 	}
 	return n.w.some(15 * time.Second)
 }
 
-// stale returns the inode that a look sees. On a mount it is sometimes the one before the last
+// cachedInode returns the inode that a look sees. On a mount it is sometimes the one before the last
 // change.
-func (n *node) stale(p manifest.Path) *inode {
+func (n *node) cachedInode(p manifest.Path) *inode {
 	i := n.disk.at[p]
 	if n.on == nil || !n.w.chance(0.3) {
 		return i
 	}
-	if s, ok := n.on.shadows[p]; ok && s.by != n && n.w.now.Sub(s.at) < cacheAge {
+	if s, ok := n.on.shadows[p]; ok && s.by != n && n.w.now.Sub(s.at) < maxCacheAge {
 		return s.was
 	}
 	return i
 }
 
-// mine records that this machine has changed a path, so that it sees the change at once.
-func (n *node) mine(p manifest.Path) {
+// markOwnChange records that this machine has changed a path, so that it sees the change at once.
+func (n *node) markOwnChange(p manifest.Path) {
 	if n.on != nil {
 		s := n.on.shadows[p]
 		s.by = n

@@ -23,7 +23,7 @@ func (w *world) send(a, b *node, do func()) {
 	}
 	copies := 1
 	switch {
-	case w.peace:
+	case w.faultsEnded:
 	case w.chance(0.03):
 		copies = 0
 	case w.chance(0.03):
@@ -38,8 +38,8 @@ func (w *world) send(a, b *node, do func()) {
 	}
 }
 
-// cutSome cuts a link, or all links of a node, for some seconds. It cuts one direction or both.
-func (w *world) cutSome() {
+// cutRandomLinks cuts a link, or all links of a node, for some seconds. It cuts one direction or both.
+func (w *world) cutRandomLinks() {
 	a, b := w.someNode(), w.someNode()
 	oneWay, all := w.chance(0.4), w.chance(0.4)
 	var links [][2]int

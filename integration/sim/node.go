@@ -21,21 +21,21 @@ type node struct {
 	id     string
 	leases bool           // leases work on its file system
 	adopt  bool           // it joined with --adopt
-	edits  manifest.Edits // what happens to edits in its tree during this run of the daemon
+	edits  manifest.Edits // the setting for edits in its tree during this run of the daemon
 
 	on     *mount // the shared mount with its tree, or nil for a local tree
-	acting bool   // it takes itself for the steward
+	acting bool   // it believes that it is the steward
 	downAt time.Time
 	upAt   time.Time
 
 	// State on the machine's disks.
 	disk    *disk
 	store   *store
-	saved   saved
-	refused map[manifest.Path]refused // what its gateway has refused
-	seq     uint64                    // last number of a proposal
-	snap    *snapshot                 // the snapshot with which Raft starts
-	epoch   uint64                    // of its announcement
+	saved   savedState
+	refused map[manifest.Path]rejection // the versions that its gateway has rejected
+	seq     uint64                      // last number of a proposal
+	snap    *snapshot                   // the snapshot with which Raft starts
+	epoch   uint64                      // of its announcement
 
 	hold manifest.Revision // at which an operator holds the tree, or 0
 
@@ -56,19 +56,19 @@ type node struct {
 	reader  reader
 	wake    time.Time
 	jobs    []job // to be persisted, in order
-	rest    map[manifest.Path]resting
-	rules   rules
+	rest    map[manifest.Path]quietFile
+	rules   nodeOracle
 	excuses excuses
 	hooks   hookRunner
-	steers  steering
+	steers  leaderState
 }
 
-// saved is what the executor has saved on the disk.
-type saved struct {
+// savedState is the part of the executor's state that survives a restart.
+type savedState struct {
 	ancestors map[manifest.Path]loop.Ancestor
 	notes     map[manifest.Path]loop.Note
 	conflicts []conflict
-	displaced []displaced
+	displaced []displacedFile
 	joined    bool
 	begun     bool
 	closed    bool
@@ -80,13 +80,13 @@ type saved struct {
 func (w *world) newNode() *node {
 	n := &node{
 		w: w, index: len(w.nodes), leases: !w.chance(w.opt.Leaseless),
-		disk: newDisk(), boot: true, refused: map[manifest.Path]refused{},
-		saved: saved{ancestors: map[manifest.Path]loop.Ancestor{}, notes: map[manifest.Path]loop.Note{}},
+		disk: newDisk(), boot: true, refused: map[manifest.Path]rejection{},
+		saved: savedState{ancestors: map[manifest.Path]loop.Ancestor{}, notes: map[manifest.Path]loop.Note{}},
 	}
 	n.id = fmt.Sprintf("n-%d", n.index)
 	n.store = newStore(fmt.Sprintf("s-%d", n.index))
-	n.rules, n.excuses = newRules(), excuses{}
-	n.edits = w.someEdits()
+	n.rules, n.excuses = newNodeOracle(), excuses{}
+	n.edits = w.randomEditSetting()
 	w.nodes = append(w.nodes, n)
 	return n
 }
@@ -125,9 +125,9 @@ func (n *node) start() {
 	w := n.w
 	w.trace("node %d starts", n.index)
 	n.alive, n.wake, n.jobs = true, time.Time{}, nil
-	n.rest = map[manifest.Path]resting{}
+	n.rest = map[manifest.Path]quietFile{}
 	n.life, n.upAt = n.life+1, w.now
-	n.seq = (n.seq/raftRange + 1) * raftRange
+	n.seq = (n.seq/reservedProposals + 1) * reservedProposals
 
 	n.machine, n.applied, n.backlog = machine.NewMachine(), 0, len(w.log)
 	if n.snap != nil {
@@ -160,36 +160,36 @@ func (n *node) start() {
 	n.startSteering()
 	n.post(loop.Tick{})
 	n.acting = false
-	n.later(500*time.Millisecond, n.hearPlace)
-	n.foundRoot()
-	n.hear()
+	n.later(500*time.Millisecond, n.notifyLocation)
+	n.checkRootAtStart()
+	n.applyLog()
 	n.announce()
-	n.housekeep()
-	n.judgeLater()
+	n.scheduleHousekeeping()
+	n.scheduleQuarantineCheck()
 }
 
-// raftRange is how many proposal numbers a daemon reserves at once. After a restart it does not use
+// reservedProposals is how many proposal numbers a daemon reserves at once. After a restart it does not use
 // the remaining ones.
-const raftRange = 4096
+const reservedProposals = 4096
 
-// housekeep regularly scans the tree, reads the log, and sometimes takes a snapshot.
-func (n *node) housekeep() {
-	n.w.after(10*time.Second+n.w.some(10*time.Second), n.mortal(func() {
+// scheduleHousekeeping regularly scans the tree, reads the log, and sometimes takes a snapshot.
+func (n *node) scheduleHousekeeping() {
+	n.w.after(10*time.Second+n.w.some(10*time.Second), n.whileRunning(func() {
 		if n.on == nil || n.acting {
 			n.do(loop.Rescan{})
 		} else {
-			n.rooted() // the daemon also checks the marker regularly
+			n.hasRoot() // the daemon also checks the marker regularly
 		}
-		n.hear()
+		n.applyLog()
 		if n.w.chance(0.3) {
 			n.snap = n.w.freeze(n.machine, n.applied)
 		}
-		n.housekeep()
+		n.scheduleHousekeeping()
 	}))
 }
 
-// mortal returns a function that calls do unless the daemon has ended or restarted.
-func (n *node) mortal(do func()) func() {
+// whileRunning returns a function that calls do unless the daemon has ended or restarted.
+func (n *node) whileRunning(do func()) func() {
 	life := n.life
 	return func() {
 		if n.alive && n.life == life {
@@ -201,7 +201,7 @@ func (n *node) mortal(do func()) func() {
 // announce commits the id of this node's blob store, and tries again until the log has it. It
 // uses a short, regular interval, because the delays of later are sometimes minutes.
 func (n *node) announce() {
-	again := func() { n.w.after(n.w.some(2*time.Second), n.mortal(n.announce)) }
+	again := func() { n.w.after(n.w.some(2*time.Second), n.whileRunning(n.announce)) }
 	if slices.ContainsFunc(n.machine.Members(), func(m memberInfo) bool { return string(m.ID) == n.id && m.Store != n.store.id }) {
 		if l := n.w.leader(n); l != nil && !n.gone {
 			n.w.append(record{cmd: n.announcement()})
@@ -226,12 +226,12 @@ func (n *node) crash(power bool) {
 	}
 }
 
-// mishap sometimes crashes the daemon between two steps of one task. It reports whether it did.
-func (n *node) mishap() bool {
-	if n.w.peace || !n.w.chance(n.w.opt.Mishaps) {
+// maybeCrash sometimes crashes the daemon between two steps of one task. It reports whether it did.
+func (n *node) maybeCrash() bool {
+	if n.w.faultsEnded || !n.w.chance(n.w.opt.Mishaps) {
 		return false
 	}
-	n.w.trace("node %d has a mishap", n.index)
+	n.w.trace("node %d crashes between two steps", n.index)
 	n.crash(n.w.chance(0.3))
 	n.w.after(n.w.some(4*time.Second), n.start)
 	return true
@@ -271,7 +271,7 @@ func (n *node) readLog() {
 	}
 	r.at, r.read, r.began = view.Revision, true, loop.State{}
 	n.post(ev)
-	n.mishap()
+	n.maybeCrash()
 }
 
 // lately returns the commits of the guard's last minute, as the syncer does.

@@ -64,9 +64,9 @@ func (n *node) rule(verb loop.Verb, paths ...manifest.Path) {
 	}
 }
 
-// speak lets the operators of all nodes decide about everything that is held. It reports
+// ruleOnAllHeld lets the operators of all nodes decide about everything that is held. It reports
 // whether there was anything.
-func (w *world) speak() (spoke bool) {
+func (w *world) ruleOnAllHeld() (spoke bool) {
 	for _, n := range w.nodes {
 		if !n.gone && len(n.held()) > 0 {
 			spoke = true

@@ -12,20 +12,20 @@ import (
 // oracle has a machine that is always up to date. It also remembers what the commits
 // contained, even after the machine has trimmed its history.
 type oracle struct {
-	machine *machine.Machine
-	seen    map[manifest.Digest]manifest.Revision       // the last revision that added each content
-	left    map[manifest.Digest]manifest.Revision       // the last revision that removed each content from a path
-	held    map[manifest.Path]map[content]bool          // all contents that each path ever had
-	commits map[manifest.ChangesetID]manifest.Revision  // the revision of each committed changeset
-	refused map[manifest.ChangesetID][]manifest.Refusal // the refusals in each answer
-	removed map[string]bool
-	last    manifest.Revision
-	deleted time.Time // time of the last deletion
-	brake   brake
+	machine   *machine.Machine
+	seen      map[manifest.Digest]manifest.Revision       // the last revision that added each content
+	left      map[manifest.Digest]manifest.Revision       // the last revision that removed each content from a path
+	held      map[manifest.Path]map[content]bool          // all contents that each path ever had
+	commits   map[manifest.ChangesetID]manifest.Revision  // the revision of each committed changeset
+	refused   map[manifest.ChangesetID][]manifest.Refusal // the refusals in each answer
+	removed   map[string]bool
+	last      manifest.Revision
+	deleted   time.Time // time of the last deletion
+	deletions deletionOracle
 
-	released released                   // see rollout.go
-	reverts  map[manifest.Revision]bool // revisions with which a leader took others back
-	back     map[manifest.Revision]bool // revisions that were taken back
+	released releaseLog                 // see rollout.go
+	reverts  map[manifest.Revision]bool // revisions with which a leader reverted others
+	back     map[manifest.Revision]bool // revisions that were reverted
 }
 
 func newOracle() oracle {
@@ -33,8 +33,8 @@ func newOracle() oracle {
 		machine: machine.NewMachine(), seen: map[manifest.Digest]manifest.Revision{}, held: map[manifest.Path]map[content]bool{},
 		left:    map[manifest.Digest]manifest.Revision{},
 		commits: map[manifest.ChangesetID]manifest.Revision{}, refused: map[manifest.ChangesetID][]manifest.Refusal{},
-		removed: map[string]bool{}, brake: newBrake(),
-		released: released{}, back: map[manifest.Revision]bool{}, reverts: map[manifest.Revision]bool{},
+		removed: map[string]bool{}, deletions: newDeletionOracle(),
+		released: releaseLog{}, back: map[manifest.Revision]bool{}, reverts: map[manifest.Revision]bool{},
 	}
 }
 
@@ -91,7 +91,7 @@ func (o *oracle) take(w *world, r record) *pb.Outcome {
 }
 
 func (o *oracle) commit(w *world, c manifest.Commit) {
-	o.brake.take(w, c)
+	o.deletions.take(w, c)
 	for _, ch := range c.Changes {
 		w.trace("revision %d by %s: %q is now %s", c.Revision, c.ID, ch.Path, ch.New)
 		for _, n := range w.nodes {

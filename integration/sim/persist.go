@@ -41,17 +41,17 @@ func (n *node) begin(from *manifest.Revision, then func()) {
 // drain saves the queued jobs. Before that it flushes the files in the updates, and it skips
 // an update whose flush fails.
 func (n *node) drain() {
-	if n.mishap() {
+	if n.maybeCrash() {
 		return
 	}
 	jobs := n.jobs
 	n.jobs = nil
 	for _, j := range jobs {
-		if (j.joined || j.opened) && n.rooted() {
+		if (j.joined || j.opened) && n.hasRoot() {
 			n.disk.flushAll()
 		}
 		for _, u := range j.updates {
-			if u.Flush && !n.rooted() {
+			if u.Flush && !n.hasRoot() {
 				continue
 			}
 			if u.Flush {
@@ -84,7 +84,7 @@ func (n *node) drain() {
 	}
 }
 
-func (s *saved) update(u loop.Update) {
+func (s *savedState) update(u loop.Update) {
 	if u.Ancestor == nil {
 		delete(s.ancestors, u.Path)
 	} else {

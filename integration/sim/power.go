@@ -30,7 +30,7 @@ func (n *node) powerCut() {
 			i.text, i.writers = i.flushed, 0
 		}
 	}
-	n.rules.adrift(d)
+	n.rules.afterPowerCut(d)
 	for _, p := range d.below("") {
 		if i := d.at[p]; i.text == i.flushed {
 			n.w.ledger.survived(i)
@@ -45,7 +45,7 @@ func (n *node) excuseUnrecorded() {
 		switch a, recorded := n.saved.ancestors[p]; {
 		case i.torn && i.text == "" && !recorded:
 			n.excuses.grant(p, damagedAsNew)
-		case n.disk.placed[p][writtenOf(i.entry())] && !a.Entry.Same(i.entry()):
+		case n.disk.placed[p][entryKeyOf(i.entry())] && !a.Entry.Same(i.entry()):
 			n.excuses.grant(p, unrecordedWrite)
 		}
 	}

@@ -50,13 +50,13 @@ func (n *node) offer(e loop.Propose) {
 			n.later(time.Millisecond, o.submit)
 			return
 		}
-		o.spread()
+		o.replicate()
 	})
 }
 
-// spread sends the content to all members, and submits the changeset when a majority of the
+// replicate sends the content to all members, and submits the changeset when a majority of the
 // voters has it.
-func (o *offer) spread() {
+func (o *offer) replicate() {
 	n, w := o.n, o.n.w
 	texts := make([]string, len(o.content))
 	for k, d := range o.content {
@@ -95,7 +95,7 @@ func (o *offer) spread() {
 	if w.chance(0.1) {
 		limit = time.Second
 	}
-	w.after(limit, n.mortal(func() {
+	w.after(limit, n.whileRunning(func() {
 		if !o.sent {
 			o.end(manifest.Result{}, errors.New("content cannot reach a majority of the voters"))
 		}
@@ -134,12 +134,12 @@ func (o *offer) submit() {
 		o.end(answer, nil)
 		return
 	}
-	if !n.rooted() {
+	if !n.hasRoot() {
 		o.end(manifest.Result{}, errors.New("the root is lost"))
 		return
 	}
-	if n.awaits() {
-		o.end(manifest.Result{}, errWaits)
+	if n.editsWait() {
+		o.end(manifest.Result{}, errEditsWait)
 		return
 	}
 	if n.w.opt.Rollouts {
@@ -149,7 +149,7 @@ func (o *offer) submit() {
 	n.seq++
 	o.cs.ID = manifest.ChangesetID{Node: n.id, Seq: n.seq}
 	for _, c := range o.cs.Changes {
-		w.oracle.brake.approved[changeID{o.cs.ID, c.Path}] = n.excuseFor(c.Path, approvedPath, approvedRoot)
+		w.oracle.deletions.approved[changeID{o.cs.ID, c.Path}] = n.excuseFor(c.Path, approvedPath, approvedRoot)
 		if c.New.Kind == manifest.File && c.New.Size == 0 && n.excused(c.Path, damagedAsNew, approvedPath) {
 			w.ledger.emptied[changeID{o.cs.ID, c.Path}] = true
 		}
@@ -189,7 +189,7 @@ func (o *offer) attempt() {
 }
 
 func (o *offer) answered(out *pb.Outcome) {
-	if o.dead() || o.n.mishap() {
+	if o.dead() || o.n.maybeCrash() {
 		return
 	}
 	switch code := machine.Code(out.GetCode()); {

@@ -10,19 +10,19 @@ import (
 
 // proxy models the running process of a gateway. It reads the whole tree when it is reloaded.
 type proxy struct {
-	loaded snapshotOfTree // what it runs
-	read   snapshotOfTree // what it has read last, also if it refused that
+	loaded treeSnapshot // the files that it runs
+	read   treeSnapshot // the files that it has read last, even if it refused them
 	readAt time.Time
 }
 
-// snapshotOfTree has the entries of a disk at one moment.
-type snapshotOfTree struct {
+// treeSnapshot has the entries of a disk at one moment.
+type treeSnapshot struct {
 	entries map[manifest.Path]manifest.Entry
 	excuses map[manifest.Path]exception // why the entry, or its absence, may differ from the log
 }
 
-func (n *node) snapshotTree() snapshotOfTree {
-	s := snapshotOfTree{entries: map[manifest.Path]manifest.Entry{}, excuses: map[manifest.Path]exception{}}
+func (n *node) snapshotTree() treeSnapshot {
+	s := treeSnapshot{entries: map[manifest.Path]manifest.Entry{}, excuses: map[manifest.Path]exception{}}
 	for p, i := range n.disk.at {
 		s.entries[p], s.excuses[p] = i.entry(), n.excuseFor(p, unrecordedWrite)
 	}
@@ -34,7 +34,7 @@ func (n *node) snapshotTree() snapshotOfTree {
 	}
 	ancestors.All(func(p manifest.Path, _ loop.Ancestor) bool { // a directory may have been moved with its files
 		for dir := p.Dir(); dir != "" && s.entries[p].Absent(); dir = dir.Dir() {
-			if n.rules.lately[dir][writtenOf(manifest.Entry{})] {
+			if n.rules.lately[dir][entryKeyOf(manifest.Entry{})] {
 				s.excuses[p] = loadedEdit
 			}
 		}
@@ -59,7 +59,7 @@ const everyNode = -1
 // and some on every second one. The digest decides, so that the same content always does the same.
 func (w *world) defectOf(e manifest.Entry, index int) defect {
 	switch {
-	case e.Kind != manifest.File, e.Digest[1]%6 != 0, w.trials.tolerated[e.Digest], w.peace && !w.opt.Rollouts:
+	case e.Kind != manifest.File, e.Digest[1]%6 != 0, w.trials.tolerated[e.Digest], w.faultsEnded && !w.opt.Rollouts:
 		return harmless
 	case e.Digest[2]%4 == 0 && index%2 != 1:
 		return harmless
@@ -69,8 +69,8 @@ func (w *world) defectOf(e manifest.Entry, index int) defect {
 	return breaksHealth
 }
 
-// suffers reports whether some files have a defect for the node's gateway.
-func (n *node) suffers(s snapshotOfTree, d defect) bool {
+// hasDefect reports whether some files have a defect for the node's gateway.
+func (n *node) hasDefect(s treeSnapshot, d defect) bool {
 	for e := range maps.Values(s.entries) {
 		if n.w.defectOf(e, n.index) == d {
 			return true
@@ -83,7 +83,7 @@ func (n *node) suffers(s snapshotOfTree, d defect) bool {
 func (n *node) reload() bool {
 	wasSick := n.sick()
 	s := n.snapshotTree()
-	accepted := !n.suffers(s, breaksApply)
+	accepted := !n.hasDefect(s, breaksApply)
 	if n.proxy.read, n.proxy.readAt = s, n.w.now; accepted {
 		n.proxy.loaded = s
 	}
@@ -97,5 +97,5 @@ func (n *node) reload() bool {
 
 // sick reports whether the gateway has refused its last files, or is unhealthy with those it runs.
 func (n *node) sick() bool {
-	return n.suffers(n.proxy.read, breaksApply) || n.suffers(n.proxy.loaded, breaksHealth)
+	return n.hasDefect(n.proxy.read, breaksApply) || n.hasDefect(n.proxy.loaded, breaksHealth)
 }

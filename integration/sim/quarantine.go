@@ -7,9 +7,9 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// displaced is an inode that a daemon without leases has taken out of the tree. A gateway may
+// displacedFile is an inode that a daemon without leases has taken out of the tree. A gateway may
 // still be writing to it.
-type displaced struct {
+type displacedFile struct {
 	inode  *inode
 	path   manifest.Path
 	expect manifest.Entry
@@ -18,21 +18,22 @@ type displaced struct {
 }
 
 func (n *node) displace(s loop.Step, i *inode) {
-	n.saved.displaced = append(n.saved.displaced, displaced{inode: i, path: s.Path, expect: s.Expect.Entry, stamp: i.stamp, since: n.w.now})
+	d := displacedFile{inode: i, path: s.Path, expect: s.Expect.Entry, stamp: i.stamp, since: n.w.now}
+	n.saved.displaced = append(n.saved.displaced, d)
 }
 
-// judgeLater calls judge regularly.
-func (n *node) judgeLater() {
+// scheduleQuarantineCheck calls checkQuarantine regularly.
+func (n *node) scheduleQuarantineCheck() {
 	if n.leases {
 		return
 	}
-	n.w.after(500*time.Millisecond, n.mortal(func() { n.judge(); n.judgeLater() }))
+	n.w.after(500*time.Millisecond, n.whileRunning(func() { n.checkQuarantine(); n.scheduleQuarantineCheck() }))
 }
 
-// judge releases displaced inodes that no longer change. It keeps content aside if it is not
+// checkQuarantine releases displaced inodes that no longer change. It saves content as a conflict if it is not
 // what the step expected.
-func (n *node) judge() {
-	var rest []displaced
+func (n *node) checkQuarantine() {
+	var rest []displacedFile
 	for _, d := range n.saved.displaced {
 		switch {
 		case d.inode.stamp != d.stamp:

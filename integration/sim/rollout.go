@@ -12,7 +12,7 @@ import (
 )
 
 // RolloutOptions returns HookOptions for a cluster that releases all changes step by step. The
-// leaders take back the changes that make gateways fail.
+// leaders revert the changes that make gateways fail.
 func RolloutOptions(seed uint64) Options {
 	o := HookOptions(seed)
 	rng := rand.New(rand.NewPCG(seed, 13))
@@ -29,19 +29,18 @@ func (w *world) rolloutRules() *manifest.RolloutRules {
 	return &manifest.RolloutRules{Canary: max(1, w.opt.Canaries), StepPercent: 25, HealthFor: 2 * time.Second}
 }
 
-// released is what the oracle knows about rollouts: which nodes were ever allowed to take each
-// revision.
-type released map[manifest.Revision]map[string]bool
+// releaseLog has the nodes to which each revision was ever released.
+type releaseLog map[manifest.Revision]map[string]bool
 
-// take notes who may take what after each record of the log. What is in the tree after others were
-// taken back is released, although its revision may be one of those.
-func (r released) take(w *world) {
+// take records after each record of the log which revisions each node may place. A file that stays
+// in the tree after a revert is released, even if its revision is one of the reverted ones.
+func (r releaseLog) take(w *world) {
 	v := w.oracle.view()
 	v.Manifest.All(func(_ manifest.Path, n manifest.Node) bool { delete(w.oracle.back, n.Revision); return true })
 	for _, n := range w.nodes {
 		for rev := v.ReleasedTo(n.id); rev > 0 && !r[rev][n.id]; rev-- {
 			if w.oracle.back[rev] {
-				continue // it was taken back, and nobody gets it any more
+				continue // it was reverted, so no node gets it any more
 			}
 			if r[rev] == nil {
 				r[rev] = map[string]bool{}
@@ -75,14 +74,14 @@ func (n *node) view() (manifest.View, bool) {
 	return v.Before(upTo, commits), ok && whole
 }
 
-// awaits reports whether the node is held, or a rollout has not come to it. Then its offers end
+// editsWait reports whether the node is held, or a rollout has not come to it. Then its offers end
 // without effect.
-func (n *node) awaits() bool {
+func (n *node) editsWait() bool {
 	v, _ := n.machine.View(treeName)
 	return !v.Rollout.Reached(n.id) || n.hold > 0
 }
 
-var errWaits = errors.New("edits on this node wait for a rollout or a hold")
+var errEditsWait = errors.New("edits on this node wait for a rollout or a hold")
 
 // onTrial reports whether the node has a change that a rollout has not released to all nodes.
 func (n *node) onTrial() bool {
@@ -106,15 +105,15 @@ func (n *node) holdTree() {
 	})
 }
 
-// reactToSickness lets an operator do to an unhealthy gateway what people do in that case.
+// reactToSickness lets an operator hold, restart, stop or remove an unhealthy gateway.
 func (n *node) reactToSickness() {
 	w := n.w
-	if w.peace || !w.chance(w.opt.Reactions) {
+	if w.faultsEnded || !w.chance(w.opt.Reactions) {
 		return
 	}
 	w.after(w.some(2*time.Second), func() {
 		switch k := w.rng.IntN(5); {
-		case w.peace:
+		case w.faultsEnded:
 		case k < 2:
 			n.holdTree()
 		case k < 4: // a restart, or a stop that lasts longer than the leader waits
@@ -126,7 +125,7 @@ func (n *node) reactToSickness() {
 	})
 }
 
-// decidePauses lets a person go on with a paused rollout, or take its change back.
+// decidePauses lets a person go on with a paused rollout, or revert its change.
 func (w *world) decidePauses() {
 	w.after(3*time.Second, w.decidePauses)
 	r := w.oracle.view().Rollout

@@ -16,9 +16,9 @@ type root struct {
 	lost     bool // the daemon has noticed that it is lost
 }
 
-// rooted reports whether the root is there. The executor checks its marker before and after
+// hasRoot reports whether the root is there. The executor checks its marker before and after
 // each access to the tree.
-func (n *node) rooted() bool {
+func (n *node) hasRoot() bool {
 	r := &n.root
 	if !r.lost && (r.away || r.bare) {
 		n.loseRoot()
@@ -33,16 +33,16 @@ func (n *node) loseRoot() {
 	n.findRoot()
 }
 
-// foundRoot checks the root at the start of a daemon.
-func (n *node) foundRoot() {
-	if n.root.lost = false; n.rooted() {
+// checkRootAtStart checks the root at the start of a daemon.
+func (n *node) checkRootAtStart() {
+	if n.root.lost = false; n.hasRoot() {
 		n.post(loop.RootBack{})
 	}
 }
 
 // findRoot waits until a lost root is back.
 func (n *node) findRoot() {
-	n.w.after(500*time.Millisecond, n.mortal(func() {
+	n.w.after(500*time.Millisecond, n.whileRunning(func() {
 		r := &n.root
 		if r.away || r.bare && !r.remake {
 			n.findRoot()

@@ -10,33 +10,33 @@ import (
 )
 
 const (
-	toSettle  = 3 * time.Minute // virtual time from the last fault to the first check
-	toObey    = time.Minute     // virtual time after the commands of the operators
-	lastWords = 4               // how often the operators decide until nothing may be held any more
+	settleTimeout   = 3 * time.Minute // virtual time from the last fault to the first check
+	rulingTimeout   = time.Minute     // virtual time after the commands of the operators
+	maxRulingRounds = 4               // how often the operators decide until nothing may be held any more
 )
 
 // Run simulates one cluster and returns an error that names the first broken promise, or nil.
 func Run(opt Options) error {
 	w := newWorld(opt)
-	w.found()
-	w.disturb()
+	w.createCluster()
+	w.scheduleFaults()
 	w.runFor(opt.Chaos)
-	w.pacify()
+	w.endFaults()
 	w.correctSome()
-	w.settle(toSettle)
+	w.settle(settleTimeout)
 	if w.fault == nil {
 		w.checkSettled()
 		w.checkGateways()
 		w.checkNoReloads()
 	}
 	w.lenient = true
-	for range lastWords {
-		if w.fault == nil && w.speak() {
-			w.settle(toObey)
+	for range maxRulingRounds {
+		if w.fault == nil && w.ruleOnAllHeld() {
+			w.settle(rulingTimeout)
 		}
 	}
 	if w.fault == nil {
-		w.checkPeace()
+		w.checkNothingHeld()
 		w.checkGateways()
 	}
 	return w.fault
@@ -53,8 +53,8 @@ func (w *world) settle(d time.Duration) {
 	}
 }
 
-// found creates the cluster. All first nodes get the first entries of the log.
-func (w *world) found() {
+// createCluster creates the cluster. All first nodes get the first entries of the log.
+func (w *world) createCluster() {
 	for range w.opt.Nodes {
 		n := w.newNode()
 		n.saved.joined = true
@@ -88,8 +88,8 @@ func command(c *pb.Command) *pb.Command {
 	return c
 }
 
-// disturb schedules the changes of the gateways and all faults.
-func (w *world) disturb() {
+// scheduleFaults schedules the changes of the gateways and all faults.
+func (w *world) scheduleFaults() {
 	for range w.opt.Writes {
 		w.during(func() { w.someNode().gatewayActs() })
 	}
@@ -101,7 +101,7 @@ func (w *world) disturb() {
 		})
 	}
 	for range w.opt.Cuts {
-		w.during(w.cutSome)
+		w.during(w.cutRandomLinks)
 	}
 	for range w.opt.Steps {
 		w.during(func() { w.someNode().stepClock() })
@@ -136,10 +136,10 @@ func (w *world) disturb() {
 	w.steer()
 }
 
-// pacify ends all faults.
-func (w *world) pacify() {
-	w.trace("peace")
-	w.peace = true
+// endFaults ends all faults.
+func (w *world) endFaults() {
+	w.trace("faults end")
+	w.faultsEnded = true
 	clear(w.cut)
 	for _, n := range w.nodes {
 		n.mount()

@@ -16,15 +16,15 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 0, "run only this seed; -v prints each event")
-	seedsFlag = flag.Uint64("seeds", 0, "number of seeds to run; 0: the default of each test")
-	fromFlag  = flag.Uint64("from", 1, "first seed")
-	mostFlag  = flag.Int("most", 1, "stop after this number of failed seeds")
+	seedFlag        = flag.Uint64("seed", 0, "run only this seed; -v prints each event")
+	seedsFlag       = flag.Uint64("seeds", 0, "number of seeds to run; 0: the default of each test")
+	fromFlag        = flag.Uint64("from", 1, "first seed")
+	maxFailuresFlag = flag.Int("most", 1, "stop after this number of failed seeds")
 )
 
 // TestPromise_Converge_SimulatedMount simulates clusters in which several nodes share a mount.
 // Their stewards sometimes stop, and continue later in the middle of a step.
-func TestPromise_Converge_SimulatedMount(t *testing.T) { simulate(t, MountedOptions, 150) }
+func TestPromise_Converge_SimulatedMount(t *testing.T) { simulate(t, MountedOptions, 200) }
 
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
 // No node ever places a change that was not released to it, a bad change stays in the step in which
@@ -54,7 +54,7 @@ func simulate(t *testing.T, options func(seed uint64) Options, seeds uint64) {
 		seeds = *seedsFlag
 	}
 	uses, failed := map[string]int{}, 0
-	for seed := first; seed < first+seeds && failed < *mostFlag; seed++ {
+	for seed := first; seed < first+seeds && failed < *maxFailuresFlag; seed++ {
 		opt, run := options(seed), runRecovering
 		opt.Excused = func(reason string) { uses[reason]++ }
 		if *seedFlag != 0 {

@@ -46,20 +46,20 @@ func (n *node) sweeps() {
 			to := into + "/" + manifest.Path(fmt.Sprintf("f%d", k))
 			switch {
 			case what == 0, what == 1 && k%2 == 0:
-				n.take(p)
+				n.removeAll(p)
 			case what <= 2: // moves, and with 1 also deletions
 				n.move(p, to)
 			case what == 3: // copies, and then deletions
 				if i.kind == manifest.File && i.writers == 0 {
 					n.replace(to, i.text)
-					w.after(w.some(2*time.Second), func() { n.take(p) })
+					w.after(w.some(2*time.Second), func() { n.removeAll(p) })
 				}
 			case what == 4: // a directory replaces the file, sometimes only for a while
-				n.take(p)
+				n.removeAll(p)
 				n.makeDir(p)
 				if w.chance(0.5) {
 					w.after(w.some(5*time.Second), func() {
-						n.take(p)
+						n.removeAll(p)
 						n.replace(p, w.text())
 					})
 				}
@@ -72,6 +72,6 @@ func (n *node) sweeps() {
 func (n *node) move(p, to manifest.Path) {
 	if d := n.disk; d.at[to] == nil && !d.tornIn(p) && d.mkdir(to.Dir(), n.wall()) {
 		d.rename(p, to, n.wall())
-		n.did(p, to)
+		n.reportChange(p, to)
 	}
 }

@@ -30,15 +30,15 @@ func (n *node) checkRecord() {
 	if n.sick() {
 		n.w.fail("Truth: node %d reports success for revision %d, and its gateway is sick: %+v", n.index, c.files.Revision, r)
 	}
-	if p, lacks := n.w.lacking(n.proxy.loaded, c.files.Revision); lacks {
+	if p, lacks := n.w.unloadedPath(n.proxy.loaded, c.files.Revision); lacks {
 		n.w.fail("Truth: node %d reports success for revision %d, and its gateway has %q as %s: %+v",
 			n.index, c.files.Revision, p, n.proxy.loaded.entries[p], r)
 	}
 }
 
-// lacking returns a path that some loaded files have neither as of a revision, nor as of a later
+// unloadedPath returns a path that some loaded files have neither as of a revision, nor as of a later
 // one, nor as a local edit. It reports whether there is one.
-func (w *world) lacking(s snapshotOfTree, rev manifest.Revision) (manifest.Path, bool) {
+func (w *world) unloadedPath(s treeSnapshot, rev manifest.Revision) (manifest.Path, bool) {
 	since := w.trials.manifests[rev:]
 	paths := slices.SortedFunc(maps.Keys(s.entries), manifest.Compare)
 	since[0].All(func(p manifest.Path, _ manifest.Node) bool { paths = append(paths, p); return true })

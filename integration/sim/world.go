@@ -17,7 +17,7 @@ type world struct {
 	opt    Options
 	rng    *rand.Rand
 	now    time.Time
-	queue  happenings
+	queue  eventQueue
 	serial uint64
 
 	nodes   []*node
@@ -27,13 +27,13 @@ type world struct {
 	voters  []string        // the voters in the newest configuration
 	servers []string        // the voters and non-voters in the newest configuration
 
-	oracle oracle
-	ledger ledger
-	trials trials
-	term   term
-	texts  int  // number of contents so far, which makes each new one unique
-	peace  bool // all faults have ended
-	fault  error
+	oracle      oracle
+	ledger      ledger
+	trials      rolloutOracle
+	term        term
+	texts       int // number of contents so far, which makes each new one unique
+	faultsEnded bool
+	fault       error
 
 	lenient bool // the checks pass every tree from now on
 }
@@ -41,32 +41,32 @@ type world struct {
 func newWorld(opt Options) *world {
 	return &world{
 		opt: opt, rng: rand.New(rand.NewPCG(opt.Seed, 42)), now: epoch,
-		cut: map[[2]int]bool{}, oracle: newOracle(), ledger: newLedger(), trials: newTrials(),
+		cut: map[[2]int]bool{}, oracle: newOracle(), ledger: newLedger(), trials: newRolloutOracle(),
 	}
 }
 
-// happening is a scheduled call.
-type happening struct {
+// event is a scheduled call.
+type event struct {
 	at     time.Time
 	serial uint64
 	do     func()
 }
 
-type happenings []happening
+type eventQueue []event
 
-func (h happenings) Len() int { return len(h) }
-func (h happenings) Less(i, j int) bool {
+func (h eventQueue) Len() int { return len(h) }
+func (h eventQueue) Less(i, j int) bool {
 	if !h[i].at.Equal(h[j].at) {
 		return h[i].at.Before(h[j].at)
 	}
 	return h[i].serial < h[j].serial
 }
-func (h happenings) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *happenings) Push(x any)   { *h = append(*h, x.(happening)) }
-func (h *happenings) Pop() any {
+func (h eventQueue) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *eventQueue) Push(x any)   { *h = append(*h, x.(event)) }
+func (h *eventQueue) Pop() any {
 	old := *h
 	it := old[len(old)-1]
-	old[len(old)-1] = happening{}
+	old[len(old)-1] = event{}
 	*h = old[:len(old)-1]
 	return it
 }
@@ -74,7 +74,7 @@ func (h *happenings) Pop() any {
 // after schedules do after d of virtual time.
 func (w *world) after(d time.Duration, do func()) {
 	w.serial++
-	heap.Push(&w.queue, happening{w.now.Add(d), w.serial, do})
+	heap.Push(&w.queue, event{w.now.Add(d), w.serial, do})
 }
 
 // during schedules do at a random time before the faults end.
@@ -88,7 +88,7 @@ func (w *world) some(most time.Duration) time.Duration {
 // mostly returns a random duration of up to most, and sometimes up to a hundred times that. So
 // no code can rely on operations that are usually quick.
 func (w *world) mostly(most time.Duration) time.Duration {
-	if !w.peace && w.chance(0.02) {
+	if !w.faultsEnded && w.chance(0.02) {
 		most *= 100
 	}
 	return w.some(most)
@@ -112,7 +112,7 @@ func (w *world) fail(format string, args ...any) {
 func (w *world) runFor(d time.Duration) {
 	end := w.now.Add(d)
 	for w.fault == nil && len(w.queue) > 0 && !w.queue[0].at.After(end) {
-		h := heap.Pop(&w.queue).(happening)
+		h := heap.Pop(&w.queue).(event)
 		w.now = h.at
 		h.do()
 	}

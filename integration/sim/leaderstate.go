@@ -15,8 +15,8 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// steering has the real parts of a daemon that collect heartbeats and decide about rollouts.
-type steering struct {
+// leaderState has the real parts of a daemon that collect heartbeats and decide about rollouts.
+type leaderState struct {
 	control *leader.RolloutControl // nil without rollouts
 	peers   *peers.Heartbeats
 	woken   bool // a step is scheduled
@@ -36,25 +36,25 @@ func (n *node) startSteering() {
 	self, now := cluster.NodeID(n.id), func() time.Time { return n.w.now }
 	heard := peers.New(peers.Config{Self: self, Now: now})
 	own := func() []*pb.TreeState { return []*pb.TreeState{n.treeState()} }
-	n.steers = steering{peers: heard, control: &leader.RolloutControl{
+	n.steers = leaderState{peers: heard, control: &leader.RolloutControl{
 		Self: self, Log: nodeLog{n.machine, n}, Now: now, Logger: slog.New(slog.DiscardHandler),
 		Gateways: leader.Gateways{Self: self, Members: n.machine.Members, Peers: heard, Own: own, Now: now},
 		Has:      func(manifest.Digest) bool { return true }, Spread: n.w.receiptsFor,
 	}}
-	n.w.after(n.w.some(time.Second), n.mortal(n.beat))
+	n.w.after(n.w.some(time.Second), n.whileRunning(n.sendHeartbeat))
 }
 
-// beat sends the node's state to the others once a second, and looks at the rollout.
-func (n *node) beat() {
+// sendHeartbeat sends the node's state to the others once a second, and looks at the rollout.
+func (n *node) sendHeartbeat() {
 	w := n.w
-	w.after(time.Second, n.mortal(n.beat))
-	if w.peace && w.oracle.view().Rollout == nil {
+	w.after(time.Second, n.whileRunning(n.sendHeartbeat))
+	if w.faultsEnded && w.oracle.view().Rollout == nil {
 		return // saves time, because only rollouts need heartbeats here
 	}
 	state := &pb.NodeState{Id: n.id, Trees: []*pb.TreeState{n.treeState()}}
 	for _, o := range w.nodes {
 		// Heartbeats do not overtake each other, because a node has one call at a time to each member.
-		if o == n || !w.hears(o, n) || !w.peace && w.chance(0.03) {
+		if o == n || !w.hears(o, n) || !w.faultsEnded && w.chance(0.03) {
 			continue
 		}
 		if err := o.steers.peers.Hear(cluster.NodeID(n.id), state, nil); err != nil {
@@ -81,7 +81,7 @@ func (n *node) wakeSteering() {
 func (n *node) leadsSince() time.Time {
 	w, t := n.w, &n.w.term
 	vacant := t.leader == nil || t.leader.life != t.life || !w.leads(t.leader, w.voters)
-	if (vacant || !w.peace && w.chance(0.005)) && w.leads(n, w.voters) {
+	if (vacant || !w.faultsEnded && w.chance(0.005)) && w.leads(n, w.voters) {
 		w.trace("node %d leads", n.index)
 		*t, vacant = term{leader: n, life: n.life, since: w.now}, false
 	}
@@ -110,7 +110,7 @@ func (nodeLog) Watch() (<-chan struct{}, func()) { return nil, func() {} }
 // Do commits a command, and sometimes fails to.
 func (l nodeLog) Do(_ context.Context, cmd *pb.Command) (*pb.Outcome, error) {
 	w, steer := l.n.w, cmd.GetSteerRollout()
-	if !w.peace && w.chance(0.05) {
+	if !w.faultsEnded && w.chance(0.05) {
 		return nil, errors.New("not committed in time")
 	}
 	w.trace("node %d steers the rollout: %d %v, proven %v: %s",

@@ -7,27 +7,27 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// brake checks the promise of the mass-deletion guard in the log, independently of what
+// deletionOracle checks the promise of the mass-deletion guard in the log, independently of what
 // the loops count. Without an operator's command, no node removes all files of the tree,
 // or more files within a minute than the limit allows. Moved files do not count, and
 // neither do those that new files of the same name replace in other directories.
-type brake struct {
-	sizes  []size              // of the tree, after each commit of the last two minutes
-	flows  map[string][]flow   // files that each node added or removed in the last minute
-	offers map[string][]coming // new files that each node has offered; they count as present
-	made   map[string][]coming // files that each node's gateway has made
+type deletionOracle struct {
+	sizes  []treeSize            // of the tree, after each commit of the last two minutes
+	flows  map[string][]fileFlow // files that each node added or removed in the last minute
+	offers map[string][]newFile  // new files that each node has offered; they count as present
+	made   map[string][]newFile  // files that each node's gateway has made
 
 	approved map[changeID]exception // proposed changes that an operator has approved; they do not count
 }
 
-type size struct {
+type treeSize struct {
 	at    time.Time
 	files int
 }
 
-// flow is a file that was added (+1) or removed (-1). A removed file was deleted, or a
+// fileFlow is a file that was added (+1) or removed (-1). A removed file was deleted, or a
 // directory has replaced it.
-type flow struct {
+type fileFlow struct {
 	at      time.Time
 	name    string
 	what    content
@@ -35,52 +35,55 @@ type flow struct {
 	deleted bool
 }
 
-type coming struct {
+type newFile struct {
 	at   time.Time
 	path manifest.Path
 	what content
 }
 
 const (
-	brakeWindow = time.Minute
-	// brakeLate is how long a deletion may take from the guard's decision to the commit.
+	deletionWindow = time.Minute
+	// maxCommitDelay is how long a deletion may take from the guard's decision to the commit.
 	// Meanwhile other nodes may delete the files that it would have left.
-	brakeLate = 30 * time.Second
+	maxCommitDelay = 30 * time.Second
 )
 
-func newBrake() brake {
-	return brake{flows: map[string][]flow{}, offers: map[string][]coming{}, made: map[string][]coming{}, approved: map[changeID]exception{}}
+func newDeletionOracle() deletionOracle {
+	return deletionOracle{
+		flows: map[string][]fileFlow{}, offers: map[string][]newFile{}, made: map[string][]newFile{},
+		approved: map[changeID]exception{},
+	}
 }
 
 // wrote records what a node's gateway has left at a path.
-func (b *brake) wrote(now time.Time, id string, p manifest.Path, e manifest.Entry) {
+func (b *deletionOracle) wrote(now time.Time, id string, p manifest.Path, e manifest.Entry) {
 	if e.IsLeaf() {
-		b.made[id] = append(b.made[id], coming{now, p, contentOf(e)})
+		b.made[id] = append(b.made[id], newFile{now, p, contentOf(e)})
 	}
 }
 
 // agreed counts a committed file for the other nodes whose gateways had made the same
 // one. They agree with the commit and offer nothing, and it may be the end of a move.
-func (b *brake) agreed(now time.Time, author string, p manifest.Path, what content) {
+func (b *deletionOracle) agreed(now time.Time, author string, p manifest.Path, what content) {
 	for id, made := range b.made {
-		same := func(m coming) bool { return m.path == p && m.what == what && now.Sub(m.at) < brakeWindow }
+		same := func(m newFile) bool { return m.path == p && m.what == what && now.Sub(m.at) < deletionWindow }
 		if id != author && slices.ContainsFunc(made, same) {
-			b.flows[id] = append(b.flows[id], flow{at: now, name: p.Base(), what: what, files: 1})
+			b.flows[id] = append(b.flows[id], fileFlow{at: now, name: p.Base(), what: what, files: 1})
 		}
 	}
 }
 
 // offered records the new files that a node offers.
-func (b *brake) offered(now time.Time, id string, changes []manifest.Change) {
+func (b *deletionOracle) offered(now time.Time, id string, changes []manifest.Change) {
 	for _, c := range changes {
 		if c.New.IsLeaf() {
-			b.offers[id] = append(b.offers[id], coming{now, c.Path, contentOf(c.New)})
+			b.offers[id] = append(b.offers[id], newFile{now, c.Path, contentOf(c.New)})
 		}
 	}
 }
 
 // take checks a commit whose changes were seen on a node's disk.
-func (b *brake) take(w *world, c manifest.Commit) {
+func (b *deletionOracle) take(w *world, c manifest.Commit) {
 	before := 0
 	if len(b.sizes) > 0 {
 		before = b.sizes[len(b.sizes)-1].files
@@ -93,7 +96,7 @@ func (b *brake) take(w *world, c manifest.Commit) {
 		switch {
 		case is && !was:
 			after++
-			b.flows[n.id] = append(b.flows[n.id], flow{at: w.now, name: ch.Path.Base(), what: contentOf(ch.New), files: 1})
+			b.flows[n.id] = append(b.flows[n.id], fileFlow{at: w.now, name: ch.Path.Base(), what: contentOf(ch.New), files: 1})
 			b.agreed(w.now, n.id, ch.Path, contentOf(ch.New))
 		case was && !is:
 			after--
@@ -101,13 +104,13 @@ func (b *brake) take(w *world, c manifest.Commit) {
 				w.use(b.approved[changeID{c.ID, ch.Path}])
 				continue
 			}
-			b.flows[n.id] = append(b.flows[n.id], flow{w.now, ch.Path.Base(), contentOf(ch.Old.Entry), -1, ch.New.Absent()})
+			b.flows[n.id] = append(b.flows[n.id], fileFlow{w.now, ch.Path.Base(), contentOf(ch.Old.Entry), -1, ch.New.Absent()})
 			if ch.New.Absent() {
 				deleted = append(deleted, contentOf(ch.Old.Entry))
 			}
 		}
 	}
-	b.sizes = append(b.sizes, size{w.now, after})
+	b.sizes = append(b.sizes, treeSize{w.now, after})
 	if len(deleted) > 0 {
 		b.check(w, n, deleted, after)
 	}
@@ -115,7 +118,7 @@ func (b *brake) take(w *world, c manifest.Commit) {
 
 // counted reports whether the log already counts an offered file. If two nodes made the
 // same move, the commit of the other node counts for both.
-func (b *brake) counted(w *world, n *node, o coming) bool {
+func (b *deletionOracle) counted(w *world, n *node, o newFile) bool {
 	c, _ := w.oracle.view().Manifest.Get(o.path)
 	return c.Entry.IsLeaf() && (c.Author == n.id || contentOf(c.Entry) != o.what)
 }
@@ -123,14 +126,14 @@ func (b *brake) counted(w *world, n *node, o coming) bool {
 // windowMayBeReset reports whether the node has restarted within the last minute, and a changed
 // clock or a trimmed history hides its earlier deletions.
 func (n *node) windowMayBeReset() bool {
-	return n.life > 1 && n.w.now.Sub(n.upAt) < brakeWindow && (n.skew != 0 || n.w.oracle.machine.Oldest() > 1)
+	return n.life > 1 && n.w.now.Sub(n.upAt) < deletionWindow && (n.skew != 0 || n.w.oracle.machine.Oldest() > 1)
 }
 
 // check checks the minute before a commit that deleted files. The guard does not hold
 // files that only moved or became a directory.
-func (b *brake) check(w *world, n *node, deleted []content, after int) {
-	b.sizes = slices.DeleteFunc(b.sizes, func(s size) bool { return w.now.Sub(s.at) > 2*brakeWindow })
-	b.flows[n.id] = slices.DeleteFunc(b.flows[n.id], func(f flow) bool { return w.now.Sub(f.at) >= brakeWindow })
+func (b *deletionOracle) check(w *world, n *node, deleted []content, after int) {
+	b.sizes = slices.DeleteFunc(b.sizes, func(s treeSize) bool { return w.now.Sub(s.at) > 2*deletionWindow })
+	b.flows[n.id] = slices.DeleteFunc(b.flows[n.id], func(f fileFlow) bool { return w.now.Sub(f.at) >= deletionWindow })
 	net, gone := map[content]int{}, 0
 	// unmoved counts the deleted files that no new file replaces, by content. A new file
 	// cannot belong to a deletion that was judged before it came and to this one.
@@ -156,11 +159,12 @@ func (b *brake) check(w *world, n *node, deleted []content, after int) {
 		most = max(most, s.files)
 	}
 	for id, flows := range b.flows {
-		others = others || id != n.id && slices.ContainsFunc(flows, func(f flow) bool { return f.files < 0 && w.now.Sub(f.at) < brakeLate })
+		recent := func(f fileFlow) bool { return f.files < 0 && w.now.Sub(f.at) < maxCommitDelay }
+		others = others || id != n.id && slices.ContainsFunc(flows, recent)
 	}
 	offered := map[manifest.Path]bool{}
 	for _, o := range b.offers[n.id] {
-		if w.now.Sub(o.at) < brakeWindow && !b.counted(w, n, o) {
+		if w.now.Sub(o.at) < deletionWindow && !b.counted(w, n, o) {
 			if !offered[o.path] {
 				net[o.what]-- // the new path of a moved file
 				arrive(o.what)

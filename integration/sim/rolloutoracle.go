@@ -9,8 +9,8 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// trials is what the oracle knows about changes and the gateways that have tried them.
-type trials struct {
+// rolloutOracle checks the decisions about rollouts against the gateways that have tried each change.
+type rolloutOracle struct {
 	manifests []*manifest.Manifest     // by revision
 	tolerated map[manifest.Digest]bool // contents for which people have repaired the gateways
 
@@ -22,17 +22,17 @@ type trials struct {
 	late    map[*node]manifest.Revision         // the oldest revision at which each gateway was stopped
 }
 
-func newTrials() trials {
-	return trials{
+func newRolloutOracle() rolloutOracle {
+	return rolloutOracle{
 		manifests: []*manifest.Manifest{manifest.New()}, tolerated: map[manifest.Digest]bool{},
 		victims: map[manifest.Digest][]*node{}, hidden: map[manifest.Path]manifest.Revision{}, late: map[*node]manifest.Revision{},
 	}
 }
 
-func (t *trials) tolerate(e manifest.Entry) { t.tolerated[e.Digest] = true }
+func (t *rolloutOracle) tolerate(e manifest.Entry) { t.tolerated[e.Digest] = true }
 
 // tried notes that a gateway has read some files.
-func (t *trials) tried(n *node, s snapshotOfTree) {
+func (t *rolloutOracle) tried(n *node, s treeSnapshot) {
 	v := n.w.oracle.view()
 	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
 		d := c.Entry.Digest
@@ -50,7 +50,7 @@ func (t *trials) tried(n *node, s snapshotOfTree) {
 }
 
 // take checks a record of the log. before is the tree before it, and steer is its decision or nil.
-func (t *trials) take(w *world, before manifest.View, steer *pb.SteerRollout, out *pb.Outcome) {
+func (t *rolloutOracle) take(w *world, before manifest.View, steer *pb.SteerRollout, out *pb.Outcome) {
 	v := w.oracle.view()
 	for manifest.Revision(len(t.manifests)) <= v.Revision {
 		t.manifests = append(t.manifests, v.Manifest)
@@ -62,7 +62,7 @@ func (t *trials) take(w *world, before manifest.View, steer *pb.SteerRollout, ou
 	if before.Rollout == nil || v.Rollout != nil {
 		return
 	}
-	// People repair the gateways that cannot bear what all nodes may take now. The hooks must notice that.
+	// People repair the gateways that fail with the files that are now released to all nodes. The hooks must notice that.
 	v.Manifest.All(func(_ manifest.Path, c manifest.Node) bool { t.tolerate(c.Entry); return true })
 	t.passed, t.doomed = 0, false
 	clear(t.victims)
@@ -71,7 +71,7 @@ func (t *trials) take(w *world, before manifest.View, steer *pb.SteerRollout, ou
 }
 
 // decided checks a decision about the rollout of v.
-func (t *trials) decided(w *world, v manifest.View, steer *pb.SteerRollout) {
+func (t *rolloutOracle) decided(w *world, v manifest.View, steer *pb.SteerRollout) {
 	r, byLeader := v.Rollout, steer.GetNode() != ""
 	switch machine.RolloutAction(steer.GetAction()) {
 	case machine.RolloutRelease:
@@ -91,7 +91,7 @@ func (t *trials) decided(w *world, v manifest.View, steer *pb.SteerRollout) {
 		t.doomed = t.doomed || t.passed == r.Newest
 	case machine.RolloutRevert:
 		if r.BackTo() < t.passed && !t.doomed {
-			w.fail("Gateway: revision %d has passed, and is taken back because of %d", t.passed, r.Newest)
+			w.fail("Gateway: revision %d has passed, and is reverted because of %d", t.passed, r.Newest)
 		}
 		t.passed, t.doomed = w.oracle.last, false
 	case machine.RolloutPause:
@@ -104,7 +104,7 @@ func (t *trials) decided(w *world, v manifest.View, steer *pb.SteerRollout) {
 }
 
 // forgetGone forgets the failures with contents that a tree does not have any more.
-func (t *trials) forgetGone(m *manifest.Manifest) {
+func (t *rolloutOracle) forgetGone(m *manifest.Manifest) {
 	kept := map[manifest.Digest][]*node{}
 	m.All(func(_ manifest.Path, c manifest.Node) bool {
 		kept[c.Entry.Digest] = t.victims[c.Entry.Digest]
@@ -114,7 +114,7 @@ func (t *trials) forgetGone(m *manifest.Manifest) {
 }
 
 // checkPause fails the run if the leader asks for a person without one of the two known reasons.
-func (t *trials) checkPause(w *world, v manifest.View, why string) {
+func (t *rolloutOracle) checkPause(w *world, v manifest.View, why string) {
 	unmarked := v.Rollout.BackTo() < t.passed && t.passed < v.Rollout.Newest
 	if unmarked || strings.Contains(why, "would delete") {
 		w.use(revertNeedsHuman)
@@ -125,7 +125,7 @@ func (t *trials) checkPause(w *world, v manifest.View, why string) {
 
 // checkRelease fails the run if a bad content goes beyond the step in which it has failed. The
 // release is to some nodes, or to all if there are none. It is a further step, or adds canaries.
-func (t *trials) checkRelease(w *world, v manifest.View, to []string, furtherStep bool) {
+func (t *rolloutOracle) checkRelease(w *world, v manifest.View, to []string, furtherStep bool) {
 	r := v.Rollout
 	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
 		d := c.Entry.Digest
@@ -161,7 +161,7 @@ func hasContent(m *manifest.Manifest, d manifest.Digest) (has bool) {
 }
 
 // stopped notes that a gateway has told the others that it loads nothing after a revision.
-func (t *trials) stopped(n *node, at manifest.Revision) {
+func (t *rolloutOracle) stopped(n *node, at manifest.Revision) {
 	if was, ok := t.late[n]; !ok || at < was {
 		t.late[n] = at
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// rules checks what the loop of one node requests against what its gateway and its executor
+// nodeOracle checks what the loop of one node requests against what its gateway and its executor
 // really did.
-type rules struct {
-	by     map[manifest.Path]map[written]bool // all entries that the gateway ever left at a path
-	lately map[manifest.Path]map[written]bool // the part of by since a daemon last wrote there
-	gone   map[manifest.Path]time.Time        // the first look that found a path missing, since it last existed
-	before map[manifest.Path]bool             // files that existed when the node joined and have not changed since
-	shut   map[manifest.Path]bool             // the last edit was made while the tree accepted none
+type nodeOracle struct {
+	by       map[manifest.Path]map[entryKey]bool // all entries that the gateway ever left at a path
+	lately   map[manifest.Path]map[entryKey]bool // the part of by since a daemon last wrote there
+	gone     map[manifest.Path]time.Time         // the first look that found a path missing, since it last existed
+	before   map[manifest.Path]bool              // files that existed when the node joined and have not changed since
+	readOnly map[manifest.Path]bool              // the last edit was made while the tree accepted none
 
 	// For a shared mount, which other daemons and gateways also change.
 	saw    map[manifest.Path]bool // the last look saw an edit of a gateway
@@ -25,59 +25,59 @@ type rules struct {
 	unread map[manifest.Path]bool // a gateway has changed the path, and no look has seen the result
 }
 
-// written identifies an entry without its times.
-type written struct {
+// entryKey identifies an entry without its times.
+type entryKey struct {
 	kind   manifest.Kind
 	mode   uint32
 	digest manifest.Digest
 }
 
-func writtenOf(e manifest.Entry) written { return written{e.Kind, e.Mode, e.Digest} }
+func entryKeyOf(e manifest.Entry) entryKey { return entryKey{e.Kind, e.Mode, e.Digest} }
 
-func newRules() rules {
-	return rules{
-		by: map[manifest.Path]map[written]bool{}, lately: map[manifest.Path]map[written]bool{},
-		gone: map[manifest.Path]time.Time{}, before: map[manifest.Path]bool{}, shut: map[manifest.Path]bool{},
+func newNodeOracle() nodeOracle {
+	return nodeOracle{
+		by: map[manifest.Path]map[entryKey]bool{}, lately: map[manifest.Path]map[entryKey]bool{},
+		gone: map[manifest.Path]time.Time{}, before: map[manifest.Path]bool{}, readOnly: map[manifest.Path]bool{},
 		saw: map[manifest.Path]bool{}, events: map[manifest.Path]int{}, unread: map[manifest.Path]bool{},
 	}
 }
 
 // started resets the state at a start of the daemon, except for paths with a saved note.
-func (r *rules) started(notes map[manifest.Path]loop.Note) {
+func (r *nodeOracle) started(notes map[manifest.Path]loop.Note) {
 	clear(r.events)
 	clear(r.unread)
 	maps.DeleteFunc(r.gone, func(p manifest.Path, _ time.Time) bool { _, noted := notes[p]; return !noted })
 }
 
-func (r *rules) wrote(p manifest.Path, e manifest.Entry) {
-	note(r.by, p, writtenOf(e))
-	note(r.lately, p, writtenOf(e))
+func (r *nodeOracle) wrote(p manifest.Path, e manifest.Entry) {
+	note(r.by, p, entryKeyOf(e))
+	note(r.lately, p, entryKeyOf(e))
 	delete(r.before, p)
 }
 
-// told counts events about this machine's gateway. more is 1 when an event begins its way to
+// countEvents counts events about this machine's gateway. more is 1 when an event begins its way to
 // the daemon, and -1 when it arrives.
-func (r *rules) told(paths []manifest.Path, more int) {
+func (r *nodeOracle) countEvents(paths []manifest.Path, more int) {
 	for _, p := range paths {
 		r.events[p] += more
 		r.unread[p] = true
 	}
 }
 
-func note(by map[manifest.Path]map[written]bool, p manifest.Path, w written) {
+func note(by map[manifest.Path]map[entryKey]bool, p manifest.Path, w entryKey) {
 	if by[p] == nil {
-		by[p] = map[written]bool{}
+		by[p] = map[entryKey]bool{}
 	}
 	by[p][w] = true
 }
 
 // placed records that this daemon has written p, so that earlier edits are no longer visible.
 // On a mount they still are, because looks may be outdated and offers may be waiting.
-func (r *rules) placed(n *node, p manifest.Path) {
+func (r *nodeOracle) placed(n *node, p manifest.Path) {
 	if n.on != nil {
 		return
 	}
-	if gone := writtenOf(manifest.Entry{}); r.lately[p][gone] { // the files of a moved directory stay away when it is made again
+	if gone := entryKeyOf(manifest.Entry{}); r.lately[p][gone] { // the files of a moved directory stay away when it is made again
 		n.loop.Ancestor().Under(p, func(below manifest.Path, _ loop.Ancestor) bool {
 			if n.disk.at[below] == nil {
 				note(r.lately, below, gone)
@@ -89,17 +89,17 @@ func (r *rules) placed(n *node, p manifest.Path) {
 }
 
 // joins records the files on a joiner's disk.
-func (r *rules) joins(d *disk) {
+func (r *nodeOracle) joins(d *disk) {
 	for p, i := range d.at {
 		r.before[p] = i.kind != manifest.Dir
 	}
 }
 
-// adrift records the state of the disk after a power cut. A daemon cannot tell it from edits
+// afterPowerCut records the state of the disk after a power cut. A daemon cannot tell it from edits
 // of a gateway.
-func (r *rules) adrift(d *disk) {
+func (r *nodeOracle) afterPowerCut(d *disk) {
 	for p, i := range d.at {
-		w := writtenOf(i.entry())
+		w := entryKeyOf(i.entry())
 		again := i.torn || r.by[p][w] || !d.placed[p][w]
 		note(r.by, p, w)
 		if again { // otherwise a daemon wrote it and only could not save that
@@ -109,7 +109,7 @@ func (r *rules) adrift(d *disk) {
 	}
 }
 
-func (r *rules) looked(n *node, obs loop.Observation) {
+func (r *nodeOracle) looked(n *node, obs loop.Observation) {
 	if (obs.Result == loop.Seen || obs.Result == loop.Gone) && r.events[obs.Path] == 0 {
 		delete(r.unread, obs.Path)
 	}
@@ -125,9 +125,9 @@ func (r *rules) looked(n *node, obs loop.Observation) {
 
 // offer checks that a node offers only edits of its gateway, and a deletion only after two
 // looks, a settle time apart, have found the path missing.
-func (r *rules) offer(n *node, e loop.Propose) {
+func (r *nodeOracle) offer(n *node, e loop.Propose) {
 	for _, o := range n.diskUsers() {
-		n.w.oracle.brake.offered(n.w.now, o.id, e.Changes)
+		n.w.oracle.deletions.offered(n.w.now, o.id, e.Changes)
 	}
 	var deleted []manifest.Path
 	added := false
@@ -143,7 +143,7 @@ func (r *rules) offer(n *node, e loop.Propose) {
 	}
 	all := len(deleted) == files(n.machine) && len(deleted) == files(n.w.oracle.machine)
 	switch {
-	case len(deleted) < 2, added, !n.disk.bare(), !all, n.awaits():
+	case len(deleted) < 2, added, !n.disk.bare(), !all, n.editsWait():
 	case !slices.ContainsFunc(deleted, func(p manifest.Path) bool { return n.excuseFor(p, approvedPath) == "" }):
 		n.w.use(approvedPath)
 	case n.on != nil && n.w.now.Sub(n.w.oracle.deleted) < 2*time.Second:
@@ -154,12 +154,12 @@ func (r *rules) offer(n *node, e loop.Propose) {
 }
 
 // violation returns why the node may offer a change only with an operator's approval, or "".
-func (r *rules) violation(n *node, c manifest.Change) string {
-	p, entry := c.Path, writtenOf(c.New)
+func (r *nodeOracle) violation(n *node, c manifest.Change) string {
+	p, entry := c.Path, entryKeyOf(c.New)
 	switch {
 	case n.edits != manifest.EditsOffered:
 		return "its tree is read-only"
-	case r.shut[p]:
+	case r.readOnly[p]:
 		return "its tree was read-only at the time of the edit"
 	case n.echoes(c):
 		return "its gateway did that to a version that it rejects (NoEcho)"
@@ -203,21 +203,22 @@ func files(m *machine.Machine) (files int) {
 
 // step checks that nothing is materialized before the log has reached the ancestors of the
 // disk, and that no path returns to an older revision.
-func (r *rules) step(n *node, s loop.Step) {
+func (r *nodeOracle) step(n *node, s loop.Step) {
 	a := n.saved.ancestors[s.Path]
 	switch {
 	case n.reader.at < a.Revision, n.reader.at < n.saved.followed:
-		n.w.fail("node %d materializes %q at revision %d; its disk has followed %d", n.index, s.Path, n.reader.at, max(a.Revision, n.saved.followed))
+		n.w.fail("node %d materializes %q at revision %d; its disk has followed %d",
+			n.index, s.Path, n.reader.at, max(a.Revision, n.saved.followed))
 	case s.New.Revision < a.Revision:
 		n.w.fail("node %d takes %q back from revision %d to %d", n.index, s.Path, a.Revision, s.New.Revision)
 	}
 }
 
-// loses checks that content is kept aside only if it was an edit of this node's gateway and
+// checkConflict checks that content is saved as a conflict only if it was an edit of this node's gateway and
 // another node's change won.
-func (r *rules) loses(n *node, s loop.Step) {
+func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	lost := s.Aside.Lost
-	edited := r.by[s.Path][writtenOf(lost)] && (n.on == nil || r.saw[s.Path])
+	edited := r.by[s.Path][entryKeyOf(lost)] && (n.on == nil || r.saw[s.Path])
 	ownCommit := s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry)
 	switch {
 	case !edited && n.on != nil && n.w.oracle.hasHeld(s.Path, lost):
@@ -229,8 +230,8 @@ func (r *rules) loses(n *node, s loop.Step) {
 	}
 }
 
-// displaces checks that content that a step removes from the disk is in the history or kept aside.
-func (r *rules) displaces(n *node, s loop.Step, i *inode) {
+// checkDisplaced checks that content that a step removes from the disk is in the history or saved as a conflict.
+func (r *nodeOracle) checkDisplaced(n *node, s loop.Step, i *inode) {
 	if i == nil || i.kind != manifest.File || s.Op == loop.SetMode || i.text == "" {
 		return
 	}
