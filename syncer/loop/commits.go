@@ -48,7 +48,9 @@ func (l *Loop) compareViews(was manifest.View, jump bool) {
 		if is.Entry.Absent() {
 			rev = l.view.Revision
 		}
-		if jump || l.root.joiner() { // no commits say which earlier revisions changed p, too
+		if l.root.joiner() { // followed is only the revision with which it was first compared
+			rev = min(rev, was.Revision+1)
+		} else if jump { // no commits say which earlier revisions changed p, too
 			rev = min(rev, max(was.Revision, l.progress.followed)+1)
 		}
 		l.markRemoteChange(p, rev)
