@@ -6,11 +6,10 @@ import (
 	"github.com/gatesync/gatesync/internal/diagnosis"
 )
 
-// clockOff is the difference from a file server's clock at which gateways may misjudge file times.
-const clockOff = 2 * time.Second
+// maxClockSkew is the difference from a file server's clock at which gateways may misjudge file times.
+const maxClockSkew = 2 * time.Second
 
-// Clock reports whether a member's clock and that of this machine differ, and what to do
-// about it.
+// Clock reports whether a member's clock differs from that of this machine, and returns the finding.
 func (c Cluster) Clock(m Member) (f Finding, off bool) {
 	x, off := c.clocks().Judge(m.clock())
 	if !m.HasClock || !off {

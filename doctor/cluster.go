@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// certSoon is the remaining life at which another member's certificate should have been renewed.
-	certSoon = 14 * 24 * time.Hour
-	// slowMeet is the duration of a handshake at which the network or the machine
+	// certWarningPeriod is the remaining validity at which another member's certificate should have been renewed.
+	certWarningPeriod = 14 * 24 * time.Hour
+	// slowHandshake is the duration of a handshake at which the network or the machine
 	// has a problem.
-	slowMeet = 2 * time.Second
+	slowHandshake = 2 * time.Second
 )
 
-func checkIdentity(s *sheet, f Facts) {
+func checkIdentity(s *checkBuilder, f Facts) {
 	c := f.Cluster
 	if c.Err != "" {
 		return // checkMembers reports it
@@ -31,7 +31,7 @@ func checkIdentity(s *sheet, f Facts) {
 	}
 }
 
-func checkMembers(s *sheet, f Facts) {
+func checkMembers(s *checkBuilder, f Facts) {
 	c := f.Cluster
 	if c.Err != "" && f.Data.DaemonHung {
 		s.note("", "nothing is known about the members while the daemon does not answer")
@@ -60,20 +60,20 @@ func checkMembers(s *sheet, f Facts) {
 			unreachable(s, c, m)
 			continue
 		}
-		if m.Took > slowMeet {
+		if m.Took > slowHandshake {
 			s.warn(m.Name, "check the network between the two machines (loss, DNS, a firewall that drops packets) and the load there", "it took %s until both nodes had accepted each other", short(m.Took))
 		}
 		if x, off := c.clocks().Judge(m.clock()); off && m.HasClock {
 			s.found(m.Name, x)
 		}
-		if left := m.CertEnds.Sub(f.Now); !m.CertEnds.IsZero() && left < certSoon && c.OwnPKI {
+		if left := m.CertEnds.Sub(f.Now); !m.CertEnds.IsZero() && left < certWarningPeriod && c.OwnPKI {
 			s.warn(m.Name, "bring a new one there", "its certificate ends on %s", day(m.CertEnds))
 		}
 	}
 }
 
 // checkStopped says why the daemon does not run, as far as its ports tell.
-func checkStopped(s *sheet, f Facts) {
+func checkStopped(s *checkBuilder, f Facts) {
 	for _, p := range f.Ports {
 		switch {
 		case p.InUse:
@@ -91,7 +91,7 @@ func checkStopped(s *sheet, f Facts) {
 
 // unreachable reports a member to which no connection can be made. When the daemon
 // hears from it all the same, only one direction is blocked.
-func unreachable(s *sheet, c Cluster, m Member) {
+func unreachable(s *checkBuilder, c Cluster, m Member) {
 	if m.Heard {
 		s.found(m.Name, diagnosis.OneWay(m.Name, m.Address, m.Err))
 		return
@@ -120,7 +120,7 @@ func (c Cluster) removed() (is bool) {
 	return is
 }
 
-func checkQuorum(s *sheet, f Facts) {
+func checkQuorum(s *checkBuilder, f Facts) {
 	c := f.Cluster
 	if c.Err != "" || c.removed() {
 		return
@@ -162,7 +162,7 @@ func (c Cluster) voters() diagnosis.Voters {
 
 func day(t time.Time) string { return t.Local().Format("2006-01-02 15:04") }
 
-// short rounds a duration to what people read.
+// short rounds a duration for display.
 func short(d time.Duration) string {
 	switch {
 	case d < time.Second:

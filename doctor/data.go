@@ -8,7 +8,7 @@ import (
 	"github.com/gatesync/gatesync/internal/diagnosis"
 )
 
-func checkData(s *sheet, f Facts) {
+func checkData(s *checkBuilder, f Facts) {
 	d := f.Data
 	if d.Err != "" {
 		s.problem(d.Path, "name the right one with --data-dir, and run this as the daemon's user", "it cannot be examined: %s", d.Err)
@@ -36,7 +36,7 @@ func checkData(s *sheet, f Facts) {
 	dataRoom(s, d)
 }
 
-func dataMount(s *sheet, d Data) {
+func dataMount(s *checkBuilder, d Data) {
 	switch {
 	case d.Mount.Network():
 		s.problem(d.Path, "stop the daemon, move the directory to a local disk, and start it there", "it is on a network filesystem (%s, %s), where a hang stops the log and a lost flush damages it", d.Mount.Type, d.Mount.Source)
@@ -59,7 +59,7 @@ func dataMount(s *sheet, d Data) {
 	}
 }
 
-func dataRoom(s *sheet, d Data) {
+func dataRoom(s *checkBuilder, d Data) {
 	switch {
 	case d.Free < d.Reserve:
 		s.problem(d.Path, "make room, or lower free_reserve in gatesync.yaml", "%s are free, less than the reserve of %s, so this node takes no content", size(d.Free), size(d.Reserve))

@@ -1,4 +1,4 @@
-// Package doctor judges what a node stands on, and says what to do about it: its
+// Package doctor checks the environment of a node: its
 // data directory, its limits, the way to the other members, the directories of its
 // trees, and the mounts under them.
 //

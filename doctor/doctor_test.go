@@ -13,8 +13,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var now = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 
-// well returns the facts of a node without findings.
-func well() Facts {
+// healthyFacts returns the facts of a node without findings.
+func healthyFacts() Facts {
 	member := func(name string) Member {
 		return Member{Name: name, Address: name + ":7946", Voter: true, Took: 5 * time.Millisecond, HasClock: true, CertEnds: now.AddDate(1, 0, 0),
 			Sights: []Sight{{Tree: "server", Has: true}}}
@@ -212,7 +212,7 @@ func TestFindings(t *testing.T) {
 		{"share: unknown to the daemon", func(f *Facts) { share(func(*Tree, *SeenShare) {})(f); f.Cluster.Share = nil }, "share", Warning, "restart the daemon"},
 		{"share: mounted soft", share(func(t *Tree, _ *SeenShare) { t.Mount = nfs("soft,timeo=10") }), "mounts", Problem, "soft with timeo=10"},
 	} {
-		f := well()
+		f := healthyFacts()
 		c.change(&f)
 		found := false
 		for _, check := range Examine(f) {
@@ -253,7 +253,7 @@ func sees(yes bool) func(*Facts) { return peer(func(m *Member) { m.Sights[0].See
 // A dead voter is a problem of the members. If no other voter may fail, it is also a problem of the
 // quorum.
 func TestDeadVoter(t *testing.T) {
-	f := well()
+	f := healthyFacts()
 	f.Cluster.Members[1].Err = "connection refused"
 	var problems []string
 	for _, c := range Examine(f) {
@@ -274,7 +274,7 @@ func TestDeadVoter(t *testing.T) {
 // A voter that is heard but cannot be reached is running. So the remedy is not to start it. The
 // cluster works, also if this node reaches none of the others.
 func TestBlockedVoter(t *testing.T) {
-	f := well()
+	f := healthyFacts()
 	for i := range f.Cluster.Members {
 		m := &f.Cluster.Members[len(f.Cluster.Members)-1-i]
 		m.Err, m.Heard = "timed out", true
@@ -315,7 +315,7 @@ func TestServiceUser(t *testing.T) {
 		{0, 0, "runs as root"},
 		{998, 1000, ""},
 	} {
-		f := well()
+		f := healthyFacts()
 		f.Data.DaemonUID, f.Data.UID, f.Trees[0].UID = c.daemon, c.daemon, c.tree
 		var notes string
 		for _, check := range Examine(f) {

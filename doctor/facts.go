@@ -59,7 +59,7 @@ type Data struct {
 	Damaged    []string `json:"damaged,omitempty"` // what is wrong with its parts
 	DaemonPID  int      `json:"daemon_pid,omitempty"`
 	DaemonHung bool     `json:"daemon_hung,omitempty"` // it holds the lock and does not answer
-	// DaemonStopped: it does not answer because a signal has stopped it.
+	// DaemonStopped is set if the daemon does not answer because a signal has stopped it.
 	DaemonStopped bool   `json:"daemon_stopped,omitempty"`
 	DaemonUID     uint32 `json:"daemon_uid"` // valid when DaemonPID is not 0
 	Start         string `json:"start"`      // the command that starts the daemon
@@ -97,14 +97,14 @@ type Cluster struct {
 	Share      *SeenShare `json:"seen_share,omitempty"`
 }
 
-// SeenShare is what the daemon says about the share.
+// SeenShare is the state of the share as the daemon reports it.
 type SeenShare struct {
 	Well    bool     `json:"well"`
 	Why     string   `json:"why,omitempty"`
 	Members []string `json:"members,omitempty"` // which see the same directory
 }
 
-// SeenTree is what the log or the daemon says about one tree of this node.
+// SeenTree is the state of one tree of this node, from the log or the daemon.
 type SeenTree struct {
 	Name    string `json:"name"`
 	Storage string `json:"storage"`        // local or direct, as the daemon has found out; "" when unknown

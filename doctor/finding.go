@@ -41,7 +41,7 @@ func Examine(f Facts) []Check {
 	checks := []struct {
 		name string
 		code status.Code
-		ask  func(*sheet, Facts)
+		ask  func(*checkBuilder, Facts)
 	}{
 		{"data directory", "doctor-data-directory", checkData},
 		{"limits", "doctor-limits", checkLimits},
@@ -56,7 +56,7 @@ func Examine(f Facts) []Check {
 	}
 	out := make([]Check, 0, len(checks))
 	for _, c := range checks {
-		s := &sheet{check: c.name, code: c.code, data: f.Data}
+		s := &checkBuilder{check: c.name, code: c.code, data: f.Data}
 		c.ask(s, f)
 		out = append(out, Check{Name: c.name, Findings: append([]Finding{}, s.findings...)})
 	}
@@ -75,21 +75,21 @@ func Count(checks []Check, of Severity) (n int) {
 	return n
 }
 
-// sheet collects the findings of one check.
-type sheet struct {
+// checkBuilder collects the findings of one check.
+type checkBuilder struct {
 	check    string
 	code     status.Code // of findings that only the doctor has
 	data     Data
 	findings []Finding
 }
 
-func (s *sheet) add(sev Severity, subject, remedy, format string, args ...any) {
+func (s *checkBuilder) add(sev Severity, subject, remedy, format string, args ...any) {
 	what := fmt.Sprintf(format, args...)
 	s.findings = append(s.findings, Finding{Code: s.code, Severity: sev, Check: s.check, Subject: subject, What: what, Remedy: remedy})
 }
 
 // found adds a finding of the diagnosis, which `gatesync status` prints in the same words.
-func (s *sheet) found(subject string, f status.Finding) {
+func (s *checkBuilder) found(subject string, f status.Finding) {
 	f = withoutSelf(diagnosis.Localize(f, s.data.Path), s.data.Path)
 	if f.Command == diagnosis.StartDaemon && f.On == "" {
 		f.Command = s.data.Start
@@ -100,14 +100,16 @@ func (s *sheet) found(subject string, f status.Finding) {
 }
 
 // as gives the last finding the code under which the daemon reports the same fact.
-func (s *sheet) as(code status.Code) { s.findings[len(s.findings)-1].Code = code }
+func (s *checkBuilder) as(code status.Code) { s.findings[len(s.findings)-1].Code = code }
 
-func (s *sheet) problem(subject, remedy, format string, args ...any) {
+func (s *checkBuilder) problem(subject, remedy, format string, args ...any) {
 	s.add(Problem, subject, remedy, format, args...)
 }
 
-func (s *sheet) warn(subject, remedy, format string, args ...any) {
+func (s *checkBuilder) warn(subject, remedy, format string, args ...any) {
 	s.add(Warning, subject, remedy, format, args...)
 }
 
-func (s *sheet) note(subject, format string, args ...any) { s.add(Note, subject, "", format, args...) }
+func (s *checkBuilder) note(subject, format string, args ...any) {
+	s.add(Note, subject, "", format, args...)
+}

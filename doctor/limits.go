@@ -5,14 +5,14 @@ import "fmt"
 const (
 	// spareWatches is about as many watches as the user's other programs need.
 	spareWatches = 8192
-	// fewInstances is a limit at which the next program that watches files may fail.
-	fewInstances = 16
-	// fewFiles is too few for the connections of a large cluster, the packs of the
+	// minInstances is a limit at which the next program that watches files may fail.
+	minInstances = 16
+	// minOpenFiles is too few for the connections of a large cluster, the packs of the
 	// blob store and the files that are being read and written.
-	fewFiles = 1024
+	minOpenFiles = 1024
 )
 
-func checkLimits(s *sheet, f Facts) {
+func checkLimits(s *checkBuilder, f Facts) {
 	dirs, part := 0, false
 	for _, t := range f.Trees {
 		dirs += t.Dirs + 1
@@ -31,10 +31,10 @@ func checkLimits(s *sheet, f Facts) {
 			s.warn("fs.inotify.max_user_watches", remedy, "%d watches for %s%d directories: few are left for other programs of this user", l.Watches, atLeast, dirs)
 		}
 	}
-	if l.Instances > 0 && l.Instances < fewInstances {
+	if l.Instances > 0 && l.Instances < minInstances {
 		s.warn("fs.inotify.max_user_instances", "sysctl -w fs.inotify.max_user_instances=128, and the same in /etc/sysctl.d", "this user may have %d of them, and gatesync needs one per tree", l.Instances)
 	}
-	if l.OpenFiles > 0 && l.OpenFiles < fewFiles {
+	if l.OpenFiles > 0 && l.OpenFiles < minOpenFiles {
 		sev := s.warn
 		if l.OpenFiles < 256 {
 			sev = s.problem

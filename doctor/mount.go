@@ -9,7 +9,7 @@ import (
 
 // checkMounts judges the options of the network mounts under trees and share. It
 // judges each mount once, also when several trees are on it.
-func checkMounts(s *sheet, f Facts) {
+func checkMounts(s *checkBuilder, f Facts) {
 	var done []string
 	all := f.Trees
 	if f.Share != nil {
@@ -36,7 +36,7 @@ func checkMounts(s *sheet, f Facts) {
 }
 
 // nfsFailure judges what happens when the server does not answer.
-func nfsFailure(s *sheet, m Mount) {
+func nfsFailure(s *checkBuilder, m Mount) {
 	remedy := "mount it with hard (the default); gatesync keeps answering while a hard mount hangs"
 	_, soft := m.Options["soft"]
 	_, softerr := m.Options["softerr"]
@@ -56,9 +56,9 @@ func nfsFailure(s *sheet, m Mount) {
 	s.warn(m.Point, remedy, "soft: after %s without an answer, a gateway's write fails half-way and may leave a torn file", short(wait))
 }
 
-// nfsCaches judges how late a gateway sees what another one has written, and what
-// options cost that avoid the delay.
-func nfsCaches(s *sheet, m Mount) {
+// nfsCaches checks how late a gateway sees another gateway's writes, and the cost of the
+// options that avoid the delay.
+func nfsCaches(s *checkBuilder, m Mount) {
 	_, noac := m.Options["noac"]
 	zero := !noac && has(m, "acregmax") && number(m, "acregmax", 60) == 0
 	switch {
@@ -80,7 +80,7 @@ func nfsCaches(s *sheet, m Mount) {
 	}
 }
 
-func nfsRest(s *sheet, m Mount) {
+func nfsRest(s *checkBuilder, m Mount) {
 	if _, ok := m.Options["nolock"]; ok {
 		s.warn(m.Point, "mount it without nolock (NFS 3 then needs rpc.statd), or vers=4.2", "nolock: other machines do not see locks of this one")
 	} else if v := m.Options["local_lock"]; v != "" && v != "none" {
@@ -100,7 +100,7 @@ func nfsRest(s *sheet, m Mount) {
 	}
 }
 
-func nfsStats(s *sheet, m Mount) {
+func nfsStats(s *checkBuilder, m Mount) {
 	x := m.Stats
 	if x == nil {
 		return

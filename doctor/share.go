@@ -8,7 +8,7 @@ import (
 
 // checkShare judges the directory over which content is exchanged. It finds no
 // problems, only warnings, because content is pushed when the share fails.
-func checkShare(s *sheet, f Facts) {
+func checkShare(s *checkBuilder, f Facts) {
 	if f.Share == nil {
 		return
 	}

@@ -4,7 +4,7 @@ import "strings"
 
 // checkShared compares what the settings and the daemon say about a tree's
 // directory with what the other members see there.
-func checkShared(s *sheet, f Facts) {
+func checkShared(s *checkBuilder, f Facts) {
 	for _, t := range f.Trees {
 		if t.Hung == "" && t.Err == "" {
 			checkSight(s, f, t)
@@ -12,7 +12,7 @@ func checkShared(s *sheet, f Facts) {
 	}
 }
 
-func checkSight(s *sheet, f Facts, t Tree) {
+func checkSight(s *checkBuilder, f Facts, t Tree) {
 	var see, miss, fail []string
 	for _, m := range f.Cluster.Members {
 		for _, sight := range m.Sights {

@@ -10,7 +10,7 @@ import (
 
 // The doctor prints each fact once, and drops nothing that only the daemon knows.
 func TestStatusCheckDropsDoublesByCode(t *testing.T) {
-	f := well()
+	f := healthyFacts()
 	f.Cluster.Quorum, f.Cluster.Members[1].Err, f.Data.Mode = false, "refused", 0o755
 	check := StatusCheck([]status.Finding{
 		{Code: diagnosis.NoQuorum}, // a moment ago; the doctor has since found an election

@@ -9,13 +9,13 @@ import (
 	"github.com/gatesync/gatesync/internal/diagnosis"
 )
 
-func checkTrees(s *sheet, f Facts) {
+func checkTrees(s *checkBuilder, f Facts) {
 	for _, t := range f.Trees {
 		checkTree(s, f, t)
 	}
 }
 
-func checkTree(s *sheet, f Facts, t Tree) {
+func checkTree(s *checkBuilder, f Facts, t Tree) {
 	if t.Hung != "" {
 		s.problem(t.Name, "check the file server and the network to it; meanwhile `gatesync materialize --tree "+t.Name+" --to DIR` gives the gateway a local copy",
 			"%s does not answer (%s hangs)", t.Path, t.Hung)
@@ -49,7 +49,7 @@ func checkTree(s *sheet, f Facts, t Tree) {
 func TreeFull(free, reserve int64) Finding { return convert(diagnosis.TreeFull(free, reserve), "") }
 
 // treeUser names a daemon that runs as the gateway's user, or with more rights than it needs.
-func treeUser(s *sheet, d Data, t Tree) {
+func treeUser(s *checkBuilder, d Data, t Tree) {
 	switch {
 	case d.DaemonPID == 0:
 	case d.DaemonUID == 0:
@@ -59,7 +59,7 @@ func treeUser(s *sheet, d Data, t Tree) {
 	}
 }
 
-func treeMarker(s *sheet, f Facts, t Tree) {
+func treeMarker(s *checkBuilder, f Facts, t Tree) {
 	switch {
 	case t.ReadOnly:
 		s.problem(t.Name, "`gatesync up --service` gives the service access to all trees; or remount it writable", "the daemon may not write to %s", t.Path)
@@ -73,7 +73,7 @@ func treeMarker(s *sheet, f Facts, t Tree) {
 	}
 }
 
-func checkTrials(s *sheet, f Facts) {
+func checkTrials(s *checkBuilder, f Facts) {
 	for _, t := range f.Trees {
 		if t.Trial != nil {
 			checkTrial(s, f, t, *t.Trial)
@@ -81,7 +81,7 @@ func checkTrials(s *sheet, f Facts) {
 	}
 }
 
-func checkTrial(s *sheet, f Facts, t Tree, x Trial) {
+func checkTrial(s *checkBuilder, f Facts, t Tree, x Trial) {
 	squash := squashed(f, t, x)
 	if squash != "" {
 		s.problem(t.Name, unsquash, "%s", squash)
@@ -114,7 +114,7 @@ func checkTrial(s *sheet, f Facts, t Tree, x Trial) {
 	default:
 		s.warn(t.Name, "mount it with vers=4.2, or for NFS 3 start rpc.statd and lockd and mount without nolock", "there are no locks, so only the cluster's log says which node is the steward, and no lock guards the file beside the tree")
 	}
-	if off := max(0, x.Clock.Abs()-x.ClockErr); x.HasClock && off >= clockOff {
+	if off := max(0, x.Clock.Abs()-x.ClockErr); x.HasClock && off >= maxClockSkew {
 		s.warn(t.Name, "set the file server's clock and this one right (NTP)",
 			"the filesystem's clock is %s %s this machine's, and gateways that compare file times may deploy late or twice", short(x.Clock.Abs()), aheadOrBehind(x.Clock))
 	}
@@ -130,15 +130,15 @@ func checkTrial(s *sheet, f Facts, t Tree, x Trial) {
 
 const unsquash = "export it with no_root_squash (or anonuid= of the gateway's user), or run daemon and gateway as the ordinary user that owns it"
 
-// nobody is the user to which file servers map users that they do not trust.
-const nobody = 65534
+// nobodyUID is the user to which file servers map users that they do not trust.
+const nobodyUID = 65534
 
 func squashed(f Facts, t Tree, x Trial) string {
 	switch {
 	case len(x.Steps) == 0 || x.Owner == f.User.UID:
 		return ""
-	case x.Owner == nobody && f.User.UID == 0:
-		return fmt.Sprintf("the server treats root as nobody (root_squash): what the daemon writes to %s belongs to user %d, and it may not change files of other users", t.Path, nobody)
+	case x.Owner == nobodyUID && f.User.UID == 0:
+		return fmt.Sprintf("the server treats root as nobody (root_squash): what the daemon writes to %s belongs to user %d, and it may not change files of other users", t.Path, nobodyUID)
 	}
 	return fmt.Sprintf("files that user %d creates there belong to user %d: the server maps users (all_squash, or other id numbers)", f.User.UID, x.Owner)
 }

@@ -96,7 +96,7 @@ func TestPromise_Available_CAReplacedWhileANodeIsDown(t *testing.T) {
 		t.Errorf("a second replacement at the same time: %v", err)
 	}
 	g[0].write("meanwhile.xml", "written between two CAs")
-	everywhere(t, "meanwhile.xml", "written between two CAs", g[0], g[1])
+	waitForFile(t, "meanwhile.xml", "written between two CAs", g[0], g[1])
 
 	// A token from before the replacement is valid as long as its CA is trusted.
 	fourth := newGateway(t, "gw4")
@@ -104,13 +104,13 @@ func TestPromise_Available_CAReplacedWhileANodeIsDown(t *testing.T) {
 		t.Fatalf("a token of the old CA: %v", err)
 	}
 	fourth.run()
-	everywhere(t, "meanwhile.xml", "written between two CAs", fourth)
+	waitForFile(t, "meanwhile.xml", "written between two CAs", fourth)
 
 	g[2].run()
-	everywhere(t, "meanwhile.xml", "written between two CAs", g[2])
+	waitForFile(t, "meanwhile.xml", "written between two CAs", g[2])
 	fresh := rotated(t, old, g[0], g[1], g[2], fourth)
 	g[2].write("after.xml", "of the new CA")
-	everywhere(t, "after.xml", "of the new CA", g[0], g[1], fourth)
+	waitForFile(t, "after.xml", "of the new CA", g[0], g[1], fourth)
 	for _, n := range []*gateway{g[0], fourth} {
 		eventually(t, func() error { // the log changes first, then each node writes its file
 			id, err := transport.LoadIdentity(datadir.IdentityFiles(n.cfg))

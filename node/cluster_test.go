@@ -175,8 +175,8 @@ func eventually(t *testing.T, ask func() error) {
 	}
 }
 
-// everywhere waits until a file has this content on all nodes.
-func everywhere(t *testing.T, path, want string, nodes ...*gateway) {
+// waitForFile waits until a file has this content on all nodes.
+func waitForFile(t *testing.T, path, want string, nodes ...*gateway) {
 	t.Helper()
 	eventually(t, func() error {
 		for _, g := range nodes {
@@ -237,7 +237,7 @@ func TestThreeNodesHoldTheSameTree(t *testing.T) {
 	for i, n := range g {
 		path, text := fmt.Sprintf("api/from-%d.xml", i), fmt.Sprintf("written on %s\n", n.cfg.Name)
 		n.write(path, text)
-		everywhere(t, path, text, g[:]...)
+		waitForFile(t, path, text, g[:]...)
 	}
 	if err := os.Remove(filepath.Join(g[1].cfg.Trees[0].Path, "api/from-0.xml")); err != nil {
 		t.Fatal(err)
@@ -273,14 +273,14 @@ func TestRestartAtAnotherAddress(t *testing.T) {
 	was := g[1].address()
 	g[1].stop()
 	g[0].write("while-away.xml", "x\n")
-	everywhere(t, "while-away.xml", "x\n", g[0], g[2])
+	waitForFile(t, "while-away.xml", "x\n", g[0], g[2])
 	g[1].run() // port 0: another port
 	if now := g[1].address(); now == was {
 		t.Fatalf("still at %s", was)
 	}
-	everywhere(t, "while-away.xml", "x\n", g[1])
+	waitForFile(t, "while-away.xml", "x\n", g[1])
 	g[1].write("back.xml", "y\n")
-	everywhere(t, "back.xml", "y\n", g[:]...)
+	waitForFile(t, "back.xml", "y\n", g[:]...)
 	eventually(t, func() error {
 		s, err := g[0].status()
 		if err != nil {
@@ -299,7 +299,7 @@ func TestAllAddressesChangeAtOnceAndASeedHelps(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
 	g[0].write("before.xml", "x\n")
-	everywhere(t, "before.xml", "x\n", g[:]...)
+	waitForFile(t, "before.xml", "x\n", g[:]...)
 	for _, n := range g {
 		n.stop()
 	}
@@ -310,7 +310,7 @@ func TestAllAddressesChangeAtOnceAndASeedHelps(t *testing.T) {
 	}
 	waitVoters(t, g[:], 3)
 	g[2].write("after.xml", "y\n")
-	everywhere(t, "after.xml", "y\n", g[:]...)
+	waitForFile(t, "after.xml", "y\n", g[:]...)
 }
 
 func TestInitRefusesWhatIsThere(t *testing.T) {
@@ -344,7 +344,7 @@ func TestResyncWithoutDaemon(t *testing.T) {
 	g := trio(t)
 	g[2].stop()
 	g[0].write("from-gw1.xml", "x\n")
-	everywhere(t, "from-gw1.xml", "x\n", g[0], g[1])
+	waitForFile(t, "from-gw1.xml", "x\n", g[0], g[1])
 	g[2].write("from-gw3.xml", "y\n")
 	dry := func() (diffs []string) {
 		err := Resync(t.Context(), g[2].cfg, ResyncOptions{DryRun: true, Log: quiet()}, func(ev *pb.ResyncEvent) error {
@@ -377,7 +377,7 @@ func TestResyncWithoutDaemon(t *testing.T) {
 	if err := g[2].reads("from-gw1.xml", "x\n"); err != nil {
 		t.Error(err)
 	}
-	everywhere(t, "from-gw3.xml", "y\n", g[:]...)
+	waitForFile(t, "from-gw3.xml", "y\n", g[:]...)
 	if got := dry(); len(got) != 0 {
 		t.Errorf("still differs: %v", got)
 	}
@@ -395,7 +395,7 @@ func TestRemovedNodeIsOut(t *testing.T) {
 	}
 	waitVoters(t, g[:2], 2) // both know of the removal
 	g[1].write("without-gw3.xml", "x\n")
-	everywhere(t, "without-gw3.xml", "x\n", g[:2]...)
+	waitForFile(t, "without-gw3.xml", "x\n", g[:2]...)
 	remove := func(n *gateway) error {
 		return n.local(func(ctx context.Context, c pb.LocalClient) error {
 			_, err := c.RemoveNode(ctx, &pb.RemoveNodeRequest{Node: "gw3"})

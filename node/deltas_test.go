@@ -23,7 +23,7 @@ func TestAnEditTravelsAsWhatDiffers(t *testing.T) {
 	nodes := []*gateway{g[0], g[1], g[2], f}
 	for i := range 3 { // the first is sent whole, and teaches the author what its peers understand
 		g[0].write("api/a.xml", edit(i))
-		everywhere(t, "api/a.xml", edit(i), nodes...)
+		waitForFile(t, "api/a.xml", edit(i), nodes...)
 	}
 	size := uint64(old.Len())
 	for _, c := range []struct {

@@ -24,7 +24,7 @@ func TestProposalsOnANodeThatTakesNoEdits(t *testing.T) {
 		rev = uint64(res.Revision)
 		return err
 	})
-	everywhere(t, "a.xml", "proposed\n", g)
+	waitForFile(t, "a.xml", "proposed\n", g)
 	g.write("a.xml", "edited\n")
 	g.write("b.xml", "made\n")
 	eventually(t, func() error {
@@ -34,7 +34,7 @@ func TestProposalsOnANodeThatTakesNoEdits(t *testing.T) {
 		}
 		return err
 	})
-	everywhere(t, "a.xml", "proposed\n", g)
+	waitForFile(t, "a.xml", "proposed\n", g)
 	if s, err := g.status(); err != nil || s.Revision != rev || s.Trees[0].Write != "never" || s.Trees[0].Edits != "repair" {
 		t.Errorf("revision %d, write %q, edits %q, %v", s.Revision, s.Trees[0].Write, s.Trees[0].Edits, err)
 	}
@@ -42,5 +42,5 @@ func TestProposalsOnANodeThatTakesNoEdits(t *testing.T) {
 	if err != nil || len(res.Refused) > 0 {
 		t.Fatal(res, err)
 	}
-	everywhere(t, "a.xml", "proposed again\n", g)
+	waitForFile(t, "a.xml", "proposed again\n", g)
 }

@@ -13,7 +13,7 @@ const treeStatusTimeout = time.Second
 
 func (n *Node) newDivergence() *halt.Divergence {
 	return &halt.Divergence{
-		Self: n.file.Node, Started: n.started, Log: n.log, Peers: n.peers, Record: n.record, Rebuilt: n.rebuilt, Logger: n.slog,
+		Self: n.file.Node, Started: n.started, Log: n.log, Peers: n.peers, Record: n.record, Rebuilt: n.rebuilt, Logger: n.logger,
 	}
 }
 

@@ -17,7 +17,7 @@ func TestPromise_Available_ExpiredCertificatesOfAllNodes(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
 	g[0].write("long-ago.xml", "before the winter")
-	everywhere(t, "long-ago.xml", "before the winter", g[1], g[2])
+	waitForFile(t, "long-ago.xml", "before the winter", g[1], g[2])
 	for _, n := range g {
 		n.cfg.Listen = n.address() // a node that reaches no member learns no new address
 	}
@@ -29,7 +29,7 @@ func TestPromise_Available_ExpiredCertificatesOfAllNodes(t *testing.T) {
 	for _, n := range g {
 		n.run()
 	}
-	everywhere(t, "long-ago.xml", "edited while it was off", g[0], g[2])
+	waitForFile(t, "long-ago.xml", "edited while it was off", g[0], g[2])
 	for _, n := range g {
 		eventually(t, func() error { // a renewal may still be due for a retry
 			s, err := n.status()

@@ -83,7 +83,7 @@ func TestPromise_Converge_FollowersOfARecoveredCluster(t *testing.T) {
 	}
 	f := newGateway(t, "f1").follow(g[0])
 	g[0].write("a.xml", "before\n")
-	everywhere(t, "a.xml", "before\n", append(g[:], f)...)
+	waitForFile(t, "a.xml", "before\n", append(g[:], f)...)
 	for _, n := range append(g[:], f) {
 		n.cfg.Listen = n.address()
 	}
@@ -91,7 +91,7 @@ func TestPromise_Converge_FollowersOfARecoveredCluster(t *testing.T) {
 	f.serve()
 	// The observer must have read where the log ends. Otherwise it only waits for that.
 	g[0].write("again.xml", "read anew\n")
-	everywhere(t, "again.xml", "read anew\n", append(g[:], f)...)
+	waitForFile(t, "again.xml", "read anew\n", append(g[:], f)...)
 	g[1].stop()
 	g[2].stop()
 	f.write("waits.xml", "written without a quorum\n")
@@ -106,7 +106,7 @@ func TestPromise_Converge_FollowersOfARecoveredCluster(t *testing.T) {
 	g[0].recover()
 	g[0].serve()
 	g[0].write("b.xml", "of the new life\n")
-	everywhere(t, "b.xml", "of the new life\n", g[0], f)
+	waitForFile(t, "b.xml", "of the new life\n", g[0], f)
 	eventually(t, func() error {
 		m, err := g[0].member("f1")
 		if err == nil && (m.Role != "follower" || !m.Alive) {
@@ -128,9 +128,9 @@ func TestPromise_Converge_FollowersOfARecoveredCluster(t *testing.T) {
 	})
 	// The observer can write again, and a voter that returns receives that.
 	f.write("c.xml", "of the follower\n")
-	everywhere(t, "c.xml", "of the follower\n", g[0], f)
+	waitForFile(t, "c.xml", "of the follower\n", g[0], f)
 	g[1].serve()
-	everywhere(t, "c.xml", "of the follower\n", g[1])
+	waitForFile(t, "c.xml", "of the follower\n", g[1])
 }
 
 // A mount that only observers see has no steward. The status says so and names the remedy, which
@@ -168,7 +168,7 @@ func TestMountOfFollowersAlone(t *testing.T) {
 	}
 	says(false)
 	top.write("a.xml", "from elsewhere\n")
-	everywhere(t, "a.xml", "from elsewhere\n", f1)
+	waitForFile(t, "a.xml", "from elsewhere\n", f1)
 	f2.write("b.xml", "by the follower's gateway\n")
-	everywhere(t, "b.xml", "by the follower's gateway\n", top)
+	waitForFile(t, "b.xml", "by the follower's gateway\n", top)
 }

@@ -40,7 +40,7 @@ func TestPromise_Converge_AFollowerWhoseSnapshotIsOlder(t *testing.T) {
 	}
 	f.snapshots(func() {
 		top.write("a", "1")
-		everywhere(t, "a", "1", f)
+		waitForFile(t, "a", "1", f)
 	})
 	f.run()
 	if err := top.role("f1", "follower", false); err != nil {
@@ -59,7 +59,7 @@ func TestPromise_Converge_AFollowerWhoseSnapshotIsOlder(t *testing.T) {
 		f.run()
 		text := fmt.Sprint("after start ", i)
 		top.write("a", text)
-		everywhere(t, "a", text, f)
+		waitForFile(t, "a", text, f)
 		eventually(t, fed)
 	}
 }
@@ -74,7 +74,7 @@ func TestPromise_Converge_MadeAFollowerWhileAway(t *testing.T) {
 	}
 	f.run()
 	top.write("a", "1")
-	everywhere(t, "a", "1", f)
+	waitForFile(t, "a", "1", f)
 	f.stop()
 	if err := top.role("f1", "follower", true); err != nil {
 		t.Fatal(err)
@@ -90,7 +90,7 @@ func TestPromise_Converge_MadeAFollowerWhileAway(t *testing.T) {
 	top.run()
 	f.run()
 	top.write("a", "2")
-	everywhere(t, "a", "2", f)
+	waitForFile(t, "a", "2", f)
 }
 
 // An observer that is removed while it is offline says so when it returns.
@@ -99,7 +99,7 @@ func TestARemovedFollowerSaysSo(t *testing.T) {
 	top := alone(t, "gw1")
 	f := newGateway(t, "f1").follow(top)
 	top.write("a", "1")
-	everywhere(t, "a", "1", f)
+	waitForFile(t, "a", "1", f)
 	f.stop()
 	err := top.local(func(ctx context.Context, c pb.LocalClient) error {
 		_, err := c.RemoveNode(ctx, &pb.RemoveNodeRequest{Node: "f1", Force: true})

@@ -86,9 +86,9 @@ func TestFollowersReadAndWrite(t *testing.T) {
 	for i := range 2 {
 		all = append(all, newGateway(t, fmt.Sprintf("f%d", i)).follow(top))
 	}
-	everywhere(t, "api/a.xml", "a", all...)
+	waitForFile(t, "api/a.xml", "a", all...)
 	all[0].write("api/b.xml", "from below")
-	everywhere(t, "api/b.xml", "from below", append(all, top)...)
+	waitForFile(t, "api/b.xml", "from below", append(all, top)...)
 	for _, g := range append(all, top) {
 		eventually(t, func() error {
 			for _, name := range []string{"gw1", "f0", "f1"} {
@@ -121,7 +121,7 @@ func TestFollowersReadAndWrite(t *testing.T) {
 		return nil
 	})
 	all[1].run()
-	everywhere(t, "api/c.xml", "meanwhile", all...)
+	waitForFile(t, "api/c.xml", "meanwhile", all...)
 	if err := os.Remove(all[1].cfg.Trees[0].Path + "/api/a.xml"); err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func TestFollowersArePromotedAndDemoted(t *testing.T) {
 	}
 	is("nonvoter")
 	top.write("a", "1")
-	everywhere(t, "a", "1", f)
+	waitForFile(t, "a", "1", f)
 	if err := f.role("f1", "follower", false); err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func TestFollowersArePromotedAndDemoted(t *testing.T) {
 	f.stop() // after a restart it still knows that it is an observer
 	f.run()
 	top.write("a", "2")
-	everywhere(t, "a", "2", f)
+	waitForFile(t, "a", "2", f)
 	eventually(t, func() error {
 		s, err := f.status()
 		if err == nil && (s.Upstream == "" || len(s.Path) != 1 || s.Node.Role != "follower") {

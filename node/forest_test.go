@@ -76,7 +76,7 @@ func TestPromise_Converge_TreeOfFollowers(t *testing.T) {
 		text := strings.Repeat(name+" ", size/(len(name)+1))
 		begun := time.Now()
 		top.write(name, text)
-		everywhere(t, name, text, nodes...)
+		waitForFile(t, name, text, nodes...)
 		took := time.Since(begun)
 		var busiest uint64
 		depth := 0

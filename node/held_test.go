@@ -69,7 +69,7 @@ func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
 	}
 	other.run()
 	g.write("orders.xml", "old")
-	everywhere(t, "orders.xml", "old", g, other)
+	waitForFile(t, "orders.xml", "old", g, other)
 	eventually(t, func() error { // nothing is under way that would find the next link
 		st, err := g.status()
 		if err == nil && st.Trees[0].Applied < st.Revision {
@@ -86,7 +86,7 @@ func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
 	if n, err := g.resolve("approve"); n != 1 || err != nil {
 		t.Errorf("approved %d: %v", n, err)
 	}
-	everywhere(t, "orders.xml", "new", g, other)
+	waitForFile(t, "orders.xml", "new", g, other)
 	g.locates(map[string]string{
 		root + "/orders.xml": "server orders.xml", root + ".v2/orders.xml": "server orders.xml", root: "server", ".": "server", root + ".v1/orders.xml": "",
 	})
@@ -105,7 +105,7 @@ func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
 	if n, err := g.resolve("restore"); n != 1 || err != nil {
 		t.Errorf("restored %d: %v", n, err)
 	}
-	everywhere(t, "orders.xml", "new", g, other)
+	waitForFile(t, "orders.xml", "new", g, other)
 	eventually(t, func() error { // gw1 is told where the files are held
 		if err := os.RemoveAll(other.cfg.Trees[0].Path); err != nil {
 			return err

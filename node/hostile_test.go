@@ -27,9 +27,9 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// besieged is a cluster of one node, and an evil member with a valid certificate that sends it
+// hostileFixture is a cluster of one node, and an evil member with a valid certificate that sends it
 // whatever the test wants.
-type besieged struct {
+type hostileFixture struct {
 	*gateway
 	evil   *gateway
 	file   datadir.NodeFile // of the evil node
@@ -38,9 +38,9 @@ type besieged struct {
 	heap   uint64
 }
 
-func besiege(t *testing.T) *besieged {
+func besiege(t *testing.T) *hostileFixture {
 	t.Helper()
-	b := &besieged{gateway: newGateway(t, "gw1"), evil: newGateway(t, "evil")}
+	b := &hostileFixture{gateway: newGateway(t, "gw1"), evil: newGateway(t, "evil")}
 	if _, err := offline.Init(t.Context(), b.cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func besiege(t *testing.T) *besieged {
 	return b
 }
 
-func (b *besieged) dial(t *testing.T) *grpc.ClientConn {
+func (b *hostileFixture) dial(t *testing.T) *grpc.ClientConn {
 	t.Helper()
 	id, err := transport.LoadIdentity(datadir.IdentityFiles(b.evil.cfg))
 	if err != nil {
@@ -77,7 +77,7 @@ func (b *besieged) dial(t *testing.T) *grpc.ClientConn {
 }
 
 // committed waits until a file exists in the committed tree.
-func (b *besieged) committed(t *testing.T, path string) {
+func (b *hostileFixture) committed(t *testing.T, path string) {
 	t.Helper()
 	eventually(t, func() error {
 		if _, ok := b.tree(t)[path]; !ok {
@@ -88,7 +88,7 @@ func (b *besieged) committed(t *testing.T, path string) {
 }
 
 // tree returns the committed tree, as any member may read it.
-func (b *besieged) tree(t *testing.T) map[string]*pb.Node {
+func (b *hostileFixture) tree(t *testing.T) map[string]*pb.Node {
 	t.Helper()
 	stream, err := pb.NewClusterClient(b.conn).Manifest(testContext(t), &pb.ManifestRequest{Tree: "server"})
 	if err != nil {
@@ -109,9 +109,9 @@ func (b *besieged) tree(t *testing.T) map[string]*pb.Node {
 	}
 }
 
-// unharmed checks that the node still works and has grown little, that it has not flooded its
+// requireUnharmed checks that the node still works and has grown little, that it has not flooded its
 // logger, and that it has made no files beside the tree.
-func (b *besieged) unharmed(t *testing.T) {
+func (b *hostileFixture) requireUnharmed(t *testing.T) {
 	t.Helper()
 	name := fmt.Sprintf("after-%d.xml", time.Now().UnixNano())
 	b.write(name, "y\n")
@@ -158,14 +158,14 @@ func wantCode(t *testing.T, what string, err error, want ...codes.Code) {
 	t.Errorf("%s: %v, want %v", what, err, want)
 }
 
-func (b *besieged) propose(t *testing.T, cmd *pb.Command) (*pb.Outcome, error) {
+func (b *hostileFixture) propose(t *testing.T, cmd *pb.Command) (*pb.Outcome, error) {
 	t.Helper()
 	cmd.Format = machine.Format
 	res, err := pb.NewClusterClient(b.conn).Propose(testContext(t), &pb.ProposeRequest{Command: cmd})
 	return res.GetOutcome(), err
 }
 
-func (b *besieged) changeset(seq uint64, changes ...*pb.Change) *pb.Command {
+func (b *hostileFixture) changeset(seq uint64, changes ...*pb.Change) *pb.Command {
 	return &pb.Command{Do: &pb.Command_Propose{Propose: &pb.Changeset{
 		Id: &pb.ChangesetID{Node: string(b.file.Node), Seq: seq}, Tree: "server", Changes: changes,
 	}}}
@@ -225,7 +225,7 @@ func TestPromise_OwnTree_HostileProposals(t *testing.T) {
 		}
 		deep = deep[n:]
 	}
-	b.unharmed(t)
+	b.requireUnharmed(t)
 }
 
 // Commands in the name of another member, and commands that no member may send, are refused before
@@ -285,7 +285,7 @@ func TestHostileCommands(t *testing.T) {
 	if err != nil || out.GetCode() == 0 {
 		t.Errorf("a token that nobody made: %v %v", out, err)
 	}
-	b.unharmed(t)
+	b.requireUnharmed(t)
 }
 
 // A member can describe only itself. Statements about others change no address, whatever epoch they
@@ -333,7 +333,7 @@ func TestLiesInHello(t *testing.T) {
 	if err != nil || s.Node.Address != b.victim.Node.Address {
 		t.Errorf("this node is at %q, says %v", s.Node.Address, err)
 	}
-	b.unharmed(t)
+	b.requireUnharmed(t)
 }
 
 // Members are trusted not to lie, so a forged receipt is accepted. The file that it brings into the
@@ -368,7 +368,7 @@ func TestForgedReceiptsHoldNobodyUp(t *testing.T) {
 	if out, err := b.propose(t, c); err != nil || out.GetResult().GetRevision() == 0 {
 		t.Fatalf("a forged receipt: %v %v (has the trust model changed? tell docs/guarantees)", out, err)
 	}
-	b.unharmed(t)
+	b.requireUnharmed(t)
 	if _, err := os.Lstat(filepath.Join(b.cfg.Trees[0].Path, "hollow.xml")); err == nil {
 		t.Error("a file without content stands in the tree")
 	}

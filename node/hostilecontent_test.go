@@ -146,7 +146,7 @@ func TestHostileContent(t *testing.T) {
 			t.Fatalf("%d missing, %v", len(m.GetMissing()), err)
 		}
 	}
-	b.unharmed(t)
+	b.requireUnharmed(t)
 }
 
 func manyOffers(n int) (out []*pb.PushRequest) {

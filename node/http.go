@@ -9,8 +9,8 @@ import (
 	"github.com/gatesync/gatesync/web"
 )
 
-// httpPorts is how many ports listenHTTP tries.
-const httpPorts = 50
+// maxHTTPPorts is how many ports listenHTTP tries.
+const maxHTTPPorts = 50
 
 // listenHTTP opens the HTTP port. If another program uses it, and elsewhere is set because no
 // operator has chosen the port, it takes the next free one.
@@ -28,7 +28,7 @@ func listenHTTP(cfg web.Config, elsewhere bool) (*web.Server, error) {
 	if err != nil {
 		return nil, taken
 	}
-	for next := number + 1; next < number+httpPorts; next++ {
+	for next := number + 1; next < number+maxHTTPPorts; next++ {
 		cfg.Listen = net.JoinHostPort(host, strconv.Itoa(next))
 		s, err := web.Listen(cfg)
 		if err == nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-func (g *gateway) says(text string) error {
+func (g *gateway) checkLogged(text string) error {
 	if strings.Contains(g.log.String(), text) {
 		return nil
 	}
@@ -38,7 +38,7 @@ func TestPromise_NoLoss_ARemovedNodeThatRecoveredTakesNobodyAlong(t *testing.T) 
 	}
 	waitVoters(t, g[:2], 2)
 	g[0].write("after.xml", "by the majority\n")
-	everywhere(t, "after.xml", "by the majority\n", g[:2]...)
+	waitForFile(t, "after.xml", "by the majority\n", g[:2]...)
 	g[0].stop()
 	g[1].stop()
 	g[2].recover()
@@ -71,7 +71,7 @@ func TestPromise_NoLoss_ARemovedNodeThatRecoveredTakesNobodyAlong(t *testing.T) 
 			t.Errorf("%s: incarnation %d, %v", n.cfg.Name, s.Incarnation, err)
 		}
 	}
-	everywhere(t, "after.xml", "by the majority\n", g[:2]...)
+	waitForFile(t, "after.xml", "by the majority\n", g[:2]...)
 }
 
 // A stolen certificate without the log lets a thief claim a newer incarnation of the cluster. No
@@ -93,9 +93,9 @@ func TestPromise_Available_AMadeUpLifeEndsNobody(t *testing.T) {
 		_ = conn.Close()
 		t.Fatal("they speak")
 	}
-	eventually(t, func() error { return g[0].says("it is not believed") })
+	eventually(t, func() error { return g[0].checkLogged("it is not believed") })
 	g[0].write("on.xml", "it goes on\n")
-	everywhere(t, "on.xml", "it goes on\n", g[:2]...)
+	waitForFile(t, "on.xml", "it goes on\n", g[:2]...)
 	if s, err := g[0].status(); err != nil || s.Incarnation != 1 || !strings.Contains(s.DoubtedLife, "not believed") {
 		t.Errorf("incarnation %d, %q, %v", s.Incarnation, s.DoubtedLife, err)
 	}

@@ -89,9 +89,9 @@ func TestAProposalStandsOnEveryNodeAndIsReadAtOnce(t *testing.T) {
 			t.Errorf("%s reads %v of revision %d", n.cfg.Name, a.Entry, a.Revision)
 		}
 	}
-	everywhere(t, "api/a.xml", "one\n", g[:]...)
-	everywhere(t, "api/link", "one\n", g[:]...)
-	everywhere(t, "api/empty.xml", "", g[:]...)
+	waitForFile(t, "api/a.xml", "one\n", g[:]...)
+	waitForFile(t, "api/link", "one\n", g[:]...)
+	waitForFile(t, "api/empty.xml", "", g[:]...)
 
 	// The history shows it as a proposal through the API.
 	err = g[1].local(func(ctx context.Context, c pb.LocalClient) error {
@@ -111,7 +111,7 @@ func TestAProposalStandsOnEveryNodeAndIsReadAtOnce(t *testing.T) {
 
 	// An edit on disk builds on it without a conflict on any node.
 	g[2].write("api/a.xml", "two\n")
-	everywhere(t, "api/a.xml", "two\n", g[:]...)
+	waitForFile(t, "api/a.xml", "two\n", g[:]...)
 	_, nodes := g[1].read("api/a.xml")
 	if _, err := g[1].propose(server(entryAt("api/a.xml", manifest.Entry{}, nodes["api/a.xml"].Revision))); err != nil {
 		t.Fatal(err)

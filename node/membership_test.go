@@ -108,7 +108,7 @@ func (v *voterGroup) commits(voters int) {
 	path := fmt.Sprintf("%d.xml", v.writes)
 	leader, before := v.leader()
 	leader.write(path, path)
-	everywhere(v.t, path, path, v.running()...)
+	waitForFile(v.t, path, path, v.running()...)
 	eventually(v.t, func() error {
 		_, s := v.leader()
 		if s.Revision <= before.Revision || s.Voters != voters || len(s.Members) != len(v.members) {

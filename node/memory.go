@@ -19,34 +19,34 @@ const (
 	// gcPercent trades a little time for memory, because the gateway on the same machine
 	// needs the memory.
 	gcPercent = 50
-	// garbageLeast is how much garbage may gather before a collection, however little is in
-	// use. A daemon with a small tree would otherwise collect after every few writes.
-	garbageLeast = 16 << 20
-	// smallestHeap is the size with which Go reckons if less is in use.
-	smallestHeap = 4 << 20
-	// memoryEvery is how often the daemon looks for unused memory. memorySpare is how much
+	// minGarbage is how much garbage may accumulate before a collection, however small the
+	// heap is. A daemon with a small tree would otherwise collect after every few writes.
+	minGarbage = 16 << 20
+	// minHeap is the size with which Go reckons if less is in use.
+	minHeap = 4 << 20
+	// releaseInterval is how often the daemon looks for unused memory. minReleaseBytes is how much
 	// of it is worth a collection. Large transfers leave that much behind.
-	memoryEvery = 20 * time.Second
-	memorySpare = 24 << 20
-	// budgetEvery is how often the budget is compared with what is in use.
-	budgetEvery = time.Second
+	releaseInterval = 20 * time.Second
+	minReleaseBytes = 24 << 20
+	// budgetInterval is how often the budget is compared with what is in use.
+	budgetInterval = time.Second
 )
 
-// memoryKeeper keeps the daemon within its budget of memory. One goroutine runs; any may
-// ask for trouble.
-type memoryKeeper struct {
+// memoryLimiter keeps the daemon within its memory budget. One goroutine calls run, and any
+// goroutine may call Trouble.
+type memoryLimiter struct {
 	budget  memoryBudget
 	logger  *slog.Logger
 	trouble atomic.Pointer[string] // why the budget is too small; nil: it is not
 	most    int64                  // that was in use since the budget became too small
 }
 
-func newMemoryKeeper(logger *slog.Logger) *memoryKeeper {
-	return &memoryKeeper{budget: findMemoryBudget(os.DirFS("/"), dataLimit), logger: logger}
+func newMemoryKeeper(logger *slog.Logger) *memoryLimiter {
+	return &memoryLimiter{budget: findMemoryBudget(os.DirFS("/"), dataLimit), logger: logger}
 }
 
-// Trouble says why the budget is too small, "" if it is not.
-func (k *memoryKeeper) Trouble() string {
+// Trouble explains why the budget is too small. It returns "" if the budget is sufficient.
+func (k *memoryLimiter) Trouble() string {
 	if why := k.trouble.Load(); why != nil {
 		return *why
 	}
@@ -54,9 +54,9 @@ func (k *memoryKeeper) Trouble() string {
 }
 
 // run sets the limits of Go's runtime until ctx ends. Near the budget it collects garbage
-// more often instead of growing. It also returns what bulk work left behind to the system:
-// Go does so only with the next collections, which an idle daemon does not need for long.
-func (k *memoryKeeper) run(ctx context.Context) error {
+// more often instead of growing. It also returns unused memory to the system after bulk work,
+// because Go does so only with later collections, which are rare in an idle daemon.
+func (k *memoryLimiter) run(ctx context.Context) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))
 	if was := debug.SetMemoryLimit(-1); k.budget.budget > 0 && was == math.MaxInt64 { // no GOMEMLIMIT
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(k.budget.budget))
@@ -64,7 +64,7 @@ func (k *memoryKeeper) run(ctx context.Context) error {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"},
 	}
-	tick := time.NewTicker(budgetEvery)
+	tick := time.NewTicker(budgetInterval)
 	defer tick.Stop()
 	looked, percent, collected := time.Now(), gcPercent, nextCollection()
 	for {
@@ -84,11 +84,11 @@ func (k *memoryKeeper) run(ctx context.Context) error {
 			debug.SetGCPercent(percent)
 		}
 		k.compare(int64(live))
-		if time.Since(looked) < memoryEvery {
+		if time.Since(looked) < releaseInterval {
 			continue
 		}
 		looked = time.Now()
-		if free+max(held, live)-live > max(memorySpare, live/16) {
+		if free+max(held, live)-live > max(minReleaseBytes, live/16) {
 			debug.FreeOSMemory()
 		}
 	}
@@ -96,7 +96,7 @@ func (k *memoryKeeper) run(ctx context.Context) error {
 
 // percentFor returns by how many percent the memory in use may grow until the next collection.
 func percentFor(live uint64) int {
-	return max(gcPercent, int(100*garbageLeast/max(live, smallestHeap)))
+	return max(gcPercent, int(100*minGarbage/max(live, minHeap)))
 }
 
 // nextCollection returns a signal that is sent after the next collection of garbage.
@@ -106,8 +106,8 @@ func nextCollection() wait.Signal {
 	return collected
 }
 
-// compare notes whether the budget is too small for what is in use.
-func (k *memoryKeeper) compare(live int64) {
+// compare records whether the budget is too small for the live heap.
+func (k *memoryLimiter) compare(live int64) {
 	if k.budget.trouble(live) == "" {
 		if live < k.budget.budget/2 { // else it would be told again and again
 			k.trouble.Store(nil)

@@ -48,7 +48,7 @@ import (
 	"github.com/gatesync/gatesync/work"
 )
 
-// Options of Open.
+// Options are the options of Open.
 type Options struct {
 	Version string
 	Log     *slog.Logger // nil: silent
@@ -63,7 +63,7 @@ type Options struct {
 	// of Log. If they are nil, nothing changes while the node runs.
 	Settings func() (config.Config, []config.Setting, error)
 	LogLevel *slog.LevelVar
-	// DryRun: trees are opened and looked at, and nothing is done to them.
+	// DryRun opens and scans the trees, but does not change them.
 	DryRun bool
 	// Advise adds remarks to the findings on the status page. It may be nil.
 	Advise func(status.Status, time.Time) []overview.Remark
@@ -78,70 +78,70 @@ type Node struct {
 	cfg     config.Config
 	opts    Options
 	dir     datadir.Dir
-	slog    *slog.Logger
+	logger  *slog.Logger
 	started time.Time
 	ignores map[string]*manifest.Ignore
 	file    datadir.NodeFile // as it was when the node was opened
 	record  *datadir.Record  // what has changed since
 
-	lock       *os.File
-	presence   *datadir.Presence // of the data directory
-	identity   *transport.Identity
-	blobs      *content.Store
-	book       *peers.Book
-	seen       *peers.Seen
-	instances  *transport.Instances
-	server     *transport.Server
-	log        *raftstore.Store
-	push       *fallback.Push
-	share      *share.Share // nil if the settings name no share
-	peers      *peers.Heartbeats
-	forward    *observer.Forwarder
-	ownRole    observer.Role
-	topology   *observer.Topology
-	feeding    *observer.Feeder
-	following  *observer.Receiver
-	trees      *trees.Set
-	opener     *opener.Opener
-	ahead      opener.Ahead
-	apart      *datadir.OverlapGuard
-	counted    *opener.CountedLog
-	carrier    *content.Carrier
-	keeper     *content.Keeper
-	memory     *memoryKeeper
-	settings   *settings
-	work       work.Board
-	renew      chan struct{} // asks for new certificates
-	page       *page.Page    // nil without an HTTP port
-	steering   *leader.VoterControl
-	mender     *content.Repair
-	scrubber   *content.Scrubber
-	upkeep     *target.Upkeep // of the targets that this node pushes to
-	sshTargets *api.SSHTargets
-	local      net.Listener // nil on a visit
-	localSrv   *grpc.Server
-	web        *web.Server      // nil if the HTTP port is off
-	began      raftstore.Peeked // what the log on disk said at the start
-	format     *halt.Format
-	members    *members.Members
-	loops      pulse.Board // all loops of this daemon
-	report     *report.Report
-	history    *ready.History // what leaders have said was committed
-	life       *halt.IncarnationGuard
-	divergence *halt.Divergence
-	drain      *api.Drain
+	lock         *os.File
+	presence     *datadir.Presence // of the data directory
+	identity     *transport.Identity
+	blobs        *content.Store
+	book         *peers.Book
+	seen         *peers.Seen
+	instances    *transport.Instances
+	server       *transport.Server
+	log          *raftstore.Store
+	push         *fallback.Push
+	share        *share.Share // nil if the settings name no share
+	peers        *peers.Heartbeats
+	forward      *observer.Forwarder
+	ownRole      observer.Role
+	topology     *observer.Topology
+	feeding      *observer.Feeder
+	following    *observer.Receiver
+	trees        *trees.Set
+	opener       *opener.Opener
+	ahead        opener.Ahead
+	apart        *datadir.OverlapGuard
+	counted      *opener.CountedLog
+	carrier      *content.Carrier
+	keeper       *content.Keeper
+	memory       *memoryLimiter
+	settings     *settings
+	work         work.Board
+	renew        chan struct{} // asks for new certificates
+	page         *page.Page    // nil without an HTTP port
+	voterControl *leader.VoterControl
+	repair       *content.Repair
+	scrubber     *content.Scrubber
+	upkeep       *target.Upkeep // of the targets that this node pushes to
+	sshTargets   *api.SSHTargets
+	local        net.Listener // nil on a visit
+	localSrv     *grpc.Server
+	web          *web.Server      // nil if the HTTP port is off
+	began        raftstore.Peeked // what the log on disk said at the start
+	format       *halt.Format
+	members      *members.Members
+	loops        pulse.Board // all loops of this daemon
+	report       *report.Report
+	history      *ready.History // what leaders have said was committed
+	life         *halt.IncarnationGuard
+	divergence   *halt.Divergence
+	drain        *api.Drain
 }
 
 // Open locks a data directory and builds its node. Nothing runs before Run.
 func Open(cfg config.Config, o Options) (*Node, error) {
 	n := &Node{
-		cfg: cfg, opts: o, dir: datadir.Dir(cfg.DataDir), slog: o.Log, started: time.Now(),
+		cfg: cfg, opts: o, dir: datadir.Dir(cfg.DataDir), logger: o.Log, started: time.Now(),
 		history: ready.NewHistory(time.Now()), drain: api.NewDrain(),
 	}
-	if n.slog == nil {
-		n.slog = slog.New(slog.DiscardHandler)
+	if n.logger == nil {
+		n.logger = slog.New(slog.DiscardHandler)
 	}
-	n.slog = steady(n.slog)
+	n.logger = deduplicate(n.logger)
 	if err := n.open(); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
@@ -165,11 +165,11 @@ func (n *Node) open() (err error) {
 	if err := n.loadIdentity(); err != nil {
 		return err
 	}
-	n.book = peers.OpenBook(n.dir.PeersPath(), n.slog)
+	n.book = peers.OpenBook(n.dir.PeersPath(), n.logger)
 	n.members = members.New(n.file.Node, n.book)
 	n.life = halt.NewIncarnationGuard(n.file, n.began, n.members, n.book)
 	n.format = halt.NewFormat(n.began.Format)
-	n.seen = peers.OpenSeen(n.dir.SeenPath(), n.slog)
+	n.seen = peers.OpenSeen(n.dir.SeenPath(), n.logger)
 	if err := n.listen(instance); err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	n.ownRole.Open(n.file, n.log, func(observer bool, at uint64) error { return n.record.SaveRole(observer, at) })
-	n.push = fallback.NewPush(n.file.Node, fallback.StoreOf(n.blobs), connections{n.server}, n.slog)
+	n.push = fallback.NewPush(n.file.Node, fallback.StoreOf(n.blobs), connections{n.server}, n.logger)
 	n.push.Scratch(n.blobs.Scratch())
 	n.push.Limit(int64(n.cfg.Limit))
 	if err := n.announceAddress(); err != nil {
@@ -204,9 +204,9 @@ func (n *Node) takeDataDir() (instance transport.Instance, err error) {
 	}
 	switch wasOpen, err := n.dir.CloseToOthers(); {
 	case err != nil:
-		n.slog.Warn("other users can read the data directory, which has the key of the cluster's CA", "err", err)
+		n.logger.Warn("other users can read the data directory, which has the key of the cluster's CA", "err", err)
 	case wasOpen:
-		n.slog.Warn("the data directory was open to other users, who may have read the key of the cluster's CA; it is closed now. `gatesync rotate-ca` replaces the key")
+		n.logger.Warn("the data directory was open to other users, who may have read the key of the cluster's CA; it is closed now. `gatesync rotate-ca` replaces the key")
 	}
 	before := n.file.CurrentIncarnation()
 	if n.file.YieldTo <= before { // otherwise the node gives up its log, so its format does not matter
@@ -214,7 +214,7 @@ func (n *Node) takeDataDir() (instance transport.Instance, err error) {
 			return instance, err
 		}
 	}
-	if n.file, instance, err = n.dir.Begin(n.slog); err != nil {
+	if n.file, instance, err = n.dir.Begin(n.logger); err != nil {
 		return instance, err
 	}
 	n.dir.KeepSpare()
@@ -235,7 +235,7 @@ func (n *Node) loadIdentity() (err error) {
 		return fmt.Errorf("this node's identity: %w; restore the file from a backup; or "+cluster.ReplaceSelf, err)
 	}
 	if !n.cfg.TLS.Own() {
-		certificates.RenewExpired(n.identity, datadir.IdentityFiles(n.cfg), n.selfSigner(), n.slog)
+		certificates.RenewExpired(n.identity, datadir.IdentityFiles(n.cfg), n.selfSigner(), n.logger)
 	}
 	return nil
 }
@@ -245,7 +245,7 @@ func (n *Node) listen(instance transport.Instance) (err error) {
 	n.instances = transport.NewInstances(n.file.Node, instance, n.seen.Runs(), n.seen.SaveSoon)
 	n.server, err = transport.Listen(transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
-		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.members.Is, Lookup: n.members.Lookup, Log: n.slog,
+		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.members.Is, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: machine.Newest, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.life.Refused, Proof: n.life.Proof,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
@@ -264,7 +264,7 @@ func (n *Node) openStores() error {
 	}
 	var blobs errgroup.Group
 	blobs.Go(func() (err error) {
-		n.blobs, err = content.Open(n.dir, n.cfg, n.slog)
+		n.blobs, err = content.Open(n.dir, n.cfg, n.logger)
 		return err
 	})
 	err := n.openLog()
@@ -274,7 +274,7 @@ func (n *Node) openStores() error {
 func (n *Node) openLog() (err error) {
 	n.forward = &observer.Forwarder{Dial: n.server, Self: n.file.Node}
 	n.log, err = raftstore.Open(raftstore.Config{
-		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Log: n.slog,
+		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Log: n.logger,
 		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops,
 		FirstSequence: n.file.CurrentIncarnation().Number() << 40, KnownRevision: n.treesRevision,
 	})
@@ -287,8 +287,8 @@ func (n *Node) openLog() (err error) {
 	return nil
 }
 
-// logReserve returns how much disk space the log leaves free. It is an eighth of what
-// content leaves free. So metadata can still be written when there is no room for content.
+// logReserve returns how much disk space the log leaves free. It is an eighth of the reserve
+// for content. So metadata can still be written when there is no room for content.
 func logReserve(cfg config.Config) int64 { return max(1, int64(cfg.FreeReserve)/8) }
 
 // announceAddress saves the address and the name of this node if they have changed.
@@ -309,7 +309,7 @@ func (n *Node) announceAddress() error {
 		}
 	}
 	if moved {
-		n.slog.Info("this node has another address or name than before", "address", addr, "name", n.cfg.Name)
+		n.logger.Info("this node has another address or name than before", "address", addr, "name", n.cfg.Name)
 	}
 	n.record = n.dir.Record(n.file)
 	n.book.Learn(n.self())
@@ -335,31 +335,31 @@ func (n *Node) wire() {
 	for i, t := range n.cfg.Trees {
 		names[i] = t.Name
 	}
-	n.trees = trees.NewSet(names, n.slog)
+	n.trees = trees.NewSet(names, n.logger)
 	n.trees.Work = &n.work
 	n.wireObservers()
 	n.peers = peers.New(peers.Config{
-		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started, Logger: n.slog,
+		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started, Logger: n.logger,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack, DemotedToObserver: n.ownRole.DemotedElsewhere,
 	})
 	n.divergence = n.newDivergence()
 	n.counted = opener.NewCountedLog(n.log)
 	n.useShare()
 	n.carrier = &content.Carrier{Self: n.file.Node, Members: n.log, Alive: n.peers.Alive, Way: n.push, Follows: n.ownRole.Observes, Upstream: n.following.Upstream}
-	n.memory = newMemoryKeeper(n.slog)
-	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming, Dropped: n.blobs.Dropped, Work: &n.work, Logger: n.slog}
-	n.mender = &content.Repair{Cleanup: n.janitor(), Blobs: n.blobs, Trees: n.trees, Current: n.current, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming, Again: content.RepairAgain, Logger: n.slog}
-	n.sshTargets = api.NewSSHTargets(n.cfg, n.slog)
+	n.memory = newMemoryKeeper(n.logger)
+	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming, Dropped: n.blobs.Dropped, Work: &n.work, Logger: n.logger}
+	n.repair = &content.Repair{Cleanup: n.cleanup(), Blobs: n.blobs, Trees: n.trees, Current: n.current, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming, Again: content.RepairAgain, Logger: n.logger}
+	n.sshTargets = api.NewSSHTargets(n.cfg, n.logger)
 	n.upkeep = n.newUpkeep()
-	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.slog}
-	n.steering = &leader.VoterControl{
-		Self: n.file.Node, Group: n.clusterLog(), Peers: n.peers, Now: time.Now, Logger: n.slog,
+	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.logger}
+	n.voterControl = &leader.VoterControl{
+		Self: n.file.Node, Group: n.clusterLog(), Peers: n.peers, Now: time.Now, Logger: n.logger,
 		Lacks:  n.keeper.LacksBlobs,
 		Policy: n.settings.votes,
 	}
 	n.opener = &opener.Opener{
 		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, Ignores: n.ignores, BootID: bootID(), DryRun: n.opts.DryRun,
-		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.slog,
+		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.logger,
 	}
 	n.fillReport()
 	n.push.Observe(fallback.Observer{
@@ -379,7 +379,7 @@ func (n *Node) fillReport() {
 		File: n.file, Record: n.record, Presence: n.presence, Loops: &n.loops,
 		Identity: n.identity, Instances: n.instances, Log: n.log, Life: n.life, Members: n.members, Book: n.book, Peers: n.peers,
 		Seen: n.seen, History: n.history, Role: &n.ownRole, Feeder: n.feeding, Receiver: n.following,
-		Trees: n.trees, Proposals: n.counted.Totals, Blobs: n.blobs, Keeper: n.keeper, Repair: n.mender, Scrubber: n.scrubber,
+		Trees: n.trees, Proposals: n.counted.Totals, Blobs: n.blobs, Keeper: n.keeper, Repair: n.repair, Scrubber: n.scrubber,
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
 		Gateways: n.gateways(), Divergence: n.divergence,
 	}
@@ -390,7 +390,7 @@ func (n *Node) openDoors() (err error) {
 	service := n.localService()
 	if n.cfg.HTTP != "" {
 		n.page = n.statusPage(service)
-		n.web, err = listenHTTP(web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Log: n.slog}, n.cfg.HTTPUnset)
+		n.web, err = listenHTTP(web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Log: n.logger}, n.cfg.HTTPUnset)
 		if err != nil {
 			return err
 		}

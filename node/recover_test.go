@@ -25,8 +25,8 @@ func (g *gateway) serve() {
 	g.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	log := slog.New(slog.NewTextHandler(g.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	go func() { ended <- Serve(ctx, g.cfg, Options{Version: "test", Patience: time.Minute, Log: log}) }()
+	logger := slog.New(slog.NewTextHandler(g.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	go func() { ended <- Serve(ctx, g.cfg, Options{Version: "test", Patience: time.Minute, Log: logger}) }()
 	g.stop = func() {
 		g.stop = nil
 		cancel()
@@ -57,7 +57,7 @@ func TestPromise_Converge_TwoRecoveredNodesBecomeOneCluster(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
 	g[0].write("a.xml", "before\n")
-	everywhere(t, "a.xml", "before\n", g[:]...)
+	waitForFile(t, "a.xml", "before\n", g[:]...)
 	for _, n := range g {
 		n.cfg.Listen = n.address() // the nodes find each other at their old addresses
 	}
@@ -67,7 +67,7 @@ func TestPromise_Converge_TwoRecoveredNodesBecomeOneCluster(t *testing.T) {
 	g[0].recover()
 	g[0].serve()
 	g[0].write("zero.xml", "of the one\n")
-	everywhere(t, "zero.xml", "of the one\n", g[0])
+	waitForFile(t, "zero.xml", "of the one\n", g[0])
 	eventually(t, func() error { return inTheLog(g[0], 2) })
 	g[0].stop()
 
@@ -87,8 +87,8 @@ func TestPromise_Converge_TwoRecoveredNodesBecomeOneCluster(t *testing.T) {
 		return nil
 	})
 	g[2].write("end.xml", "of all\n")
-	everywhere(t, "end.xml", "of all\n", g[:]...)
-	everywhere(t, "a.xml", "before\n", g[:]...)
+	waitForFile(t, "end.xml", "of all\n", g[:]...)
+	waitForFile(t, "a.xml", "before\n", g[:]...)
 	won, lost, winner, loser := "zero.xml", "one.xml", g[0], g[1]
 	eventually(t, func() error { // the third node shows which incarnation won
 		if g[2].reads("zero.xml", "of the one\n") == nil {
@@ -132,7 +132,7 @@ func TestPromise_Available_ARunningSurvivorRejoins(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
 	g[0].write("a.xml", "before\n")
-	everywhere(t, "a.xml", "before\n", g[:]...)
+	waitForFile(t, "a.xml", "before\n", g[:]...)
 	for _, n := range g {
 		n.cfg.Listen = n.address()
 	}
@@ -162,7 +162,7 @@ func TestPromise_Available_ARunningSurvivorRejoins(t *testing.T) {
 		return err
 	})
 	g[2].write("b.xml", "after\n")
-	everywhere(t, "b.xml", "after\n", g[0], g[2])
+	waitForFile(t, "b.xml", "after\n", g[0], g[2])
 	if _, err := os.Stat(g[2].cfg.Trees[0].Path + "/alone.xml"); err == nil {
 		t.Error("what the recovered cluster does not hold still stands")
 	}
@@ -184,7 +184,7 @@ func TestRecoverIsInterrupted(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
 	g[0].write("a.xml", "before\n")
-	everywhere(t, "a.xml", "before\n", g[:]...)
+	waitForFile(t, "a.xml", "before\n", g[:]...)
 	g[1].stop()
 	g[2].stop()
 	g[0].stop()
@@ -235,7 +235,7 @@ func TestPromise_NoLoss_NoBackupOfLessThanWasCommitted(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
 	g[0].write("a.xml", "committed\n")
-	everywhere(t, "a.xml", "committed\n", g[:]...)
+	waitForFile(t, "a.xml", "committed\n", g[:]...)
 	before, err := g[0].status()
 	if err != nil {
 		t.Fatal(err)

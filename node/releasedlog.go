@@ -5,8 +5,8 @@ import (
 	"github.com/gatesync/gatesync/raftstore"
 )
 
-// releasedLog is the log without what a rollout has not released to all nodes. Targets get no
-// more than that, because they cannot say whether their gateway is healthy.
+// releasedLog is the log without the revisions that a rollout has not released to all nodes.
+// Targets get only this log, because they cannot report whether their gateway is healthy.
 type releasedLog struct{ *raftstore.Store }
 
 // View returns the newest state of a tree that all nodes may take.

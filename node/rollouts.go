@@ -8,7 +8,7 @@ import (
 
 func (n *Node) rollouts() *leader.RolloutControl {
 	return &leader.RolloutControl{
-		Self: n.file.Node, Log: n.log, Gateways: n.gateways(), Logger: n.slog, Now: time.Now,
+		Self: n.file.Node, Log: n.log, Gateways: n.gateways(), Logger: n.logger, Now: time.Now,
 		Has: n.blobs.Has, Fetch: n.carrier.Fetch, Spread: n.carrier.Spread,
 	}
 }

@@ -31,30 +31,30 @@ import (
 // and the network last. It takes longer only if a mount hangs or the disk is slow. If a
 // part fails for good, Run stops the others and returns its error.
 func (n *Node) Run(ctx context.Context) error {
-	s := newStages(n.slog, n.opts.Patience)
+	s := newStages(n.logger, n.opts.Patience)
 	s.loops = &n.loops
 	n.start(s)
-	n.slog.Info("running", "node", n.file.Node, "name", n.file.Name, "cluster", n.file.Cluster,
+	n.logger.Info("running", "node", n.file.Node, "name", n.file.Name, "cluster", n.file.Cluster,
 		"listen", n.server.Addr().String(), "address", n.file.Address, "version", n.opts.Version)
 	n.sayProxy()
 	var failed error
 	select {
 	case <-ctx.Done():
-		n.slog.Info("stopping")
+		n.logger.Info("stopping")
 	case <-n.drain.Stop():
-		n.slog.Info("stopping, because this node was drained")
+		n.logger.Info("stopping, because this node was drained")
 	case failed = <-s.failed:
 		if rejoins(failed) {
-			n.slog.Warn("stopping to rejoin", "reason", failed)
+			n.logger.Warn("stopping to rejoin", "reason", failed)
 		} else {
-			n.slog.Error("stopping after a failure", "err", failed)
+			n.logger.Error("stopping after a failure", "err", failed)
 		}
 	}
 	begun := time.Now()
 	n.opener.Hurry()
 	err := errors.Join(failed, s.stop())
 	n.presence.Tidy()
-	n.slog.Info("stopped", "took", time.Since(begun).Round(time.Millisecond).String())
+	n.logger.Info("stopped", "took", time.Since(begun).Round(time.Millisecond).String())
 	return err
 }
 
@@ -96,13 +96,13 @@ func (n *Node) sayProxy() {
 		}
 	}
 	if proxy != "" {
-		n.slog.Info("members are reached through the HTTP proxy of HTTPS_PROXY; NO_PROXY exempts hosts", "proxy", proxy, "members", via)
+		n.logger.Info("members are reached through the HTTP proxy of HTTPS_PROXY; NO_PROXY exempts hosts", "proxy", proxy, "members", via)
 	}
 }
 
-// treeLimit is how long a tree may take to stop. A tree that hangs in a mount is left
+// treeStopTimeout is how long a tree may take to stop. A tree that hangs in a mount is left
 // behind.
-const treeLimit = 2500 * time.Millisecond
+const treeStopTimeout = 2500 * time.Millisecond
 
 // start starts all parts. Run stops them in the reverse order. Parts that write to the data
 // directory are marked with flushes.
@@ -126,22 +126,22 @@ func (n *Node) start(s *stages) {
 	s.run("following", time.Second, n.following.Run).flushes()
 	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.report.SeenNow) }).flushes() // it writes a last file
 	if len(n.cfg.Seeds) > 0 {
-		s.run("seeds", time.Second, (&peers.Seeds{Addresses: n.cfg.Seeds, Dial: n.server, Peers: n.peers, Logger: n.slog}).Run)
+		s.run("seeds", time.Second, (&peers.Seeds{Addresses: n.cfg.Seeds, Dial: n.server, Peers: n.peers, Logger: n.logger}).Run)
 	}
-	s.run("announcements", time.Second, (&peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.slog}).Run)
-	s.run("membership", time.Second, n.steering.Run)
-	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward, Logger: n.slog}).Run)
+	s.run("announcements", time.Second, (&peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.logger}).Run)
+	s.run("membership", time.Second, n.voterControl.Run)
+	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward, Logger: n.logger}).Run)
 	s.run("pushers", time.Second, n.pushers().Run)
 	s.run("rollouts", time.Second, n.rollouts().Run)
 	s.run("formats", time.Second, n.format.Run)
 	s.run("compression", time.Second, func(ctx context.Context) error { return n.blobs.CompressLater(ctx, n.log) })
-	s.run("upgrade", time.Second, (&leader.FormatUpgrade{Self: n.file.Node, Log: n.clusterLog(), Logger: n.slog}).Run)
+	s.run("upgrade", time.Second, (&leader.FormatUpgrade{Self: n.file.Node, Log: n.clusterLog(), Logger: n.logger}).Run)
 	s.run("certificate", time.Second, n.renewer().Run).flushes()
-	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.report.Certificates, Logger: n.slog}).Run)
+	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.report.Certificates, Logger: n.logger}).Run)
 	s.run("memory", time.Second, n.memory.run)
 	s.run("settings", time.Second, n.reloadSettings)
 	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
-	if err := n.opener.Start(func(tree string, fn func(context.Context) error) { s.run(report.TreePart+tree, treeLimit, fn) }); err != nil {
+	if err := n.opener.Start(func(tree string, fn func(context.Context) error) { s.run(report.TreePart+tree, treeStopTimeout, fn) }); err != nil {
 		s.fail(err)
 		return
 	}
@@ -152,13 +152,13 @@ func (n *Node) start(s *stages) {
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)
 	s.run("readiness", 1500*time.Millisecond, n.report.AnnounceReadiness)
-	s.run("findings", time.Second, func(ctx context.Context) error { return n.report.LogFindings(ctx, n.slog) })
+	s.run("findings", time.Second, func(ctx context.Context) error { return n.report.LogFindings(ctx, n.logger) })
 	s.run("last hour", time.Second, n.report.RecordLastHour)
 	s.run("keeper", time.Second, n.keeper.Run).flushes()
 	s.run("targets", 2*time.Second, n.upkeep.Run)
 	s.run("refill", time.Second, n.refill).flushes()
-	s.run("janitor", time.Second, n.janitor().Run).flushes()
-	s.run("mender", time.Second, n.mender.Run).flushes()
+	s.run("janitor", time.Second, n.cleanup().Run).flushes()
+	s.run("mender", time.Second, n.repair.Run).flushes()
 	if n.cfg.Scrub > 0 {
 		s.run("scrub", time.Second, n.scrubber.Run)
 	}
@@ -171,9 +171,9 @@ func (n *Node) start(s *stages) {
 // clusterLog returns the log for parts that a change of files need not wake.
 func (n *Node) clusterLog() raftstore.WithoutFiles { return raftstore.WithoutFiles{Store: n.log} }
 
-func (n *Node) janitor() *content.Cleanup {
+func (n *Node) cleanup() *content.Cleanup {
 	return &content.Cleanup{
-		Self: n.file.Node, Log: n.log, Keep: func() config.History { return n.settings.current().History }, Blobs: n.blobs, Trees: n.trees, Now: n.peers.Clock, Logger: n.slog,
+		Self: n.file.Node, Log: n.log, Keep: func() config.History { return n.settings.current().History }, Blobs: n.blobs, Trees: n.trees, Now: n.peers.Clock, Logger: n.logger,
 	}
 }
 
@@ -197,7 +197,7 @@ func (n *Node) serveLocal(ctx context.Context) error {
 
 func (n *Node) renewer() *certificates.Renewer {
 	return &certificates.Renewer{
-		Identity: n.identity, Files: datadir.IdentityFiles(n.cfg), OwnPKI: n.cfg.TLS.Own(), Dial: n.server, Now: time.Now, Logger: n.slog,
+		Identity: n.identity, Files: datadir.IdentityFiles(n.cfg), OwnPKI: n.cfg.TLS.Own(), Dial: n.server, Now: time.Now, Logger: n.logger,
 		Log: n.clusterLog(), LogRead: n.members.LogRead, Prune: n.server.Prune, Reload: n.renew, Life: n.cfg.TLS.Lifetime.Std(),
 		Others: n.members.OtherIDs, Sign: n.selfSigner().SignWith(n.signer(), n.members.LogRead),
 	}
@@ -206,13 +206,13 @@ func (n *Node) renewer() *certificates.Renewer {
 func (n *Node) registerCluster() {
 	pb.RegisterClusterServer(n.server.GRPC(), api.NewCluster(api.ClusterConfig{
 		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, Trees: n.cfg.Trees,
-		WaitApplied: n.report.WaitApplied, Standings: n.steering.Fresh, Signer: n.signer(), Now: time.Now,
+		WaitApplied: n.report.WaitApplied, Standings: n.voterControl.Fresh, Signer: n.signer(), Now: time.Now,
 		Explain: n.explainer(), TreeStates: n.trees.FreshStates,
 	}))
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
 	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(api.JoinConfig{
 		Log: n.log, Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM, Signer: n.signer(), Addresses: n.book.Members, Now: time.Now,
-		Logger: n.slog, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax }, Rules: n.report.CommonRules,
+		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax }, Rules: n.report.CommonRules,
 	}))
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, Trees: n.cfg.Trees, Refusals: n.server.Refusals(),
@@ -231,14 +231,14 @@ func (n *Node) localService() pb.LocalServer {
 	})
 }
 
-// currentLook is how often current looks. Watch does not report that the log is read.
-const currentLook = 50 * time.Millisecond
+// currentPollInterval is how often current polls. Watch does not report that the log is read.
+const currentPollInterval = 50 * time.Millisecond
 
 // current waits until this node knows what is committed, and every tree of its settings is
 // open.
 func (n *Node) current(ctx context.Context) error {
 	for !n.members.LogRead() || !n.trees.Complete() {
-		if err := wait.For(ctx, currentLook); err != nil {
+		if err := wait.For(ctx, currentPollInterval); err != nil {
 			return err
 		}
 	}

@@ -38,8 +38,8 @@ func (s *settings) current() config.Config {
 	return s.now
 }
 
-// report compares what is in force with the sources of the settings. With reload, it takes
-// over first what can change now. If the settings cannot be read, nothing changes.
+// report compares the settings in force with their sources. With reload, it first applies
+// those that can change now. If the settings cannot be read, nothing changes.
 func (s *settings) report(reload bool) (status.Settings, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,10 +112,10 @@ func (n *Node) reloadSettings(ctx context.Context) error {
 		}
 		r, err := n.settings.report(true)
 		if err != nil {
-			n.slog.Error("the settings cannot be used, and nothing changes; `gatesync config check` says why", "err", err)
+			n.logger.Error("the settings cannot be used, and nothing changes; `gatesync config check` says why", "err", err)
 			continue
 		}
-		n.slog.Info("settings read again", "changed", r.Applied, "needs_restart", r.Restart)
+		n.logger.Info("settings read again", "changed", r.Applied, "needs_restart", r.Restart)
 	}
 }
 

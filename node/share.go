@@ -12,7 +12,7 @@ func (n *Node) useShare() {
 		return
 	}
 	n.share = share.New(share.Config{
-		Path: n.cfg.Share, Cluster: n.file.Cluster, Self: n.file.Node, MemberNonces: n.report.ShareNonces, Logger: n.slog,
+		Path: n.cfg.Share, Cluster: n.file.Cluster, Self: n.file.Node, MemberNonces: n.report.ShareNonces, Logger: n.logger,
 		CheckApart: func(real string) error { return n.apart.CheckShare(n.cfg.Share, real) },
 	})
 	n.push.UseShare(n.share)

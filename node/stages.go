@@ -15,7 +15,7 @@ import (
 // part has a time limit. So a part that hangs in a mount does not keep the others from
 // stopping in order. One goroutine starts and stops; each part runs on its own.
 type stages struct {
-	log    *slog.Logger
+	logger *slog.Logger
 	loops  *pulse.Board // each part is one, and may have further ones
 	list   []*stage
 	failed chan error // the first part that ended by itself with an error
@@ -36,8 +36,8 @@ type stage struct {
 // flushes marks a part that may be writing to the data directory when it is stopped.
 func (s *stage) flushes() { s.onDisk = true }
 
-func newStages(log *slog.Logger, patience time.Duration) *stages {
-	return &stages{log: log, loops: &pulse.Board{}, failed: make(chan error, 1), patience: cmp.Or(patience, 5*time.Second)}
+func newStages(logger *slog.Logger, patience time.Duration) *stages {
+	return &stages{logger: logger, loops: &pulse.Board{}, failed: make(chan error, 1), patience: cmp.Or(patience, 5*time.Second)}
 }
 
 // run starts a part: fn works until its context ends.
@@ -64,7 +64,7 @@ func (s *stages) closer(name string, limit time.Duration, fn func() error) *stag
 		go func() {
 			defer close(done)
 			if err := fn(); err != nil {
-				s.log.Warn("did not close without an error", "part", name, "err", err)
+				s.logger.Warn("did not close without an error", "part", name, "err", err)
 			}
 		}()
 	}}
@@ -79,7 +79,7 @@ func (s *stages) fail(err error) {
 	}
 }
 
-// StuckError: parts of the node did not end in time.
+// StuckError means that parts of the node did not end in time.
 type StuckError struct{ Parts []string }
 
 func (e *StuckError) Error() string {
@@ -102,7 +102,7 @@ func (s *stages) stop() error {
 		case <-st.done:
 		case <-timer.C:
 			stuck = append(stuck, st.name)
-			s.log.Warn("did not end in time", "part", st.name, "limit", limit)
+			s.logger.Warn("did not end in time", "part", st.name, "limit", limit)
 		}
 		timer.Stop()
 		if over := time.Since(begun) - st.limit; st.onDisk && over > 0 {

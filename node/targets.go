@@ -14,14 +14,14 @@ import (
 	"github.com/gatesync/gatesync/node/leader"
 )
 
-// newUpkeep makes what keeps the targets current that the log gives to this node.
+// newUpkeep returns the part that pushes to the targets that the log assigns to this node.
 func (n *Node) newUpkeep() *target.Upkeep {
 	return target.NewUpkeep(target.UpkeepConfig{
 		Self: n.file.Node, Cluster: n.file.Cluster, Version: n.opts.Version, Log: releasedLog{n.log},
 		Read:     func() bool { return n.members.LogRead() && n.sshTargets.SettledAt(n.log.Format(), n.log.Targets) },
 		AllowSSH: n.sshTargets.Allows,
 		Open:     n.openOrFetch, Old: func(d manifest.Digest) (io.ReadCloser, error) { return n.blobs.Open(d) },
-		SSH: strings.Fields(n.cfg.SSH), Limit: func() int64 { return int64(n.settings.current().Limit) }, Logger: n.slog,
+		SSH: strings.Fields(n.cfg.SSH), Limit: func() int64 { return int64(n.settings.current().Limit) }, Logger: n.logger,
 	})
 }
 
@@ -43,6 +43,6 @@ func (n *Node) openOrFetch(ctx context.Context, ref manifest.BlobRef) (io.ReadCl
 // pushers makes the duty that names the pushers of the targets.
 func (n *Node) pushers() *leader.TargetPushers {
 	return &leader.TargetPushers{
-		Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Own: n.report.PushedTo, Visit: n.opts.Visit, Logger: n.slog, Now: time.Now,
+		Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Own: n.report.PushedTo, Visit: n.opts.Visit, Logger: n.logger, Now: time.Now,
 	}
 }

@@ -71,7 +71,7 @@ func TestPromise_NoLoss_ContentFollowsTheVoters(t *testing.T) {
 		text := fmt.Sprintf("version %d, long overwritten in the end\n", i)
 		contents = append(contents, text)
 		g[i%3].write("a.xml", text)
-		everywhere(t, "a.xml", text, g[:]...)
+		waitForFile(t, "a.xml", text, g[:]...)
 	}
 	witness := newGateway(t, "witness")
 	witness.cfg.Trees = nil
@@ -94,7 +94,7 @@ func TestPromise_NoLoss_ContentFollowsTheVoters(t *testing.T) {
 	}
 	waitVoters(t, []*gateway{g[0], fourth, witness}, 3)
 	g[0].write("a.xml", "the last one\n")
-	everywhere(t, "a.xml", "the last one\n", g[0], fourth)
+	waitForFile(t, "a.xml", "the last one\n", g[0], fourth)
 	contents = append(contents, "the last one\n")
 	witness.complete(g[0])
 	fourth.complete(g[0])
@@ -113,7 +113,7 @@ func TestPromise_NoLoss_AWipedStoreIsFilledAgain(t *testing.T) {
 	g := trio(t)
 	for _, text := range []string{"first\n", "second\n"} {
 		g[0].write("a.xml", text)
-		everywhere(t, "a.xml", text, g[:]...)
+		waitForFile(t, "a.xml", text, g[:]...)
 	}
 	g[2].stop()
 	if err := os.RemoveAll(datadir.Dir(g[2].cfg.DataDir).Blobs()); err != nil {
@@ -196,7 +196,7 @@ func TestOperatorIsToldWhyNot(t *testing.T) {
 	}
 	// The choice lasts. Two ready nodes could become voters, but the leader does not promote them.
 	g[0].write("a.xml", "x\n")
-	everywhere(t, "a.xml", "x\n", g[:]...)
+	waitForFile(t, "a.xml", "x\n", g[:]...)
 	s, err := g[0].status()
 	if err != nil || s.Voters != 1 {
 		t.Fatalf("%d voters, %v", s.Voters, err)

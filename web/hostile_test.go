@@ -18,7 +18,7 @@ import (
 // serving runs a server until the test ends.
 func serving(t *testing.T) *web.Server {
 	t.Helper()
-	s, err := web.Listen(web.Config{Listen: "127.0.0.1:0", Source: fixed(current())})
+	s, err := web.Listen(web.Config{Listen: "127.0.0.1:0", Source: fixedSource(current())})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/gatesync/gatesync/web/page"
 )
 
-// Config is what a Server needs.
+// Config holds the settings and dependencies of a Server.
 type Config struct {
 	Listen string // host:port
 	Source Source
@@ -55,7 +55,7 @@ func Listen(cfg Config) (*Server, error) {
 	if cfg.Log != nil {
 		s.ErrorLog = slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug)
 	}
-	return &Server{ln: &bounded{Listener: ln, max: maxConns}, http: s}, nil
+	return &Server{ln: &boundedListener{Listener: ln, max: maxConns}, http: s}, nil
 }
 
 // Addr returns the address on which the server listens.

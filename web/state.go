@@ -9,11 +9,11 @@ type Source interface {
 	// Unready lists why the gateway beside this node should get no traffic. The list is
 	// empty if it should.
 	Unready() []string
-	// Stuck names the loops of the daemon that stand still.
+	// Stuck names the background tasks of the daemon that are stuck.
 	Stuck() []string
 }
 
-// State is what the endpoints say about one node.
+// State is the state of one node, as the endpoints report it.
 type State struct {
 	Version  string
 	Node     string // id

@@ -16,12 +16,12 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-type fixed web.State
+type fixedSource web.State
 
-func (f fixed) State() web.State { return web.State(f) }
+func (f fixedSource) State() web.State { return web.State(f) }
 
 // Unready implements web.Source.
-func (f fixed) Unready() []string {
+func (f fixedSource) Unready() []string {
 	if f.Ready {
 		return nil
 	}
@@ -29,7 +29,7 @@ func (f fixed) Unready() []string {
 }
 
 // Stuck implements web.Source.
-func (f fixed) Stuck() []string {
+func (f fixedSource) Stuck() []string {
 	if f.Raft == "candidate" {
 		return []string{"hello stands still for 3m0s"}
 	}
@@ -39,7 +39,7 @@ func (f fixed) Stuck() []string {
 func get(t *testing.T, s web.State, path string) (int, string) {
 	t.Helper()
 	rec := httptest.NewRecorder()
-	web.Handler(fixed(s)).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, path, nil))
+	web.Handler(fixedSource(s)).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, path, nil))
 	return rec.Code, rec.Body.String()
 }
 
@@ -105,7 +105,7 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestServerAnswersAndStops(t *testing.T) {
-	s, err := web.Listen(web.Config{Listen: "127.0.0.1:0", Source: fixed(current())})
+	s, err := web.Listen(web.Config{Listen: "127.0.0.1:0", Source: fixedSource(current())})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// stepLimit is the time after which a call into a filesystem counts as hung.
-const stepLimit = 5 * time.Second
+// stepTimeout is the time after which a call into a filesystem counts as hung.
+const stepTimeout = 5 * time.Second
 
 // errHung means that a call into a filesystem has not returned.
 var errHung = errors.New("no answer")

@@ -27,7 +27,7 @@ func (m Machine) path(name string) string { return filepath.Join(cmp.Or(m.Proc, 
 
 func (m Machine) read(name string) ([]byte, error) { return os.ReadFile(m.path(name)) }
 
-func (m Machine) limit() time.Duration { return cmp.Or(m.Limit, stepLimit) }
+func (m Machine) limit() time.Duration { return cmp.Or(m.Limit, stepTimeout) }
 
 // Mounts lists all mounts in the order of mounting, those of NFS with their counters.
 func (m Machine) Mounts() ([]doctor.Mount, error) {

@@ -155,7 +155,7 @@ func TestVisit(t *testing.T) {
 func TestVisitLeavesOthersAlone(t *testing.T) {
 	root := t.TempDir()
 	inner := filepath.Join(root, ".gatesync")
-	old := time.Now().Add(-2 * leftFor)
+	old := time.Now().Add(-2 * staleTrialAge)
 	if err := errors.Join(os.MkdirAll(filepath.Join(inner, "doctor-old", "x"), 0o755), os.Mkdir(filepath.Join(inner, "doctor-new"), 0o755),
 		os.WriteFile(filepath.Join(inner, "marker.json"), []byte("{}"), 0o644), os.Chtimes(filepath.Join(inner, "doctor-old"), old, old)); err != nil {
 		t.Fatal(err)

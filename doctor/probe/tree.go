@@ -25,7 +25,7 @@ type Visit struct {
 	limit time.Duration
 }
 
-// Asked is what a visit needs to know about a tree.
+// Asked describes the tree that a Visit examines.
 type Asked struct {
 	Name, Path, Storage string
 	// Judge compares the root marker with what this node expects.

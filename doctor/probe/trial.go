@@ -46,14 +46,14 @@ func (v *Visit) try(ask Asked) {
 	trial{dir: dir, uid: ask.UID, visit: v}.run()
 }
 
-// leftFor is the age at which the remains of another doctor are removed.
-const leftFor = time.Hour
+// staleTrialAge is the age at which the remains of another doctor are removed.
+const staleTrialAge = time.Hour
 
 // sweep removes the remains of doctors that were killed.
 func sweep(inner string) {
 	left, _ := vfs.GlobDir(inner, NoncePrefix+"*")
 	for _, dir := range left {
-		if fi, err := os.Lstat(dir); err == nil && time.Since(fi.ModTime()) > leftFor {
+		if fi, err := os.Lstat(dir); err == nil && time.Since(fi.ModTime()) > staleTrialAge {
 			_ = os.RemoveAll(dir) // the next doctor tries again
 		}
 	}
@@ -112,7 +112,7 @@ func (x trial) run() {
 	v.step("remove", func() error { return errors.Join(os.Remove(b), os.Remove(a)) })
 }
 
-// features tries out what gatesync can do without.
+// features tests the optional features of the filesystem.
 func (x trial) features(a string) {
 	v := x.visit
 	if v.Tree.Hung != "" {

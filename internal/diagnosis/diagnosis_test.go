@@ -18,8 +18,8 @@ import (
 
 func testTime() time.Time { return time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC) }
 
-// well returns the status of gw1, which leads three healthy voters.
-func well() status.Status {
+// healthyStatus returns the status of gw1, which leads three healthy voters.
+func healthyStatus() status.Status {
 	s := status.Status{
 		Node: status.NodeStatus{
 			ID: "n-1", Name: "gw1", Role: "voter", Address: "10.0.0.1:7000",
@@ -210,7 +210,7 @@ func printed(f Finding) string { return f.Headline() + "\n" + Explanation(f) + "
 
 func TestDiagnose(t *testing.T) {
 	for _, c := range scenarios() {
-		s := well()
+		s := healthyStatus()
 		c.change(&s)
 		var codes []Code
 		var out string
@@ -233,7 +233,7 @@ func TestPromisesHoldForMixedTroubles(t *testing.T) {
 		"(status|doctor|held|conflicts|rollout|log|retry|token|show \\d+|[a-z-]+ -h))`$")
 	random, list := rand.New(rand.NewPCG(1, 2)), scenarios()
 	for range 3000 {
-		s := well()
+		s := healthyStatus()
 		for range 1 + random.IntN(4) {
 			list[random.IntN(len(list))].change(&s)
 		}
@@ -275,7 +275,7 @@ func TestStates(t *testing.T) {
 		"gw2 is loading": {gw2(func(m *status.MemberStatus) { m.Loading = true }), "{ leads} {warning loading} { current}"},
 		"apply failed":   {hook(release.Status{Apply: &release.Outcome{}}), "{problem apply failed} { current} {problem apply failed}"},
 	} {
-		s := well()
+		s := healthyStatus()
 		c.change(&s)
 		f := Diagnose(s, testTime())
 		got := fmt.Sprint(MemberState(s, f, s.Members[0], testTime()), MemberState(s, f, s.Members[1], testTime()), TreeState(s, f, s.Trees[0]))
@@ -286,7 +286,7 @@ func TestStates(t *testing.T) {
 }
 
 func TestOnlyCommandsForThisNodeNameItsDataDirectory(t *testing.T) {
-	s := well()
+	s := healthyStatus()
 	s.Data.Path, s.Trees[0].Held, s.Members[1].Held = "/srv/gate sync", 1, 1
 	f := Diagnose(s, testTime())
 	if f[0].Command != "gatesync held --data-dir '/srv/gate sync'" || f[1].Command != "gatesync held" {

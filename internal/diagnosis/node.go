@@ -111,7 +111,7 @@ func (d *diagnoser) content() {
 	}
 }
 
-// cluster judges what belongs to no single node.
+// cluster diagnoses the problems that belong to no single node.
 func (d *diagnoser) cluster() {
 	s := d.status
 	joining := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool {

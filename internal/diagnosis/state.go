@@ -8,7 +8,7 @@ import (
 	"github.com/gatesync/gatesync/node/status"
 )
 
-// State says in a few words how a member or a tree is.
+// State is a short label for the condition of a member or a tree.
 type State struct {
 	Severity Severity // empty if it is well
 	Label    string

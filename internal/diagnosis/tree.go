@@ -60,7 +60,7 @@ func TreeFull(free, reserve int64) Finding {
 	}
 }
 
-// decisions lists what waits for a person.
+// decisions lists the paths that wait for an operator.
 func decisions(t status.TreeStatus) (out []Finding) {
 	if t.Rejected > 0 {
 		out = append(out, Finding{

@@ -8,7 +8,7 @@ import (
 // A reload reads a file that a guard holds. When that file is removed, the gateway must drop it,
 // also if the daemon was stopped at that time.
 func TestHooksRunAgainWhenAHeldFileIsGone(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.disk.HeldPaths = 1
 	b.place(1)
 	b.pass(time.Minute, Apply, Health)
@@ -22,7 +22,7 @@ func TestHooksRunAgainWhenAHeldFileIsGone(t *testing.T) {
 
 // A slow run of `health` reports the revision that its files have reached meanwhile.
 func TestSlowHealthDoesNotSetTheRecordBack(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.place(1)
 	b.pass(time.Minute, Apply, Health)
 	if hook, _ := b.Next(b.now, true); hook != Health {

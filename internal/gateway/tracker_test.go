@@ -9,8 +9,8 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// bench is a tracker on virtual time, beside a gateway whose hooks take no time.
-type bench struct {
+// fixture is a tracker on virtual time, beside a gateway whose hooks take no time.
+type fixture struct {
 	*Tracker
 	t       *testing.T
 	now     time.Time
@@ -19,27 +19,27 @@ type bench struct {
 	onTrial bool
 }
 
-func newBench(t *testing.T) *bench {
-	b := &bench{t: t, now: time.Unix(1e9, 0), disk: loop.Placement{Known: true}, failing: map[Hook]bool{}}
+func newFixture(t *testing.T) *fixture {
+	b := &fixture{t: t, now: time.Unix(1e9, 0), disk: loop.Placement{Known: true}, failing: map[Hook]bool{}}
 	b.Tracker = New(Hooks{Apply: "reload", Health: "ask", HealthTimeout: 3 * time.Second}, Record{})
 	b.Observe(b.now, b.disk)
 	return b
 }
 
 // place puts the files of the next revision on the disk.
-func (b *bench) place(checksum uint64) {
+func (b *fixture) place(checksum uint64) {
 	b.disk.Revision++
 	b.disk.Checksum = checksum
 	b.disk.Changes++
 	b.Observe(b.now, b.disk)
 }
 
-func (b *bench) restart(saved Record) {
+func (b *fixture) restart(saved Record) {
 	b.Tracker, b.disk.Changes = New(b.hooks, saved), 0
 }
 
 // pass lets time pass, and checks which hooks run meanwhile.
-func (b *bench) pass(d time.Duration, want ...Hook) {
+func (b *fixture) pass(d time.Duration, want ...Hook) {
 	b.t.Helper()
 	var ran []Hook
 	for end := b.now.Add(d); ; {
@@ -61,7 +61,7 @@ func (b *bench) pass(d time.Duration, want ...Hook) {
 	}
 }
 
-func (b *bench) requireRevisions(placed, loaded, healthy manifest.Revision) {
+func (b *fixture) requireRevisions(placed, loaded, healthy manifest.Revision) {
 	b.t.Helper()
 	if r := b.Record(); r.Placed.Revision != placed || r.Loaded.Revision != loaded || r.Healthy.Revision != healthy {
 		b.t.Fatalf("%+v, want placed %d, loaded %d, healthy %d", r, placed, loaded, healthy)
@@ -69,7 +69,7 @@ func (b *bench) requireRevisions(placed, loaded, healthy manifest.Revision) {
 }
 
 func TestHooksRunOnceForABurst(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.pass(time.Minute) // an empty tree has nothing to load
 	for checksum := range uint64(5) {
 		b.place(checksum + 1)
@@ -86,7 +86,7 @@ func TestHooksRunOnceForABurst(t *testing.T) {
 }
 
 func TestTreeThatNeverRestsIsLoaded(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.disk.Changing = true
 	b.place(1)
 	b.pass(maxDelay - time.Millisecond)
@@ -98,7 +98,7 @@ func TestTreeThatNeverRestsIsLoaded(t *testing.T) {
 func TestKillLosesNoApply(t *testing.T) {
 	for _, when := range []string{"before the record is saved", "while apply runs"} {
 		t.Run(when, func(t *testing.T) {
-			b := newBench(t)
+			b := newFixture(t)
 			b.place(1)
 			b.pass(time.Second, Apply, Health)
 			saved := b.Record()
@@ -120,7 +120,7 @@ func TestKillLosesNoApply(t *testing.T) {
 }
 
 func TestFilesThatChangeDuringApplyAreLoadedAgain(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.place(1)
 	b.now = b.now.Add(time.Second)
 	b.Next(b.now, false)
@@ -133,7 +133,7 @@ func TestFilesThatChangeDuringApplyAreLoadedAgain(t *testing.T) {
 }
 
 func TestFailedApplyLastsUntilItSucceeds(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.failing[Apply] = true
 	b.place(1)
 	b.pass(7*time.Second, Apply, Apply, Apply)
@@ -151,7 +151,7 @@ func TestFailedApplyLastsUntilItSucceeds(t *testing.T) {
 }
 
 func TestFailedHealthLastsUntilItSucceeds(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.onTrial = true
 	b.place(1)
 	b.pass(1500*time.Millisecond, Apply, Health, Health)
@@ -179,7 +179,7 @@ func TestFailedHealthLastsUntilItSucceeds(t *testing.T) {
 }
 
 func TestApplyWaitsForARefusedEdit(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.disk.Refused = "typo"
 	b.place(1)
 	b.pass(time.Minute)
@@ -192,7 +192,7 @@ func TestApplyWaitsForARefusedEdit(t *testing.T) {
 }
 
 func TestRefusedEditIsBlamedForAFailedApply(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.place(1)
 	b.now = b.now.Add(time.Second)
 	b.Next(b.now, false)
@@ -205,7 +205,7 @@ func TestRefusedEditIsBlamedForAFailedApply(t *testing.T) {
 }
 
 func TestChangedHooksRunOnce(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.place(1)
 	b.pass(time.Second, Apply, Health)
 	b.hooks.Apply = ""

@@ -31,7 +31,7 @@ func printable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// plainWord is what a shell takes as it is.
+// plainWord matches words that need no quoting in a shell.
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9_/.][-A-Za-z0-9_./:@%+=,]*$`)
 
 // Quote returns a word as it is typed into a shell.

@@ -16,8 +16,8 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// currentWithin is how long a backup or a copy waits for the newest revision.
-const currentWithin = 2 * time.Second
+// currentTimeout is how long a backup or a copy waits for the newest revision.
+const currentTimeout = 2 * time.Second
 
 // upToDate waits until this node has everything that was committed before the call. It
 // reports whether the node has it. Without a quorum it returns false at once.
@@ -25,7 +25,7 @@ func (s *localService) upToDate(ctx context.Context) bool {
 	if !s.cfg.Log.Quorum() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, currentWithin)
+	ctx, cancel := context.WithTimeout(ctx, currentTimeout)
 	defer cancel()
 	return s.cfg.Log.Barrier(ctx) == nil
 }
@@ -44,7 +44,7 @@ func (s *localService) Backup(_ *pb.BackupRequest, stream grpc.ServerStreamingSe
 	defer end()
 	told := time.Now()
 	send := func(c *pb.BackupChunk) error {
-		if now := time.Now(); now.Sub(told) >= progressEvery {
+		if now := time.Now(); now.Sub(told) >= progressInterval {
 			told, c.Progress = now, progressOf(ctx)
 		}
 		return stream.Send(c)
@@ -58,8 +58,8 @@ func (s *localService) Backup(_ *pb.BackupRequest, stream grpc.ServerStreamingSe
 	return err
 }
 
-// materializeFetch is how long other members have to send content that this node lacks.
-const materializeFetch = 30 * time.Second
+// materializeFetchTimeout is how long other members have to send content that this node lacks.
+const materializeFetchTimeout = 30 * time.Second
 
 // Materialize streams a tree as of a revision. Its content comes from the blob store or
 // from other members. It never reads the tree's directory, which may hang or be gone.
@@ -72,9 +72,9 @@ func (s *localService) Materialize(req *pb.MaterializeRequest, stream grpc.Serve
 	return m.Stream(ctx, req, &pb.MaterializeHead{Current: current, Known: math.MaxUint64})
 }
 
-// bring fetches as much as it can. The caller looks into the blob store for what is there.
+// bring fetches as many of the blobs as it can. The caller checks the blob store for the result.
 func (s *localService) bring(ctx context.Context, refs []manifest.BlobRef) {
-	ctx, cancel := context.WithTimeout(ctx, materializeFetch)
+	ctx, cancel := context.WithTimeout(ctx, materializeFetchTimeout)
 	defer cancel()
 	_ = s.cfg.Carrier.Fetch(ctx, refs, nil, func(manifest.Digest, error) {})
 }

@@ -42,7 +42,7 @@ type clusterLog interface {
 	TransferTo(ctx context.Context, id cluster.NodeID) error
 }
 
-// ClusterConfig is what the service for the other members needs of the node.
+// ClusterConfig holds the dependencies of the service for other members.
 type ClusterConfig struct {
 	Self    cluster.NodeID
 	Log     clusterLog

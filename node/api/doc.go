@@ -1,4 +1,4 @@
-// Package api answers what others ask of this node, over gRPC.
+// Package api implements the gRPC services of a node.
 //
 //   - NewCluster returns the service for the other members: their heartbeats, the
 //     commands that they send to the leader, and changes of the membership.

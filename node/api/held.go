@@ -23,7 +23,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// Held lists what guards hold back.
+// Held lists the paths that guards hold back.
 func (s *localService) Held(ctx context.Context, req *pb.HeldRequest) (*pb.HeldResponse, error) {
 	res := &pb.HeldResponse{}
 	open, unknown := s.cfg.Trees.All(), error(nil)
@@ -130,19 +130,19 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	case len(r.failed) > 0:
 		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done: %s", strings.Join(r.failed, "; "))
 	}
-	if why := inTheWay(ctx, trees, verb, paths); why != "" {
+	if why := decisionObstacle(ctx, trees, verb, paths); why != "" {
 		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done, because %s", why)
 	}
 	return &pb.ResolveResponse{Again: again, Note: s.nothingHeld(req.GetTree(), paths)}, nil
 }
 
-// ruling is what came of an operator's decision.
-type ruling struct {
+// decisionResult is the result of an operator's decision.
+type decisionResult struct {
 	ruled  int      // on how many paths it had an effect
 	failed []string // trees in which nothing could be decided, and why
 }
 
-func rule(ctx context.Context, trees []*trees.Tree, verb loop.Verb, paths []manifest.Path) (r ruling) {
+func rule(ctx context.Context, trees []*trees.Tree, verb loop.Verb, paths []manifest.Path) (r decisionResult) {
 	for _, t := range trees {
 		n, err := t.Syncer.Rule(ctx, verb, paths...)
 		if err != nil {
@@ -155,12 +155,12 @@ func rule(ctx context.Context, trees []*trees.Tree, verb loop.Verb, paths []mani
 
 // dropRefused waits until the check has judged approved paths (none: all), and counts those that it
 // refuses as failures. An approval does not overrule the check.
-func (r *ruling) dropRefused(ctx context.Context, list []*trees.Tree, paths []manifest.Path) {
+func (r *decisionResult) dropRefused(ctx context.Context, list []*trees.Tree, paths []manifest.Path) {
 	for _, t := range list {
 		if !t.Release.Checks() {
 			continue
 		}
-		settling, cancel := context.WithTimeout(ctx, noticeWithin)
+		settling, cancel := context.WithTimeout(ctx, rescanTimeout)
 		_ = t.Syncer.Settle(settling) // edits that are still on their way are not refused so far
 		cancel()
 		st, err := t.Syncer.Status(ctx)
@@ -178,7 +178,7 @@ func (r *ruling) dropRefused(ctx context.Context, list []*trees.Tree, paths []ma
 	}
 }
 
-// Conflicts lists, restores or drops what lost a conflict.
+// Conflicts lists, restores or drops the edits that were saved as conflicts.
 func (s *localService) Conflicts(ctx context.Context, req *pb.ConflictsRequest) (*pb.ConflictsResponse, error) {
 	res := &pb.ConflictsResponse{}
 	wanted := map[string]bool{}

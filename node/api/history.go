@@ -17,8 +17,8 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// logLimit bounds an answer when no limit was given.
-const logLimit = 1000
+// maxLogRevisions bounds an answer when no limit was given.
+const maxLogRevisions = 1000
 
 // Log lists revisions, the newest first.
 func (s *localService) Log(req *pb.LogRequest, stream grpc.ServerStreamingServer[pb.Commit]) error {
@@ -31,7 +31,7 @@ func (s *localService) Log(req *pb.LogRequest, stream grpc.ServerStreamingServer
 	}
 	limit := int(req.GetLimit())
 	if limit == 0 {
-		limit = logLimit
+		limit = maxLogRevisions
 	}
 	read := limit
 	if len(under) > 0 || req.GetSinceNs() != 0 {
@@ -118,7 +118,7 @@ func (s *localService) revisionOf(req *pb.LocateRequest) (manifest.Revision, err
 		asked.Format(time.DateTime), oldest.Revision, time.Unix(0, oldest.Time).Format(time.DateTime))
 }
 
-// FetchContent fetches what this node lacks, and names what no member has.
+// FetchContent fetches the blobs that this node lacks, and names those that no member has.
 func (s *localService) FetchContent(ctx context.Context, req *pb.FetchContentRequest) (*pb.FetchContentResponse, error) {
 	var missing []manifest.BlobRef
 	for _, b := range req.GetBlobs() {

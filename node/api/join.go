@@ -26,8 +26,8 @@ import (
 // of this one.
 const maxClockSkew = 5 * time.Minute
 
-// joinWithin bounds the commit that redeems a token.
-const joinWithin = 10 * time.Second
+// joinTimeout bounds the commit that redeems a token.
+const joinTimeout = 10 * time.Second
 
 // joinLog has the methods of the log that the service uses.
 type joinLog interface {
@@ -41,7 +41,7 @@ type joinLog interface {
 	Members() []cluster.Member
 }
 
-// JoinConfig is what the service for joining nodes needs of the node.
+// JoinConfig holds the dependencies of the service for joining nodes.
 type JoinConfig struct {
 	Log        joinLog
 	Ready      func(context.Context) error // waits until this node knows the cluster's trees
@@ -51,8 +51,8 @@ type JoinConfig struct {
 	Now        func() time.Time
 	Logger     *slog.Logger
 	Refusals   *transport.Refusals
-	// MembersMax is how many nodes take part in Raft. Further ones become followers.
-	// With 0 there is no limit.
+	// MembersMax is how many nodes take part in Raft. Further nodes become observers. With 0
+	// there is no limit.
 	MembersMax func() int
 	// Rules returns the rules of the trees that most nodes have.
 	Rules func() []*pb.TreeRules
@@ -84,7 +84,7 @@ func remoteHost(ctx context.Context) string {
 
 // Join redeems a token.
 func (s *joinServer) Join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinWithin)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	res, err := s.join(ctx, req)
 	if err != nil {

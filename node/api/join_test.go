@@ -23,7 +23,7 @@ func joinRequestOK(now time.Time) *pb.JoinRequest {
 
 type fixedForest []string
 
-type forestOnly struct {
+type forestLog struct {
 	joinLog
 	fixedForest
 }
@@ -35,13 +35,13 @@ func (f fixedForest) Trees() (out []machine.TreeInfo) {
 	return out
 }
 
-func (forestOnly) Format() uint32 { return machine.Format }
+func (forestLog) Format() uint32 { return machine.Format }
 
-func (f forestOnly) Trees() []machine.TreeInfo { return f.fixedForest.Trees() }
+func (f forestLog) Trees() []machine.TreeInfo { return f.fixedForest.Trees() }
 
 func TestJoinersAreCheckedBeforeTheTokenIsUsed(t *testing.T) {
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	s := &joinServer{cfg: JoinConfig{Log: forestOnly{fixedForest: fixedForest{"server", "tenants"}}, Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
+	s := &joinServer{cfg: JoinConfig{Log: forestLog{fixedForest: fixedForest{"server", "tenants"}}, Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
 	for name, c := range map[string]struct {
 		change func(*pb.JoinRequest)
 		says   string
@@ -82,7 +82,7 @@ func FuzzJoinRequest(f *testing.F) {
 		if proto.Unmarshal(b, req) != nil {
 			return
 		}
-		s := &joinServer{cfg: JoinConfig{Log: forestOnly{fixedForest: fixedForest{"server"}}, Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
+		s := &joinServer{cfg: JoinConfig{Log: forestLog{fixedForest: fixedForest{"server"}}, Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
 		if s.plausible(req) != nil {
 			return
 		}

@@ -22,7 +22,7 @@ type joinInfoLog interface {
 	Members() []cluster.Member
 }
 
-// JoinInfoConfig is what the service needs of the node.
+// JoinInfoConfig holds the dependencies of the JoinInfo service.
 type JoinInfoConfig struct {
 	Log      joinInfoLog
 	Ready    func(context.Context) error // waits until this node knows the cluster's trees
@@ -42,7 +42,7 @@ func NewJoinInfo(cfg JoinInfoConfig) pb.JoinInfoServer { return &joinInfoServer{
 
 // Describe returns the trees, and the names and addresses of the members.
 func (s *joinInfoServer) Describe(ctx context.Context, req *pb.DescribeRequest) (*pb.DescribeResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinWithin)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	res, err := s.describe(ctx, req)
 	if err != nil {

@@ -45,7 +45,7 @@ type localLog interface {
 	Freeze() *machine.Frozen
 }
 
-// LocalConfig is what the service for this machine's commands needs of the node.
+// LocalConfig holds the dependencies of the service for local commands.
 type LocalConfig struct {
 	Self          cluster.NodeID
 	Name, Version string // of this node, for backups
@@ -71,14 +71,15 @@ type LocalConfig struct {
 	KnowsCommitted func() bool
 	// Diverged returns an error while this node's state is not the cluster's. It may be nil.
 	Diverged func() error
-	// Traffic counts what all carriers have brought here and taken away since the start.
+	// Traffic counts the bytes that all carriers have received and sent since the start.
 	Traffic      func() (in, out fallback.Moved)
 	Status       func(ctx context.Context) (status.Status, error)
 	LastHour     func() *status.LastHour
 	Targets      func() []status.TargetStatus
 	Certificates func() []leader.CAMember
 	Work         *work.Board // on which long commands say how far they are
-	// Settings says what is in force, and takes over first what can change if reload is set.
+	// Settings returns the settings in force. If reload is set, it first applies those that can
+	// change without a restart.
 	Settings func(reload bool) (status.Settings, error)
 }
 
@@ -110,11 +111,11 @@ func (s *localService) Status(ctx context.Context, req *pb.StatusRequest) (*pb.S
 	return &pb.StatusResponse{Json: b}, err
 }
 
-// doWithin bounds a command that a person waits for.
-const doWithin = 10 * time.Second
+// commandTimeout bounds a command that a person waits for.
+const commandTimeout = 10 * time.Second
 
 func (s *localService) do(ctx context.Context, cmd *pb.Command) error {
-	ctx, cancel := context.WithTimeout(ctx, doWithin)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	out, err := s.cfg.Log.Do(ctx, cmd)
 	if err != nil {

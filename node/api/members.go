@@ -12,9 +12,9 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// roleWithin bounds a change of the membership for which a person waits. It leaves time to
+// roleChangeTimeout bounds a change of the membership for which a person waits. It leaves time to
 // elect a new leader.
-const roleWithin = 20 * time.Second
+const roleChangeTimeout = 20 * time.Second
 
 // RemoveNode removes a member by name or id.
 func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest) (*pb.RemoveNodeResponse, error) {
@@ -72,7 +72,7 @@ func (s *localService) TransferLeader(ctx context.Context, req *pb.TransferLeade
 		}
 		to = m.ID
 	}
-	ctx, cancel := context.WithTimeout(ctx, roleWithin)
+	ctx, cancel := context.WithTimeout(ctx, roleChangeTimeout)
 	defer cancel()
 	old, _ := s.cfg.Log.Leader()
 	err := s.askLeader(ctx, func(ctx context.Context, c pb.ClusterClient) error {
@@ -110,7 +110,7 @@ func (s *localService) TransferLeader(ctx context.Context, req *pb.TransferLeade
 func (s *localService) memberCalled(ctx context.Context, node string) (cluster.Member, error) {
 	for _, read := range []func(context.Context) error{nil, s.cfg.Log.Barrier} {
 		if read != nil {
-			ctx, cancel := context.WithTimeout(ctx, doWithin)
+			ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 			defer cancel()
 			if err := read(ctx); err != nil {
 				return cluster.Member{}, s.explain(err)
@@ -132,7 +132,7 @@ func (s *localService) noMember(called string) error {
 // askLeader calls the leader. If that one fails or does not lead any more, askLeader calls
 // the next leader, until one answers.
 func (s *localService) askLeader(ctx context.Context, call func(context.Context, pb.ClusterClient) error) error {
-	ctx, cancel := context.WithTimeout(ctx, roleWithin)
+	ctx, cancel := context.WithTimeout(ctx, roleChangeTimeout)
 	defer cancel()
 	for {
 		err := s.askOnce(ctx, call)
@@ -152,7 +152,7 @@ func (s *localService) askLeader(ctx context.Context, call func(context.Context,
 
 func (s *localService) askOnce(ctx context.Context, call func(context.Context, pb.ClusterClient) error) error {
 	// Each leader gets a part of the time, because one may hang while the next one answers.
-	ctx, cancel := context.WithTimeout(ctx, roleWithin/4)
+	ctx, cancel := context.WithTimeout(ctx, roleChangeTimeout/4)
 	defer cancel()
 	leader, ok := s.cfg.Log.Leader()
 	if !ok {

@@ -171,10 +171,10 @@ func retriable(err error) error {
 	return status.Error(codes.Unavailable, err.Error())
 }
 
-// notYet is a refusal that a moment may lift.
-type notYet struct{ error }
+// temporaryError is a refusal that may succeed if it is retried shortly.
+type temporaryError struct{ error }
 
-func (e notYet) Unwrap() error { return e.error }
+func (e temporaryError) Unwrap() error { return e.error }
 
 // soon repeats a check for a moment while its refusal may still be lifted. A new leader
 // hears from each member within a second. Under load, the newest content is always on its
@@ -183,7 +183,7 @@ func (s *clusterService) soon(ctx context.Context, may func([]leader.Standing) e
 	const moment, pause = 2 * time.Second, 100 * time.Millisecond
 	for until := s.cfg.Now().Add(moment); ; {
 		err := may(s.cfg.Standings(ctx))
-		if passing := (notYet{}); !errors.As(err, &passing) || s.cfg.Now().After(until) {
+		if passing := (temporaryError{}); !errors.As(err, &passing) || s.cfg.Now().After(until) {
 			return err
 		}
 		if err := wait.For(ctx, pause); err != nil {
@@ -243,10 +243,10 @@ func mayLeave(all []leader.Standing, id cluster.NodeID, force bool) error {
 	}
 	switch {
 	case alive < need:
-		return notYet{refused("without it only %d of %d voters are alive, and nothing could be committed any more: start %s first, or add a node (--force does it nevertheless)",
+		return temporaryError{refused("without it only %d of %d voters are alive, and nothing could be committed any more: start %s first, or add a node (--force does it nevertheless)",
 			alive, len(others), strings.Join(dead, ", "))}
 	case m.Alive && whole < need:
-		return notYet{refused("without it only %d of %d voters hold all content: wait until %s has fetched it, see `gatesync members` (--force does not wait)",
+		return temporaryError{refused("without it only %d of %d voters hold all content: wait until %s has fetched it, see `gatesync members` (--force does not wait)",
 			whole, len(others), strings.Join(behind, ", "))}
 	}
 	return nil
@@ -260,9 +260,9 @@ func mayVote(all []leader.Standing, id cluster.NodeID, force bool) error {
 	case err != nil || m.Role == cluster.Voter:
 		return err
 	case !m.Alive:
-		return notYet{refused("%s does not answer: start its daemon first", m.Name)}
+		return temporaryError{refused("%s does not answer: start its daemon first", m.Name)}
 	case !m.Ready && !force:
-		return notYet{refused("%s has not caught up: it does not hold all of the log and the content yet; see `gatesync members`, and try again when it does (--force does not wait)", m.Name)}
+		return temporaryError{refused("%s has not caught up: it does not hold all of the log and the content yet; see `gatesync members`, and try again when it does (--force does not wait)", m.Name)}
 	case len(others) >= leader.MaxVoters:
 		return refused("there are %d voters, as many as Raft should have: `gatesync demote` another first", len(others))
 	}
@@ -278,7 +278,7 @@ func mayLead(all []leader.Standing, id, self cluster.NodeID) error {
 				return nil
 			}
 		}
-		return notYet{refused("no other voter is alive that could lead instead")}
+		return temporaryError{refused("no other voter is alive that could lead instead")}
 	}
 	m, _, err := standingOf(all, id)
 	switch {
@@ -287,7 +287,7 @@ func mayLead(all []leader.Standing, id, self cluster.NodeID) error {
 	case m.Role != cluster.Voter:
 		return refused("%s does not vote, and only a voter can lead: `gatesync promote %[1]s` first", m.Name)
 	case !m.Alive:
-		return notYet{refused("%s does not answer: start its daemon first", m.Name)}
+		return temporaryError{refused("%s does not answer: start its daemon first", m.Name)}
 	}
 	return nil
 }

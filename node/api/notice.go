@@ -15,14 +15,14 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// noticeWithin bounds how long a command waits for a look at the trees. Deletions are
+// rescanTimeout bounds how long a command waits for a look at the trees. Deletions are
 // judged after 15 seconds at the latest.
-const noticeWithin = 25 * time.Second
+const rescanTimeout = 25 * time.Second
 
-// notice makes trees look at their directories now, so that a command decides about what
-// its user sees there. It fails if that takes too long.
+// notice makes trees check their directories now, so that a command acts on the files that
+// its user sees. It fails if that takes too long.
 func notice(ctx context.Context, list []*trees.Tree) error {
-	ctx, cancel := context.WithTimeout(ctx, noticeWithin)
+	ctx, cancel := context.WithTimeout(ctx, rescanTimeout)
 	defer cancel()
 	g, gctx := errgroup.WithContext(ctx)
 	for _, t := range list {
@@ -62,9 +62,9 @@ func (s *localService) nothingHeld(tree string, paths []manifest.Path) string {
 	return what
 }
 
-// inTheWay says what keeps a decision about paths (none: all) from having an effect, and what to do
-// about it. It returns "" if nothing is known that does.
-func inTheWay(ctx context.Context, list []*trees.Tree, verb loop.Verb, paths []manifest.Path) string {
+// decisionObstacle explains why a decision about paths would have no effect, and names the remedy.
+// Without paths, the decision is about all paths. It returns "" if it knows no obstacle.
+func decisionObstacle(ctx context.Context, list []*trees.Tree, verb loop.Verb, paths []manifest.Path) string {
 	for _, t := range list {
 		st, err := t.Syncer.Status(ctx)
 		if err != nil {
@@ -80,7 +80,8 @@ func inTheWay(ctx context.Context, list []*trees.Tree, verb loop.Verb, paths []m
 	return ""
 }
 
-// obstacle says why a note stays after a decision about its path or one below it, and what helps.
+// obstacle explains why a note remains after a decision about its path or one below it, and
+// names the remedy.
 func obstacle(p manifest.Path, n loop.Note, verb loop.Verb) string {
 	switch {
 	case verb == loop.Restore && (n.Guard == loop.GuardVolume || n.Guard == loop.GuardUnfit && n.Entry.Kind == manifest.Symlink):

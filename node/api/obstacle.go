@@ -18,10 +18,11 @@ import (
 const (
 	// obstacleInterval is how often a waiting command looks for an obstacle.
 	obstacleInterval = 250 * time.Millisecond
-	// pausePatience is how long a rollout must be paused. This node may not know yet that it goes on.
-	pausePatience = 2 * time.Second
-	// retryPatience is how long proposals or fetches must fail although there is a quorum.
-	retryPatience = 20 * time.Second
+	// pauseGracePeriod is how long a rollout must be paused to count as an obstacle. This node may
+	// not know yet that it was resumed.
+	pauseGracePeriod = 2 * time.Second
+	// retryGracePeriod is how long proposals or fetches must fail, despite a quorum, to count as an obstacle.
+	retryGracePeriod = 20 * time.Second
 )
 
 // obstacleError says why waiting cannot help.
@@ -34,8 +35,8 @@ func isObstacle(err error) bool {
 	return errors.As(err, &o)
 }
 
-// untilObstacle runs fn. If find reports an obstacle for longer than its patience, it cancels fn and
-// returns an *obstacleError.
+// untilObstacle runs fn. If find reports an obstacle for longer than its grace period, it
+// cancels fn and returns an *obstacleError.
 func untilObstacle(ctx context.Context, find func(context.Context) *pb.Obstacle, fn func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
@@ -93,7 +94,7 @@ func settleObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstac
 			return pauseObstacle(view.Rollout)
 		}
 	case unsent && log.Quorum():
-		return &pb.Obstacle{Why: unsentText(st.Loop.UnsentWhy), PatienceNs: int64(retryPatience)}
+		return &pb.Obstacle{Why: unsentText(st.Loop.UnsentWhy), PatienceNs: int64(retryGracePeriod)}
 	}
 	return nil
 }
@@ -107,7 +108,7 @@ func followObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstac
 		return pauseObstacle(view.Rollout)
 	}
 	if st, err := t.Syncer.Status(ctx); err == nil && len(st.Loop.Failing) > 0 && log.Quorum() {
-		return &pb.Obstacle{Why: failingText(st.Loop.Failing[0].Path, st.Loop.Failing[0].Why), PatienceNs: int64(retryPatience)}
+		return &pb.Obstacle{Why: failingText(st.Loop.Failing[0].Path, st.Loop.Failing[0].Why), PatienceNs: int64(retryGracePeriod)}
 	}
 	return nil
 }
@@ -118,7 +119,7 @@ func pauseObstacle(r *manifest.Rollout) *pb.Obstacle {
 		return nil
 	}
 	why := fmt.Sprintf("the rollout of revision %d is paused (%s): see `gatesync rollout status`", r.Newest, r.Why)
-	return &pb.Obstacle{Why: why, PatienceNs: int64(pausePatience)}
+	return &pb.Obstacle{Why: why, PatienceNs: int64(pauseGracePeriod)}
 }
 
 // unfinished says why a tree of this node is still at work, or returns "". It also answers if ctx has

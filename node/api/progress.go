@@ -16,14 +16,14 @@ func progressOf(ctx context.Context) *pb.Progress {
 	return &pb.Progress{Tree: w.Tree, Done: w.Done.Items, Total: w.Total.Items, BytesDone: w.Done.Bytes, BytesTotal: w.Total.Bytes}
 }
 
-// sendProgress calls send every progressEvery with how far the job of a context is. The
+// sendProgress calls send every progressInterval with how far the job of a context is. The
 // caller has to call the returned function, which waits for the last send.
 func sendProgress(ctx context.Context, send func(*pb.Progress)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(progressEvery)
+		tick := time.NewTicker(progressInterval)
 		defer tick.Stop()
 		for {
 			select {

@@ -20,20 +20,19 @@ import (
 )
 
 const (
-	// proposeWithin bounds the wait for a majority where the caller sets no limit.
-	proposeWithin = 30 * time.Second
-	// treeOpensWithin is how long a proposal waits for its tree to open. After the start of
+	// proposeTimeout bounds the wait for a majority where the caller sets no limit.
+	proposeTimeout = 30 * time.Second
+	// treeOpenTimeout is how long a proposal waits for its tree to open. After the start of
 	// a daemon, the cluster first has to learn of a new tree.
-	treeOpensWithin = 5 * time.Second
+	treeOpenTimeout = 5 * time.Second
 	// maxAuthor bounds the name of the person who proposes a changeset, in bytes.
 	maxAuthor = 200
 	// maxPiece bounds one message of content.
 	maxPiece = 1 << 20
-	// spreadAgain and spreadPause are the shortest and the longest pause between attempts
-	// to get receipts. A node that died a moment ago still counts as alive, and its receipt
-	// is missing.
-	spreadAgain = 50 * time.Millisecond
-	spreadPause = 500 * time.Millisecond
+	// firstReceiptDelay and maxReceiptDelay bound the delay between attempts to get receipts. A node that
+	// died a moment ago still counts as alive, and its receipt is missing.
+	firstReceiptDelay = 50 * time.Millisecond
+	maxReceiptDelay   = 500 * time.Millisecond
 )
 
 // changesetLog commits changesets.
@@ -48,7 +47,7 @@ func (s *localService) ProposeChangeset(stream grpc.ClientStreamingServer[pb.Pro
 	if err := p.receive(stream.Context()); err != nil {
 		return cluster.NotCommitted(err)
 	}
-	within := proposeWithin
+	within := proposeTimeout
 	if p.header.GetTimeoutNs() > 0 {
 		within = time.Duration(p.header.GetTimeoutNs())
 	}
@@ -61,7 +60,7 @@ func (s *localService) ProposeChangeset(stream grpc.ClientStreamingServer[pb.Pro
 	return stream.SendAndClose(&pb.ProposeChangesetResponse{Result: proto.FromResult(res), Digests: p.digests(), Rollout: res.StepByStep})
 }
 
-// proposal is one call of ProposeChangeset. One goroutine.
+// proposal is one call of ProposeChangeset. One goroutine uses it.
 type proposal struct {
 	of      *localService
 	stream  grpc.ClientStreamingServer[pb.ProposeChangesetRequest, pb.ProposeChangesetResponse]
@@ -119,7 +118,7 @@ func (p *proposal) takeHeader(h *pb.ProposalHeader) error {
 	if p.header != nil {
 		return badProposal("a proposal has one header")
 	}
-	ctx, cancel := context.WithTimeout(p.stream.Context(), treeOpensWithin)
+	ctx, cancel := context.WithTimeout(p.stream.Context(), treeOpenTimeout)
 	defer cancel()
 	t, err := p.of.cfg.Trees.Await(ctx, h.GetTree())
 	if err != nil {
@@ -206,7 +205,7 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 		return errPiece()
 	}
 	e := &p.changes[i].New
-	r := &pieces{stream: p.stream, change: first.GetChange(), next: first}
+	r := &contentReader{stream: p.stream, change: first.GetChange(), next: first}
 	ref, err := p.of.cfg.Blobs.Put(r)
 	if err == nil {
 		err = r.drained()
@@ -223,15 +222,15 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 	return nil
 }
 
-// pieces reads one file's content from the messages of a proposal.
-type pieces struct {
+// contentReader reads one file's content from the messages of a proposal.
+type contentReader struct {
 	stream grpc.ClientStreamingServer[pb.ProposeChangesetRequest, pb.ProposeChangesetResponse]
 	change uint32
 	next   *pb.ProposalContent // the unread rest of the latest message
 }
 
 // Read implements io.Reader.
-func (r *pieces) Read(b []byte) (int, error) {
+func (r *contentReader) Read(b []byte) (int, error) {
 	for len(r.next.GetData()) == 0 {
 		if r.next.GetEnd() {
 			return 0, io.EOF
@@ -258,7 +257,7 @@ func (r *pieces) Read(b []byte) (int, error) {
 }
 
 // drained makes sure that the store has read all there was.
-func (r *pieces) drained() error {
+func (r *contentReader) drained() error {
 	if len(r.next.GetData()) > 0 || !r.next.GetEnd() {
 		return errors.New("content was left over")
 	}
@@ -348,15 +347,15 @@ func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 		select {
 		case <-ctx.Done():
 			return res, err
-		case <-time.After(spreadAgain):
+		case <-time.After(firstReceiptDelay):
 		}
 	}
 }
 
-// spread tries for receipts until ctx ends.
+// spread replicates the blobs to a majority and returns the receipts. It retries until ctx ends.
 func (p *proposal) spread(ctx context.Context, refs []manifest.BlobRef) ([]manifest.Receipt, error) {
 	bases := p.replaced()
-	for pause := spreadAgain; ; pause = min(2*pause, spreadPause) {
+	for pause := firstReceiptDelay; ; pause = min(2*pause, maxReceiptDelay) {
 		receipts, err := p.of.cfg.Carrier.Spread(ctx, refs, bases)
 		if err == nil {
 			return receipts, nil

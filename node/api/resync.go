@@ -21,10 +21,10 @@ import (
 	"github.com/gatesync/gatesync/work"
 )
 
-// progressEvery is how often a waiting command learns the progress.
-const progressEvery = 200 * time.Millisecond
+// progressInterval is how often a waiting command learns the progress.
+const progressInterval = 200 * time.Millisecond
 
-// Resync does at once what the daemon does all the time, and reports the result.
+// Resync compares the trees with the cluster now, brings them up to date, and reports the result.
 func (s *localService) Resync(req *pb.ResyncRequest, stream grpc.ServerStreamingServer[pb.ResyncEvent]) error {
 	trees, err := s.cfg.Trees.Ready(stream.Context(), req.GetTrees())
 	if err != nil {
@@ -134,7 +134,7 @@ func (r Resync) obstacle(ctx context.Context) *pb.Obstacle {
 // untilNoQuorum returns an error once there was no quorum for QuorumWithin, because the
 // trees would retry without end. It returns nil when ctx ends.
 func untilNoQuorum(ctx context.Context, log interface{ Quorum() bool }) error {
-	tick := time.NewTicker(progressEvery)
+	tick := time.NewTicker(progressInterval)
 	defer tick.Stop()
 	seen := time.Now()
 	for {
@@ -164,7 +164,7 @@ const (
 func (r Resync) progress(ctx context.Context) error {
 	most := map[string]uint64{}
 	last, changed, reported := "", time.Now(), time.Now()
-	for wait.For(ctx, progressEvery) == nil {
+	for wait.For(ctx, progressInterval) == nil {
 		state := fmt.Sprint(r.Traffic())
 		for _, t := range r.Trees {
 			st, err := t.Syncer.Status(ctx)

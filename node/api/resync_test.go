@@ -12,17 +12,17 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// quorumOf is a log whose quorum the test switches on and off.
-type quorumOf struct{ atomic.Bool }
+// fixedQuorum is a log whose quorum the test switches on and off.
+type fixedQuorum struct{ atomic.Bool }
 
-func (q *quorumOf) Quorum() bool { return q.Load() }
+func (q *fixedQuorum) Quorum() bool { return q.Load() }
 
 // A resync survives an election. It ends once the quorum has been missing for QuorumWithin.
 func TestResyncDoesNotWaitForEverWithoutAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		var q quorumOf
+		var q fixedQuorum
 		ended := make(chan error, 1)
 		go func() { ended <- untilNoQuorum(ctx, &q) }()
 		time.Sleep(QuorumWithin - time.Second)
@@ -51,13 +51,13 @@ func TestResyncDoesNotWaitForEverWithoutAQuorum(t *testing.T) {
 	})
 }
 
-// atRevision is a log at revision 7.
-type atRevision struct{ localLog }
+// fixedRevision is a log at revision 7.
+type fixedRevision struct{ localLog }
 
-func (atRevision) Revision() manifest.Revision { return 7 }
+func (fixedRevision) Revision() manifest.Revision { return 7 }
 
 func TestAWitnessHasAppliedWhatItsLogHas(t *testing.T) {
-	sum, err := Resync{Log: atRevision{}}.summary(t.Context())
+	sum, err := Resync{Log: fixedRevision{}}.summary(t.Context())
 	if err != nil || sum.GetRevision() != 7 || sum.GetApplied() != 7 {
 		t.Errorf("it says %v, %v", sum, err)
 	}

@@ -12,21 +12,20 @@ import (
 )
 
 const (
-	// maxTokenLife bounds how long a new token may be valid. Older tokens keep
-	// the life that they were given.
-	maxTokenLife = 366 * 24 * time.Hour
+	// maxTokenLifetime bounds how long a new token may be valid. Older tokens keep their lifetime.
+	maxTokenLifetime = 366 * 24 * time.Hour
 	// maxTokenUses bounds how many nodes may join with a new token.
 	maxTokenUses = 1000
 )
 
-// tokenLimits returns the life and the uses of a new token. It shortens what was asked
-// for to the longest life and the most uses that a token can have.
+// tokenLimits returns the lifetime and the number of uses of a new token. It caps the
+// requested values at their maximums.
 func tokenLimits(req *pb.TokenRequest) (time.Duration, uint32, error) {
 	life, uses := time.Duration(req.GetTtlNs()), req.GetUses()
 	if life <= 0 || uses == 0 {
 		return 0, 0, status.Error(codes.InvalidArgument, "a token needs a life and a number of uses")
 	}
-	return min(life, maxTokenLife), min(uses, maxTokenUses), nil
+	return min(life, maxTokenLifetime), min(uses, maxTokenUses), nil
 }
 
 // Tokens lists the tokens that still let a node in.
@@ -66,9 +65,9 @@ func (s *localService) RevokeToken(ctx context.Context, req *pb.RevokeTokenReque
 	return nil, status.Errorf(codes.NotFound, "no token %q lets a node in (any more): see `gatesync token list`", req.GetId())
 }
 
-// read waits until this node knows what is committed.
+// read waits until this node knows the committed revision.
 func (s *localService) read(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, doWithin)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	if err := s.cfg.Log.Barrier(ctx); err != nil {
 		return s.explain(err)

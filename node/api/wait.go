@@ -75,8 +75,8 @@ func (s *localService) newest(ctx context.Context) (manifest.Revision, error) {
 	return s.cfg.Log.Revision(), nil
 }
 
-// knowMembers waits until this node has read in its log who the members are, which takes
-// a moment after its start.
+// knowMembers waits until this node has read the members from its log, which takes a moment
+// after its start.
 func (s *localService) knowMembers(ctx context.Context) error {
 	for !cluster.Contains(s.cfg.Log.Members(), s.cfg.Self) {
 		if s.cfg.Peers.Disowned() {
@@ -90,10 +90,10 @@ func (s *localService) knowMembers(ctx context.Context) error {
 }
 
 var (
-	// errSilent: a member does not answer.
+	// errSilent means that a member does not answer.
 	errSilent = errors.New("it does not answer")
-	// errHeld: the root of a tree is lost there, so nothing is applied before an operator
-	// or a mount brings it back.
+	// errHeld means that the root of a tree is lost on a member. Nothing is applied there until
+	// an operator or a mount restores it.
 	errHeld = errors.New("a tree is held")
 )
 
@@ -126,15 +126,15 @@ func (s *localService) waitMembers(ctx context.Context, rev manifest.Revision, r
 	return answers, rollout
 }
 
-// answersWithin is how long a silent member has to answer. One that has just started
+// answerTimeout is how long a silent member has to answer. One that has just started
 // needs some seconds to read its files.
-const answersWithin = 5 * time.Second
+const answerTimeout = 5 * time.Second
 
-// awake waits until a member has said something after a time, for some seconds and at most
-// half of the time that is left. It returns errSilent if the member is not alive, and
-// context.DeadlineExceeded if the time was too short to tell.
+// awake waits for a message from a member that is newer than a given time. It waits a few
+// seconds, and at most half of the remaining time. It returns errSilent if the member is not
+// alive, and context.DeadlineExceeded if the time was too short to decide.
 func (s *localService) awake(ctx context.Context, id cluster.NodeID, after time.Time) error {
-	within := answersWithin
+	within := answerTimeout
 	if end, ok := ctx.Deadline(); ok {
 		within = min(within, time.Until(end)/2)
 	}
@@ -146,7 +146,7 @@ func (s *localService) awake(ctx context.Context, id cluster.NodeID, after time.
 			return nil
 		}
 		if wait.For(ctx, 50*time.Millisecond) != nil {
-			if alive && within < answersWithin {
+			if alive && within < answerTimeout {
 				return context.DeadlineExceeded
 			}
 			return errSilent
@@ -154,7 +154,7 @@ func (s *localService) awake(ctx context.Context, id cluster.NodeID, after time.
 	}
 }
 
-// addStates adds what is known about the members that have not sent their state with their answer.
+// addStates adds the last known state of the members whose answers contain none.
 func (s *localService) addStates(ctx context.Context, answers []*memberAnswer) {
 	answers = slices.DeleteFunc(slices.Clone(answers), func(a *memberAnswer) bool { return a.trees != nil || errors.Is(a.err, errSilent) })
 	if len(answers) == 0 {
@@ -173,7 +173,7 @@ func (s *localService) addStates(ctx context.Context, answers []*memberAnswer) {
 	}
 }
 
-// treesOf returns what is known about the trees of a member.
+// treesOf returns the last known states of a member's trees.
 func (s *localService) treesOf(id cluster.NodeID) []*pb.TreeState {
 	if id == s.cfg.Self {
 		return s.cfg.Trees.States()

@@ -46,14 +46,14 @@ func TestWaitNamesMembersInOrder(t *testing.T) {
 		all := []cluster.Member{{ID: "n-5", Name: "gw3"}, {ID: "n-7", Name: "gw1"}, {ID: "n-6", Name: "gw2"}, {ID: "n-8", Name: "gw4"}}
 		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: all}, Peers: peersOf(all...)}}
 		begun := time.Now()
-		time.AfterFunc(answersWithin/2, func() {
+		time.AfterFunc(answerTimeout/2, func() {
 			held := []*pb.TreeState{{Name: "server", Unfit: true, Held: 1}}
 			if err := s.cfg.Peers.Hear("n-8", &pb.NodeState{Id: "n-8", Trees: held}, nil); err != nil {
 				t.Error(err)
 			}
 		})
 		answers, err := s.waitMembers(t.Context(), 7, &pb.WaitRequest{Only: []string{"gw1", "gw2", "gw3", "gw4"}})
-		if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) || time.Since(begun) != answersWithin {
+		if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) || time.Since(begun) != answerTimeout {
 			t.Errorf("%q after %s, %v", res.GetDead(), time.Since(begun), err)
 		}
 	})
@@ -98,10 +98,10 @@ func TestWaitNamesContentThatNobodyHas(t *testing.T) {
 	}
 }
 
-// overdue is a connection to a member that gives up just before its caller does.
-type overdue struct{ conn *grpc.ClientConn }
+// expiredContext is a connection to a member that gives up just before its caller does.
+type expiredContext struct{ conn *grpc.ClientConn }
 
-func newOverdue(t *testing.T) overdue {
+func newExpiredContext(t *testing.T) expiredContext {
 	ends := func(ctx context.Context, _ string, _, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
 		end, _ := ctx.Deadline()
 		time.Sleep(time.Until(end) - 20*time.Millisecond)
@@ -112,10 +112,12 @@ func newOverdue(t *testing.T) overdue {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	return overdue{conn}
+	return expiredContext{conn}
 }
 
-func (o overdue) Dial(context.Context, cluster.NodeID) (*grpc.ClientConn, error) { return o.conn, nil }
+func (o expiredContext) Dial(context.Context, cluster.NodeID) (*grpc.ClientConn, error) {
+	return o.conn, nil
+}
 
 type quorumLog struct{ memberLog }
 
@@ -126,7 +128,7 @@ func (quorumLog) Quorum() bool { return true }
 func TestWaitTellsLateMembersFromSilentOnes(t *testing.T) {
 	late := cluster.Member{ID: "n-2", Name: "gw2"}
 	s := &localService{cfg: LocalConfig{
-		Self: "n-1", Log: quorumLog{memberLog{members: []cluster.Member{late}}}, Peers: peersOf(late), Dial: newOverdue(t),
+		Self: "n-1", Log: quorumLog{memberLog{members: []cluster.Member{late}}}, Peers: peersOf(late), Dial: newExpiredContext(t),
 		Trees: &trees.Set{}, Lacking: func() []string { return nil },
 	}}
 	if err := s.cfg.Peers.Hear("n-2", &pb.NodeState{Id: "n-2"}, nil); err != nil {

@@ -11,7 +11,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// memberAnswer is how the wait for one member has ended.
+// memberAnswer is the result of waiting for one member.
 type memberAnswer struct {
 	member cluster.Member
 	err    error // nil: its hooks have a result for the revision, or apply cannot run

@@ -22,10 +22,10 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// whyWithin is how long one node may take to say what it knows about a path.
-const whyWithin = 5 * time.Second
+// whyTimeout is how long one node may take to say what it knows about a path.
+const whyTimeout = 5 * time.Second
 
-// Explainer says what this node knows about a path.
+// Explainer explains the state of a path on this node.
 type Explainer struct {
 	Self   cluster.NodeID
 	Name   string // of this node
@@ -137,7 +137,7 @@ func (s *localService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResp
 
 // askWhy asks one member, which may be this node.
 func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string, p manifest.Path) why.Answer {
-	ctx, cancel := context.WithTimeout(ctx, whyWithin)
+	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
 	defer cancel()
 	if m.Witness {
 		return why.Answer{}

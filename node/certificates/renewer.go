@@ -19,16 +19,16 @@ import (
 )
 
 const (
-	// lookEvery is how often the Renewer reads the files and checks the certificate's
+	// checkInterval is how often the Renewer reads the files and checks the certificate's
 	// age. A person or an own PKI may have replaced the files.
-	lookEvery = time.Minute
-	// renewRetry is the pause after a failed renewal. It doubles with each failure, up
-	// to renewMost or an eighth of the certificate's remaining life.
-	renewRetry  = 5 * time.Second
-	renewMost   = 5 * time.Minute
-	renewWithin = 10 * time.Second
-	// warnEvery is how often the Renewer warns of a certificate that ends soon.
-	warnEvery = 24 * time.Hour
+	checkInterval = time.Minute
+	// firstRenewDelay is the delay after a failed renewal. It doubles with each failure, up to
+	// maxRenewDelay or an eighth of the certificate's remaining validity.
+	firstRenewDelay = 5 * time.Second
+	maxRenewDelay   = 5 * time.Minute
+	renewTimeout    = 10 * time.Second
+	// warnInterval is how often the Renewer warns of a certificate that expires soon.
+	warnInterval = 24 * time.Hour
 )
 
 // dialer connects to members by id.
@@ -36,10 +36,10 @@ type dialer interface {
 	Dial(ctx context.Context, id cluster.NodeID) (*grpc.ClientConn, error)
 }
 
-// Renewer renews this node's certificate after two thirds of its life, and at once when
-// the cluster signs with another CA. It also writes the CAs that the log names to the
-// CA file. Open connections go on. With certificates of an own PKI it only reads the
-// files again.
+// Renewer renews this node's certificate after two thirds of its lifetime, and at once when
+// the cluster signs with another CA. It also writes the CAs that the log names to the CA
+// file. Open connections are kept. With certificates of an operator's PKI, it only reloads
+// the files.
 type Renewer struct {
 	Identity *transport.Identity
 	Files    transport.Files
@@ -114,15 +114,15 @@ func (r *Renewer) Run(ctx context.Context) error {
 func (r *Renewer) pause(err error) time.Duration {
 	if err != nil {
 		_, end := r.Identity.Validity()
-		most := min(renewMost, max(renewRetry, end.Sub(r.Now())/8))
+		most := min(maxRenewDelay, max(firstRenewDelay, end.Sub(r.Now())/8))
 		r.failures++
-		return min(most, renewRetry<<min(r.failures-1, 10))
+		return min(most, firstRenewDelay<<min(r.failures-1, 10))
 	}
 	r.failures = 0
 	if r.OwnPKI {
-		return lookEvery
+		return checkInterval
 	}
-	return min(lookEvery, max(time.Second, renewalTime(r.Identity).Sub(r.Now())))
+	return min(checkInterval, max(time.Second, renewalTime(r.Identity).Sub(r.Now())))
 }
 
 // look reads the files again, renews the certificate if that is due, and warns.
@@ -213,7 +213,7 @@ func (r *Renewer) renew(ctx context.Context) error {
 func (r *Renewer) warn() {
 	begin, end := r.Identity.Validity()
 	now := r.Now()
-	if left := end.Sub(now); left > WarnBefore(end.Sub(begin)) || now.Sub(r.warned) < warnEvery {
+	if left := end.Sub(now); left > WarnBefore(end.Sub(begin)) || now.Sub(r.warned) < warnInterval {
 		return
 	}
 	r.warned = now
@@ -224,11 +224,11 @@ func (r *Renewer) warn() {
 	r.Logger.Warn("this node's certificate ends soon: "+todo, "ends", end, "days_left", int(end.Sub(now).Hours()/24))
 }
 
-// WarnBefore returns how long before its end a certificate is worth a warning. life is
-// the time for which it is valid. A renewal that works happens long before.
+// WarnBefore returns how long before its expiry a certificate causes a warning. life is its
+// period of validity. A working renewal happens long before that.
 func WarnBefore(life time.Duration) time.Duration { return min(30*24*time.Hour, life/4) }
 
-// renewalTime returns the time at two thirds of a certificate's life.
+// renewalTime returns the time at two thirds of a certificate's lifetime.
 func renewalTime(id *transport.Identity) time.Time {
 	begin, end := id.Validity()
 	return begin.Add(end.Sub(begin) * 2 / 3)
@@ -236,7 +236,7 @@ func renewalTime(id *transport.Identity) time.Time {
 
 // obtain signs on this node. If that fails, it asks the other members, one by one.
 func (r *Renewer) obtain(ctx context.Context, csr []byte) (*pb.RenewResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, renewWithin)
+	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
 	defer cancel()
 	res, err := r.Sign(csr)
 	if err == nil {

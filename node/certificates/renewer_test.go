@@ -95,7 +95,7 @@ func TestRenewsAtTwoThirdsOfTheLife(t *testing.T) {
 		if days == 50 && !end.Equal(first) {
 			t.Fatal("renewed long before it was due")
 		}
-		if pause := r.pause(nil); pause > lookEvery || pause < time.Second {
+		if pause := r.pause(nil); pause > checkInterval || pause < time.Second {
 			t.Fatalf("the next look comes in %s", pause)
 		}
 	}
@@ -162,7 +162,7 @@ func TestFailingRenewalsPauseUnderWriting(t *testing.T) {
 			t.Error("a person's word waits for the pause")
 		}
 		works.Store(true)
-		write(renewMost + time.Second)
+		write(maxRenewDelay + time.Second)
 		if r.due() {
 			t.Error("not renewed once somebody signs")
 		}

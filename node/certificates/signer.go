@@ -60,7 +60,7 @@ func (s Signer) Renew(id cluster.NodeID, csrDER []byte) (*pb.RenewResponse, erro
 	return nil, cluster.ErrNotMember
 }
 
-// bundle returns what a node's CA file has to hold. The CA that signs comes first.
+// bundle returns the content of a node's CA file. The CA that signs comes first.
 func bundle(a machine.Authorities) ([]byte, error) {
 	if a.Also == nil {
 		return transport.Bundle(a.Signing.Cert)

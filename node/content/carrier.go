@@ -12,15 +12,15 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// spreadWithin bounds the wait for receipts. The syncer tries again, and content that has
+// receiptTimeout bounds the wait for receipts. The syncer tries again, and content that has
 // arrived need not travel twice.
-const spreadWithin = 30 * time.Second
+const receiptTimeout = 30 * time.Second
 
 // memberList has the method of the log that a Carrier uses.
 type memberList interface{ Members() []cluster.Member }
 
-// Carrier decides to which members content goes, from which it comes, and when enough have
-// it. The syncers use it. It is safe for concurrent use.
+// Carrier decides which members receive content, which ones supply it, and when enough of
+// them have it. The syncers use it. It is safe for concurrent use.
 type Carrier struct {
 	Self    cluster.NodeID
 	Members memberList
@@ -56,7 +56,7 @@ func (c *Carrier) Spread(ctx context.Context, blobs []manifest.BlobRef, bases ma
 	if reachable < need {
 		return nil, fmt.Errorf("content cannot reach a majority of the voters, %d of %d are alive: %w", reachable, len(voters), cluster.ErrNoQuorum)
 	}
-	ctx, cancel := context.WithTimeout(ctx, spreadWithin)
+	ctx, cancel := context.WithTimeout(ctx, receiptTimeout)
 	defer cancel()
 	return c.Way.Spread(ctx, blobs, bases, to, func(receipts []manifest.Receipt) bool {
 		return majority(voters, need, receipts)

@@ -15,15 +15,15 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// tidyEvery is how often history is trimmed and content collected.
-const tidyEvery = time.Hour
+// cleanupInterval is how often history is trimmed and content collected.
+const cleanupInterval = time.Hour
 
-// keepAlways is how many revisions are always kept. The age of a revision comes from a
+// minKeptRevisions is how many revisions are always kept. The age of a revision comes from a
 // clock, which may be wrong by decades.
-const keepAlways = 100
+const minKeptRevisions = 100
 
-// pastLog has the methods of the log that a Cleanup uses.
-type pastLog interface {
+// historyLog has the methods of the log that a Cleanup uses.
+type historyLog interface {
 	Members() []cluster.Member
 	Leader() (cluster.NodeID, bool)
 	Do(ctx context.Context, cmd *pb.Command) (*pb.Outcome, error)
@@ -33,11 +33,11 @@ type pastLog interface {
 	contentLog
 }
 
-// Cleanup removes what is not needed any more. The leader trims the history as the settings
-// say. Every node removes content that nothing refers to. It works on one goroutine.
+// Cleanup removes old history and unused content. The leader trims the history as the
+// settings say. Every node removes content that nothing refers to. It works on one goroutine.
 type Cleanup struct {
 	Self   cluster.NodeID
-	Log    pastLog
+	Log    historyLog
 	Keep   func() config.History // as the settings say now
 	Blobs  *Store
 	Trees  *trees.Set
@@ -46,7 +46,7 @@ type Cleanup struct {
 }
 
 func (j *Cleanup) Run(ctx context.Context) error {
-	tick := time.NewTicker(tidyEvery)
+	tick := time.NewTicker(cleanupInterval)
 	defer tick.Stop()
 	room := time.NewTimer(0)
 	<-room.C
@@ -86,7 +86,7 @@ func (j *Cleanup) makeRoomSoon(ctx context.Context, again *time.Timer) {
 		j.Logger.Warn("cannot make room now", "err", err)
 	}
 	if more {
-		again.Reset(max(roomAgain, roomShare*time.Since(start)))
+		again.Reset(max(evictionInterval, roomShare*time.Since(start)))
 	}
 }
 
@@ -138,7 +138,7 @@ func trimBelow(commits []manifest.Commit, newest manifest.Revision, keep config.
 	for i := len(commits) - 1; i >= 0; i-- {
 		c := commits[i]
 		tooMany := uint64(newest-c.Revision) >= keep.Revisions
-		tooOld := keep.Keep > 0 && c.Time < oldest && newest-c.Revision >= keepAlways
+		tooOld := keep.Keep > 0 && c.Time < oldest && newest-c.Revision >= minKeptRevisions
 		if !tooMany && !tooOld {
 			break
 		}
@@ -171,13 +171,13 @@ func (j *Cleanup) collect(ctx context.Context) error {
 // live returns the digests of all content that something refers to.
 func (j *Cleanup) live() (map[manifest.Digest]struct{}, error) {
 	live := map[manifest.Digest]struct{}{}
-	err := j.stands(func(ref manifest.BlobRef, _ referrer) { live[ref.Digest] = struct{}{} })
+	err := j.eachUsedBlob(func(ref manifest.BlobRef, _ referrer) { live[ref.Digest] = struct{}{} })
 	return live, err
 }
 
-// stands calls fn for all content that something refers to, with what refers to it. That
-// is all needed content, and the history without dropped versions.
-func (j *Cleanup) stands(fn func(ref manifest.BlobRef, at referrer)) error {
+// eachUsedBlob calls fn for each blob that is in use, with the entry that refers to it. That covers
+// all needed content, and the history without dropped versions.
+func (j *Cleanup) eachUsedBlob(fn func(ref manifest.BlobRef, at referrer)) error {
 	if err := j.needed(fn); err != nil {
 		return err
 	}

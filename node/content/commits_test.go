@@ -9,8 +9,8 @@ import (
 
 // The history is read in portions, and yet each commit comes once, the newest first.
 func TestHistoryInPortions(t *testing.T) {
-	l := &library{oldest: 1}
-	for rev := range manifest.Revision(2*portion + 1) {
+	l := &fakeCluster{oldest: 1}
+	for rev := range manifest.Revision(2*commitBatchSize + 1) {
 		l.commits = append(l.commits, manifest.Commit{Revision: rev + 1})
 	}
 	read := func(from manifest.Revision, limit int) (revisions []manifest.Revision) {
@@ -25,17 +25,17 @@ func TestHistoryInPortions(t *testing.T) {
 		}
 		return want
 	}
-	if got := read(0, 1<<30); !slices.Equal(got, down(2*portion+1, 1)) {
+	if got := read(0, 1<<30); !slices.Equal(got, down(2*commitBatchSize+1, 1)) {
 		t.Errorf("all commits: %d", got)
 	}
-	if got := read(portion, 1<<30); !slices.Equal(got, down(portion, 1)) {
+	if got := read(commitBatchSize, 1<<30); !slices.Equal(got, down(commitBatchSize, 1)) {
 		t.Errorf("the oldest portion: %d", got)
 	}
 	if got := read(150, 120); !slices.Equal(got, down(150, 31)) {
 		t.Errorf("120 commits: %d", got)
 	}
 	l.oldest = 51
-	if got := read(0, 1<<30); !slices.Equal(got, down(2*portion+1, 51)) {
+	if got := read(0, 1<<30); !slices.Equal(got, down(2*commitBatchSize+1, 51)) {
 		t.Errorf("after the history was trimmed: %d", got)
 	}
 }

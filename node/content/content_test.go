@@ -49,15 +49,15 @@ func TestTrimBelow(t *testing.T) {
 		{[]int{1, 2, 3, 4, 5, 6}, 3}, // six revisions, four are kept
 		{[]int{1, 2, 300, 400}, 0},   // few are kept however old they are
 		// The two oldest are too old.
-		{append(slices.Repeat([]int{1}, keepAlways), 300, 400), 3},
+		{append(slices.Repeat([]int{1}, minKeptRevisions), 300, 400), 3},
 		// One wrong clock among newer revisions trims nothing.
-		{append(slices.Repeat([]int{1}, keepAlways), 300, 3), 0},
+		{append(slices.Repeat([]int{1}, minKeptRevisions), 300, 3), 0},
 		// All are too old, or the clock is wrong.
-		{slices.Repeat([]int{500}, keepAlways+7), 8},
-		{slices.Repeat([]int{int((50 * 365 * 24 * time.Hour).Seconds())}, keepAlways+1), 2},
+		{slices.Repeat([]int{500}, minKeptRevisions+7), 8},
+		{slices.Repeat([]int{int((50 * 365 * 24 * time.Hour).Seconds())}, minKeptRevisions+1), 2},
 	} {
 		keep := keep
-		if len(c.ages) >= keepAlways {
+		if len(c.ages) >= minKeptRevisions {
 			keep.Revisions = 1000
 		}
 		all := commits(c.ages...)

@@ -20,7 +20,7 @@ type Dropped struct {
 	sizes map[manifest.Digest]int64
 }
 
-// OpenDropped reads what an earlier run has dropped.
+// OpenDropped loads the list of versions that an earlier run has dropped.
 func OpenDropped(path string) (*Dropped, error) {
 	d := &Dropped{path: path, sizes: map[manifest.Digest]int64{}}
 	var saved map[string]int64

@@ -22,31 +22,31 @@ const (
 	// keepShare bounds the cost of watching content arrive. The pause between two looks is at
 	// least this many times as long as a look.
 	keepShare = 10
-	// keepEvery is how often the Keeper checks all content again, for example for a damaged
+	// fullCheckInterval is how often the Keeper checks all content again, for example for a damaged
 	// blob that was removed.
-	keepEvery = time.Hour
-	// keepPatience is how long the Keeper waits before it fetches missing content. A push
+	fullCheckInterval = time.Hour
+	// fetchGracePeriod is how long the Keeper waits before it fetches missing content. A push
 	// of its author may be under way, or a tree may be about to fetch it.
-	keepPatience = time.Second
-	// keepRetry and keepRetryMost are the pauses after nothing came.
-	keepRetry     = time.Second
-	keepRetryMost = 30 * time.Second
-	// keepBatch and keepBytes bound one fetch. Its content is then flushed before the next
+	fetchGracePeriod = time.Second
+	// firstFetchDelay and maxFetchDelay are the pauses after nothing came.
+	firstFetchDelay = time.Second
+	maxFetchDelay   = 30 * time.Second
+	// maxFetchBlobs and maxFetchBytes bound one fetch. Its content is then flushed before the next
 	// one begins.
-	keepBatch = 1024
-	keepBytes = 64 << 20
+	maxFetchBlobs = 1024
+	maxFetchBytes = 64 << 20
 )
 
-// keptLog has the methods of the log that a Keeper uses.
-type keptLog interface {
+// keeperLog has the methods of the log that a Keeper uses.
+type keeperLog interface {
 	contentLog
 	Watch() (ch <-chan struct{}, stop func())
 	Revision() manifest.Revision
 	Oldest() manifest.Revision
 }
 
-// keptBlobs has the methods of the blob store that a Keeper uses.
-type keptBlobs interface {
+// keeperStore has the methods of the blob store that a Keeper uses.
+type keeperStore interface {
 	Has(manifest.Digest) bool
 	Flush() error
 }
@@ -64,8 +64,8 @@ const Fetching = "fetch content"
 //
 // Run works on one goroutine. All other methods are safe for concurrent use.
 type Keeper struct {
-	Log    keptLog
-	Blobs  keptBlobs
+	Log    keeperLog
+	Blobs  keeperStore
 	Fetch  func(context.Context, []manifest.BlobRef, manifest.Bases, func(manifest.Digest, error)) error
 	Coming func(manifest.Digest) bool // reports whether another part of this node fetches it now
 	// Dropped are old versions that the history can do without. It may be nil.
@@ -84,7 +84,7 @@ type Keeper struct {
 func (k *Keeper) Run(ctx context.Context) error {
 	ch, stop := k.Log.Watch()
 	defer stop()
-	again := time.NewTicker(keepEvery)
+	again := time.NewTicker(fullCheckInterval)
 	defer again.Stop()
 	all := true
 	for {
@@ -103,7 +103,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 
 // complete fetches missing content until nothing is missing or ctx ends.
 func (k *Keeper) complete(ctx context.Context, all bool) {
-	pause := keepRetry
+	pause := firstFetchDelay
 	missed := map[manifest.Digest]time.Time{} // since when
 	ctx, end := k.Work.Begin(ctx, Fetching, "")
 	defer end()
@@ -134,7 +134,7 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 		got, full, err := k.bring(ctx, overdue)
 		if got > 0 {
 			k.nowhere.Store(nil)
-			pause = keepRetry
+			pause = firstFetchDelay
 			continue
 		}
 		k.name(slices.DeleteFunc(overdue, func(ref manifest.BlobRef) bool { return full[ref.Digest] }))
@@ -142,13 +142,13 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 			k.Logger.Warn("content that this node should hold cannot be fetched now; trying again", "blobs", len(overdue), "err", err)
 		}
 		_ = wait.For(ctx, pause)
-		pause = min(2*pause, keepRetryMost)
+		pause = min(2*pause, maxFetchDelay)
 		all = true // perhaps it was trimmed
 	}
 }
 
-// lacks lists missing content, each blob once. With all it checks everything, and else only
-// what was committed since the revision up to which all content is here. whole is that
+// lacks lists the missing blobs, each once. With all it checks every blob. Otherwise it
+// checks only the commits after the last revision whose content was complete. whole is that
 // revision after the check.
 func (k *Keeper) lacks(upTo manifest.Revision, all bool) (missing []manifest.BlobRef, whole manifest.Revision) {
 	whole = upTo
@@ -176,11 +176,11 @@ func (k *Keeper) lacks(upTo manifest.Revision, all bool) (missing []manifest.Blo
 	return missing, whole
 }
 
-// overdue returns the content that has been missing for longer than keepPatience, and when
+// overdue returns the content that has been missing for longer than fetchGracePeriod, and when
 // the next one will be.
 func (k *Keeper) overdue(missing []manifest.BlobRef, missed map[manifest.Digest]time.Time) (overdue []manifest.BlobRef, next time.Duration) {
 	now, still := time.Now(), map[manifest.Digest]bool{}
-	next = keepPatience
+	next = fetchGracePeriod
 	for _, ref := range missing {
 		if k.Coming(ref.Digest) { // on a node that joins, nearly all content is
 			continue
@@ -191,7 +191,7 @@ func (k *Keeper) overdue(missing []manifest.BlobRef, missed map[manifest.Digest]
 			since = now
 			missed[ref.Digest] = now
 		}
-		if left := keepPatience - now.Sub(since); left <= 0 {
+		if left := fetchGracePeriod - now.Sub(since); left <= 0 {
 			overdue = append(overdue, ref)
 		} else {
 			next = min(next, left)
@@ -205,7 +205,7 @@ func (k *Keeper) overdue(missing []manifest.BlobRef, missed map[manifest.Digest]
 // this node has no room for.
 func (k *Keeper) bring(ctx context.Context, refs []manifest.BlobRef) (got int, full map[manifest.Digest]bool, err error) {
 	full = map[manifest.Digest]bool{}
-	bases := k.kin(refs)
+	bases := k.deltaBases(refs)
 	sizes := map[manifest.Digest]int64{}
 	for _, ref := range refs {
 		sizes[ref.Digest] = ref.Size
@@ -213,7 +213,7 @@ func (k *Keeper) bring(ctx context.Context, refs []manifest.BlobRef) (got int, f
 	for len(refs) > 0 && ctx.Err() == nil {
 		pulse.Busy(ctx, pulse.Long)
 		n, size := 0, int64(0)
-		for n < len(refs) && n < keepBatch && (n == 0 || size+refs[n].Size <= keepBytes) {
+		for n < len(refs) && n < maxFetchBlobs && (n == 0 || size+refs[n].Size <= maxFetchBytes) {
 			size += refs[n].Size
 			n++
 		}
@@ -244,9 +244,9 @@ func amount(refs []manifest.BlobRef) (a work.Amount) {
 	return a
 }
 
-// kin finds what content has replaced, where that is here, and else what has
-// replaced it, which comes before it.
-func (k *Keeper) kin(refs []manifest.BlobRef) manifest.Bases {
+// deltaBases picks a delta base for each blob. That is the previous version if it is stored
+// here, and otherwise the next version.
+func (k *Keeper) deltaBases(refs []manifest.BlobRef) manifest.Bases {
 	missing := make(map[manifest.Digest]bool, len(refs))
 	for _, ref := range refs {
 		missing[ref.Digest] = true
@@ -265,8 +265,8 @@ func (k *Keeper) kin(refs []manifest.BlobRef) manifest.Bases {
 	return bases
 }
 
-// namedAtMost bounds how many missing blobs are named.
-const namedAtMost = 5
+// maxNamedBlobs bounds how many missing blobs are named.
+const maxNamedBlobs = 5
 
 // name notes the content that no member has, and the paths that need it. A person then has
 // to start a member that is offline, or restore the content.
@@ -276,11 +276,11 @@ func (k *Keeper) name(refs []manifest.BlobRef) {
 		return
 	}
 	stands := map[manifest.Digest]string{}
-	for _, ref := range refs[:min(len(refs), namedAtMost)] {
+	for _, ref := range refs[:min(len(refs), maxNamedBlobs)] {
 		stands[ref.Digest] = ""
 	}
 	left := len(stands)
-	eachStand(k.Log, func(ref manifest.BlobRef, at referrer) {
+	eachReference(k.Log, func(ref manifest.BlobRef, at referrer) {
 		if left == 0 {
 			return
 		}
@@ -316,7 +316,7 @@ func (k *Keeper) reach(ctx context.Context, rev manifest.Revision) bool {
 	}
 	if err := k.Blobs.Flush(); err != nil {
 		k.Logger.Warn("content is here but not flushed to disk; trying again", "err", err)
-		_ = wait.For(ctx, keepRetry)
+		_ = wait.For(ctx, firstFetchDelay)
 		return false
 	}
 	k.whole.Store(uint64(rev))

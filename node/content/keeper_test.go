@@ -16,8 +16,8 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// library stands in for all that the keeper uses: the log, the blob store and the other nodes.
-type library struct {
+// fakeCluster stands in for all that the keeper uses: the log, the blob store and the other nodes.
+type fakeCluster struct {
 	mu      sync.Mutex
 	news    chan struct{}
 	commits []manifest.Commit
@@ -32,35 +32,35 @@ type library struct {
 	full    bool // the disk has no room for more content
 }
 
-func newLibrary() *library {
-	return &library{
+func newFakeCluster() *fakeCluster {
+	return &fakeCluster{
 		news: make(chan struct{}, 1), view: manifest.New(), oldest: 1,
 		here: map[manifest.Digest]bool{}, there: map[manifest.Digest]bool{}, busy: map[manifest.Digest]bool{},
 	}
 }
 
-func (l *library) Watch() (<-chan struct{}, func()) { return l.news, func() {} }
-func (l *library) Trees() []machine.TreeInfo        { return []machine.TreeInfo{{Name: "server"}} }
+func (l *fakeCluster) Watch() (<-chan struct{}, func()) { return l.news, func() {} }
+func (l *fakeCluster) Trees() []machine.TreeInfo        { return []machine.TreeInfo{{Name: "server"}} }
 
-func (l *library) Revision() manifest.Revision {
+func (l *fakeCluster) Revision() manifest.Revision {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return manifest.Revision(len(l.commits))
 }
 
-func (l *library) Oldest() manifest.Revision {
+func (l *fakeCluster) Oldest() manifest.Revision {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.oldest
 }
 
-func (l *library) View(string) (manifest.View, bool) {
+func (l *fakeCluster) View(string) (manifest.View, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return manifest.View{Manifest: l.view.Clone()}, true
 }
 
-func (l *library) History(_ string, from manifest.Revision, limit int) (out []manifest.Commit) {
+func (l *fakeCluster) History(_ string, from manifest.Revision, limit int) (out []manifest.Commit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if from == 0 {
@@ -72,31 +72,31 @@ func (l *library) History(_ string, from manifest.Revision, limit int) (out []ma
 	return out
 }
 
-func (l *library) Has(d manifest.Digest) bool {
+func (l *fakeCluster) Has(d manifest.Digest) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.here[d]
 }
 
-func (l *library) Flush() error {
+func (l *fakeCluster) Flush() error {
 	l.do(func() { l.flushed++ })
 	return nil
 }
 
 // do calls what under the lock.
-func (l *library) do(what func()) {
+func (l *fakeCluster) do(what func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	what()
 }
 
 // calls returns how often the keeper has fetched something.
-func (l *library) calls() (n int) {
+func (l *fakeCluster) calls() (n int) {
 	l.do(func() { n = len(l.asked) })
 	return n
 }
 
-func (l *library) fetch(_ context.Context, refs []manifest.BlobRef, bases manifest.Bases, done func(manifest.Digest, error)) (err error) {
+func (l *fakeCluster) fetch(_ context.Context, refs []manifest.BlobRef, bases manifest.Bases, done func(manifest.Digest, error)) (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.asked = append(l.asked, append([]manifest.BlobRef(nil), refs...))
@@ -118,13 +118,13 @@ func (l *library) fetch(_ context.Context, refs []manifest.BlobRef, bases manife
 	return err
 }
 
-func (l *library) coming(d manifest.Digest) (busy bool) {
+func (l *fakeCluster) coming(d manifest.Digest) (busy bool) {
 	l.do(func() { busy = l.busy[d] })
 	return busy
 }
 
 // commit writes new content to a path. The old content stays in the history.
-func (l *library) commit(path, content string, everywhere bool) manifest.Digest {
+func (l *fakeCluster) commit(path, content string, everywhere bool) manifest.Digest {
 	d := manifest.DigestOf([]byte(content))
 	e := manifest.Entry{Kind: manifest.File, Mode: 0o644, Size: int64(len(content)), Digest: d}
 	l.mu.Lock()
@@ -141,7 +141,7 @@ func (l *library) commit(path, content string, everywhere bool) manifest.Digest 
 	return d
 }
 
-func keep(t *testing.T, l *library) *Keeper {
+func keep(t *testing.T, l *fakeCluster) *Keeper {
 	k := &Keeper{Log: l, Blobs: l, Fetch: l.fetch, Coming: l.coming, Logger: slog.New(slog.DiscardHandler)}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -152,7 +152,7 @@ func keep(t *testing.T, l *library) *Keeper {
 
 func TestPromise_NoLoss_KeeperBringsManifestAndHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLibrary()
+		l := newFakeCluster()
 		for _, text := range []string{"one", "two", "three"} {
 			l.commit("a.xml", text, false) // two of them only in the history
 		}
@@ -193,7 +193,7 @@ func TestPromise_NoLoss_KeeperBringsManifestAndHistory(t *testing.T) {
 // before, if this node has it. Otherwise it is the version after, which is fetched first.
 func TestKeeperNamesTheBases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLibrary()
+		l := newFakeCluster()
 		first := l.commit("a", "first", false)
 		second := l.commit("a", "second", true)
 		third := l.commit("a", "third", false)
@@ -215,7 +215,7 @@ func TestKeeperNamesTheBases(t *testing.T) {
 // lost later is found and fetched by the slow round.
 func TestKeeperGoesOnUntilItIsThereOrTrimmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLibrary()
+		l := newFakeCluster()
 		gone := l.commit("a.xml", "gone", false)
 		l.there[gone] = false
 		l.commit("a.xml", "new", false)
@@ -232,7 +232,7 @@ func TestKeeperGoesOnUntilItIsThereOrTrimmed(t *testing.T) {
 		asked := l.calls()
 		lost := manifest.DigestOf([]byte("new"))
 		l.do(func() { l.here[lost] = false })
-		time.Sleep(keepEvery + time.Minute)
+		time.Sleep(fullCheckInterval + time.Minute)
 		if !l.Has(lost) || l.calls() != asked+1 {
 			t.Errorf("a lost blob was not brought back: asked %d times more", l.calls()-asked)
 		}
@@ -242,7 +242,7 @@ func TestKeeperGoesOnUntilItIsThereOrTrimmed(t *testing.T) {
 // Lacking names a blob that no node has, with its path, until it has arrived.
 func TestKeeperNamesWhatNobodyHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLibrary()
+		l := newFakeCluster()
 		gone := l.commit("conf/a\n.xml", "gone", false)
 		l.there[gone] = false
 		k := keep(t, l)
@@ -263,7 +263,7 @@ func TestKeeperNamesWhatNobodyHas(t *testing.T) {
 // Content that other nodes have, but that does not fit on this disk, is not reported as lacking.
 func TestKeeperWithoutRoomNamesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLibrary()
+		l := newFakeCluster()
 		l.full = true
 		l.commit("conf/a.xml", "a", false)
 		k := keep(t, l)

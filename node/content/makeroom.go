@@ -14,11 +14,11 @@ import (
 const (
 	// restless is how long content is left alone after it was stored or asked for. A
 	// proposal with it can be under way, and this node may have given a receipt.
-	restless = 10 * time.Second
-	// roomAgain is the shortest pause after an attempt that has not freed enough, and
+	minEvictionAge = 10 * time.Second
+	// evictionInterval is the shortest pause after an attempt that has not freed enough, and
 	// roomShare bounds how much of the time all attempts take.
-	roomAgain = 2 * time.Second
-	roomShare = 20
+	evictionInterval = 2 * time.Second
+	roomShare        = 20
 )
 
 // oldVersion is content that only the history has.
@@ -61,7 +61,7 @@ func (j *Cleanup) dropFor(short blob.Shortage) (dropped int, left bool, err erro
 		case j.Blobs.Dropped.Has(d):
 		case !j.Blobs.Store.Has(d):
 			j.Blobs.Dropped.add(v.blob) // there is no space to fetch it
-		case j.Blobs.usedWithin(d, restless):
+		case j.Blobs.usedWithin(d, minEvictionAge):
 			left = true
 		default:
 			here = append(here, v)

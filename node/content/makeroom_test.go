@@ -41,14 +41,14 @@ func TestChooseOldestAndLargestFirst(t *testing.T) {
 	}
 }
 
-// pastLibrary adds the methods of the log that only Cleanup calls.
-type pastLibrary struct{ *library }
+// historyCluster adds the methods of the log that only Cleanup calls.
+type historyCluster struct{ *fakeCluster }
 
-func (pastLibrary) Members() []cluster.Member      { return nil }
-func (pastLibrary) Leader() (cluster.NodeID, bool) { return "", false }
-func (pastLibrary) CaughtUp() bool                 { return true }
-func (pastLibrary) Quorum() bool                   { return true }
-func (pastLibrary) Do(context.Context, *pb.Command) (*pb.Outcome, error) {
+func (historyCluster) Members() []cluster.Member      { return nil }
+func (historyCluster) Leader() (cluster.NodeID, bool) { return "", false }
+func (historyCluster) CaughtUp() bool                 { return true }
+func (historyCluster) Quorum() bool                   { return true }
+func (historyCluster) Do(context.Context, *pb.Command) (*pb.Outcome, error) {
 	panic("nothing is proposed")
 }
 
@@ -66,7 +66,7 @@ func TestMakeRoomDropsOldVersions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := pastLibrary{newLibrary()}
+		l := historyCluster{newFakeCluster()}
 		j := &Cleanup{Log: l, Blobs: NewStore(store, dropped), Trees: trees.NewSet(nil, nil), Logger: slog.New(slog.DiscardHandler)}
 		var refs []manifest.BlobRef
 		put := func(i int) {
@@ -87,7 +87,7 @@ func TestMakeRoomDropsOldVersions(t *testing.T) {
 		if n, left, err := j.dropFor(everything); n != 0 || !left || err != nil {
 			t.Errorf("dropped %d versions that were stored just now, left %v: %v", n, left, err)
 		}
-		time.Sleep(restless + 2*time.Second)
+		time.Sleep(minEvictionAge + 2*time.Second)
 		put(0) // the first version comes back, and is not committed yet
 		if n, left, err := j.dropFor(everything); n != 1 || !left || err != nil {
 			t.Errorf("dropped %d versions, left %v: %v", n, left, err)
@@ -112,7 +112,7 @@ func TestMakeRoomDropsOldVersions(t *testing.T) {
 
 // The keeper does not fetch dropped versions again, unless one becomes current.
 func TestKeeperLeavesDroppedVersions(t *testing.T) {
-	l := newLibrary()
+	l := newFakeCluster()
 	old, now := manifest.BlobRef{Digest: manifest.DigestOf([]byte("old")), Size: 3}, manifest.BlobRef{Digest: manifest.DigestOf([]byte("now")), Size: 3}
 	l.save("f", old)
 	l.save("f", now)
@@ -133,7 +133,7 @@ func TestKeeperLeavesDroppedVersions(t *testing.T) {
 }
 
 // save commits a new version of a file.
-func (l *library) save(p manifest.Path, ref manifest.BlobRef) {
+func (l *fakeCluster) save(p manifest.Path, ref manifest.BlobRef) {
 	l.do(func() {
 		was, _ := l.view.Get(p)
 		rev := manifest.Revision(len(l.commits) + 1)

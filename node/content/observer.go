@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// upwardWithin is how long an observer waits for its parent to get content, before it
+	// parentFetchTimeout is how long an observer waits for its parent to get content, before it
 	// asks other nodes.
-	upwardWithin = 5 * time.Second
-	upwardPause  = 50 * time.Millisecond
-	upwardMost   = 500 * time.Millisecond
+	parentFetchTimeout = 5 * time.Second
+	firstParentDelay   = 50 * time.Millisecond
+	maxParentDelay     = 500 * time.Millisecond
 )
 
 // missingThere reports whether a node answered that it does not have a blob.
@@ -32,9 +32,9 @@ func (c *Carrier) fetchUp(ctx context.Context, blobs []manifest.BlobRef, bases m
 	if done == nil {
 		done = func(manifest.Digest, error) {}
 	}
-	deadline := time.Now().Add(upwardWithin)
+	deadline := time.Now().Add(parentFetchTimeout)
 	left := blobs
-	for pause := upwardPause; len(left) > 0 && time.Now().Before(deadline); pause = min(2*pause, upwardMost) {
+	for pause := firstParentDelay; len(left) > 0 && time.Now().Before(deadline); pause = min(2*pause, maxParentDelay) {
 		parent, _, ok := c.Upstream()
 		if !ok {
 			break

@@ -64,7 +64,7 @@ func (m *Repair) Run(ctx context.Context) error {
 			return nil
 		}
 		pulse.Busy(ctx, pulse.Long)
-		left, err := m.mend(ctx)
+		left, err := m.repair(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -77,8 +77,8 @@ func (m *Repair) Run(ctx context.Context) error {
 	}
 }
 
-// mend fetches missing content and reports whether any is left.
-func (m *Repair) mend(ctx context.Context) (left bool, err error) {
+// repair fetches missing content and reports whether any is still missing.
+func (m *Repair) repair(ctx context.Context) (left bool, err error) {
 	wanted, err := m.lacking()
 	if err != nil {
 		return true, err
@@ -112,7 +112,7 @@ func (m *Repair) mend(ctx context.Context) (left bool, err error) {
 		}
 	}
 	slices.SortFunc(lost, func(a, b LostBlob) int { return strings.Compare(a.Digest, b.Digest) })
-	m.tell(lost)
+	m.reportLost(lost)
 	if len(wanted) > 0 {
 		m.mended.Add(uint64(brought))
 		m.Logger.Info("repaired the blob store", "brought_back", brought, "lost", len(lost))
@@ -121,15 +121,15 @@ func (m *Repair) mend(ctx context.Context) (left bool, err error) {
 }
 
 // lacking returns the content that something refers to and the store does not have.
-func (m *Repair) lacking() (map[manifest.Digest]*stand, error) {
-	wanted := map[manifest.Digest]*stand{}
-	err := m.Cleanup.stands(func(ref manifest.BlobRef, at referrer) {
+func (m *Repair) lacking() (map[manifest.Digest]*blobUsers, error) {
+	wanted := map[manifest.Digest]*blobUsers{}
+	err := m.Cleanup.eachUsedBlob(func(ref manifest.BlobRef, at referrer) {
 		w, ok := wanted[ref.Digest]
 		if !ok && m.Blobs.Store.Has(ref.Digest) {
 			return
 		}
 		if !ok {
-			w = &stand{blob: ref}
+			w = &blobUsers{blob: ref}
 			wanted[ref.Digest] = w
 		}
 		w.where = append(w.where, at.String())
@@ -138,7 +138,7 @@ func (m *Repair) lacking() (map[manifest.Digest]*stand, error) {
 }
 
 // fromTrees reads content that no other member has from the files of this node's trees.
-func (m *Repair) fromTrees(ctx context.Context, wanted map[manifest.Digest]*stand) {
+func (m *Repair) fromTrees(ctx context.Context, wanted map[manifest.Digest]*blobUsers) {
 	for _, t := range m.Trees.All() {
 		anc, err := t.Syncer.Ancestor(ctx)
 		if err != nil {
@@ -156,8 +156,8 @@ func (m *Repair) fromTrees(ctx context.Context, wanted map[manifest.Digest]*stan
 	}
 }
 
-// tell saves the lost content for the status, and logs what was not lost before.
-func (m *Repair) tell(lost []LostBlob) {
+// reportLost saves the lost blobs for the status, and logs those that are newly lost.
+func (m *Repair) reportLost(lost []LostBlob) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, l := range lost {
@@ -177,20 +177,20 @@ func (m *Repair) Lost() []LostBlob {
 	return m.missing
 }
 
-// stand is content, with the paths that need it.
-type stand struct {
+// blobUsers is a blob with the paths that need it.
+type blobUsers struct {
 	blob  manifest.BlobRef
 	where []string
 }
 
-// lostAtMost bounds how many paths the status names for one lost blob.
-const lostAtMost = 10
+// maxLostBlobs bounds how many paths the status names for one lost blob.
+const maxLostBlobs = 10
 
-func (s *stand) lost() LostBlob {
+func (s *blobUsers) lost() LostBlob {
 	slices.Sort(s.where)
 	where := slices.Compact(s.where)
-	if more := len(where) - lostAtMost; more > 0 {
-		where = append(where[:lostAtMost:lostAtMost], fmt.Sprintf("and %d more", more))
+	if more := len(where) - maxLostBlobs; more > 0 {
+		where = append(where[:maxLostBlobs:maxLostBlobs], fmt.Sprintf("and %d more", more))
 	}
 	return LostBlob{Digest: s.blob.Digest.String(), Size: s.blob.Size, Where: where}
 }

@@ -30,18 +30,18 @@ type Store struct {
 	mu sync.Mutex
 	// When content was put or found last, in seconds since opened: after the last collection, and
 	// between that and the one before it.
-	touched, earlier map[brief]uint32
+	touched, earlier map[digestPrefix]uint32
 }
 
-// brief is the beginning of a digest, which takes an eighth of the memory. If two blobs
-// have the same one, either counts as touched with the other, and is kept a little longer.
-type brief uint32
+// digestPrefix is the beginning of a digest, which takes an eighth of the memory. If two blobs share
+// a prefix, touching one also keeps the other a little longer.
+type digestPrefix uint32
 
-func briefOf(d manifest.Digest) brief { return brief(binary.BigEndian.Uint32(d[:4])) }
+func briefOf(d manifest.Digest) digestPrefix { return digestPrefix(binary.BigEndian.Uint32(d[:4])) }
 
 // NewStore makes a Store from its parts.
 func NewStore(s *blob.Store, dropped *Dropped) *Store {
-	return &Store{Store: s, Dropped: dropped, opened: time.Now(), touched: map[brief]uint32{}}
+	return &Store{Store: s, Dropped: dropped, opened: time.Now(), touched: map[digestPrefix]uint32{}}
 }
 
 func (b *Store) Touch(d manifest.Digest) {
@@ -76,7 +76,7 @@ func (b *Store) lastTouch(d manifest.Digest) (seconds uint32, ok bool) {
 func (b *Store) drop(ref manifest.BlobRef) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.usedWithinLocked(ref.Digest, restless) {
+	if !b.usedWithinLocked(ref.Digest, minEvictionAge) {
 		b.Dropped.add(ref)
 	}
 }
@@ -125,24 +125,24 @@ func (b *Store) recent(d manifest.Digest) bool {
 func (b *Store) age() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.earlier, b.touched = b.touched, map[brief]uint32{}
+	b.earlier, b.touched = b.touched, map[digestPrefix]uint32{}
 }
 
 // Open opens the blob store of a data directory.
-func Open(d datadir.Dir, cfg config.Config, log *slog.Logger) (*Store, error) {
+func Open(d datadir.Dir, cfg config.Config, logger *slog.Logger) (*Store, error) {
 	dropped, err := OpenDropped(filepath.Join(d.Blobs(), "dropped.json"))
 	if err != nil {
 		return nil, err
 	}
-	s, err := OpenBlobs(d, cfg, log)
+	s, err := OpenBlobs(d, cfg, logger)
 	if err != nil {
 		return nil, err
 	}
 	return NewStore(s, dropped), nil
 }
 
-func OpenBlobs(d datadir.Dir, cfg config.Config, log *slog.Logger) (*blob.Store, error) {
-	s, err := blob.Open(d.Blobs(), blob.Options{Reserve: int64(cfg.FreeReserve), Log: log})
+func OpenBlobs(d datadir.Dir, cfg config.Config, logger *slog.Logger) (*blob.Store, error) {
+	s, err := blob.Open(d.Blobs(), blob.Options{Reserve: int64(cfg.FreeReserve), Log: logger})
 	if err != nil {
 		return nil, fmt.Errorf("open the blob store: %w", err)
 	}

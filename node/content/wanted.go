@@ -20,7 +20,7 @@ type contentLog interface {
 // The committed entries come first, then the history with the newest revision first. Each
 // blob comes with a revision that added it.
 func EachContent(log contentLog, tell func(manifest.BlobRef, manifest.Revision)) {
-	eachStand(log, func(ref manifest.BlobRef, at referrer) { tell(ref, at.revision) })
+	eachReference(log, func(ref manifest.BlobRef, at referrer) { tell(ref, at.revision) })
 }
 
 // referrer is the entry that refers to a blob.
@@ -42,8 +42,8 @@ func (r referrer) String() string {
 	return fmt.Sprintf("%s: %s (revision %d)", r.tree, r.path, r.revision)
 }
 
-// eachStand is EachContent, and also says what refers to each blob.
-func eachStand(log contentLog, tell func(ref manifest.BlobRef, at referrer)) {
+// eachReference is like EachContent, but also passes the entry that refers to each blob.
+func eachReference(log contentLog, tell func(ref manifest.BlobRef, at referrer)) {
 	eachCurrent(log, tell)
 	eachChange(allCommits(log), tell)
 }
@@ -51,20 +51,20 @@ func eachStand(log contentLog, tell func(ref manifest.BlobRef, at referrer)) {
 // allCommits returns the retained history, the newest first.
 func allCommits(log contentLog) iter.Seq[manifest.Commit] { return commits(log, 0, math.MaxInt) }
 
-// portion is how many commits are read at a time, because the log makes a copy of them.
-const portion = 100
+// commitBatchSize is how many commits are read at a time, because the log makes a copy of them.
+const commitBatchSize = 100
 
 // commits returns at most limit commits from a revision (0: the newest) backwards.
 func commits(log contentLog, from manifest.Revision, limit int) iter.Seq[manifest.Commit] {
 	return func(yield func(manifest.Commit) bool) {
 		for from, left := from, limit; left > 0; {
-			part := log.History("", from, min(portion, left))
+			part := log.History("", from, min(commitBatchSize, left))
 			for _, c := range part {
 				if !yield(c) {
 					return
 				}
 			}
-			if len(part) < portion || part[len(part)-1].Revision == 1 {
+			if len(part) < commitBatchSize || part[len(part)-1].Revision == 1 {
 				return
 			}
 			from, left = part[len(part)-1].Revision-1, left-len(part)
@@ -72,7 +72,7 @@ func commits(log contentLog, from manifest.Revision, limit int) iter.Seq[manifes
 	}
 }
 
-// eachCurrent is eachStand without the history.
+// eachCurrent is eachReference without the history.
 func eachCurrent(log contentLog, tell func(ref manifest.BlobRef, at referrer)) {
 	for _, info := range log.Trees() {
 		if view, ok := log.View(info.Name); ok {

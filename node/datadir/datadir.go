@@ -11,7 +11,7 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// Dir is a node's directory: every path in it is named here.
+// Dir is a node's data directory. Its methods name every path in it.
 type Dir string
 
 func (d Dir) Path(elem ...string) string {

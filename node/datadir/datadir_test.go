@@ -35,7 +35,7 @@ func TestOwnAddress(t *testing.T) {
 }
 
 // A daemon that starts while a killed one is still flushing waits for the lock. It gives up after
-// dyingTime, because then the other daemon is alive.
+// lockTimeout, because then the other daemon is alive.
 func TestStartedWhileTheKilledOneEnds(t *testing.T) {
 	d := Dir(t.TempDir())
 	killed, err := d.Lock()
@@ -45,11 +45,11 @@ func TestStartedWhileTheKilledOneEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
 		var running *RunningError
-		if _, err := d.LockWhenFree(); !errors.As(err, &running) || time.Since(begun) < dyingTime {
+		if _, err := d.LockWhenFree(); !errors.As(err, &running) || time.Since(begun) < lockTimeout {
 			t.Errorf("one that lives: %v after %v", err, time.Since(begun))
 		}
 		go func() {
-			time.Sleep(dyingTime / 2)
+			time.Sleep(lockTimeout / 2)
 			killed.Close()
 		}()
 		again, err := d.LockWhenFree()

@@ -1,10 +1,9 @@
-// Package datadir knows the layout of a node's data directory, and who the node in
-// it is.
+// Package datadir knows the layout of a node's data directory, and the identity of its node.
 //
-//	node.json     who this node is: id, cluster, trees (NodeFile)
+//	node.json     this node's identity: id, cluster, trees (NodeFile)
 //	joining.json  exists while the node joins a cluster (Joining)
 //	peers.json    addresses of the members, a cache of package peers
-//	seen.json     what outlives the daemon of what it saw of the others (SeenFile)
+//	seen.json     the last known state of the other members (SeenFile)
 //	lock          locked by the process that uses the directory
 //	spare         room on the disk for writing node.json when the disk is full
 //	raft/         the log

@@ -12,8 +12,8 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// Joining is kept until the join is complete: if the answer is lost, the same
-// node asks again, and the token is not used twice.
+// Joining is the state of an incomplete join. If the answer is lost, the same node asks
+// again, so the token is not used twice.
 type Joining struct {
 	Node cluster.NodeID `json:"node"`
 	Key  []byte         `json:"key_pem"`

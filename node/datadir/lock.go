@@ -15,7 +15,7 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// RunningError: another daemon uses the data directory.
+// RunningError means that another daemon uses the data directory.
 type RunningError struct {
 	DataDir string
 	PID     string
@@ -58,16 +58,16 @@ func (d Dir) Lock() (*os.File, error) {
 	return f, nil
 }
 
-// dyingTime is how long a starting daemon waits for one that was killed. The killed one
+// lockTimeout is how long a starting daemon waits for one that was killed. The killed one
 // keeps the lock until its last writes are on the disk.
-const dyingTime = 3 * time.Second
+const lockTimeout = 3 * time.Second
 
 // LockWhenFree locks the directory, and waits for a killed process to end. If a living
 // process has the lock, it returns a RunningError.
 func (d Dir) LockWhenFree() (*os.File, error) {
-	for begun := time.Now(); ; time.Sleep(dyingTime / 60) {
+	for begun := time.Now(); ; time.Sleep(lockTimeout / 60) {
 		f, err := d.Lock()
-		if running := (*RunningError)(nil); !errors.As(err, &running) || time.Since(begun) >= dyingTime {
+		if running := (*RunningError)(nil); !errors.As(err, &running) || time.Since(begun) >= lockTimeout {
 			return f, err
 		}
 	}

@@ -48,7 +48,7 @@ type NodeFile struct {
 	AbandonedLast uint64 `json:"abandoned_last,omitempty"`
 }
 
-// TreeFile has what the marker of a tree's root must say.
+// TreeFile holds the values that the marker of a tree's root must have.
 type TreeFile struct {
 	Name       string `json:"name"`
 	ID         string `json:"id"`
@@ -58,16 +58,15 @@ type TreeFile struct {
 	Made bool `json:"made"`
 	// New is set until the cluster knows the tree.
 	New bool `json:"new,omitempty"`
-	// KeepFrom: markers and records from this generation on are this node's own
-	// (absent: of Generation alone).
+	// KeepFrom is the first generation whose markers and records are this node's own. If it is
+	// absent, only those of Generation are.
 	KeepFrom uint64 `json:"keep_from,omitempty"`
 	// Returned is set if the cluster was recovered without this node and the node has
 	// rejoined, or if the node has abandoned its state. Files that only this node has are then kept as conflicts.
 	Returned bool `json:"returned,omitempty"`
 }
 
-// check refuses what no gatesync has written: names of trees become names of
-// files.
+// check rejects values that gatesync never writes, because tree names become file names.
 func (f *NodeFile) check() error {
 	if f.Format > nodeFileFormat {
 		return nil // a newer program wrote it, which another error says
@@ -131,7 +130,7 @@ func (d Dir) WriteNode(f NodeFile) error {
 	return d.orSpare(func() error { return WriteJSON(d.NodePath(), f) })
 }
 
-// CurrentIncarnation is the cluster's life that this node knows.
+// CurrentIncarnation returns the incarnation of the cluster that this node belongs to.
 func (f *NodeFile) CurrentIncarnation() cluster.Incarnation {
 	return max(f.Incarnation, cluster.FirstIncarnation)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 )
 
-// presenceEvery is how often a daemon looks whether its data directory still exists.
-const presenceEvery = 500 * time.Millisecond
+// presenceInterval is how often a daemon looks whether its data directory still exists.
+const presenceInterval = 500 * time.Millisecond
 
 // GoneError means that the data directory, or a part of it, was deleted or replaced
 // while the daemon used it. Open files still work then, so nothing else would fail, and
@@ -35,8 +35,8 @@ func (e *GoneError) Error() string {
 		what, e.Name)
 }
 
-// Presence watches over a data directory that a daemon uses. Gone may be called at any
-// time.
+// Presence checks that the data directory still exists while a daemon uses it. Gone may be
+// called at any time.
 type Presence struct {
 	dir  Dir
 	name string // of the node
@@ -56,7 +56,7 @@ func (d Dir) Watch(lock *os.File, name string) (*Presence, error) {
 	return p, err
 }
 
-// Gone says what is gone. It returns "" while everything is there.
+// Gone names the missing part of the data directory. It returns "" while nothing is missing.
 func (p *Presence) Gone() string {
 	if e := p.gone.Load(); e != nil {
 		return e.Error()
@@ -66,7 +66,7 @@ func (p *Presence) Gone() string {
 
 // Run looks until ctx ends, or until something is gone, which it returns as a *GoneError.
 func (p *Presence) Run(ctx context.Context) error {
-	tick := time.NewTicker(presenceEvery)
+	tick := time.NewTicker(presenceInterval)
 	defer tick.Stop()
 	for {
 		pulse.Busy(ctx, pulse.Short)
@@ -83,7 +83,7 @@ func (p *Presence) Run(ctx context.Context) error {
 	}
 }
 
-// look returns what is gone, or nil. A disk that fails to answer is no sign of that.
+// look returns an error for the missing part, or nil. An I/O error does not count as a missing part.
 func (p *Presence) look() *GoneError {
 	for _, part := range []struct {
 		name string
@@ -97,9 +97,9 @@ func (p *Presence) look() *GoneError {
 	return nil
 }
 
-// Tidy removes what the daemon saved at its end in a directory that was emptied, because
-// that looks like the rest of a damaged node. A directory that still has a node or a log
-// is left alone.
+// Tidy removes the files that the daemon saved on exit in an emptied directory, because they
+// look like the remains of a damaged node. It leaves a directory alone that still has a node
+// or a log.
 func (p *Presence) Tidy() {
 	if p.Gone() == "" {
 		return

@@ -21,7 +21,7 @@ func (d Dir) Record(file NodeFile) *Record {
 	return &Record{dir: d, file: file}
 }
 
-// Tree returns what is known about a tree, and false if the node has not had it yet.
+// Tree returns the saved state of a tree, and false if the node has not had the tree yet.
 func (r *Record) Tree(name string) (TreeFile, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,8 +23,8 @@ type SeenMember struct {
 	Run   transport.Known `json:"run"`
 }
 
-// AtLeast returns f, but with no less than what last knew to be committed. Without a
-// leader, a log that was just opened does not know which of its entries are committed.
+// AtLeast returns f with a committed position no lower than that of last. Without a leader, a
+// log that was just opened does not know which of its entries are committed.
 func (f SeenFile) AtLeast(last SeenFile) SeenFile {
 	if f.Node == last.Node && f.Life == last.Life && f.Applied < last.Applied {
 		f.Applied, f.Revision = last.Applied, max(f.Revision, last.Revision)

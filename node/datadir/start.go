@@ -15,16 +15,16 @@ import (
 
 // Begin is the first step of every start, under the lock. It completes interrupted work,
 // refuses a directory that lacks a part, and counts the start.
-func (d Dir) Begin(log *slog.Logger) (f NodeFile, is transport.Instance, err error) {
+func (d Dir) Begin(logger *slog.Logger) (f NodeFile, is transport.Instance, err error) {
 	if f, err = d.ReadNode(); err != nil {
 		return f, is, err
 	}
 	if f.YieldTo > f.CurrentIncarnation() {
-		if err := d.setAside(&f, log); err != nil {
+		if err := d.setAside(&f, logger); err != nil {
 			return f, is, fmt.Errorf("give up the log of incarnation %s: %w", f.CurrentIncarnation(), err)
 		}
 	}
-	if err := d.replaceAbandonedLog(&f, log); err != nil {
+	if err := d.replaceAbandonedLog(&f, logger); err != nil {
 		return f, is, fmt.Errorf("replace a log that is not the cluster's: %w", err)
 	}
 	begun, err := raftstore.Begun(d.Raft())
@@ -75,14 +75,14 @@ func (d Dir) LostIdentity(files transport.Files) error {
 
 // setAside prepares a node to rejoin after the cluster was recovered without it. It renames
 // the log and keeps the blobs. The cluster has to agree on the trees again.
-func (d Dir) setAside(f *NodeFile, log *slog.Logger) error {
+func (d Dir) setAside(f *NodeFile, logger *slog.Logger) error {
 	aside := d.OldRaft(f.YieldTo)
 	if f.HasLog || raftstore.Exists(d.Raft()) {
 		if err := MoveAside(d.Raft(), aside); err != nil {
 			return err
 		}
 	}
-	log.Warn("the cluster was recovered without this node: its old log is put aside, it rejoins as a non-voter; what its trees hold and the cluster does not goes aside (`gatesync conflicts`)",
+	logger.Warn("the cluster was recovered without this node: its old log is put aside, it rejoins as a non-voter; what its trees hold and the cluster does not goes aside (`gatesync conflicts`)",
 		"incarnation", f.YieldTo.String(), "old_log", aside)
 	f.Incarnation, f.YieldTo = f.YieldTo, 0
 	f.HasLog, f.Joiner, f.Adopt, f.FollowerAt = false, true, false, 0

@@ -1,4 +1,4 @@
-// Package export sends what the cluster holds as a stream: one revision of a tree
+// Package export streams the cluster's data: one revision of a tree
 // (Tree), or the bytes of a backup (Chunks).
 //
 // It reads the log and the blob store, never the tree's directory. So it works for a

@@ -29,7 +29,7 @@ type Log interface {
 	Trees() []machine.TreeInfo
 }
 
-// Tree is one revision on its way out.
+// Tree is one revision of a tree that is being exported.
 type Tree struct {
 	Log   Log
 	Blobs *blob.Store

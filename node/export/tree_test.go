@@ -15,8 +15,8 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// shelf is a log with a history, and a real blob store.
-type shelf struct {
+// fakeStore is a log with a history, and a real blob store.
+type fakeStore struct {
 	t       *testing.T
 	dir     string
 	blobs   *blob.Store
@@ -26,9 +26,9 @@ type shelf struct {
 	oldest  manifest.Revision
 }
 
-func newShelf(t *testing.T) *shelf {
+func newFakeStore(t *testing.T) *fakeStore {
 	t.Helper()
-	s := &shelf{t: t, dir: t.TempDir(), nodes: manifest.New(), oldest: 1}
+	s := &fakeStore{t: t, dir: t.TempDir(), nodes: manifest.New(), oldest: 1}
 	var err error
 	if s.blobs, err = blob.Open(s.dir, blob.Options{}); err != nil {
 		t.Fatal(err)
@@ -37,20 +37,23 @@ func newShelf(t *testing.T) *shelf {
 	return s
 }
 
-func (s *shelf) View(tree string) (manifest.View, bool) {
+func (s *fakeStore) View(tree string) (manifest.View, bool) {
 	return manifest.View{Tree: tree, Revision: s.rev, Manifest: s.nodes.Clone()}, tree == "server"
 }
 
-func (s *shelf) Since(_ string, after manifest.Revision) ([]manifest.Commit, bool) {
+func (s *fakeStore) Since(_ string, after manifest.Revision) ([]manifest.Commit, bool) {
 	return s.commits[after:], after+1 >= s.oldest
 }
-func (s *shelf) Oldest() manifest.Revision     { return s.oldest }
-func (s *shelf) Trees() []machine.TreeInfo     { return []machine.TreeInfo{{Name: "server"}} }
-func (s *shelf) put(content string) (ok error) { _, ok = s.blobs.PutBytes([]byte(content)); return ok }
+func (s *fakeStore) Oldest() manifest.Revision { return s.oldest }
+func (s *fakeStore) Trees() []machine.TreeInfo { return []machine.TreeInfo{{Name: "server"}} }
+func (s *fakeStore) put(content string) (ok error) {
+	_, ok = s.blobs.PutBytes([]byte(content))
+	return ok
+}
 
 // commit adds a revision of one file. Content "" deletes it. With held, the blob store has the
 // content.
-func (s *shelf) commit(p manifest.Path, content string, held bool) {
+func (s *fakeStore) commit(p manifest.Path, content string, held bool) {
 	s.t.Helper()
 	s.rev++
 	ch := manifest.Committed{Path: p}
@@ -76,7 +79,7 @@ type outcome struct {
 	missing []string
 }
 
-func (s *shelf) materialize(req *pb.MaterializeRequest, fetch func(context.Context, []manifest.BlobRef)) (outcome, error) {
+func (s *fakeStore) materialize(req *pb.MaterializeRequest, fetch func(context.Context, []manifest.BlobRef)) (outcome, error) {
 	s.t.Helper()
 	out := outcome{files: map[string]string{}}
 	var path string
@@ -105,7 +108,7 @@ func (s *shelf) materialize(req *pb.MaterializeRequest, fetch func(context.Conte
 }
 
 func TestMaterializeRevisions(t *testing.T) {
-	s := newShelf(t)
+	s := newFakeStore(t)
 	large := strings.Repeat("large ", 200_000) // several pieces
 	s.commit("a", "one", true)
 	s.commit("b", large, true)
@@ -133,7 +136,7 @@ func TestMaterializeRevisions(t *testing.T) {
 }
 
 func TestMaterializeFetchesOrNames(t *testing.T) {
-	s := newShelf(t)
+	s := newFakeStore(t)
 	s.commit("here", "x", true)
 	s.commit("there", "y", false)
 	s.commit("nowhere", "z", false)
@@ -159,7 +162,7 @@ func TestMaterializeFetchesOrNames(t *testing.T) {
 // missing.
 func TestMaterializeDamage(t *testing.T) {
 	for _, fetched := range []bool{true, false} {
-		s := newShelf(t)
+		s := newFakeStore(t)
 		content := strings.Repeat("precious ", 1000)
 		s.commit("a", content, true)
 		if err := s.blobs.Flush(); err != nil {

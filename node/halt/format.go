@@ -33,7 +33,7 @@ func (f *Format) Active() uint32 {
 	return f.atStart
 }
 
-// Outdated takes the word of a member that this version is too old.
+// Outdated records a member's report that this version is too old.
 func (f *Format) Outdated(err error) {
 	select {
 	case f.outdated <- err:

@@ -47,7 +47,7 @@ type IncarnationGuard struct {
 	proof    string
 }
 
-// claim is what an unbelieved member said, and when.
+// claim is a member's report that this node did not trust, with its time.
 type claim struct {
 	at   time.Time
 	text string
@@ -121,8 +121,7 @@ func (l *IncarnationGuard) note(id cluster.NodeID, what string, err error) {
 	}
 }
 
-// Doubted returns what a member said in the last minute about a newer incarnation, if this
-// node did not believe it. Otherwise it returns "".
+// Doubted returns a member's untrusted report of a newer incarnation from the last minute, or "".
 func (l *IncarnationGuard) Doubted() string {
 	if c := l.doubted.Load(); c != nil && time.Since(c.at) < time.Minute {
 		return c.text
@@ -171,7 +170,7 @@ func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 	from := speaker(err)
 	_, named := l.book.Address(from)
 	var life *transport.IncarnationError
-	why := word{
+	why := refusalEvidence{
 		life: errors.As(err, &life), read: l.members.LogRead(), member: cluster.Contains(l.log.Load().Members(), from),
 		removed: l.atStart.Removed[string(from)], named: named, alone: alone,
 	}.doubt()

@@ -2,7 +2,7 @@ package halt
 
 import "github.com/gatesync/gatesync/cluster"
 
-// comparison is what the digest of one voter says about this node's state.
+// comparison is the result of comparing one voter's digest with this node's state.
 type comparison struct {
 	id       cluster.NodeID
 	leads    bool

@@ -11,7 +11,7 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// CAMember is what one member last said about its certificates.
+// CAMember is the state of a member's certificates, as last reported.
 type CAMember struct {
 	Name   string
 	Alive  bool

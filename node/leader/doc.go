@@ -1,9 +1,9 @@
-// Package leader decides what only the leader of the cluster does, and does it.
+// Package leader performs the duties of the cluster's leader.
 //
 //   - VoterControl makes Raft's membership follow the log, and decides who votes.
 //   - StewardControl names the steward of each shared mount.
 //   - TargetPushers names the member that pushes to each target.
-//   - RolloutControl releases changes to the nodes step by step, or takes them back.
+//   - RolloutControl releases changes to the nodes step by step, or reverts them.
 //   - FormatUpgrade raises the format of the log when all members understand it.
 //   - CARotation replaces the cluster's CA, step by step.
 //

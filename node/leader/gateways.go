@@ -11,11 +11,11 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// lostAfter is how long a member that has a change may be silent at least before the rollout
-// fails. A restart takes less.
-const lostAfter = 10 * time.Second
+// gatewayLostTimeout is the shortest time that a member with a change must be silent before the
+// rollout fails. A restart takes less.
+const gatewayLostTimeout = 10 * time.Second
 
-// Gateways knows how the trees of all members are.
+// Gateways provides the states of the trees of all members.
 type Gateways struct {
 	Self    cluster.NodeID
 	Members func() []cluster.Member
@@ -51,7 +51,7 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 }
 
 // lostTimeout returns how long a member that has a change may be silent before the rollout fails.
-func lostTimeout(r manifest.Rollout) time.Duration { return max(lostAfter, r.Rules.HealthFor) }
+func lostTimeout(r manifest.Rollout) time.Duration { return max(gatewayLostTimeout, r.Rules.HealthFor) }
 
 // judge notes how a gateway is with the newest revision that it may take, and reports whether it
 // takes part in the rollout. A held gateway does not if it has nothing of the change, or if it is

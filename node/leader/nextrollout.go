@@ -13,15 +13,17 @@ import (
 // Gateway is what the leader knows about a tree of a member, for a rollout.
 type Gateway struct {
 	ID, Name string
-	// Alive: the member has reported the tree a moment ago. Lost: it has not done so for long.
+	// Alive is set if the member has reported the tree recently. Lost is set if it has not done
+	// so for a long time.
 	Alive, Lost bool
-	// Healthy: it has the newest revision that it may take, and its hooks have succeeded. Failed
-	// says why they have failed.
+	// Healthy is set if the gateway has the newest revision that it may take, and its hooks have
+	// succeeded. Failed says why they have failed.
 	Healthy bool
 	Failed  string
-	// Said is when it last said so. News of an observer takes some seconds.
+	// Said is the time of the last report. An observer's report takes some seconds to arrive.
 	Said time.Time
-	// Held: the gateway loads no newer revisions, because of a hold, a lost root or a refused edit.
+	// Held is set if the gateway loads no newer revisions, because of a hold, a lost root or a
+	// refused edit.
 	Held bool
 	// Waits says what keeps the gateway from a revision, for people.
 	Waits string
@@ -127,7 +129,7 @@ func wellFor(r manifest.Rollout, gateways []Gateway, since, now time.Time) time.
 	return now.Sub(since)
 }
 
-// failure returns what follows when a gateway has failed.
+// failure returns the step to take when a gateway has failed.
 func failure(r manifest.Rollout, why string) RolloutStep {
 	if r.Rules.Pause {
 		return RolloutStep{Action: machine.RolloutPause, Why: why}

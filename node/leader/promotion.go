@@ -18,7 +18,7 @@ const (
 	MaxVoters = 7
 )
 
-// Standing is what the leader knows about one member.
+// Standing is the leader's view of one member.
 type Standing struct {
 	cluster.Member
 	Alive bool          // the member answers
@@ -88,7 +88,7 @@ func NextStep(members []Standing, p Policy) (Step, bool) {
 }
 
 // wished returns the change that an operator asked for, if it is possible now.
-func wished(members []Standing, v voters) (Step, bool) {
+func wished(members []Standing, v voterCount) (Step, bool) {
 	for _, m := range members {
 		switch {
 		case m.Wish == cluster.Voter && m.Role == cluster.NonVoter && m.Ready && v.all < MaxVoters:
@@ -110,10 +110,10 @@ func pick(members []Standing, meant func(Standing) bool) []Standing {
 	return out
 }
 
-// voters is the number of voters.
-type voters struct{ all, alive int }
+// voterCount counts the voters of a cluster.
+type voterCount struct{ all, alive int }
 
-func count(members []Standing) (v voters) {
+func count(members []Standing) (v voterCount) {
 	for _, m := range members {
 		if m.Role == cluster.Voter {
 			v.all++
@@ -125,7 +125,7 @@ func count(members []Standing) (v voters) {
 	return v
 }
 
-func (v voters) without(m Standing) voters {
+func (v voterCount) without(m Standing) voterCount {
 	v.all--
 	if m.Alive {
 		v.alive--
@@ -134,4 +134,4 @@ func (v voters) without(m Standing) voters {
 }
 
 // safe reports whether the living voters can commit.
-func (v voters) safe() bool { return v.all > 0 && v.alive >= machine.Majority(v.all) }
+func (v voterCount) safe() bool { return v.all > 0 && v.alive >= machine.Majority(v.all) }

@@ -13,10 +13,9 @@ type Pusher struct {
 	ID    cluster.NodeID
 	Alive bool // the member has answered a moment ago and can push
 	Dead  bool // the member has not answered for long
-	// Failing: the member is the pusher and reports that it cannot reach the
-	// target.
+	// Failing is set if the member is the pusher and reports that it cannot reach the target.
 	Failing bool
-	// Tried: the member could not reach the target a while ago.
+	// Tried is set if the member recently failed to reach the target.
 	Tried bool
 	Load  int // number of targets to which the member pushes
 }

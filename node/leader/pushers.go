@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// pusherDead is how long a pusher may be silent before another member replaces it. If
+	// pusherDeadTimeout is how long a pusher may be silent before another member replaces it. If
 	// it is alive after all, the target refuses it, because the new one has a higher epoch.
-	pusherDead = 4 * time.Second
-	// pusherPatience is how long a pusher may fail to reach its target before another
-	// member tries. pusherSilence is how long it may say nothing about the target.
-	pusherPatience = 10 * time.Second
-	pusherSilence  = 30 * time.Second
-	// triedFor is how long a member that could not reach a target is not asked again.
-	triedFor = 10 * time.Minute
-	// forbiddenFor is the same for a member whose settings forbid the push. It is shorter,
+	pusherDeadTimeout = 4 * time.Second
+	// pusherFailureTimeout is how long a pusher may fail to reach its target before another
+	// member tries. pusherReportTimeout is how long it may say nothing about the target.
+	pusherFailureTimeout = 10 * time.Second
+	pusherReportTimeout  = 30 * time.Second
+	// failedPusherTTL is how long a member that could not reach a target is not asked again.
+	failedPusherTTL = 10 * time.Minute
+	// forbiddenPusherTTL is the same for a member whose settings forbid the push. It is shorter,
 	// because a person may change the settings at any time.
-	forbiddenFor = time.Minute
+	forbiddenPusherTTL = time.Minute
 	// laggingLoad is added to the load of a member that does not have all content yet.
 	laggingLoad = 1 << 20
 )
@@ -42,11 +42,11 @@ type TargetPushers struct {
 	Logger *slog.Logger
 	Now    func() time.Time
 
-	seen map[string]*pushedBy
+	seen map[string]*pusherHistory
 }
 
-// pushedBy is what a leader remembers about a target.
-type pushedBy struct {
+// pusherHistory is the leader's record of the pushers of one target.
+type pusherHistory struct {
 	epoch uint64
 	since time.Time                    // when this leader first saw that epoch
 	tried map[cluster.NodeID]time.Time // members that could not reach the target, and when that was found
@@ -66,7 +66,7 @@ func (p *TargetPushers) step(ctx context.Context, since time.Time) {
 		return
 	}
 	targets := p.Log.Targets()
-	load, known := map[cluster.NodeID]int{}, map[string]*pushedBy{}
+	load, known := map[cluster.NodeID]int{}, map[string]*pusherHistory{}
 	for _, t := range targets {
 		load[t.Pusher]++
 		known[t.Name] = p.remembered(t)
@@ -91,24 +91,24 @@ func (p *TargetPushers) step(ctx context.Context, since time.Time) {
 	}
 }
 
-// remembered returns what this leader remembers about a target, without what is too old.
-func (p *TargetPushers) remembered(t cluster.Target) *pushedBy {
+// remembered returns the record of a target's pushers, without expired entries.
+func (p *TargetPushers) remembered(t cluster.Target) *pusherHistory {
 	now := p.Now()
 	seen := p.seen[t.Name]
 	if seen == nil {
-		seen = &pushedBy{tried: map[cluster.NodeID]time.Time{}, forbidden: map[cluster.NodeID]time.Time{}}
+		seen = &pusherHistory{tried: map[cluster.NodeID]time.Time{}, forbidden: map[cluster.NodeID]time.Time{}}
 	}
 	if seen.since.IsZero() || seen.epoch != t.Epoch {
 		seen.epoch, seen.since = t.Epoch, now
 	}
-	maps.DeleteFunc(seen.tried, func(_ cluster.NodeID, at time.Time) bool { return now.Sub(at) > triedFor })
+	maps.DeleteFunc(seen.tried, func(_ cluster.NodeID, at time.Time) bool { return now.Sub(at) > failedPusherTTL })
 	return seen
 }
 
-// candidates returns what this leader knows about all members that may push to a target.
+// candidates returns the members that may push to a target.
 func (p *TargetPushers) candidates(t cluster.Target, members []cluster.Member, load map[cluster.NodeID]int, since time.Time) []Pusher {
 	now, seen := p.Now(), p.seen[t.Name]
-	if told, _ := p.told(t); told.GetState() == target.StateForbidden {
+	if told, _ := p.lastReport(t); told.GetState() == target.StateForbidden {
 		seen.forbidden[t.Pusher] = now
 	}
 	var out []Pusher
@@ -122,7 +122,7 @@ func (p *TargetPushers) candidates(t cluster.Target, members []cluster.Member, l
 			c.Failing, seen.tried[m.ID] = true, now
 		}
 		_, c.Tried = seen.tried[m.ID]
-		if at, ok := seen.forbidden[m.ID]; ok && now.Sub(at) < forbiddenFor {
+		if at, ok := seen.forbidden[m.ID]; ok && now.Sub(at) < forbiddenPusherTTL {
 			c.Alive, c.Dead = false, true // any other member is better
 		}
 		out = append(out, c)
@@ -130,23 +130,23 @@ func (p *TargetPushers) candidates(t cluster.Target, members []cluster.Member, l
 	return out
 }
 
-// candidate returns what this leader knows about a member, for any target.
+// candidate returns the state of a member that does not depend on the target.
 func (p *TargetPushers) candidate(id cluster.NodeID, since time.Time) Pusher {
 	if id == p.Self {
 		return Pusher{ID: id, Alive: !p.Visit, Dead: p.Visit}
 	}
 	h, alive := p.Peers.Last(id)
-	c := Pusher{ID: id, Dead: p.Now().Sub(silentSince(h.At, since)) > pusherDead}
+	c := Pusher{ID: id, Dead: p.Now().Sub(silentSince(h.At, since)) > pusherDeadTimeout}
 	c.Alive = alive && h.State.GetRaft() && !h.State.GetVisit()
-	if h.State.GetContent()+nearly < uint64(p.Log.Revision()) {
+	if h.State.GetContent()+maxCompleteLag < uint64(p.Log.Revision()) {
 		c.Load = laggingLoad
 	}
 	return c
 }
 
-// told returns what the pusher of a target last said about it, and when. The state is nil
-// if the pusher said nothing.
-func (p *TargetPushers) told(t cluster.Target) (*pb.TargetState, time.Time) {
+// lastReport returns the last state that the pusher of a target reported, and its time. The
+// state is nil if there is no report.
+func (p *TargetPushers) lastReport(t cluster.Target) (*pb.TargetState, time.Time) {
 	if t.Pusher == p.Self {
 		return peers.TargetState(t, p.Own()), p.Now()
 	}
@@ -155,13 +155,13 @@ func (p *TargetPushers) told(t cluster.Target) (*pb.TargetState, time.Time) {
 }
 
 // fails reports whether the living pusher of a target does not reach it.
-func (p *TargetPushers) fails(t cluster.Target, seen *pushedBy, now time.Time) bool {
-	told, at := p.told(t)
+func (p *TargetPushers) fails(t cluster.Target, seen *pusherHistory, now time.Time) bool {
+	told, at := p.lastReport(t)
 	if told == nil {
-		return now.Sub(seen.since) > pusherSilence
+		return now.Sub(seen.since) > pusherReportTimeout
 	}
 	failing := time.Duration(min(told.GetFailingMs(), 1<<40)) * time.Millisecond
-	return failing > 0 && failing+now.Sub(at) > pusherPatience
+	return failing > 0 && failing+now.Sub(at) > pusherFailureTimeout
 }
 
 // targetLog is what TargetPushers needs of the log.

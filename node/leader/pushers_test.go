@@ -40,8 +40,8 @@ func (l *targetsInLog) say(t testing.TB, cmd *pb.Command) {
 	}
 }
 
-// pusherBed is the leader n-1 of three members, with a clock of its own.
-type pusherBed struct {
+// pusherFixture is the leader n-1 of three members, with a clock of its own.
+type pusherFixture struct {
 	*TargetPushers
 	t     *testing.T
 	log   *targetsInLog
@@ -50,8 +50,8 @@ type pusherBed struct {
 	since time.Time // when n-1 began to lead
 }
 
-func newPusherBed(t *testing.T, targets int) *pusherBed {
-	b := &pusherBed{t: t, at: time.Unix(1000, 0), since: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine(), leader: "n-1"}}
+func newPusherFixture(t *testing.T, targets int) *pusherFixture {
+	b := &pusherFixture{t: t, at: time.Unix(1000, 0), since: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine(), leader: "n-1"}}
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{
@@ -76,20 +76,20 @@ func newPusherBed(t *testing.T, targets int) *pusherBed {
 }
 
 // hear delivers a hello from a member, with its states of targets.
-func (b *pusherBed) hear(id cluster.NodeID, said ...*pb.TargetState) {
+func (b *pusherFixture) hear(id cluster.NodeID, said ...*pb.TargetState) {
 	b.say(&pb.NodeState{Id: string(id), Raft: true, Targets: said})
 }
 
-func (b *pusherBed) say(state *pb.NodeState) {
+func (b *pusherFixture) say(state *pb.NodeState) {
 	if err := b.Peers.Hear(cluster.NodeID(state.GetId()), state, nil); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-func (b *pusherBed) pass(d time.Duration) { b.at = b.at.Add(d) }
+func (b *pusherFixture) pass(d time.Duration) { b.at = b.at.Add(d) }
 
-// who takes one step, and returns the pusher and epoch of each target.
-func (b *pusherBed) who() (out string) {
+// stepPushers takes one step, and returns the pusher and epoch of each target.
+func (b *pusherFixture) stepPushers() (out string) {
 	b.step(context.Background(), b.since)
 	for _, t := range b.log.Targets() {
 		out += fmt.Sprintf("%s:%s/%d ", t.Name, t.Pusher, t.Epoch)
@@ -97,9 +97,9 @@ func (b *pusherBed) who() (out string) {
 	return out
 }
 
-func (b *pusherBed) want(what, want string) {
+func (b *pusherFixture) want(what, want string) {
 	b.t.Helper()
-	if got := b.who(); got != want {
+	if got := b.stepPushers(); got != want {
 		b.t.Fatalf("%s: %s, want %s", what, got, want)
 	}
 }
@@ -107,7 +107,7 @@ func (b *pusherBed) want(what, want string) {
 // Targets are spread over the members. A dead member loses its targets to the others, and does not
 // get them back when it returns.
 func TestPushersAreSpreadAndReplaced(t *testing.T) {
-	b := newPusherBed(t, 4)
+	b := newPusherFixture(t, 4)
 	b.want("at first", "t0:n-1/1 t1:n-2/2 t2:n-3/3 t3:n-1/4 ")
 	all := func() {
 		b.hear("n-2", &pb.TargetState{Name: "t1", Epoch: 2, State: "current"})
@@ -138,7 +138,7 @@ func TestPushersAreSpreadAndReplaced(t *testing.T) {
 // A member that cannot reach a target hands it to one that has not tried yet. If no member can
 // reach it, the target stays where it is for minutes.
 func TestPushersThatCannotReach(t *testing.T) {
-	b := newPusherBed(t, 1)
+	b := newPusherFixture(t, 1)
 	b.want("at first", "t0:n-1/1 ")
 	failing := func(epoch uint64, ms uint64) *pb.TargetState {
 		return &pb.TargetState{Name: "t0", Epoch: epoch, State: "unreachable", FailingMs: ms}
@@ -157,7 +157,7 @@ func TestPushersThatCannotReach(t *testing.T) {
 		b.hear("n-3", failing(3, 11000))
 		b.want("all have tried", "t0:n-3/3 ")
 	}
-	b.pass(triedFor)
+	b.pass(failedPusherTTL)
 	b.hear("n-2")
 	b.hear("n-3", failing(3, 11000))
 	b.want("much later", "t0:n-1/4 ")
@@ -167,16 +167,16 @@ func TestPushersThatCannotReach(t *testing.T) {
 		b.hear("n-2")
 		b.hear("n-3")
 		b.mine = nil
-		b.who()
+		b.stepPushers()
 	}
-	if got := b.who(); got != "t0:n-2/5 " {
+	if got := b.stepPushers(); got != "t0:n-2/5 " {
 		t.Errorf("after a long silence about it: %s", got)
 	}
 }
 
 // If the log does not accept an assignment, the leader tries again.
 func TestPushersWithoutALog(t *testing.T) {
-	b := newPusherBed(t, 2)
+	b := newPusherFixture(t, 2)
 	b.log.failed = cluster.ErrNoQuorum
 	b.want("no quorum", "t0:/0 t1:/0 ")
 	b.log.failed = nil
@@ -186,7 +186,7 @@ func TestPushersWithoutALog(t *testing.T) {
 // A member whose settings forbid the push gives the target up at once, also to a member
 // that has failed to reach it before.
 func TestPushersThatMayNot(t *testing.T) {
-	b := newPusherBed(t, 1)
+	b := newPusherFixture(t, 1)
 	b.want("at first", "t0:n-1/1 ")
 	b.mine = []*pb.TargetState{{Name: "t0", Epoch: 1, State: "forbidden", FailingMs: 1}}
 	b.want("n-1 may not", "t0:n-2/2 ")

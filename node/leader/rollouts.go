@@ -13,13 +13,13 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// secureWithin bounds one attempt to bring the content of old files to a majority, which mostly
+// revertContentTimeout bounds one attempt to bring the content of old files to a majority, which mostly
 // has it.
-const secureWithin = 30 * time.Second
+const revertContentTimeout = 30 * time.Second
 
-// RolloutControl releases changes step by step, and takes them back when a gateway fails. What
-// it has decided is in the log. It runs on every node, so that a new leader knows how the
-// gateways were. A new leader only counts the time of health from the beginning.
+// RolloutControl releases changes step by step, and reverts them when a gateway fails. Its
+// decisions are in the log. It runs on every node, so that a new leader knows the earlier
+// states of the gateways. A new leader only restarts the health period.
 type RolloutControl struct {
 	Self     cluster.NodeID
 	Log      rolloutLog
@@ -69,7 +69,7 @@ func (c *RolloutControl) Step(ctx context.Context, since time.Time) {
 		switch {
 		case since.IsZero():
 		case r.State == manifest.RolloutReturning:
-			c.tell(v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why}, c.takeBack(ctx, v))
+			c.logStep(v, RolloutStep{Action: machine.RolloutRevert, Why: r.Why}, c.takeBack(ctx, v))
 		default:
 			c.advance(ctx, v, t.next(r, gateways, c.Now()))
 		}
@@ -88,7 +88,7 @@ func (c *RolloutControl) advance(ctx context.Context, v manifest.View, step Roll
 		step = step.Spare(v, was)
 	}
 	if step.Action != 0 {
-		c.tell(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
+		c.logStep(v, step, c.steer(ctx, v.Tree, v.Rollout.Epoch, step, nil))
 	}
 }
 
@@ -132,8 +132,8 @@ func (c *RolloutControl) steer(ctx context.Context, tree string, epoch uint64, s
 	}}})
 }
 
-// tell logs a step.
-func (c *RolloutControl) tell(v manifest.View, step RolloutStep, err error) {
+// logStep logs a step.
+func (c *RolloutControl) logStep(v manifest.View, step RolloutStep, err error) {
 	logger := c.Logger.With("tree", v.Tree, "what", v.Rollout.Doubted())
 	switch did := step.Action; {
 	case err != nil && did == machine.RolloutRevert:
@@ -164,7 +164,7 @@ func (c *RolloutControl) before(v manifest.View) (*manifest.Manifest, error) {
 // secure makes sure that a majority has the content of the changes that take a rollout back, and
 // returns the receipts for it.
 func (c *RolloutControl) secure(ctx context.Context, v manifest.View, changes []manifest.Change) ([]*pb.Receipt, error) {
-	ctx, cancel := context.WithTimeout(ctx, secureWithin)
+	ctx, cancel := context.WithTimeout(ctx, revertContentTimeout)
 	defer cancel()
 	var all, missing []manifest.BlobRef
 	for _, ch := range changes {

@@ -16,9 +16,9 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// rolloutBed is a cluster of three members with one tree. Its gateways do at once what a rollout
+// rolloutFixture is a cluster of three members with one tree. Its gateways do at once what a rollout
 // lets them do. The leader can change.
-type rolloutBed struct {
+type rolloutFixture struct {
 	*RolloutControl
 	t     *testing.T
 	log   *targetsInLog
@@ -30,8 +30,8 @@ type rolloutBed struct {
 	says  map[string][]*pb.TreeState // what these members report instead of the usual
 }
 
-func newRolloutBed(t *testing.T) *rolloutBed {
-	b := &rolloutBed{t: t, at: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine()}, sick: map[string]string{}, away: map[string]bool{}}
+func newRolloutFixture(t *testing.T) *rolloutFixture {
+	b := &rolloutFixture{t: t, at: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine()}, sick: map[string]string{}, away: map[string]bool{}}
 	b.says = map[string][]*pb.TreeState{}
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
@@ -46,7 +46,7 @@ func newRolloutBed(t *testing.T) *rolloutBed {
 }
 
 // lead makes another member the leader, which remembers nothing.
-func (b *rolloutBed) lead(id cluster.NodeID) {
+func (b *rolloutFixture) lead(id cluster.NodeID) {
 	b.log.leader, b.since = id, b.at
 	now := func() time.Time { return b.at }
 	b.RolloutControl = &RolloutControl{
@@ -61,7 +61,7 @@ func (b *rolloutBed) lead(id cluster.NodeID) {
 	}
 }
 
-func (b *rolloutBed) state(id string) []*pb.TreeState {
+func (b *rolloutFixture) state(id string) []*pb.TreeState {
 	if states, ok := b.says[id]; ok {
 		return states
 	}
@@ -74,7 +74,7 @@ func (b *rolloutBed) state(id string) []*pb.TreeState {
 }
 
 // edit commits a file that is released step by step.
-func (b *rolloutBed) edit(node, text string) {
+func (b *rolloutFixture) edit(node, text string) {
 	b.seq++
 	v, _ := b.log.View("site")
 	now, _ := v.Manifest.Get("a")
@@ -88,7 +88,7 @@ func (b *rolloutBed) edit(node, text string) {
 
 // run lets some seconds pass, and returns which members may take everything at the end, and the
 // text of the file.
-func (b *rolloutBed) run(seconds int) string {
+func (b *rolloutFixture) run(seconds int) string {
 	for range seconds {
 		b.at = b.at.Add(time.Second)
 		for i := 1; i <= 3; i++ {
@@ -115,7 +115,7 @@ func (b *rolloutBed) run(seconds int) string {
 	return strings.Join(have, " ")
 }
 
-func (b *rolloutBed) want(seconds int, want string) {
+func (b *rolloutFixture) want(seconds int, want string) {
 	b.t.Helper()
 	if got := b.run(seconds); got != want {
 		b.t.Fatalf("after %d seconds: %q, want %q", seconds, got, want)
@@ -123,7 +123,7 @@ func (b *rolloutBed) want(seconds int, want string) {
 }
 
 func TestRolloutGoesOnWhileGatewaysAreHealthy(t *testing.T) {
-	b := newRolloutBed(t)
+	b := newRolloutFixture(t)
 	b.edit("n-2", "old")
 	b.want(20, "1 2 3 old")
 	b.edit("n-2", "new")
@@ -136,7 +136,7 @@ func TestRolloutGoesOnWhileGatewaysAreHealthy(t *testing.T) {
 
 // A change that makes a gateway ill is taken back by whichever node leads.
 func TestRolloutIsTakenBackByTheNextLeader(t *testing.T) {
-	b := newRolloutBed(t)
+	b := newRolloutFixture(t)
 	b.edit("n-2", "old")
 	b.run(20)
 	b.edit("n-2", "new")
@@ -156,7 +156,7 @@ func TestRolloutIsTakenBackByTheNextLeader(t *testing.T) {
 
 // A canary may restart. If it stays away, the change is taken back.
 func TestRolloutWithACanaryThatIsAway(t *testing.T) {
-	b := newRolloutBed(t)
+	b := newRolloutFixture(t)
 	b.edit("n-1", "old")
 	b.run(20)
 	b.edit("n-2", "new")
@@ -171,7 +171,7 @@ func TestRolloutWithACanaryThatIsAway(t *testing.T) {
 
 // Nodes that are away do not delay a rollout.
 func TestRolloutWithoutANodeThatIsAway(t *testing.T) {
-	b := newRolloutBed(t)
+	b := newRolloutFixture(t)
 	b.away["n-3"] = true
 	b.edit("n-1", "new")
 	b.want(7, "1 2 new")
@@ -180,7 +180,7 @@ func TestRolloutWithoutANodeThatIsAway(t *testing.T) {
 
 // A change that was healthy for long enough stays when a later one fails.
 func TestRolloutGoesOnWithoutTheLaterChange(t *testing.T) {
-	b := newRolloutBed(t)
+	b := newRolloutFixture(t)
 	b.edit("n-2", "old")
 	b.run(20)
 	b.edit("n-2", "new")
@@ -199,7 +199,7 @@ func TestRolloutGoesOnWithoutTheLaterChange(t *testing.T) {
 
 // The first files of a tree are not deleted because the gateway is not healthy yet.
 func TestRolloutOfTheFirstFiles(t *testing.T) {
-	b := newRolloutBed(t)
+	b := newRolloutFixture(t)
 	b.sick["n-1"] = "it is not configured"
 	b.edit("n-1", "new")
 	b.want(5, "1 new")

@@ -6,7 +6,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 )
 
-// Life is what the leader knows about a member that has a tree.
+// Life is the leader's view of whether a member with a tree is alive.
 type Life struct {
 	Alive bool // the member has answered a moment ago
 	Dead  bool // the member has not answered for longer than a steward works without the leader

@@ -12,10 +12,10 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// stewardDead is how long a steward may be silent before another member replaces it. It is
+// stewardDeadTimeout is how long a steward may be silent before another member replaces it. It is
 // longer than a steward works without a leader (syncer.SureFor), and longer than a deposed
 // leader believes that it leads.
-const stewardDead = 4 * time.Second
+const stewardDeadTimeout = 4 * time.Second
 
 // StewardControl names a steward for each shared mount that lacks one. It looks at the
 // present state each time, so a change of leaders loses nothing.
@@ -56,7 +56,7 @@ func (s *StewardControl) step(ctx context.Context, since time.Time) {
 	}
 }
 
-// life returns what this leader knows about a member that is or may become a steward.
+// life returns the liveness of a member that is or may become a steward.
 func (s *StewardControl) life(tree string, id cluster.NodeID, since time.Time) Life {
 	if id == s.Self {
 		return Life{Alive: true, Unfit: !s.Fit(tree)}
@@ -65,7 +65,7 @@ func (s *StewardControl) life(tree string, id cluster.NodeID, since time.Time) L
 		return Life{Dead: true}
 	}
 	h, alive := s.Peers.Last(id)
-	l := Life{Alive: alive, Dead: time.Since(silentSince(h.At, since)) > stewardDead}
+	l := Life{Alive: alive, Dead: time.Since(silentSince(h.At, since)) > stewardDeadTimeout}
 	if !alive {
 		return l
 	}

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// lookEvery is how often a duty is done although the log has not changed.
-	lookEvery = time.Second
+	// dutyInterval is how often a duty is done although the log has not changed.
+	dutyInterval = time.Second
 	// CommitWithin bounds a command that the leader commits, and a change of Raft's
 	// membership.
 	CommitWithin = 5 * time.Second
@@ -30,7 +30,7 @@ type leaderLog interface {
 func eachTerm(ctx context.Context, self cluster.NodeID, log leaderLog, now func() time.Time, duty func(ctx context.Context, since time.Time)) error {
 	ch, stop := log.Watch()
 	defer stop()
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(dutyInterval)
 	defer tick.Stop()
 	var since time.Time
 	for {
@@ -52,8 +52,7 @@ func eachTerm(ctx context.Context, self cluster.NodeID, log leaderLog, now func(
 	}
 }
 
-// silentSince returns the time from which on a member counts as silent. heard is when it
-// last answered.
+// silentSince returns the time from which a member counts as silent. heard is when it last answered.
 func silentSince(heard, since time.Time) time.Time {
 	if heard.Before(since) {
 		return since

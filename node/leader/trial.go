@@ -21,18 +21,18 @@ type trial struct {
 	reverts  []revert                     // oldest first
 	authored map[string]manifest.Revision // the newest revision that each node has made
 
-	seen    map[string]sighting // the members that may have a part of the change, by id
-	removed map[string]sighting // former members that were not known to be healthy with it, by id
+	seen    map[string]gatewayObservation // the members that may have a part of the change, by id
+	removed map[string]gatewayObservation // former members that were not known to be healthy with it, by id
 
 	epoch     uint64    // of the rollout, at the last look as the leader
 	wellSince time.Time // since when all gateways with the newest revision are healthy
 }
 
-// revert is a revision that gave the tree the files of a proven one again.
+// revert is a revision that restored the files of a proven revision.
 type revert struct{ revision, backTo manifest.Revision }
 
-// sighting is how a gateway was when it was last looked at.
-type sighting struct {
+// gatewayObservation is the last observed state of a gateway.
+type gatewayObservation struct {
 	name  string
 	upTo  manifest.Revision // the newest revision that it could take
 	well  bool
@@ -40,7 +40,7 @@ type sighting struct {
 }
 
 func newTrial(tree string, base manifest.Revision) *trial {
-	return &trial{tree: tree, base: base, read: base, authored: map[string]manifest.Revision{}, removed: map[string]sighting{}}
+	return &trial{tree: tree, base: base, read: base, authored: map[string]manifest.Revision{}, removed: map[string]gatewayObservation{}}
 }
 
 // note adds the commits up to newest to the summary.
@@ -77,16 +77,16 @@ func (t *trial) proven(r manifest.Rollout) manifest.Revision {
 	return rev
 }
 
-// observe notes how the gateways are, and returns those that decide about the rollout. since is
-// when this node began to lead, or zero.
+// observe records the states of the gateways, and returns those that decide the rollout.
+// since is when this node began to lead, or zero.
 func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways []Gateway, since, now time.Time) []Gateway {
 	gateways = slices.DeleteFunc(gateways, t.stranded)
-	seen := map[string]sighting{}
+	seen := map[string]gatewayObservation{}
 	for i, g := range gateways {
 		if r.UpTo(g.ID) <= r.Base {
 			continue
 		}
-		s := sighting{name: g.Name, upTo: r.UpTo(g.ID), well: g.Alive && g.Healthy, alive: now}
+		s := gatewayObservation{name: g.Name, upTo: r.UpTo(g.ID), well: g.Alive && g.Healthy, alive: now}
 		if last, ok := t.seen[g.ID]; ok && !g.Alive {
 			s.alive = last.alive
 		}
@@ -131,10 +131,10 @@ func (t *trial) noteRemovals(r manifest.Rollout, members []cluster.Member) {
 		_, known := t.removed[id]
 		spread := slices.ContainsFunc(r.Nodes, func(n manifest.ReleasedNode) bool { return n.UpTo >= rev })
 		if !known && !spread && rev > t.proven(r) && !isMember(id) {
-			t.removed[id] = sighting{name: "node " + id, upTo: rev}
+			t.removed[id] = gatewayObservation{name: "node " + id, upTo: rev}
 		}
 	}
-	maps.DeleteFunc(t.removed, func(_ string, s sighting) bool {
+	maps.DeleteFunc(t.removed, func(_ string, s gatewayObservation) bool {
 		_, takenBack := t.revertOf(s.upTo)
 		return takenBack
 	})

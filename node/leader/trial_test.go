@@ -9,39 +9,39 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// newTrialBed returns a cluster in which revision 1 is "old", and gw2 alone has "new" as revision 2.
-func newTrialBed(t *testing.T) *rolloutBed {
-	b := newRolloutBed(t)
+// newTrialFixture returns a cluster in which revision 1 is "old", and gw2 alone has "new" as revision 2.
+func newTrialFixture(t *testing.T) *rolloutFixture {
+	b := newRolloutFixture(t)
 	b.edit("n-2", "old")
 	b.want(20, "1 2 3 old")
 	b.edit("n-2", "new")
 	return b
 }
 
-// newProvenBed returns such a cluster after "new" has passed gw2 and has reached gw1.
-func newProvenBed(t *testing.T) *rolloutBed {
-	b := newTrialBed(t)
+// newProvenFixture returns such a cluster after "new" has passed gw2 and has reached gw1.
+func newProvenFixture(t *testing.T) *rolloutFixture {
+	b := newTrialFixture(t)
 	b.want(7, "1 2 new")
 	return b
 }
 
 // report makes a member say that it has a revision and how its gateway is.
-func (b *rolloutBed) report(id string, rev uint64, health *pb.TreeHealth) {
+func (b *rolloutFixture) report(id string, rev uint64, health *pb.TreeHealth) {
 	b.says[id] = []*pb.TreeState{{Name: "site", Applied: rev, Health: health}}
 }
 
-func (b *rolloutBed) remove(id string) {
+func (b *rolloutFixture) remove(id string) {
 	b.log.say(b.t, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: id}}})
 }
 
-func (b *rolloutBed) decide(action machine.RolloutAction) {
+func (b *rolloutFixture) decide(action machine.RolloutAction) {
 	b.log.say(b.t, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
 		Tree: "site", Action: uint32(action), Node: "n-1", Receipts: []*pb.Receipt{{Node: "n-1", Store: "s-1"}, {Node: "n-3", Store: "s-3"}},
 	}}})
 }
 
 // failOnCanary commits a change that fails on gw2, and lets the leader take it back.
-func (b *rolloutBed) failOnCanary() {
+func (b *rolloutFixture) failOnCanary() {
 	b.t.Helper()
 	b.edit("n-2", "newer")
 	b.sick["n-2"] = "it answers 500"
@@ -51,7 +51,7 @@ func (b *rolloutBed) failOnCanary() {
 }
 
 func TestBadChangesInARowKeepAGoodOne(t *testing.T) {
-	b := newProvenBed(t)
+	b := newProvenFixture(t)
 	b.failOnCanary()
 	b.failOnCanary()
 	b.lead("n-3")
@@ -61,7 +61,7 @@ func TestBadChangesInARowKeepAGoodOne(t *testing.T) {
 
 // A leader may stop between the revert and its mark. The next one finds the revert in the history.
 func TestNextLeaderMarksWhatARevertLeft(t *testing.T) {
-	b := newProvenBed(t)
+	b := newProvenFixture(t)
 	b.edit("n-2", "newer")
 	b.decide(machine.RolloutRevert)
 	b.lead("n-3")
@@ -71,7 +71,7 @@ func TestNextLeaderMarksWhatARevertLeft(t *testing.T) {
 
 // If an edit comes before the mark, the state machine could only take everything back.
 func TestRolloutPausesRatherThanUndoAGoodChange(t *testing.T) {
-	b := newProvenBed(t)
+	b := newProvenFixture(t)
 	b.edit("n-2", "newer")
 	b.decide(machine.RolloutRevert)
 	b.edit("n-2", "newer")
@@ -85,7 +85,7 @@ func TestRolloutPausesRatherThanUndoAGoodChange(t *testing.T) {
 
 // A person has restored the files just before the leader takes the change back.
 func TestRevertWithoutChangesKeepsTheGoodChange(t *testing.T) {
-	b := newProvenBed(t)
+	b := newProvenFixture(t)
 	b.edit("n-2", "newer")
 	b.decide(machine.RolloutReturn)
 	b.edit("n-2", "new")
@@ -107,7 +107,7 @@ func TestUnhealthyCanaryIsNotReplaced(t *testing.T) {
 		"failed and trying": {[]*pb.TreeState{{Name: "site", Applied: 2, Hooks: failedRun, Health: trying}}, "1 2 3 old"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newTrialBed(t)
+			b := newTrialFixture(t)
 			b.says["n-2"] = c.says
 			for range 15 {
 				if got := b.run(1); got != "2 new" && got != c.want {
@@ -121,14 +121,14 @@ func TestUnhealthyCanaryIsNotReplaced(t *testing.T) {
 
 func TestRemovedCanaryIsNotReplaced(t *testing.T) {
 	t.Run("the author, with a new leader", func(t *testing.T) {
-		b := newTrialBed(t)
+		b := newTrialFixture(t)
 		b.remove("n-2")
 		b.lead("n-3")
 		b.want(1, "new")
 		b.want(1, "1 2 3 old")
 	})
 	t.Run("of the second step", func(t *testing.T) {
-		b := newProvenBed(t)
+		b := newProvenFixture(t)
 		b.report("n-1", 2, &pb.TreeHealth{Busy: true})
 		b.want(1, "1 2 new")
 		b.remove("n-1")
@@ -138,7 +138,7 @@ func TestRemovedCanaryIsNotReplaced(t *testing.T) {
 		}
 	})
 	t.Run("a healthy one is no failure", func(t *testing.T) {
-		b := newProvenBed(t)
+		b := newProvenFixture(t)
 		b.want(1, "1 2 new")
 		b.remove("n-2")
 		b.want(7, "1 3 new")
@@ -147,7 +147,7 @@ func TestRemovedCanaryIsNotReplaced(t *testing.T) {
 
 // A held gateway that runs the change and is healthy moves it on. One that never got it is left out.
 func TestHealthyHeldGatewayDoesNotDelay(t *testing.T) {
-	b := newTrialBed(t)
+	b := newTrialFixture(t)
 	b.report("n-2", 2, &pb.TreeHealth{Held: true})
 	b.want(5, "2 new")
 	b.want(2, "1 2 new")
@@ -157,7 +157,7 @@ func TestHealthyHeldGatewayDoesNotDelay(t *testing.T) {
 
 // A further change does not carry an earlier one past a gateway that is not healthy with it.
 func TestFurtherChangeDoesNotPassAnUnhealthyGateway(t *testing.T) {
-	b := newProvenBed(t)
+	b := newProvenFixture(t)
 	b.report("n-1", 2, &pb.TreeHealth{Held: true, Busy: true})
 	b.edit("n-2", "newer")
 	b.want(20, "2 newer")
@@ -167,12 +167,12 @@ func TestFurtherChangeDoesNotPassAnUnhealthyGateway(t *testing.T) {
 
 // A canary that stays with a bad change does not count against the good one before it.
 func TestStrandedCanaryKeepsAGoodChange(t *testing.T) {
-	for name, strand := range map[string]func(*rolloutBed){
-		"silent": func(b *rolloutBed) { b.away["n-2"] = true },
-		"held":   func(b *rolloutBed) { b.report("n-2", 3, &pb.TreeHealth{Held: true, Failed: "500"}) },
+	for name, strand := range map[string]func(*rolloutFixture){
+		"silent": func(b *rolloutFixture) { b.away["n-2"] = true },
+		"held":   func(b *rolloutFixture) { b.report("n-2", 3, &pb.TreeHealth{Held: true, Failed: "500"}) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newProvenBed(t)
+			b := newProvenFixture(t)
 			b.edit("n-2", "newer")
 			strand(b)
 			b.want(40, "1 2 3 new")

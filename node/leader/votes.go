@@ -48,9 +48,9 @@ type VoterControl struct {
 	first map[cluster.NodeID]manifest.Revision
 }
 
-// nearly is how many revisions a member may lack and still count as complete. Under load,
-// the newest ones are always on their way.
-const nearly = 64
+// maxCompleteLag is how many revisions a member may lack and still count as complete. Under load, the
+// newest ones are always in transit.
+const maxCompleteLag = 64
 
 // Run works until ctx ends.
 func (s *VoterControl) Run(ctx context.Context) error {
@@ -65,7 +65,7 @@ func (s *VoterControl) Run(ctx context.Context) error {
 	})
 }
 
-// setTerm notes since when this node leads. It forgets what it knew as an earlier leader.
+// setTerm records when this node began to lead, and clears the state of an earlier term.
 func (s *VoterControl) setTerm(since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,8 +177,8 @@ func (s *VoterControl) Fresh(ctx context.Context) []Standing {
 	return s.standings(begun)
 }
 
-// standings returns what this leader knows about all members. A member is alive if it
-// answered lately, and not before the given time.
+// standings returns the leader's view of all members. A member is alive if it answered
+// recently, and not before the given time.
 func (s *VoterControl) standings(after time.Time) []Standing {
 	members := s.Group.Members()
 	revision := s.Group.Revision()
@@ -232,9 +232,9 @@ func (s *VoterControl) mayLeaveRaft(m Standing) bool {
 // After a majority was lost, content may exist nowhere any more. So a member that lacks no
 // more than the leader counts as complete.
 func complete(s *pb.NodeState, leaderLacks uint64, first, revision manifest.Revision) bool {
-	reaches := func(have uint64) bool { return have >= uint64(first) && have+nearly >= uint64(revision) }
+	reaches := func(have uint64) bool { return have >= uint64(first) && have+maxCompleteLag >= uint64(revision) }
 	switch {
-	case s == nil || !s.GetRaft() || s.GetVisit() || s.GetRevision()+nearly < uint64(revision):
+	case s == nil || !s.GetRaft() || s.GetVisit() || s.GetRevision()+maxCompleteLag < uint64(revision):
 		return false
 	case reaches(s.GetContent()):
 		return true

@@ -14,8 +14,8 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// steered is the log as VoterControl sees it.
-type steered struct {
+// fakeRaftGroup is the log as VoterControl sees it.
+type fakeRaftGroup struct {
 	raftGroup
 	leader   cluster.NodeID
 	revision manifest.Revision
@@ -25,19 +25,19 @@ type steered struct {
 	did      []string
 }
 
-func (s *steered) Servers() ([]cluster.Member, error) { return s.servers, nil }
+func (s *fakeRaftGroup) Servers() ([]cluster.Member, error) { return s.servers, nil }
 
-func (s *steered) Barrier(context.Context) error {
+func (s *fakeRaftGroup) Barrier(context.Context) error {
 	s.members, s.unread = append(s.members, s.unread...), nil
 	return nil
 }
 
-func (s *steered) Remove(_ context.Context, id cluster.NodeID) error {
+func (s *fakeRaftGroup) Remove(_ context.Context, id cluster.NodeID) error {
 	s.did = append(s.did, "remove "+string(id))
 	return nil
 }
 
-func (s *steered) AddNonVoter(_ context.Context, id cluster.NodeID) error {
+func (s *fakeRaftGroup) AddNonVoter(_ context.Context, id cluster.NodeID) error {
 	s.did = append(s.did, "add "+string(id))
 	return nil
 }
@@ -46,7 +46,7 @@ func (s *steered) AddNonVoter(_ context.Context, id cluster.NodeID) error {
 // configuration, but not among the members. It must not be taken for a removed one.
 func TestPromise_Available_NewLeaderRemovesNobodyItHasNotReadOf(t *testing.T) {
 	a, b := cluster.Member{ID: "a", Role: cluster.Voter}, cluster.Member{ID: "b", Role: cluster.Voter}
-	group := &steered{leader: "a", members: []cluster.Member{a}, unread: []cluster.Member{b}, servers: []cluster.Member{a, b}}
+	group := &fakeRaftGroup{leader: "a", members: []cluster.Member{a}, unread: []cluster.Member{b}, servers: []cluster.Member{a, b}}
 	p := peers.New(peers.Config{Self: "a", Started: time.Now()})
 	s := &VoterControl{Self: "a", Group: group, Peers: p, Now: time.Now, Policy: func() Policy { return Policy{} }, Logger: slog.New(slog.DiscardHandler)}
 	s.setTerm(time.Now())
@@ -65,15 +65,15 @@ func TestPromise_Available_NewLeaderRemovesNobodyItHasNotReadOf(t *testing.T) {
 	}
 }
 
-func (s *steered) Leader() (cluster.NodeID, bool) { return s.leader, s.leader != "" }
-func (s *steered) Revision() manifest.Revision    { return s.revision }
-func (s *steered) Members() []cluster.Member      { return s.members }
+func (s *fakeRaftGroup) Leader() (cluster.NodeID, bool) { return s.leader, s.leader != "" }
+func (s *fakeRaftGroup) Revision() manifest.Revision    { return s.revision }
+func (s *fakeRaftGroup) Members() []cluster.Member      { return s.members }
 
 // A leader judges others by what it has seen since it leads. Earlier silence does not count. A
 // member that was never complete is not ready when it is only nearly complete.
 func TestStandings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		group := &steered{leader: "a", revision: 40, members: []cluster.Member{{ID: "a"}, {ID: "b"}, {ID: "c"}}}
+		group := &fakeRaftGroup{leader: "a", revision: 40, members: []cluster.Member{{ID: "a"}, {ID: "b"}, {ID: "c"}}}
 		p := peers.New(peers.Config{Self: "a", Started: time.Now()})
 		lacks := uint64(0)
 		s := &VoterControl{Self: "a", Group: group, Peers: p, Now: time.Now, Policy: func() Policy { return Policy{} }, Logger: slog.New(slog.DiscardHandler), Lacks: func() uint64 { return lacks }}

@@ -35,7 +35,7 @@ type Change struct {
 	Content io.Reader
 }
 
-// Piece is how much content one message holds at the most, in either direction.
+// Piece is the most content that one message holds, in either direction.
 const Piece = 256 << 10
 
 const (

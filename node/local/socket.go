@@ -27,13 +27,13 @@ const (
 	socketName = "gatesync.sock"
 	// maxSocketPath is the longest path in a sockaddr_un.
 	maxSocketPath = 107
-	// answerWithin is how long a daemon may take to say anything at all.
-	answerWithin = 10 * time.Second
+	// answerTimeout is how long a daemon may take to send its first response.
+	answerTimeout = 10 * time.Second
 	// maxAnswer bounds one answer. A list of a million held paths is smaller.
 	maxAnswer = 1 << 30
-	// pingEvery is how long a daemon may be silent before a waiting command pings it. gRPC
+	// pingInterval is how long a daemon may be silent before a waiting command pings it. gRPC
 	// allows no shorter time.
-	pingEvery = 10 * time.Second
+	pingInterval = 10 * time.Second
 )
 
 // Socket is the path of a data directory's socket.
@@ -54,7 +54,7 @@ func (e *NotRunningError) Error() string {
 
 func (e *NotRunningError) Unwrap() error { return e.Cause }
 
-// EndedError: a daemon ended before it had answered a call.
+// EndedError means that a daemon ended before it had answered a call.
 type EndedError struct {
 	DataDir string
 	Cause   error
@@ -89,7 +89,7 @@ func (e *HungError) Error() string {
 	return fmt.Sprintf("%s runs and %s: look at its log, its disks and the machine's load; `gatesync doctor` says more", who, answers)
 }
 
-// window is how much may be under way. Without a fixed one, gRPC measures the socket with a
+// window is the flow control window. Without a fixed one, gRPC measures the socket with a
 // ping for each message.
 const window = 4 * Piece
 
@@ -106,7 +106,7 @@ func Dial(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	opts := append(transport.StatusDialOptions(),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer)),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingEvery, Timeout: answerWithin}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingInterval, Timeout: answerTimeout}),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 		grpc.WithChainUnaryInterceptor(hungUnary(dir)),
 		grpc.WithChainStreamInterceptor(hungStream(dir)),
@@ -134,7 +134,7 @@ func Absent(ctx context.Context, dir string) bool {
 // connections for a stopped process, too. It returns false if that takes too long. Other
 // failures appear in the call itself.
 func answers(ctx context.Context, conn *grpc.ClientConn) bool {
-	within, cancel := context.WithTimeout(ctx, answerWithin)
+	within, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	conn.Connect()
 	for {
@@ -152,9 +152,9 @@ func answers(ctx context.Context, conn *grpc.ClientConn) bool {
 // begin.
 func ServerOptions() []grpc.ServerOption {
 	return append(transport.StatusServerOptions(),
-		grpc.ConnectionTimeout(answerWithin),
+		grpc.ConnectionTimeout(answerTimeout),
 		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingEvery / 2}))
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingInterval / 2}))
 }
 
 // hung returns a *HungError if the connection ended because the daemon is silent: a ping
@@ -195,17 +195,17 @@ func hungStream(dir string) grpc.StreamClientInterceptor {
 		if err != nil {
 			return nil, hung(ctx, dir, err)
 		}
-		return &mayHang{ClientStream: s, hung: func(err error) error { return hung(ctx, dir, err) }}, nil
+		return &hangDetectingStream{ClientStream: s, hung: func(err error) error { return hung(ctx, dir, err) }}, nil
 	}
 }
 
-// mayHang is a stream of which each answer may fail to come.
-type mayHang struct {
+// hangDetectingStream is a client stream that reports a daemon that has stopped answering.
+type hangDetectingStream struct {
 	grpc.ClientStream
 	hung func(error) error
 }
 
-func (s *mayHang) RecvMsg(m any) error {
+func (s *hangDetectingStream) RecvMsg(m any) error {
 	return s.hung(s.ClientStream.RecvMsg(m))
 }
 

@@ -1,4 +1,4 @@
-// Package members answers who is a member of the cluster.
+// Package members provides the list of the cluster's members.
 //
 // The log has the members. But a node has to know them before it has read its log,
 // because it reads the log through connections to them. Until then, Members answers from

@@ -21,19 +21,19 @@ type Log interface {
 	Watch() (ch <-chan struct{}, stop func())
 }
 
-// Members answers who is a member. New makes one.
+// Members provides the list of members. New makes one.
 type Members struct {
 	self cluster.NodeID
 	book *peers.Book
 
 	log     Log // nil before SetLog
-	known   atomic.Pointer[known]
+	known   atomic.Pointer[memberSnapshot]
 	logRead atomic.Bool
 }
 
-// known is the membership as the transport needs it for each handshake and call. It is
+// memberSnapshot is the membership as the transport needs it for each handshake and call. It is
 // never changed, only replaced.
-type known struct {
+type memberSnapshot struct {
 	ids    map[cluster.NodeID]bool
 	byName map[string]cluster.NodeID
 	whole  bool // the log is read, so a node that is not in ids was removed
@@ -159,15 +159,15 @@ func (m *Members) NameOf(id cluster.NodeID) string {
 	return string(id)
 }
 
-// lookEvery is how often Run checks whether the log is read. Watch does not report that.
-const lookEvery = 50 * time.Millisecond
+// pollInterval is how often Run checks whether the log is read. Watch does not report that.
+const pollInterval = 50 * time.Millisecond
 
 // Run follows the members in the log until ctx ends. It cuts the connections of removed
 // members and forgets their addresses.
 func (m *Members) Run(ctx context.Context, server *transport.Server, instances *transport.Instances) error {
 	ch, stop := m.log.Watch()
 	defer stop()
-	look := time.NewTicker(lookEvery)
+	look := time.NewTicker(pollInterval)
 	defer look.Stop()
 	unread := look.C
 	var last []cluster.Member
@@ -192,7 +192,7 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 }
 
 func (m *Members) take(all []cluster.Member, server *transport.Server, instances *transport.Instances) {
-	k := &known{ids: map[cluster.NodeID]bool{}, byName: map[string]cluster.NodeID{}, removed: m.log.Removed, whole: m.LogRead() && len(all) > 0}
+	k := &memberSnapshot{ids: map[cluster.NodeID]bool{}, byName: map[string]cluster.NodeID{}, removed: m.log.Removed, whole: m.LogRead() && len(all) > 0}
 	for _, o := range all {
 		k.ids[o.ID], k.byName[o.Name] = true, o.ID
 	}

@@ -13,7 +13,7 @@ func TestARemovedNodeIsRefusedBeforeTheLogIsRead(t *testing.T) {
 	if !n.Is("n-1") {
 		t.Error("before the log is open, n-1 is refused")
 	}
-	set := &known{ids: map[cluster.NodeID]bool{"n-1": true}, removed: func(id cluster.NodeID) bool { return id == "n-3" }}
+	set := &memberSnapshot{ids: map[cluster.NodeID]bool{"n-1": true}, removed: func(id cluster.NodeID) bool { return id == "n-3" }}
 	n.known.Store(set)
 	if !n.Is("n-1") || !n.Is("n-2") || n.Is("n-3") {
 		t.Errorf("n-1 %v, n-2 %v, n-3 %v", n.Is("n-1"), n.Is("n-2"), n.Is("n-3"))

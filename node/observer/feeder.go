@@ -26,28 +26,28 @@ const (
 	// FeedChildren is how many observers one node feeds. It sends further ones on to its
 	// children.
 	FeedChildren = 8
-	// pulseEvery is how often a parent tells its children about the state of the cluster.
-	pulseEvery = 250 * time.Millisecond
-	// feedAhead is how many portions may be under way unacknowledged.
-	feedAhead = 8
+	// pulseInterval is how often a parent tells its children about the state of the cluster.
+	pulseInterval = 250 * time.Millisecond
+	// maxUnacknowledged is how many portions may be under way unacknowledged.
+	maxUnacknowledged = 8
 	// feedChunk is the size of one part of a snapshot. Also on a slow link, the next part
-	// arrives well within upstreamQuiet.
+	// arrives well within parentTimeout.
 	feedChunk = 32 << 10
 )
 
-// fedLog has the methods of the log that a Feeder uses.
-type fedLog interface {
+// feederLog has the methods of the log that a Feeder uses.
+type feederLog interface {
 	Feed(raftstore.Place) (*raftstore.Feed, error)
 	Tell() raftstore.ParentState
 	Follows(cluster.NodeID) bool
 }
 
-// Feeder hands the log to this node's children: followers that have dialed it.
-// One goroutine per child sends, one receives. Safe for concurrent use.
+// Feeder sends the log to this node's children, which are the observers that have dialed it.
+// For each child, one goroutine sends and one receives. It is safe for concurrent use.
 type Feeder struct {
 	pb.UnimplementedFeedServer
 	Self      cluster.NodeID
-	Log       fedLog
+	Log       feederLog
 	Path      func() (path []string, ok bool) // from a member of Raft down to this node; false if this observer has no parent
 	LogUnread func() bool                     // reports whether the log is not read yet, so that the observers are not known
 	Address   func(cluster.NodeID) (string, bool)
@@ -56,11 +56,11 @@ type Feeder struct {
 	Barrier func(context.Context) error
 
 	mu       sync.Mutex
-	children map[cluster.NodeID]*fedChild
+	children map[cluster.NodeID]*childStream
 }
 
-// fedChild is one child.
-type fedChild struct {
+// childStream is the stream to one child.
+type childStream struct {
 	cancel context.CancelFunc
 	acked  uint64      // guarded by feeding.mu
 	news   wait.Signal // acked has grown
@@ -156,7 +156,7 @@ func read(ctx context.Context, feed *raftstore.Feed, to chan<- raftstore.Portion
 }
 
 // heed receives the child's acknowledgements until the stream ends.
-func (f *Feeder) heed(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResponse], child *fedChild) {
+func (f *Feeder) heed(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResponse], child *childStream) {
 	for {
 		m, err := stream.Recv()
 		if err != nil {
@@ -170,8 +170,8 @@ func (f *Feeder) heed(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.Follo
 }
 
 // send is the stream's one sender.
-func (f *Feeder) send(ctx context.Context, stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResponse], id cluster.NodeID, child *fedChild, portions <-chan raftstore.Portion, failed <-chan error) error {
-	tick := time.NewTicker(pulseEvery)
+func (f *Feeder) send(ctx context.Context, stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResponse], id cluster.NodeID, child *childStream, portions <-chan raftstore.Portion, failed <-chan error) error {
+	tick := time.NewTicker(pulseInterval)
 	defer tick.Stop()
 	var ahead []uint64 // last index of each portion that is not acknowledged
 	if err := stream.Send(f.pulse()); err != nil {
@@ -183,7 +183,7 @@ func (f *Feeder) send(ctx context.Context, stream grpc.BidiStreamingServer[pb.Fo
 		f.mu.Unlock()
 		ahead = slices.DeleteFunc(ahead, func(last uint64) bool { return last <= acked })
 		in := portions
-		if len(ahead) >= feedAhead {
+		if len(ahead) >= maxUnacknowledged {
 			in = nil // a slow child waits for itself
 		}
 		select {
@@ -245,13 +245,13 @@ func sendPortion(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResp
 			return s.Index, err
 		}
 		m = &pb.FollowResponse{}
-		if time.Since(told) > pulseEvery {
+		if time.Since(told) > pulseInterval {
 			told, m.Pulse = time.Now(), pulse().GetPulse()
 		}
 	}
 }
 
-// pulse returns what this node knows about the cluster now.
+// pulse returns this node's current view of the cluster.
 func (f *Feeder) pulse() *pb.FollowResponse {
 	told := f.Log.Tell()
 	path, _ := f.Path()
@@ -276,7 +276,7 @@ func (f *Feeder) unfit(id cluster.NodeID) *pb.FollowRedirect {
 
 // admit makes the caller a child, or names other nodes to ask. A child that connects again
 // replaces its earlier connection.
-func (f *Feeder) admit(id cluster.NodeID, probe bool, cancel context.CancelFunc) (*fedChild, *pb.FollowRedirect) {
+func (f *Feeder) admit(id cluster.NodeID, probe bool, cancel context.CancelFunc) (*childStream, *pb.FollowRedirect) {
 	if why := f.unfit(id); why != nil {
 		return nil, why
 	}
@@ -298,15 +298,15 @@ func (f *Feeder) admit(id cluster.NodeID, probe bool, cancel context.CancelFunc)
 	if mine {
 		old.cancel()
 	}
-	child := &fedChild{cancel: cancel, news: wait.NewSignal()}
+	child := &childStream{cancel: cancel, news: wait.NewSignal()}
 	if f.children == nil {
-		f.children = map[cluster.NodeID]*fedChild{}
+		f.children = map[cluster.NodeID]*childStream{}
 	}
 	f.children[id] = child
 	return child, nil
 }
 
-func (f *Feeder) leave(id cluster.NodeID, child *fedChild) {
+func (f *Feeder) leave(id cluster.NodeID, child *childStream) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.children[id] == child {
@@ -314,7 +314,7 @@ func (f *Feeder) leave(id cluster.NodeID, child *fedChild) {
 	}
 }
 
-// Children is how many followers this node feeds.
+// Children returns how many observers this node feeds.
 func (f *Feeder) Children() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()

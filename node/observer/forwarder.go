@@ -18,8 +18,8 @@ type Dialer interface {
 	Dial(ctx context.Context, id cluster.NodeID) (*grpc.ClientConn, error)
 }
 
-// Forwarder carries commands to the leader: directly, or, where a follower
-// cannot reach that, through its parent. Safe for concurrent use.
+// Forwarder sends commands to the leader. An observer that cannot reach the leader sends them
+// through its parent. A Forwarder is safe for concurrent use.
 type Forwarder struct {
 	Dial Dialer
 	Self cluster.NodeID
@@ -30,11 +30,11 @@ type Forwarder struct {
 }
 
 const (
-	// directWithin bounds an observer's attempt to reach the leader itself, because a
+	// directTimeout bounds an observer's attempt to reach the leader itself, because a
 	// firewall may drop its packets.
-	directWithin = 2 * time.Second
-	// detourFor is how long a way that works is kept to.
-	detourFor = time.Minute
+	directTimeout = 2 * time.Second
+	// detourTTL is how long commands keep going through the parent once that has worked.
+	detourTTL = time.Minute
 )
 
 // Forward asks the leader to commit a command.
@@ -62,7 +62,7 @@ func (f *Forwarder) Pass(ctx context.Context, leader cluster.NodeID, req *pb.Pro
 	if until := f.detour.Load(); until != nil && time.Now().Before(*until) {
 		return f.ask(ctx, parent, onward)
 	}
-	within, cancel := context.WithTimeout(ctx, directWithin)
+	within, cancel := context.WithTimeout(ctx, directTimeout)
 	out, index, err := f.ask(within, leader, direct)
 	cancel()
 	if err == nil || leadsElsewhere(err) || ctx.Err() != nil {
@@ -70,7 +70,7 @@ func (f *Forwarder) Pass(ctx context.Context, leader cluster.NodeID, req *pb.Pro
 	}
 	out, index, perr := f.ask(ctx, parent, onward)
 	if perr == nil {
-		until := time.Now().Add(detourFor)
+		until := time.Now().Add(detourTTL)
 		f.detour.Store(&until)
 		return out, index, nil
 	}

@@ -22,21 +22,20 @@ import (
 )
 
 const (
-	// upstreamQuiet is how long a parent may say nothing.
-	upstreamQuiet = 3 * time.Second
-	// deafFor is how long a parent may hear of no leader before this node
-	// looks whether another one does.
-	deafFor = 3 * time.Second
-	// attachWithin bounds the first answer.
-	attachWithin = 5 * time.Second
-	// roleLook is how often a node looks whether it is a follower now.
-	roleLook = time.Second
-	// orphanSaid is how long this node has no parent before it logs that.
-	orphanSaid = 5 * time.Second
+	// parentTimeout is how long a parent may be silent.
+	parentTimeout = 3 * time.Second
+	// leaderlessTimeout is how long a parent may be without a leader before this node tries another parent.
+	leaderlessTimeout = 3 * time.Second
+	// attachTimeout bounds the first answer.
+	attachTimeout = 5 * time.Second
+	// roleInterval is how often a node checks whether it has become an observer.
+	roleInterval = time.Second
+	// orphanWarningDelay is how long this node has no parent before it logs that.
+	orphanWarningDelay = 5 * time.Second
 )
 
-// followingLog has the methods of the log that a Receiver uses.
-type followingLog interface {
+// receiverLog has the methods of the log that a Receiver uses.
+type receiverLog interface {
 	Watch() (ch <-chan struct{}, stop func())
 	Place() (raftstore.Place, error)
 	Take(ctx context.Context, told raftstore.ParentState, prev, prevTerm uint64, entries []*raft.Log) error
@@ -51,7 +50,7 @@ type followingLog interface {
 // concurrent use.
 type Receiver struct {
 	Self          cluster.NodeID
-	Log           followingLog
+	Log           receiverLog
 	Observes      func() bool
 	SaveRole      func() error // saves the role of this node once the log has it
 	NotAnObserver func()       // called when a parent says that this node is no observer
@@ -63,7 +62,7 @@ type Receiver struct {
 
 	// Only Run uses these: where to look for a parent, since when this node has none, and
 	// whether that was logged.
-	parents parents
+	parents parentSelector
 	orphan  time.Time
 	told    bool
 
@@ -78,7 +77,7 @@ type Receiver struct {
 // observer.
 func (f *Receiver) Run(ctx context.Context) error {
 	f.parents.self = f.Self
-	tick := time.NewTicker(roleLook)
+	tick := time.NewTicker(roleInterval)
 	defer tick.Stop()
 	ch, stop := f.Log.Watch()
 	defer stop()
@@ -118,7 +117,7 @@ func (f *Receiver) round(ctx context.Context) {
 	id, pause := f.parents.next(time.Now(), members, rand.IntN)
 	if id == "" {
 		pulse.Idle(ctx)
-		_ = wait.For(ctx, min(pause, roleLook))
+		_ = wait.For(ctx, min(pause, roleInterval))
 		return
 	}
 	err := f.attach(ctx, id)
@@ -144,7 +143,7 @@ func (f *Receiver) round(ctx context.Context) {
 	case was:
 		f.orphan, f.told = time.Now(), false
 		f.Logger.Info("this follower looks for another parent", "parent", string(id), "why", err)
-	case !f.told && time.Since(f.orphan) > orphanSaid:
+	case !f.told && time.Since(f.orphan) > orphanWarningDelay:
 		f.told = true
 		f.Logger.Warn("this follower has no parent, so it gets nothing new; it goes on looking for one", "tried", string(id), "why", err)
 	default:
@@ -154,7 +153,7 @@ func (f *Receiver) round(ctx context.Context) {
 
 // endedError has the reason why a parent does not feed this node any more.
 type endedError struct {
-	how     ending
+	how     attemptResult
 	why     string
 	instead []cluster.NodeID
 }
@@ -166,7 +165,7 @@ func (e *endedError) Error() string { return e.why }
 func (f *Receiver) Upstream() (parent cluster.NodeID, path []string, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.parent, slices.Clone(f.path), f.parent != "" && time.Since(f.heard) <= upstreamQuiet
+	return f.parent, slices.Clone(f.path), f.parent != "" && time.Since(f.heard) <= parentTimeout
 }
 
 // Disowned reports whether a parent says that this node is no member, and no other parent
@@ -219,7 +218,7 @@ func (f *Receiver) attach(ctx context.Context, id cluster.NodeID) error {
 	defer receiving.Wait()
 	defer cancel(nil)
 	quiet := &endedError{how: endStalled, why: "it has not said anything for some seconds"}
-	dog := time.AfterFunc(attachWithin, func() { cancel(quiet) })
+	dog := time.AfterFunc(attachTimeout, func() { cancel(quiet) })
 	defer dog.Stop()
 	stream, err := f.call(ctx, id, false)
 	if err != nil {
@@ -242,7 +241,7 @@ func (f *Receiver) attach(ctx context.Context, id cluster.NodeID) error {
 			}
 		}
 	})
-	in := &intake{f: f, id: id, stream: stream, alone: time.Now()}
+	in := &parentSession{f: f, id: id, stream: stream, alone: time.Now()}
 	defer in.close()
 	for {
 		pulse.Idle(ctx) // dog watches over the parent
@@ -253,7 +252,7 @@ func (f *Receiver) attach(ctx context.Context, id cluster.NodeID) error {
 			if err := in.take(ctx, m); err != nil {
 				return err
 			}
-			dog.Reset(upstreamQuiet)
+			dog.Reset(parentTimeout)
 		case err := <-ended:
 			if cause := context.Cause(ctx); cause != nil {
 				return cause
@@ -272,8 +271,8 @@ func (f *Receiver) attach(ctx context.Context, id cluster.NodeID) error {
 	}
 }
 
-// intake handles the messages of one parent.
-type intake struct {
+// parentSession handles the messages of one parent.
+type parentSession struct {
 	f      *Receiver
 	id     cluster.NodeID
 	stream grpc.BidiStreamingClient[pb.FollowRequest, pb.FollowResponse]
@@ -283,14 +282,14 @@ type intake struct {
 	probed time.Time
 }
 
-func (in *intake) close() {
+func (in *parentSession) close() {
 	if in.spool != nil {
 		_ = in.spool.Close()
 	}
 }
 
-// take does what one message asks for.
-func (in *intake) take(ctx context.Context, m *pb.FollowResponse) error {
+// take handles one message.
+func (in *parentSession) take(ctx context.Context, m *pb.FollowResponse) error {
 	if r := m.GetRedirect(); r != nil {
 		return in.redirected(r)
 	}
@@ -315,7 +314,7 @@ func (in *intake) take(ctx context.Context, m *pb.FollowResponse) error {
 }
 
 // snapshot takes the part of a snapshot that a message has.
-func (in *intake) snapshot(ctx context.Context, m *pb.FollowResponse) error {
+func (in *parentSession) snapshot(ctx context.Context, m *pb.FollowResponse) error {
 	if s := m.GetSnapshot(); s != nil {
 		in.close()
 		in.spool = nil
@@ -352,7 +351,7 @@ func (in *intake) snapshot(ctx context.Context, m *pb.FollowResponse) error {
 	return in.stream.Send(&pb.FollowRequest{Applied: in.f.Log.AppliedIndex()})
 }
 
-func (in *intake) redirected(r *pb.FollowRedirect) error {
+func (in *parentSession) redirected(r *pb.FollowRedirect) error {
 	end := &endedError{how: endingOf(r.GetWhy()), why: "it does not feed this node: " + r.GetWhy().String()}
 	for _, m := range r.GetInstead()[:min(len(r.GetInstead()), 4*FeedChildren)] {
 		id := cluster.NodeID(m.GetId())
@@ -365,8 +364,8 @@ func (in *intake) redirected(r *pb.FollowRedirect) error {
 	return end
 }
 
-// pulse takes what the parent says about the cluster.
-func (in *intake) pulse(ctx context.Context, p *pb.FollowPulse) error {
+// pulse records the parent's view of the cluster.
+func (in *parentSession) pulse(ctx context.Context, p *pb.FollowPulse) error {
 	f := in.f
 	if slices.Contains(p.GetPath(), string(f.Self)) {
 		return &endedError{how: endLoop, why: "it is fed by this node itself"}
@@ -390,10 +389,10 @@ func (in *intake) pulse(ctx context.Context, p *pb.FollowPulse) error {
 		in.alone = now
 		return nil
 	}
-	if now.Sub(in.alone) < deafFor || now.Sub(in.probed) < deafFor {
+	if now.Sub(in.alone) < leaderlessTimeout || now.Sub(in.probed) < leaderlessTimeout {
 		return nil
 	}
-	in.probed = now.Add(rand.N(deafFor))
+	in.probed = now.Add(rand.N(leaderlessTimeout))
 	return f.better(ctx, in.id)
 }
 
@@ -405,7 +404,7 @@ func (f *Receiver) better(ctx context.Context, than cluster.NodeID) error {
 	if id == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, upstreamQuiet/2)
+	ctx, cancel := context.WithTimeout(ctx, parentTimeout/2)
 	defer cancel()
 	stream, err := f.call(ctx, id, true)
 	if err != nil {

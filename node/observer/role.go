@@ -83,9 +83,9 @@ func (r *Role) Save() error {
 	return nil
 }
 
-// DemotedElsewhere takes the word of another member that this node is an observer. A node
-// that Raft still reaches ignores it, because its own log will say so. If the word is
-// wrong, the first parent that is asked says so, see Denied.
+// DemotedElsewhere records another member's report that this node is an observer. A node that
+// Raft still reaches ignores it, because its own log will say so. If the report is wrong, the
+// first parent corrects it (see Denied).
 func (r *Role) DemotedElsewhere() {
 	if _, led := r.log.Leader(); !led && !r.Observes() {
 		r.told.Store(true)
@@ -95,5 +95,5 @@ func (r *Role) DemotedElsewhere() {
 // SavedAsObserver reports whether node.json says that this node is an observer.
 func (r *Role) SavedAsObserver() bool { return r.kept.Load() }
 
-// Denied takes the word of a parent that this node is no observer.
+// Denied records a parent's report that this node is not an observer.
 func (r *Role) Denied() { r.told.Store(false) }

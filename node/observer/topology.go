@@ -2,8 +2,8 @@ package observer
 
 import "github.com/gatesync/gatesync/cluster"
 
-// Topology answers how this node and the others get the log. Package peers needs that to
-// choose whom it says hello to.
+// Topology describes how this node and the others get the log. Package peers uses it to
+// choose the members that it sends hellos to.
 type Topology struct {
 	Self     cluster.NodeID
 	Role     *Role

@@ -22,7 +22,7 @@ type FoundTree struct {
 	Path string `json:"path"`
 }
 
-// findSettings completes the settings of a joiner with what a member says, as far as o asks
+// findSettings completes the settings of a joiner from a member's answer, as far as o asks
 // for that. It does not change cfg.
 func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o JoinOptions) (config.Config, []FoundTree, error) {
 	if o.Again || !o.FindTrees && !o.FindName && !o.Witness {
@@ -70,7 +70,7 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 // describe asks a member about the cluster. The node shows the key with which it will join,
 // because an earlier join may have used the token already.
 func describe(ctx context.Context, d datadir.Dir, tok transport.Token, o JoinOptions) (*pb.DescribeResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, admitWithin)
+	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 	defer cancel()
 	j, err := beginJoin(d)
 	if err != nil {

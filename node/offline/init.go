@@ -29,7 +29,7 @@ type Made struct {
 	Created []string       `json:"created"` // directories that did not exist
 	// Follower is set if the node takes no part in Raft.
 	Follower bool `json:"follower,omitempty"`
-	// Rules are what a joiner took over for its trees.
+	// Rules are the rules that a joiner adopted for its trees.
 	Rules []TreeRules `json:"rules,omitempty"`
 	// Found are the trees that the settings of a joiner did not name.
 	Found []FoundTree `json:"found_trees,omitempty"`

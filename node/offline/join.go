@@ -24,17 +24,17 @@ type JoinOptions struct {
 	Via   string // host:port of any member
 	Token string
 	Adopt bool // add files that exist only in this node's trees to the cluster
-	// Again: the data directory has a node that cannot go on. It becomes a new node with
-	// the same settings, trees and content.
+	// Again replaces a node in the data directory that cannot continue. The new node has the
+	// same settings, trees and content.
 	Again bool
-	// Follower: the new node takes no part in Raft, even if the cluster lacks voters.
+	// Follower makes the new node an observer, even if the cluster lacks voters.
 	Follower bool
-	// FindTrees: trees that the settings lack are added, with the paths that they have on
-	// the member.
+	// FindTrees adds the trees that the settings lack, with the paths that they have on the member.
 	FindTrees bool
-	// FindName: the name in the settings is a default, so a free one is taken if a member has it.
+	// FindName marks the name in the settings as a default. If a member has that name, a free
+	// one is chosen.
 	FindName bool
-	// Witness: the new node has no tree, and must not be beside another member.
+	// Witness means that the new node has no tree, and must not share a machine with another member.
 	Witness bool
 	Version string
 	Now     func() time.Time // nil: time.Now
@@ -182,12 +182,12 @@ func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, addr
 	return req, err
 }
 
-// admitWithin bounds the whole call to the member that admits this node. That member
+// admitTimeout bounds the whole call to the member that admits this node. That member
 // gives up the commit after ten seconds.
-const admitWithin = 15 * time.Second
+const admitTimeout = 15 * time.Second
 
 func askToJoin(ctx context.Context, via string, tok transport.Token, req *pb.JoinRequest) (*pb.JoinResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, admitWithin)
+	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 	defer cancel()
 	conn, err := transport.DialJoin(ctx, via, tok)
 	if err != nil {
@@ -201,7 +201,7 @@ func askToJoin(ctx context.Context, via string, tok transport.Token, req *pb.Joi
 	return res, nil
 }
 
-// completeJoin writes what the cluster has sent. It writes node.json last.
+// completeJoin stores the cluster's answer. It writes node.json last.
 func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j datadir.Joining, made Made, o JoinOptions) error {
 	if !cfg.TLS.Own() {
 		if err := transport.WriteIdentity(datadir.IdentityFiles(cfg), res.GetCaPem(), res.GetCertPem(), j.Key); err != nil {

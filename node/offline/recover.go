@@ -19,9 +19,9 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// Recovery is a stopped node that may become the only voter of its cluster's
-// next life, because the majority is lost for good. It holds the lock of the
-// data directory until Close.
+// Recovery is a stopped node that may become the only voter of its cluster's next
+// incarnation, because the majority is permanently lost. It holds the lock of the data
+// directory until Close.
 type Recovery struct {
 	Facts RecoveryFacts
 	Now   func() time.Time // time.Now, but for tests
@@ -95,9 +95,9 @@ func (r *Recovery) open(ctx context.Context, cfg config.Config) (err error) {
 	return r.content(cfg)
 }
 
-// askAgain is the greatest age of the members' answers when Do begins. A person may have
+// maxAnswerAge is the greatest age of the members' answers when Do begins. A person may have
 // thought for a long time before confirming.
-const askAgain = 10 * time.Second
+const maxAnswerAge = 10 * time.Second
 
 // content finds committed content that is not in this node's blob store.
 func (r *Recovery) content(cfg config.Config) (err error) {
@@ -145,7 +145,7 @@ type Recovered struct {
 // log count as committed. One rename decides. If Do is interrupted after it, the next start
 // of the daemon completes the rest.
 func (r *Recovery) Do() (Recovered, error) {
-	if r.Now().Sub(r.asked) > askAgain {
+	if r.Now().Sub(r.asked) > maxAnswerAge {
 		if err := r.ask(); err != nil {
 			return Recovered{}, err
 		}

@@ -20,8 +20,8 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// RecoveryFacts has what a person needs to know before giving up a lost majority. It is the
-// JSON of `recover --dry-run --json`.
+// RecoveryFacts holds the facts that an operator needs before giving up a lost majority. It
+// is the JSON of `recover --dry-run --json`.
 type RecoveryFacts struct {
 	Cluster     string           `json:"cluster"`
 	Incarnation uint64           `json:"incarnation"`
@@ -59,14 +59,14 @@ type RecoveryMember struct {
 	Removed bool `json:"removed,omitempty"`
 }
 
-// RecoveryTree is a tree as it would be.
+// RecoveryTree is a tree as it would be after the recovery.
 type RecoveryTree struct {
 	Name       string `json:"name"`
 	RootDigest string `json:"root_digest"`
 	Entries    int    `json:"entries"`
 }
 
-// UncertainRevision may not have been committed.
+// UncertainRevision is a revision that may not have been committed.
 type UncertainRevision struct {
 	Index    uint64 `json:"index"`
 	Revision uint64 `json:"revision"`
@@ -136,10 +136,10 @@ func (f *RecoveryFacts) Newer() (names []string) {
 	return names
 }
 
-// askWithin bounds the question to a member that is probably dead. It is long, because a
+// askTimeout bounds the question to a member that is probably dead. It is long, because a
 // living member on a busy machine must not count as dead: its log would be given up. Most
 // dead members refuse the connection at once.
-const askWithin = 10 * time.Second
+const askTimeout = 10 * time.Second
 
 // members lists the others and asks each of them whether it is alive. Raft's own configuration
 // says which nodes vote, because the daemon needs a majority of those.
@@ -186,7 +186,7 @@ func (r *Recovery) members(ctx context.Context, cfg config.Config, seen datadir.
 
 // hello asks a member. It fails only where the answer forbids to go on.
 func (r *Recovery) hello(ctx context.Context, identity *transport.Identity, m *RecoveryMember) error {
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	conn, at, err := transport.DialAs(ctx, m.Address, identity, r.file.Cluster, transport.Instance{Incarnation: r.file.CurrentIncarnation()})
 	var newer *transport.IncarnationError

@@ -25,10 +25,10 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// localWithin is how long a daemon may take to answer on its socket.
-const localWithin = 5 * time.Second
+// daemonTimeout is how long a daemon may take to answer on its socket.
+const daemonTimeout = 5 * time.Second
 
-// Surveyed has what `gatesync doctor` needs to know about the node and its cluster.
+// Surveyed holds the facts about the node and its cluster that `gatesync doctor` needs.
 type Surveyed struct {
 	dir  datadir.Dir
 	cfg  config.Config
@@ -83,7 +83,7 @@ func Survey(ctx context.Context, cfg config.Config) (*Surveyed, error) {
 
 // askDaemon gets the status from the daemon.
 func (s *Surveyed) askDaemon(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, localWithin)
+	ctx, cancel := context.WithTimeout(ctx, daemonTimeout)
 	defer cancel()
 	conn, err := local.Dial(ctx, s.cfg.DataDir)
 	if err != nil {
@@ -202,12 +202,12 @@ func (s *Surveyed) Ask(ctx context.Context, nonces map[string]string) doctor.Clu
 	return c
 }
 
-// meetWithin bounds everything with one member.
-const meetWithin = 10 * time.Second
+// handshakeTimeout bounds everything with one member.
+const handshakeTimeout = 10 * time.Second
 
 func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m cluster.Member, nonces map[string]string) doctor.Member {
 	out := doctor.Member{Name: m.Name, Address: m.Address, Voter: m.Role == cluster.Voter, Proxy: transport.ProxyName(m.Address)}
-	ctx, cancel := context.WithTimeout(ctx, meetWithin)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster, transport.Instance{Incarnation: s.file.CurrentIncarnation()})
 	var clocks *transport.ClockError

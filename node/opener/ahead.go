@@ -8,7 +8,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// Ahead has the records of each tree until the tree is opened.
+// Ahead holds the preloaded records of each tree until the tree is opened.
 type Ahead map[string]*worktree.RecordsAhead
 
 // ReadAhead begins to read the records of all trees. The data directory must be locked.

@@ -20,7 +20,7 @@ type treeMounts struct {
 	log  *raftstore.Store
 
 	mu      sync.Mutex
-	formers *formers // nil before the first question
+	formers *contentHistory // nil before the first question
 }
 
 func (t *treeMounts) Shares() cluster.Shares { return t.log.Shares(t.tree) }
@@ -33,8 +33,7 @@ func (t *treeMounts) Heard() time.Time { return t.log.Heard() }
 
 var errOldFormat = errors.New("not every member understands shared mounts yet: `gatesync status` names those that are to be upgraded")
 
-// Say proposes what this node sees of its mount. It fails while the format of the log is
-// too old for that.
+// Say proposes this node's view of its mount. It fails while the format of the log is too old for that.
 func (t *treeMounts) Say(ctx context.Context, g cluster.MountReport) error {
 	if !t.log.SharesKnown() {
 		return errOldFormat

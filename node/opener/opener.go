@@ -111,7 +111,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 	}
 	var earlier func(manifest.Path) []manifest.Entry
 	if manifest.Refuses(t.Preset) {
-		earlier = (&versions{tree: t.Name, log: o.Log}).Earlier
+		earlier = (&versionHistory{tree: t.Name, log: o.Log}).Earlier
 	}
 	self := string(o.File.Node)
 	released, err := o.release(t)
@@ -167,8 +167,8 @@ func (o *Opener) runTree(ctx context.Context, t *trees.Tree) error {
 	return errors.Join(err, t.Syncer.Close())
 }
 
-// agree waits until the cluster knows a tree, and returns what the marker of its root must
-// say. The first node that proposes the tree has made it. All other nodes join it.
+// agree waits until the cluster knows a tree, and returns the values for the marker of its
+// root. The first node that proposes the tree creates it. All other nodes join it.
 func (o *Opener) agree(ctx context.Context, name string) (datadir.TreeFile, error) {
 	mine := datadir.TreeFile{Name: name, ID: cluster.NewTreeID(), Generation: 1}
 	if f, ok := o.Record.Tree(name); ok {

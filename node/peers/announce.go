@@ -28,11 +28,11 @@ type announcerLog interface {
 }
 
 const (
-	// announceRetry is the pause after a failure: mostly there is no quorum yet.
-	announceRetry = time.Second
-	// refusedMost is the longest pause after a refusal, up to which pauses double: each
+	// firstAnnounceDelay is the pause after a failure: mostly there is no quorum yet.
+	firstAnnounceDelay = time.Second
+	// maxAnnounceDelay is the longest pause after a refusal, up to which pauses double: each
 	// attempt is an entry of the log.
-	refusedMost = 5 * time.Minute
+	maxAnnounceDelay = 5 * time.Minute
 )
 
 // Run compares the facts after each change of the log, and proposes them if they differ.
@@ -55,11 +55,11 @@ func (a *Announcer) Run(ctx context.Context) error {
 		case err == nil:
 			refusals = 0
 		case errors.As(err, &refused):
-			news, again = nil, time.After(min(refusedMost, announceRetry<<min(refusals, 20)))
+			news, again = nil, time.After(min(maxAnnounceDelay, firstAnnounceDelay<<min(refusals, 20)))
 			refusals++
 		default:
 			a.Logger.Debug("cannot announce this node yet", "err", err)
-			news, again = nil, time.After(announceRetry)
+			news, again = nil, time.After(firstAnnounceDelay)
 		}
 		pulse.Idle(ctx)
 		select {
@@ -71,8 +71,8 @@ func (a *Announcer) Run(ctx context.Context) error {
 	}
 }
 
-// differs returns what has to be announced. It returns false while the log does not know
-// this node, because the log may still be behind, or may have removed the node.
+// differs returns the announcement that is needed. It returns false while the log does not
+// know this node, because the log may still be behind, or may have removed the node.
 func (a *Announcer) differs() (cluster.Member, bool) {
 	for _, m := range a.Log.Members() {
 		if m.ID != a.Self.ID {

@@ -19,15 +19,15 @@ import (
 // The book is saved in the data directory, so that the nodes find each other when all of them start
 // at once. It is safe for concurrent use.
 type Book struct {
-	path string
-	log  *slog.Logger
+	path   string
+	logger *slog.Logger
 
 	mu      sync.Mutex
 	entries map[cluster.NodeID]bookEntry
 	hearsay map[cluster.NodeID]hint
 }
 
-// hint is where others say that a member is.
+// hint is a member's address as reported by another member.
 type hint struct {
 	address string
 	epoch   uint64
@@ -49,11 +49,11 @@ type bookEntry struct {
 
 // OpenBook reads the saved book. If that is damaged, the node starts with an empty book and
 // learns the addresses again.
-func OpenBook(path string, log *slog.Logger) *Book {
-	b := &Book{path: path, log: log, entries: map[cluster.NodeID]bookEntry{}, hearsay: map[cluster.NodeID]hint{}}
+func OpenBook(path string, logger *slog.Logger) *Book {
+	b := &Book{path: path, logger: logger, entries: map[cluster.NodeID]bookEntry{}, hearsay: map[cluster.NodeID]hint{}}
 	err := datadir.ReadJSON(path, &b.entries)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("the saved addresses cannot be read; other members will name them again", "file", path, "err", err)
+		logger.Warn("the saved addresses cannot be read; other members will name them again", "file", path, "err", err)
 	}
 	if b.entries == nil {
 		b.entries = map[cluster.NodeID]bookEntry{}
@@ -66,7 +66,7 @@ func OpenBook(path string, log *slog.Logger) *Book {
 	return b
 }
 
-// Learn takes what members say about themselves, and what the log says.
+// Learn records an address that a member announced itself, directly or in the log.
 func (b *Book) Learn(members ...cluster.Member) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -85,9 +85,9 @@ func (b *Book) Learn(members ...cluster.Member) {
 	}
 }
 
-// hear takes what one member says about another. With quiet, the other member has not
-// answered lately, so its new address is tried at once. With strangers, the log is not read
-// yet, so any node may be a member.
+// hear records one member's report of another member's address. With quiet, the other member
+// has not answered recently, so its new address is tried at once. With strangers, the log is
+// not read yet, so any node may be a member.
 func (b *Book) hear(m cluster.Member, quiet, strangers bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -164,7 +164,7 @@ func (b *Book) Keep(member func(cluster.NodeID) bool) {
 // save writes the book. The caller holds the lock, so that the writes keep their order.
 func (b *Book) save() {
 	if err := datadir.WriteJSON(b.path, b.entries); err != nil {
-		b.log.Warn("cannot cache the addresses", "err", err)
+		b.logger.Warn("cannot cache the addresses", "err", err)
 	}
 }
 

@@ -8,7 +8,7 @@
 // try when too few members answer. Announcer makes the log say what is true of this
 // node. Seen keeps what has to outlive the daemon.
 //
-// A member speaks for itself: what others say about it never replaces its own word.
+// Reports by other members never replace the state that a member reports itself.
 // Everything that comes from another node is bounded and made printable here.
 //
 // Package node starts the Run of each; packages leader and api ask Heartbeats. All

@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	helloEvery   = time.Second
-	HelloTimeout = 2 * time.Second
-	// aliveFor is how long after its last answer a member counts as alive.
-	aliveFor = 3 * time.Second
+	helloInterval = time.Second
+	HelloTimeout  = 2 * time.Second
+	// aliveTimeout is how long after its last answer a member counts as alive.
+	aliveTimeout = 3 * time.Second
 )
 
 // Dialer connects to members by id.
@@ -40,11 +40,10 @@ type Heartbeats struct {
 
 	mu    sync.Mutex
 	heard map[cluster.NodeID]*Heard
-	below map[cluster.NodeID]passed // states that other members pass on, see relay.go
+	below map[cluster.NodeID]relayedState // states that other members pass on, see relay.go
 }
 
-// Config has what Heartbeats needs of the node. Without a Topology the cluster has no
-// observers.
+// Config holds the dependencies of Heartbeats. Without a Topology the cluster has no observers.
 type Config struct {
 	Self    cluster.NodeID
 	Members func() []cluster.Member // the members to which this node says hello
@@ -59,13 +58,13 @@ type Config struct {
 	// LogUnread reports whether the log is not read yet, so that the members are not known.
 	LogUnread func() bool
 
-	// These functions are called for what members say. Each may be nil.
+	// These functions are called for the reports of members. Each may be nil.
 	Reached           func(id cluster.NodeID, term, index uint64) // how far a member's log is
 	Back              func()                                      // a member is heard again that was silent
 	DemotedToObserver func()                                      // a member says that this node is an observer
 }
 
-// New fills in what cfg leaves out.
+// New returns a Heartbeats, with defaults for the fields that cfg leaves out.
 func New(cfg Config) *Heartbeats {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -76,10 +75,10 @@ func New(cfg Config) *Heartbeats {
 	if cfg.LogUnread == nil {
 		cfg.LogUnread = func() bool { return false }
 	}
-	return &Heartbeats{cfg: cfg, heard: map[cluster.NodeID]*Heard{}, below: map[cluster.NodeID]passed{}}
+	return &Heartbeats{cfg: cfg, heard: map[cluster.NodeID]*Heard{}, below: map[cluster.NodeID]relayedState{}}
 }
 
-// Heard has what is known about one member.
+// Heard is the last known state of one member.
 type Heard struct {
 	At      time.Time // when the member last answered; zero if never
 	State   *pb.NodeState
@@ -93,7 +92,7 @@ type Heard struct {
 func (p *Heartbeats) Run(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	tick := time.NewTicker(helloEvery)
+	tick := time.NewTicker(helloInterval)
 	defer tick.Stop()
 	for {
 		pulse.Busy(ctx, pulse.Short)
@@ -167,7 +166,7 @@ func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, req *pb.Hello
 	}
 }
 
-// These are the limits of what a member may say about itself.
+// These constants bound the state that a member may report.
 const (
 	maxVersion    = 64 // bytes
 	maxDigest     = 64 // bytes
@@ -210,7 +209,7 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 	}
 	p.mu.Lock()
 	h, now := p.of(from), p.cfg.Now()
-	silent := h.At.IsZero() || now.Sub(h.At) > aliveFor
+	silent := h.At.IsZero() || now.Sub(h.At) > aliveTimeout
 	if silent {
 		h.Since = now
 	}
@@ -222,7 +221,7 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 	return nil
 }
 
-// clean bounds what a member says about itself and makes it printable.
+// clean bounds a member's reported state and makes it printable.
 func clean(s *pb.NodeState) {
 	s.Lacks = s.GetLacks()[:min(len(s.GetLacks()), maxLacks)]
 	for i, what := range s.GetLacks() {
@@ -261,7 +260,7 @@ func cleanRules(r *pb.TreeRules) {
 	}
 }
 
-// cleanHooks does the same for what the hooks of a tree said.
+// cleanHooks does the same for the results of a tree's hooks.
 func cleanHooks(t *pb.TreeState) {
 	t.Hooks = t.GetHooks()[:min(len(t.GetHooks()), maxHooks)]
 	for _, run := range t.GetHooks() {
@@ -273,7 +272,7 @@ func cleanHooks(t *pb.TreeState) {
 	}
 }
 
-// of returns what is known about a member. The caller holds the lock.
+// of returns the last known state of a member. The caller holds the lock.
 func (p *Heartbeats) of(id cluster.NodeID) *Heard {
 	h, ok := p.heard[id]
 	if !ok {
@@ -308,8 +307,8 @@ func (p *Heartbeats) IsObserver(id cluster.NodeID) bool { return p.cfg.Topology.
 // State returns the present state of this node.
 func (p *Heartbeats) State(ctx context.Context) *pb.NodeState { return p.cfg.State(ctx) }
 
-// Last returns what a member last said, and reports whether the member is alive. This node
-// itself is always alive.
+// Last returns the last reported state of a member, and reports whether the member is alive.
+// This node itself is always alive.
 func (p *Heartbeats) Last(id cluster.NodeID) (h Heard, alive bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -319,7 +318,7 @@ func (p *Heartbeats) Last(id cluster.NodeID) (h Heard, alive bool) {
 	if b, alive := p.lastBelow(id, h); alive {
 		return b, true
 	}
-	return h, id == p.cfg.Self || !h.At.IsZero() && p.cfg.Now().Sub(h.At) <= aliveFor
+	return h, id == p.cfg.Self || !h.At.IsZero() && p.cfg.Now().Sub(h.At) <= aliveTimeout
 }
 
 // OneWay returns why this node does not reach a member that it has heard of for some seconds. It
@@ -330,7 +329,7 @@ func (p *Heartbeats) OneWay(id cluster.NodeID) error {
 	if h.Reached.After(since) {
 		since = h.Reached
 	}
-	if !alive || since.IsZero() || p.cfg.Now().Sub(since) <= 2*aliveFor || p.Observes() || p.IsObserver(id) { // observers are not called
+	if !alive || since.IsZero() || p.cfg.Now().Sub(since) <= 2*aliveTimeout || p.Observes() || p.IsObserver(id) { // observers are not called
 		return nil
 	}
 	return h.Err
@@ -439,7 +438,7 @@ const (
 	maxTargetError  = 512
 )
 
-// cleanTargets bounds what a member says about its targets and makes it printable.
+// cleanTargets bounds the reported states of a member's targets and makes them printable.
 func cleanTargets(s *pb.NodeState) {
 	s.Targets = s.GetTargets()[:min(len(s.GetTargets()), maxTargetStates)]
 	for _, t := range s.GetTargets() {
@@ -447,8 +446,8 @@ func cleanTargets(s *pb.NodeState) {
 	}
 }
 
-// TargetState returns what a pusher says about a target. It returns nil if the pusher says
-// nothing, or speaks of another epoch.
+// TargetState returns the state of a target as its pusher reported it. It returns nil if
+// there is no report for this epoch.
 func TargetState(t cluster.Target, states []*pb.TargetState) *pb.TargetState {
 	for _, s := range states {
 		if s.GetName() == t.Name && s.GetEpoch() == t.Epoch {

@@ -50,7 +50,7 @@ func TestWhatAMemberLacksIsBounded(t *testing.T) {
 func TestSilentMemberIsHeardAgain(t *testing.T) {
 	now, back := time.Unix(1000, 0), 0
 	p := New(Config{Self: "a", Now: func() time.Time { return now }, Back: func() { back++ }})
-	for i, pause := range []time.Duration{0, time.Second, aliveFor, aliveFor + time.Second, time.Second} {
+	for i, pause := range []time.Duration{0, time.Second, aliveTimeout, aliveTimeout + time.Second, time.Second} {
 		now = now.Add(pause)
 		if err := p.Hear("b", &pb.NodeState{Id: "b"}, nil); err != nil {
 			t.Fatal(err)
@@ -76,7 +76,7 @@ func TestAWayThatIsBlockedInOneDirection(t *testing.T) {
 		}
 		return p.OneWay("b")
 	}
-	if err := pass(2*aliveFor, blocked); err != nil {
+	if err := pass(2*aliveTimeout, blocked); err != nil {
 		t.Errorf("a member that has just started is reported: %v", err)
 	}
 	if err := pass(2*time.Second, blocked); !errors.Is(err, blocked) {

@@ -15,15 +15,14 @@ import (
 )
 
 const (
-	// aliveBelow is how long a state that was passed on counts. Each step on its way takes
-	// up to a second.
-	aliveBelow = 8 * time.Second
-	// passedBytes bounds what one hello passes on.
-	passedBytes = 384 << 10
+	// relayedStateTTL is how long a relayed state stays valid. Each hop takes up to a second.
+	relayedStateTTL = 8 * time.Second
+	// maxRelayedBytes bounds the relayed states in one hello.
+	maxRelayedBytes = 384 << 10
 )
 
-// passed is the state of a member that another member passed on.
-type passed struct {
+// relayedState is the state of a member as relayed by another member.
+type relayedState struct {
 	at    time.Time // when the member said it, by this node's clock
 	state *pb.NodeState
 	via   cluster.NodeID
@@ -48,8 +47,8 @@ func (noObservers) IsMember(cluster.NodeID) bool   { return false }
 func (noObservers) Parent() (cluster.NodeID, bool) { return "", false }
 func (noObservers) Disowned() bool                 { return false }
 
-// HearRelayed takes the states that another member passes on. Last prefers what a member
-// said itself, and the newest state.
+// HearRelayed records the states that another member relays. Last prefers a member's own
+// report, and the newest state.
 func (p *Heartbeats) HearRelayed(from cluster.NodeID, states []*pb.NodeState) {
 	now := p.cfg.Now()
 	p.mu.Lock()
@@ -61,7 +60,7 @@ func (p *Heartbeats) HearRelayed(from cluster.NodeID, states []*pb.NodeState) {
 		}
 		if old, ok := p.below[id]; !ok || at.After(old.at) {
 			clean(s)
-			p.below[id] = passed{at, s, from}
+			p.below[id] = relayedState{at, s, from}
 		}
 	}
 }
@@ -76,7 +75,7 @@ func brief(s *pb.NodeState, age time.Duration) *pb.NodeState {
 	}
 }
 
-// withoutOutput leaves out what hooks have printed, so that a hello has room for more members.
+// withoutOutput omits the output of hooks, so that a hello has room for more members.
 func withoutOutput(trees []*pb.TreeState) (out []*pb.TreeState) {
 	for _, t := range trees {
 		if len(t.GetHooks()) > 0 {
@@ -98,14 +97,14 @@ func (p *Heartbeats) passOn(meant func(about, via cluster.NodeID) bool) (out []*
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	add := func(id, via cluster.NodeID, at time.Time, s *pb.NodeState) {
-		if s == nil || now.Sub(at) > 2*aliveBelow || !meant(id, via) {
+		if s == nil || now.Sub(at) > 2*relayedStateTTL || !meant(id, via) {
 			return
 		}
 		b := brief(s, now.Sub(at))
-		if size > passedBytes/2 {
+		if size > maxRelayedBytes/2 {
 			b.Trees = withoutOutput(b.GetTrees())
 		}
-		if size += gproto.Size(b) + 8; size <= passedBytes {
+		if size += gproto.Size(b) + 8; size <= maxRelayedBytes {
 			out = append(out, b)
 		}
 	}
@@ -163,7 +162,7 @@ func (p *Heartbeats) lastBelow(id cluster.NodeID, h Heard) (Heard, bool) {
 		return h, false
 	}
 	h.At, h.State, h.Err = b.at, b.state, nil
-	return h, p.cfg.Now().Sub(b.at) <= aliveBelow
+	return h, p.cfg.Now().Sub(b.at) <= relayedStateTTL
 }
 
 // forgetBelow drops nodes that are no members any more. The caller holds the lock.

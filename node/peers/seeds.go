@@ -12,8 +12,8 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 )
 
-// seedEvery keeps questions to seeds that are down rare.
-const seedEvery = 2 * time.Second
+// seedInterval keeps questions to seeds that are down rare.
+const seedInterval = 2 * time.Second
 
 // Seeds says hello at fixed addresses while too few members answer. So a node finds the
 // cluster again after all remembered addresses have changed. It works on one goroutine.
@@ -30,7 +30,7 @@ type addressDialer interface {
 }
 
 func (s *Seeds) Run(ctx context.Context) error {
-	tick := time.NewTicker(seedEvery)
+	tick := time.NewTicker(seedInterval)
 	defer tick.Stop()
 	for {
 		pulse.Busy(ctx, pulse.Short)

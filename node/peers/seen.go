@@ -18,17 +18,17 @@ import (
 // Seen writes seen.json. If that file is lost or damaged, the node works without its hints
 // and writes it again.
 type Seen struct {
-	path string
-	log  *slog.Logger
-	Last datadir.SeenFile // as read at the start; never changed
-	wake wait.Signal      // a member's run was replaced: to be kept at once
+	path   string
+	logger *slog.Logger
+	Last   datadir.SeenFile // as read at the start; never changed
+	wake   wait.Signal      // a member's run was replaced: to be kept at once
 }
 
-func OpenSeen(path string, log *slog.Logger) *Seen {
-	s := &Seen{path: path, log: log, wake: wait.NewSignal()}
+func OpenSeen(path string, logger *slog.Logger) *Seen {
+	s := &Seen{path: path, logger: logger, wake: wait.NewSignal()}
 	var err error
 	if s.Last, err = datadir.ReadSeen(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("what this node knew about other members cannot be read; it learns that again", "file", path, "err", err)
+		logger.Warn("what this node knew about other members cannot be read; it learns that again", "file", path, "err", err)
 	}
 	return s
 }
@@ -48,21 +48,21 @@ func (s *Seen) Runs() map[cluster.NodeID]transport.Known {
 func (s *Seen) SaveSoon() { s.wake.Send() }
 
 const (
-	seenLook  = time.Second
-	seenEvery = time.Minute
+	seenCheckInterval = time.Second
+	seenWriteInterval = time.Minute
 )
 
 // Run writes seen.json once a minute, at the end, and when a member started again, was lost
 // or came back. now returns what to write, and which members are alive.
 func (s *Seen) Run(ctx context.Context, now func() (datadir.SeenFile, map[cluster.NodeID]bool)) error {
-	tick := time.NewTicker(seenLook)
+	tick := time.NewTicker(seenCheckInterval)
 	defer tick.Stop()
 	written := time.Time{}
 	var before map[cluster.NodeID]bool
 	for {
 		pulse.Busy(ctx, pulse.Short)
 		f, alive := now()
-		if !maps.Equal(alive, before) || time.Since(written) >= seenEvery {
+		if !maps.Equal(alive, before) || time.Since(written) >= seenWriteInterval {
 			s.write(f)
 			before, written = alive, time.Now()
 		}
@@ -81,6 +81,6 @@ func (s *Seen) Run(ctx context.Context, now func() (datadir.SeenFile, map[cluste
 
 func (s *Seen) write(f datadir.SeenFile) {
 	if err := datadir.WriteJSON(s.path, f); err != nil {
-		s.log.Warn("cannot save what this node knows about other members", "err", err)
+		s.logger.Warn("cannot save what this node knows about other members", "err", err)
 	}
 }

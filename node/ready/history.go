@@ -7,25 +7,25 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// History remembers what leaders have said was committed, and for how long changes
-// could not be written to a tree.
+// History remembers the committed revisions that leaders have reported, and for how long
+// changes could not be written to a tree.
 type History struct {
 	started time.Time
 
 	mu      sync.Mutex
-	words   []word // ascending
+	words   []leaderReport // ascending
 	reached map[string]time.Time
 	failing map[string]time.Time // since when
 }
 
-// word: until this time, this was the newest revision that a leader had committed.
-type word struct {
+// leaderReport records the newest revision that a leader had committed up to a certain time.
+type leaderReport struct {
 	revision manifest.Revision
 	until    time.Time
 }
 
-// wordsMost bounds what is remembered. It is more than an hour of changes in each second.
-const wordsMost = 4096
+// maxLeaderReports bounds the history. It covers more than an hour with a change in each second.
+const maxLeaderReports = 4096
 
 // NewHistory returns the history of a daemon that started at this time.
 func NewHistory(started time.Time) *History {
@@ -44,15 +44,15 @@ func (h *History) Told(revision manifest.Revision, at time.Time) {
 		case revision == last.revision:
 			last.until = at
 			return
-		case n == wordsMost:
+		case n == maxLeaderReports:
 			h.words = append(h.words[:0], h.words[n/2:]...)
 		}
 	}
-	h.words = append(h.words, word{revision, at})
+	h.words = append(h.words, leaderReport{revision, at})
 }
 
-// Silence returns for how long no leader has said what is committed, and whether one has
-// since the daemon started.
+// Silence returns the time since the last report of a leader, and whether there was one since
+// the daemon started.
 func (h *History) Silence(now time.Time) (silence time.Duration, told bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -62,8 +62,8 @@ func (h *History) Silence(now time.Time) (silence time.Duration, told bool) {
 	return now.Sub(h.started), false
 }
 
-// Tree completes what is known about a tree that has applied a revision. newest is the
-// newest revision that this node has heard of from anybody.
+// Tree completes the facts about a tree that has applied a revision. newest is the newest
+// revision that any node has reported to this one.
 func (h *History) Tree(t Tree, applied, newest manifest.Revision, now time.Time) Tree {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -1,31 +1,30 @@
 package ready
 
-// Others is what a node that hears no leader knows about the other nodes.
+// Others describes the other nodes, as seen by a node that has no leader.
 type Others int
 
 const (
-	// MajorityPossible: so many voters are silent that they may be a majority, with a
-	// leader of their own. Either they are off, or this node is cut off.
+	// MajorityPossible means that the silent voters may be a majority, with a leader of their
+	// own. Either they are offline, or this node is cut off.
 	MajorityPossible Others = iota
-	// LeaderElsewhere: a node that answers has a leader.
+	// LeaderElsewhere means that a node that answers has a leader.
 	LeaderElsewhere
-	// NoMajority: too few voters are left for a majority. Nothing can be committed
-	// anywhere.
+	// NoMajority means that too few voters are left for a majority. Nothing can be committed anywhere.
 	NoMajority
 )
 
-// Other is another node, as it was heard last.
+// Other is the last known state of another node.
 type Other struct {
 	Votes    bool
 	Answers  bool
 	Leads    bool // it answers, and has a leader
 	NoneLeft bool // it answers, and knows that no majority is left
-	// Off: its machine answers and says that no daemon listens there.
+	// Off is set if the node's machine answers, but no daemon listens there.
 	Off bool
 }
 
-// Judge says what follows from what is known about the other nodes. voters counts all
-// voters of the cluster, including this node if it votes.
+// Judge classifies the states of the other nodes. voters counts all voters of the cluster,
+// including this node if it votes.
 func Judge(voters int, others []Other) Others {
 	silent, none := 0, false
 	for _, o := range others {

@@ -20,8 +20,8 @@ type Facts struct {
 	Closed   []string // trees of the settings that are not open yet
 	Stuck    []string // loops that trees need and that stand still
 
-	// Silence is for how long no leader has said what is committed. If none has said so
-	// since the daemon started, Told is false, and Silence is the daemon's age.
+	// Silence is the time since a leader last reported the committed revision. If none has done
+	// so since the daemon started, Told is false, and Silence is the daemon's age.
 	Silence time.Duration
 	Told    bool
 	Others  Others
@@ -29,7 +29,7 @@ type Facts struct {
 	Trees []Tree
 }
 
-// Tree is what is known about one tree.
+// Tree holds the facts about one tree.
 type Tree struct {
 	Name string
 	Lost string // why the root cannot be used; "" if it can
@@ -51,9 +51,9 @@ type Tree struct {
 	FailingFor time.Duration
 }
 
-// grain is how old the word of a leader can be while all is well. Members tell each
-// other once a second how far they are, and a call may take two.
-const grain = 3 * time.Second
+// maxReportAge is how old a leader's report can be in a healthy cluster. Members report their
+// progress once a second, and a call may take two.
+const maxReportAge = 3 * time.Second
 
 // Reasons lists why the gateway should get no traffic. The list is empty if it should.
 func (f Facts) Reasons() (why []string) {
@@ -87,8 +87,8 @@ func (f Facts) Reasons() (why []string) {
 	return why
 }
 
-// limit is for how long a tree may be behind the leader's word.
-func (f Facts) limit() time.Duration { return max(f.Limit, grain) }
+// limit is how long a tree may be behind the leader's report.
+func (f Facts) limit() time.Duration { return max(f.Limit, maxReportAge) }
 
 // alone says why a node without a leader should not serve. It returns "" if it should,
 // or if there is a leader.

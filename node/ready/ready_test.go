@@ -9,8 +9,8 @@ import (
 	"github.com/gatesync/gatesync/node/ready"
 )
 
-// well is a node that has everything.
-func well() ready.Facts {
+// healthyFacts returns the facts of a node that has everything.
+func healthyFacts() ready.Facts {
 	return ready.Facts{
 		Limit: 30 * time.Second, Policy: config.WithoutQuorumServe, Told: true, Silence: time.Second,
 		Trees: []ready.Tree{{Name: "server", Reached: true}},
@@ -59,7 +59,7 @@ func TestReasons(t *testing.T) {
 		"no majority, drain":    {func(f *ready.Facts, _ *ready.Tree) { silent(f, ready.NoMajority, "drain") }, "ready.without_quorum is drain"},
 		"cut off, serve always": {func(f *ready.Facts, _ *ready.Tree) { silent(f, ready.LeaderElsewhere, "always") }, ""},
 	} {
-		f := well()
+		f := healthyFacts()
 		c.change(&f, &f.Trees[0])
 		why := f.Reasons()
 		if c.want == "" && len(why) > 0 || c.want != "" && (len(why) != 1 || !strings.Contains(why[0], c.want)) {

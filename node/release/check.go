@@ -14,8 +14,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// judge runs the check of the settings, one at a time. Safe for concurrent use.
-type judge struct {
+// checker runs the check hook, one run at a time. It is safe for concurrent use.
+type checker struct {
 	cfg     Config
 	program program
 	turn    chan struct{} // has a token while no check runs
@@ -25,16 +25,16 @@ type judge struct {
 	local localFiles
 }
 
-func newJudge(cfg Config) *judge {
+func newJudge(cfg Config) *checker {
 	words, _ := config.CommandWords(cfg.Hooks.Check) // validated
-	j := &judge{cfg: cfg, program: program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit()}, turn: make(chan struct{}, 1)}
+	j := &checker{cfg: cfg, program: program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit()}, turn: make(chan struct{}, 1)}
 	j.local = localFiles{path: cfg.Path, ignore: cfg.Ignore}
 	j.turn <- struct{}{}
 	return j
 }
 
 // try checks a tree. With an error, nothing was judged.
-func (j *judge) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
+func (j *checker) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
 	select {
 	case <-ctx.Done():
 		return Outcome{}, ctx.Err()
@@ -53,7 +53,7 @@ func (j *judge) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) 
 }
 
 // prepare makes the copy equal to a tree. Missing content is fetched first.
-func (j *judge) prepare(ctx context.Context, m *manifest.Manifest) error {
+func (j *checker) prepare(ctx context.Context, m *manifest.Manifest) error {
 	missing, err := j.missing(m)
 	if err == nil && len(missing) > 0 {
 		err = j.fetch(ctx, missing)
@@ -73,7 +73,7 @@ func (j *judge) prepare(ctx context.Context, m *manifest.Manifest) error {
 	return j.copy.Update(m, links, j.cfg.Content)
 }
 
-func (j *judge) close() {
+func (j *checker) close() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.copy != nil {
@@ -82,11 +82,11 @@ func (j *judge) close() {
 	}
 }
 
-// errClosed: the tree was closed during a check.
+// errClosed means that the tree was closed during a check.
 var errClosed = errors.New("the tree is closed")
 
 // missing lists the content that the copy needs and this node does not have.
-func (j *judge) missing(m *manifest.Manifest) (blobs []manifest.BlobRef, err error) {
+func (j *checker) missing(m *manifest.Manifest) (blobs []manifest.BlobRef, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.copy == nil {
@@ -103,7 +103,7 @@ func (j *judge) missing(m *manifest.Manifest) (blobs []manifest.BlobRef, err err
 }
 
 // fetch brings content to this node.
-func (j *judge) fetch(ctx context.Context, missing []manifest.BlobRef) error {
+func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef) error {
 	var mu sync.Mutex
 	var failed error
 	err := j.cfg.Fetch(ctx, missing, nil, func(_ manifest.Digest, err error) {
@@ -149,7 +149,7 @@ func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (p
 var ErrRefused = errors.New("the check refuses it")
 
 // Permit checks a changeset that does not come from this node's disk, before it is proposed.
-// What exists on the disk only is no part of the tree that is checked.
+// Files that exist only on the disk are not part of the checked tree.
 func (g *Gate) Permit(ctx context.Context, changes []manifest.Change) error {
 	if g.judge == nil {
 		return nil

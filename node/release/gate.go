@@ -23,7 +23,7 @@ type Log interface {
 	Watch() (ch <-chan struct{}, stop func())
 }
 
-// Config is what New needs.
+// Config holds the settings and dependencies of a Gate.
 type Config struct {
 	Self  string // this node's id
 	Tree  string
@@ -40,7 +40,7 @@ type Config struct {
 	// Hold is the one that was saved last, or nil.
 	Hold     *Hold
 	SaveHold func(*Hold) error
-	// Record is what the gateway had when it was saved last; the zero value if that is unknown.
+	// Record is the last saved state of the gateway, or the zero value if that is unknown.
 	// SaveRecord may be nil.
 	Record     gateway.Record
 	SaveRecord func(gateway.Record) error
@@ -60,7 +60,7 @@ type Syncer interface {
 type Gate struct {
 	Log
 	cfg    Config
-	judge  *judge      // nil: the settings have no check
+	judge  *checker    // nil: the settings have no check
 	hooks  *hookRunner // nil: the settings have neither apply nor health
 	again  wait.Signal
 	opened wait.Broadcast // sent when a newer view was released
@@ -75,7 +75,7 @@ type Gate struct {
 	last     manifest.View // the newest one that a hold or a rollout allows, if the log is beyond it
 }
 
-// Refused is the newest content of the cluster that a tree does not take.
+// Refused describes the newest committed content that a tree's check refuses.
 type Refused struct {
 	// Revision is the first one that was refused. Since is when that was.
 	Revision uint64    `json:"revision"`
@@ -153,7 +153,7 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer g.judge.close()
 	ch, stop := g.Log.Watch()
 	defer stop()
-	begun, pause, again := false, firstPause, false
+	begun, pause, again := false, firstRecheckDelay, false
 	for {
 		begun = begun || g.begin(s.Floor())
 		var retry <-chan time.Time
@@ -166,9 +166,9 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 			return
 		case <-ch:
 		case <-g.again:
-			again, pause = true, firstPause
+			again, pause = true, firstRecheckDelay
 		case <-retry:
-			again, pause = true, min(2*pause, lastPause)
+			again, pause = true, min(2*pause, maxRecheckDelay)
 		}
 	}
 }
@@ -176,12 +176,12 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 // The pauses before refused content is checked again, because the reason may have been
 // another one than the files: a name that cannot be resolved, or a missing program.
 const (
-	firstPause = 5 * time.Second
-	lastPause  = 5 * time.Minute
+	firstRecheckDelay = 5 * time.Second
+	maxRecheckDelay   = 5 * time.Minute
 )
 
-// begin releases what the disk already has, without a check. It returns false while the log
-// has not been read so far.
+// begin releases the revision that the disk already has, without a check. It returns false
+// until the log has been read that far.
 func (g *Gate) begin(floor manifest.Revision) bool {
 	newest, ok := g.Log.View(g.cfg.Tree)
 	if !ok || newest.Revision < floor {
@@ -316,11 +316,11 @@ func same(a, b *manifest.Manifest) bool {
 	return equal
 }
 
-// Status is what a Gate reports about itself.
+// Status is the state of a Gate.
 type Status struct {
 	// Hold is set while an operator keeps the tree at a revision.
 	Hold *Hold `json:"hold,omitempty"`
-	// Refused is set while the tree does not take what is committed.
+	// Refused is set while the check refuses the committed revision.
 	Refused *Refused `json:"refused,omitempty"`
 	// The last runs; nil: none was yet.
 	Check  *Outcome `json:"check,omitempty"`

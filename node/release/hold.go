@@ -8,7 +8,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// Hold keeps a tree at a revision, because an operator wants that. It takes nothing newer, and
+// Hold keeps a tree at a revision on an operator's request. The tree takes nothing newer, and
 // its own edits wait.
 type Hold struct {
 	Revision uint64    `json:"revision"`

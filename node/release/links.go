@@ -13,9 +13,9 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// localFiles finds what a gateway reads in this machine's directory and that is not replicated:
-// ignored files, such as keys, and links that lead out of the tree. It reads a directory again
-// only after names in it have changed. One goroutine at a time uses it.
+// localFiles finds the files that a gateway reads on this machine and that are not
+// replicated: ignored files, such as keys, and links that lead out of the tree. It reads a
+// directory again only after names in it have changed. One goroutine at a time uses it.
 type localFiles struct {
 	path   string // of the tree
 	ignore *manifest.Ignore
@@ -34,9 +34,9 @@ type dirStamp struct {
 	mtime, ctime unix.Timespec
 }
 
-// fresh is how old the last change of a directory must be before its names are kept. A later
+// minCacheAge is how old the last change of a directory must be before its names are kept. A later
 // change could have the same time if the clock of the file system is coarse.
-const fresh = 2 * time.Second
+const minCacheAge = 2 * time.Second
 
 // links returns the names for the copy, with the path that each one leads to.
 func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, error) {
@@ -89,7 +89,7 @@ func (l *localFiles) read(dir manifest.Path) (localNames, error) {
 	}
 	entries, err := os.ReadDir(at)
 	is := localNames{}
-	if time.Since(time.Unix(st.Ctim.Unix())) > fresh {
+	if time.Since(time.Unix(st.Ctim.Unix())) > minCacheAge {
 		is.stamp = now
 	}
 	for _, e := range entries {

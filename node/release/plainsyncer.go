@@ -6,7 +6,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// placerOf returns what the hooks need to know about a Syncer.
+// placerOf adapts a Syncer for the hooks.
 func (g *Gate) placerOf(s Syncer) placer {
 	if d, ok := s.(placer); ok {
 		return d

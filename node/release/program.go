@@ -14,10 +14,10 @@ import (
 	"github.com/gatesync/gatesync/config"
 )
 
-// Outcome is how the last run of a program ended.
+// Outcome is the result of the last run of a program.
 type Outcome struct {
 	OK bool `json:"ok"`
-	// Why says in short why it failed. Output is the end of what it printed.
+	// Why is a short reason for the failure. Output is the end of the program's output.
 	Why     string    `json:"why,omitempty"`
 	Output  string    `json:"output,omitempty"`
 	At      time.Time `json:"at"`
@@ -26,8 +26,8 @@ type Outcome struct {
 	Revision uint64 `json:"revision,omitempty"`
 }
 
-// reasonLines is how many lines of the output are shown as the reason.
-const reasonLines = 5
+// maxReasonLines is how many lines of the output are shown as the reason.
+const maxReasonLines = 5
 
 // text returns why a program failed, in one line.
 func (o Outcome) text() string {
@@ -35,15 +35,15 @@ func (o Outcome) text() string {
 	if lines[0] == "" {
 		return o.Why
 	}
-	return o.Why + ": " + strings.Join(lines[max(0, len(lines)-reasonLines):], "; ")
+	return o.Why + ": " + strings.Join(lines[max(0, len(lines)-maxReasonLines):], "; ")
 }
 
 const (
-	// outputMost is how much of a program's output is kept.
-	outputMost = 4 << 10
-	// pipesWithin is how long the output of a program may stay open after its end, because
+	// maxOutput is how much of a program's output is kept.
+	maxOutput = 4 << 10
+	// pipeTimeout is how long the output of a program may stay open after its end, because
 	// a daemon that it has started has inherited it.
-	pipesWithin = 500 * time.Millisecond
+	pipeTimeout = 500 * time.Millisecond
 )
 
 // program is a command of the settings.
@@ -53,7 +53,7 @@ type program struct {
 	limit time.Duration
 }
 
-// errNotRun: a program could not be started, so it has judged nothing.
+// errNotRun means that a program could not be started, so there is no verdict.
 var errNotRun = errors.New("cannot be run")
 
 // run runs a program to its end. The error wraps errNotRun if it could not begin. All
@@ -67,7 +67,7 @@ func (p program) run(ctx context.Context) (Outcome, error) {
 	}
 	var out tail
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p.dir, &out, &out, pipesWithin
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p.dir, &out, &out, pipeTimeout
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	o := Outcome{At: time.Now()}
@@ -88,7 +88,7 @@ func (p program) run(ctx context.Context) (Outcome, error) {
 	return o, nil
 }
 
-// tail keeps the end of what is written to it.
+// tail is a writer that keeps only the last bytes.
 type tail struct {
 	mu  sync.Mutex
 	buf []byte
@@ -98,7 +98,7 @@ func (t *tail) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.buf = append(t.buf, b...)
-	if more := len(t.buf) - outputMost; more > 0 {
+	if more := len(t.buf) - maxOutput; more > 0 {
 		t.buf = append(t.buf[:0], t.buf[more:]...)
 	}
 	return len(b), nil

@@ -81,7 +81,7 @@ func TestProgramThatIsMissing(t *testing.T) {
 // The end of a long output says why a program failed.
 func TestLongOutput(t *testing.T) {
 	o, err := sh(t, "seq 100000; exit 1").run(t.Context())
-	if err != nil || len(o.Output) > outputMost || !strings.HasSuffix(o.Output, "\n100000") {
+	if err != nil || len(o.Output) > maxOutput || !strings.HasSuffix(o.Output, "\n100000") {
 		t.Errorf("%d bytes end with %q, %v", len(o.Output), o.Output[max(0, len(o.Output)-20):], err)
 	}
 }

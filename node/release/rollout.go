@@ -55,10 +55,10 @@ func (g *Gate) awaitRollout(ctx context.Context) error {
 	}
 }
 
-// Health is what the others need to know to go on with a rollout.
+// Health is the state of a gateway that the leader needs to continue a rollout.
 type Health struct {
-	// Busy: the hooks have not ended for the newest files, or the gateway is not healthy at the
-	// moment.
+	// Busy is set if the hooks have not finished for the newest files, or the gateway is not
+	// healthy at the moment.
 	Busy bool
 	// Failed says why a hook has failed with the newest files. Refused is the newest revision
 	// that the check refuses, or 0.

@@ -59,13 +59,12 @@ func (r *Report) carriers() (list []status.CarrierStatus) {
 	})
 }
 
-// pushed returns what pushes and fetches have brought to this node and taken from it.
+// pushed returns the bytes that pushes and fetches have received and sent.
 func pushed(s fallback.Stats) (in, out fallback.Traffic) {
 	return s.Received.Plus(s.Fetched), s.Sent.Plus(s.Served)
 }
 
-// Traffic returns what all carriers have brought to this node and taken from it since the
-// start.
+// Traffic returns the bytes that all carriers have received and sent since the start.
 func (r *Report) Traffic() (in, out fallback.Moved) {
 	i, o := pushed(r.Push.Stats())
 	in, out = i.Moved, o.Moved

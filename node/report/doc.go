@@ -1,4 +1,4 @@
-// Package report says how a node is.
+// Package report reports the state of a node.
 //
 //   - Hello is what the node says about itself to other members, once a second.
 //   - Status is what `gatesync status` shows.

@@ -26,7 +26,7 @@ func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
 		case <-tick.C:
 		}
 		pulse.Busy(ctx, pulse.Short)
-		asking, cancel := context.WithTimeout(ctx, statusWithin)
+		asking, cancel := context.WithTimeout(ctx, statusTimeout)
 		s := r.status(asking, false)
 		cancel()
 		if ctx.Err() == nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	hourStep = 30 * time.Second
-	hourLook = time.Second // a lag that is shorter is nowhere to be seen
+	hourStep       = 30 * time.Second
+	sampleInterval = time.Second // a lag that is shorter is nowhere to be seen
 )
 
 // LastHour remembers the traffic and the lag of the last hour. It is safe for concurrent
@@ -102,7 +102,7 @@ func (h *LastHour) Status() *status.LastHour {
 // RecordLastHour fills in LastHour until ctx ends. It asks no tree, because a mount may
 // hang.
 func (r *Report) RecordLastHour(ctx context.Context) error {
-	tick := time.NewTicker(hourLook)
+	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
 	for logRead := false; ; {
 		pulse.Busy(ctx, pulse.Short)

@@ -18,23 +18,23 @@ import (
 )
 
 const (
-	// leaderLook is how often a node notes what the leader has committed.
-	leaderLook = 250 * time.Millisecond
-	// leaderNoticed is within what time all nodes notice that a leader is gone. Until then
-	// they still name it.
-	leaderNoticed = 2 * time.Second
-	// readyWithin bounds the questions to the trees, because load balancers wait for the
+	// leaderPollInterval is how often a node records the leader's committed revision.
+	leaderPollInterval = 250 * time.Millisecond
+	// leaderLossDelay is the longest time that a node needs to notice that the leader is gone.
+	// Until then it still names that leader.
+	leaderLossDelay = 2 * time.Second
+	// readyTimeout bounds the questions to the trees, because load balancers wait for the
 	// answer only for some seconds.
-	readyWithin = time.Second
+	readyTimeout = time.Second
 )
 
-// FollowLeader notes what the leader says was committed.
+// FollowLeader records the committed revision that the leader reports, until ctx ends.
 func (r *Report) FollowLeader(ctx context.Context) error {
-	tick := time.NewTicker(leaderLook)
+	tick := time.NewTicker(leaderPollInterval)
 	defer tick.Stop()
 	for {
 		pulse.Busy(ctx, pulse.Short)
-		if revision, at, ok := r.leadersWord(); ok {
+		if revision, at, ok := r.leaderRevision(); ok {
 			r.History.Told(revision, at)
 		}
 		pulse.Idle(ctx)
@@ -46,8 +46,8 @@ func (r *Report) FollowLeader(ctx context.Context) error {
 	}
 }
 
-// leadersWord returns what the leader last said was committed, and when.
-func (r *Report) leadersWord() (revision manifest.Revision, at time.Time, ok bool) {
+// leaderRevision returns the committed revision that the leader last reported, and when.
+func (r *Report) leaderRevision() (revision manifest.Revision, at time.Time, ok bool) {
 	leader, known := r.Log.Leader()
 	if !known {
 		return 0, at, false
@@ -58,19 +58,19 @@ func (r *Report) leadersWord() (revision manifest.Revision, at time.Time, ok boo
 		return revision, at, !at.IsZero() && r.Log.CaughtUp()
 	}
 	h, _ := r.Peers.Last(leader)
-	// Older versions pass on the states of others without who leads.
+	// Older versions relay the states of other nodes without their leader.
 	ok = h.State != nil && (r.Role.Observes() || h.State.GetLeader() == string(leader))
 	return manifest.Revision(h.State.GetRevision()), h.At, ok
 }
 
 // Unready implements web.Source.
 func (r *Report) Unready() []string {
-	ctx, cancel := context.WithTimeout(context.Background(), readyWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
 	return r.readyFacts(r.askTrees(ctx)).Reasons()
 }
 
-// treeAnswer is what an open tree says about itself, or why it does not answer.
+// treeAnswer is the status of an open tree, or the reason why it does not answer.
 type treeAnswer struct {
 	tree   *trees.Tree
 	status syncer.Status
@@ -148,7 +148,7 @@ func (r *Report) noMajority() bool {
 // newest revision that any node has told of.
 func (r *Report) othersFacts(now time.Time) (ready.Others, manifest.Revision) {
 	silence, _ := r.History.Silence(now)
-	noticed := now.Add(leaderNoticed - silence)
+	noticed := now.Add(leaderLossDelay - silence)
 	voters, newest := 0, r.Log.Revision()
 	var others []ready.Other
 	for _, m := range r.Members.All() {

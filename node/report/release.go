@@ -7,7 +7,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// releaseStatus adds what the programs of the settings said.
+// releaseStatus adds the results of the hooks.
 func (r *Report) releaseStatus(ts *status.TreeStatus, t *trees.Tree, is loop.Status) {
 	if s := t.Release.Status(); s != (release.Status{}) {
 		ts.Release = &s

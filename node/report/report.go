@@ -22,7 +22,7 @@ import (
 	"github.com/gatesync/gatesync/work"
 )
 
-// Report reads the parts of a node and says how they are. It changes none of them.
+// Report reads the parts of a node and reports their state. It changes none of them.
 type Report struct {
 	Version  string
 	Started  time.Time

@@ -12,7 +12,7 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// Hello returns what this node says about itself to other members.
+// Hello returns the state that this node reports to other members.
 func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 	leader, _ := r.Log.Leader()
 	applied := manifest.Revision(0)
@@ -36,12 +36,11 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 		Unready:    r.announcedUnready(),
 		Upstream:   r.upstream(),
 		Check:      r.Divergence.State(),
-		Work:       toldWork(r.longWork()),
+		Work:       reportedWork(r.longWork()),
 	}
 }
 
-// standstills says what keeps this node from going on: loops that stand still, and disks
-// that take nothing in.
+// standstills lists the stuck background tasks, and the disks that accept no writes.
 func (r *Report) standstills() []string {
 	if why := r.dataStatus().Trouble; why != "" {
 		return append(r.Stuck(), "the data directory cannot be written ("+why+")")
@@ -94,8 +93,7 @@ func (r *Report) waitTrees(ctx context.Context, rev manifest.Revision) (manifest
 // witness reports whether this node has no tree. It then holds the log and all content.
 func (r *Report) witness() bool { return len(r.Config.Trees) == 0 }
 
-// Certificates returns what the members last said about their certificates, ordered by
-// name.
+// Certificates returns the last reported state of the members' certificates, ordered by name.
 func (r *Report) Certificates() []leader.CAMember {
 	var out []leader.CAMember
 	for _, m := range r.Log.Members() {

@@ -20,12 +20,12 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// statusWithin bounds the questions to the trees, because a mount may hang.
-const statusWithin = 5 * time.Second
+// statusTimeout bounds the questions to the trees, because a mount may hang.
+const statusTimeout = 5 * time.Second
 
 // Status returns what `gatesync status` shows.
 func (r *Report) Status(ctx context.Context) (status.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusWithin)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	r.ask(ctx)
 	return r.status(ctx, true), nil
@@ -234,16 +234,16 @@ func (r *Report) treeStatus(a treeAnswer) status.TreeStatus {
 	ts.Unsent, ts.UnsentWhy = st.Loop.Unsent, st.Loop.UnsentWhy
 	ts.Failing = len(st.Loop.Failing)
 	troubles := slices.Concat(st.Loop.Failing, st.Loop.Busy)
-	for _, b := range troubles[:min(len(troubles), troublesShown)] {
+	for _, b := range troubles[:min(len(troubles), maxTroubles)] {
 		ts.Troubles = append(ts.Troubles, status.TroubleStatus{Path: string(b.Path), Why: b.Why})
 	}
 	ts.Edited, ts.Repaired = st.Loop.EditedAll, st.Loop.Repaired
-	for _, e := range st.Loop.Edited[:min(len(st.Loop.Edited), troublesShown)] {
+	for _, e := range st.Loop.Edited[:min(len(st.Loop.Edited), maxTroubles)] {
 		ts.EditedPaths = append(ts.EditedPaths, status.TroubleStatus{Path: string(e.Path), Why: e.Why})
 	}
 	unfit := st.Loop.Noted[loop.GuardUnfit]
 	ts.Unfit = len(unfit)
-	for _, p := range unfit[:min(len(unfit), troublesShown)] {
+	for _, p := range unfit[:min(len(unfit), maxTroubles)] {
 		ts.UnfitPaths = append(ts.UnfitPaths, status.TroubleStatus{Path: string(p), Why: st.Loop.Notes[p].Why})
 	}
 	r.releaseStatus(&ts, t, st.Loop)
@@ -301,8 +301,8 @@ func (r *Report) followersAlone(tree, mount string) string {
 	return ""
 }
 
-// troublesShown bounds how many paths that do not go on are named.
-const troublesShown = 10
+// maxTroubles bounds how many paths that do not go on are named.
+const maxTroubles = 10
 
 // dataStatus describes the disk of the data directory. It uses figures that the log already
 // has, because the disk itself may hang.

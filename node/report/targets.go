@@ -26,7 +26,7 @@ func (r *Report) PushedTo() (out []*pb.TargetState) {
 	return out
 }
 
-// Targets lists the targets with what their pushers last said.
+// Targets lists the targets with their last reported states.
 func (r *Report) Targets() []status.TargetStatus {
 	out := []status.TargetStatus{}
 	for _, t := range r.Log.Targets() {
@@ -37,7 +37,7 @@ func (r *Report) Targets() []status.TargetStatus {
 		if t.Pusher != "" {
 			ts.Pusher, _ = r.Log.Member(t.Pusher)
 		}
-		told, at, alive := r.toldOf(t)
+		told, at, alive := r.pusherReport(t)
 		switch {
 		case told != nil && (alive || t.Pusher == r.File.Node):
 			since := at.Add(-time.Duration(min(told.GetAgeMs(), 1<<40)) * time.Millisecond)
@@ -50,9 +50,8 @@ func (r *Report) Targets() []status.TargetStatus {
 	return out
 }
 
-// toldOf returns what the pusher of a target last said about it. The pusher may be this
-// node.
-func (r *Report) toldOf(t cluster.Target) (told *pb.TargetState, at time.Time, alive bool) {
+// pusherReport returns the state of a target as its pusher last reported it. The pusher may be this node.
+func (r *Report) pusherReport(t cluster.Target) (told *pb.TargetState, at time.Time, alive bool) {
 	if t.Pusher == r.File.Node {
 		return peers.TargetState(t, r.PushedTo()), time.Now(), true
 	}

@@ -11,7 +11,7 @@ import (
 
 // State implements web.Source. Unlike status it costs nothing per file.
 func (r *Report) State() web.State {
-	ctx, cancel := context.WithTimeout(context.Background(), statusWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()
 	answers := r.askTrees(ctx)
 	blobs := r.Blobs.Stats()

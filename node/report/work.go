@@ -20,8 +20,8 @@ func (r *Report) longWork() []work.Status {
 	return slices.DeleteFunc(list, func(w work.Status) bool { return w.What == trees.CatchingUp })
 }
 
-// toldWork is what other nodes are told about long work.
-func toldWork(list []work.Status) (out []*pb.LongWork) {
+// reportedWork describes long-running work for other nodes.
+func reportedWork(list []work.Status) (out []*pb.LongWork) {
 	for _, w := range list {
 		out = append(out, &pb.LongWork{
 			What: w.What, Tree: w.Tree, SinceNs: w.Since.UnixNano(), ItemsDone: w.Done.Items, ItemsTotal: w.Total.Items, BytesDone: w.Done.Bytes, BytesTotal: w.Total.Bytes,
@@ -31,7 +31,7 @@ func toldWork(list []work.Status) (out []*pb.LongWork) {
 	return out
 }
 
-// heardWork is the opposite of toldWork.
+// heardWork is the opposite of reportedWork.
 func heardWork(list []*pb.LongWork) (out []work.Status) {
 	for _, w := range list {
 		out = append(out, work.Status{

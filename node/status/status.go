@@ -28,7 +28,7 @@ type Status struct {
 	Unready []string `json:"unready,omitempty"`
 	// Diverged is set while this node's state is not the cluster's.
 	Diverged *Divergence `json:"diverged,omitempty"`
-	// Stuck names the loops of the daemon that stand still.
+	// Stuck names the background tasks of the daemon that are stuck.
 	Stuck    []string        `json:"stuck,omitempty"`
 	Members  []MemberStatus  `json:"members"`
 	Trees    []TreeStatus    `json:"trees"`
@@ -78,7 +78,7 @@ type NodeStatus struct {
 	CertificateSoon    bool      `json:"certificate_ends_soon"` // it should have been renewed by now
 }
 
-// FormatStatus is about the format of the log.
+// FormatStatus describes the format of the log.
 type FormatStatus struct {
 	Active uint32 `json:"active"` // the format that the cluster uses
 	Newest uint32 `json:"newest"` // the newest format that this node understands
@@ -86,7 +86,7 @@ type FormatStatus struct {
 	Waits []string `json:"waits,omitempty"`
 }
 
-// CAStatus is about the CA that signs the nodes' certificates.
+// CAStatus describes the CA that signs the nodes' certificates.
 type CAStatus struct {
 	Fingerprint string    `json:"fingerprint"` // SHA-256; with your own PKI, of the CA that issued this node's certificate
 	Expires     time.Time `json:"expires"`
@@ -208,8 +208,7 @@ type TreeStatus struct {
 	RootReadOnly bool `json:"root_read_only,omitempty"`
 	// Free is the free space on the disk of the tree, once it is known.
 	Free *int64 `json:"free_bytes,omitempty"`
-	// Release has how the programs of the settings ended (hooks), and what keeps the tree
-	// from taking the newest revision.
+	// Release has the results of the hooks, and the reason why the tree does not take the newest revision.
 	Release *release.Status `json:"release,omitempty"`
 	// RolloutNeeds names the members that have to be upgraded before the rollout of the settings
 	// has an effect. Until then all nodes take a change at once.
@@ -227,7 +226,7 @@ type RulesStatus struct {
 	How    string `json:"how"`
 }
 
-// TroubleStatus is a path on which work cannot go on.
+// TroubleStatus is a path on which work is stuck.
 type TroubleStatus struct {
 	Path string `json:"path"`
 	Why  string `json:"why"`

@@ -8,8 +8,8 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// linesTold is how many lines of a hook's output other nodes get to know.
-const linesTold = 5
+// maxHookLines is how many lines of a hook's output are reported to other nodes.
+const maxHookLines = 5
 
 // gatewayState returns the state of a gateway without hooks, which has the files on the disk.
 func gatewayState(disk loop.Placement) *pb.GatewayState {
@@ -19,7 +19,7 @@ func gatewayState(disk loop.Placement) *pb.GatewayState {
 	return state
 }
 
-// addRelease adds to the state of a tree what its gate knows.
+// addRelease adds the state of a tree's gate to the state of the tree.
 func addRelease(state *pb.TreeState, gate *release.Gate) {
 	state.HooksDue = uint64(gate.Due()) // before the results, which are then at least as new
 	h := gate.Health()
@@ -48,7 +48,7 @@ func hookRuns(s release.Status) (runs []*pb.HookRun) {
 		run := &pb.HookRun{Hook: hook, Ok: o.OK, Revision: o.Revision, Seconds: o.Seconds, Why: o.Why}
 		if o.Output != "" {
 			lines := strings.Split(o.Output, "\n")
-			run.Output = lines[max(0, len(lines)-linesTold):]
+			run.Output = lines[max(0, len(lines)-maxHookLines):]
 		}
 		runs = append(runs, run)
 	}

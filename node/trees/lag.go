@@ -16,8 +16,7 @@ type lagTracker struct {
 	seen []sighting // ascending
 }
 
-// sighting says when the revisions up to this one were first seen, beginning after the
-// sighting before.
+// sighting records when the revisions after the previous sighting, up to this one, were first seen.
 type sighting struct {
 	upTo manifest.Revision
 	at   time.Time
@@ -25,7 +24,7 @@ type sighting struct {
 
 const (
 	lagGrain     = 50 * time.Millisecond // closer sightings are merged
-	lagSightings = 4096                  // the largest number of sightings; beyond it, older ones are merged
+	maxSightings = 4096                  // the largest number of sightings; beyond it, older ones are merged
 )
 
 // see notes that the log has come to rev.
@@ -41,7 +40,7 @@ func (l *lagTracker) see(rev manifest.Revision, now time.Time) {
 			last.upTo = rev
 			return
 		}
-		if n >= lagSightings {
+		if n >= maxSightings {
 			for i := 1; i < n; i += 2 { // pairs become one, of the earlier time
 				l.seen[i/2] = sighting{l.seen[i].upTo, l.seen[i-1].at}
 			}

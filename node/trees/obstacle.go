@@ -11,13 +11,13 @@ import (
 
 // How long a command waits for an obstacle to go away.
 const (
-	// decisionPatience is for what lasts until a person acts. What a node has heard of another one
-	// can be two seconds old.
-	decisionPatience = 3 * time.Second
-	// writePatience is for a write that fails. The node tries it again every five seconds.
-	writePatience = 8 * time.Second
-	// writerPatience is for a file that a program keeps open.
-	writerPatience = time.Minute
+	// decisionGracePeriod applies to obstacles that last until an operator acts. A report from
+	// another node can be two seconds old.
+	decisionGracePeriod = 3 * time.Second
+	// writeGracePeriod is for a write that fails. The node tries it again every five seconds.
+	writeGracePeriod = 8 * time.Second
+	// writerGracePeriod is for a file that a program keeps open.
+	writerGracePeriod = time.Minute
 )
 
 // DiskObstacle returns what keeps a committed change from the disk, or nil.
@@ -25,9 +25,9 @@ func DiskObstacle(disk loop.Placement) *pb.Obstacle {
 	if disk.BlockedAt == 0 {
 		return nil
 	}
-	patience := writePatience
+	patience := writeGracePeriod
 	if disk.BlockedBusy {
-		patience = writerPatience
+		patience = writerGracePeriod
 	}
 	why := fmt.Sprintf("%q cannot be placed: %s", disk.Blocked.Path, disk.Blocked.Why)
 	return &pb.Obstacle{Revision: uint64(disk.BlockedAt), Why: why, PatienceNs: int64(patience)}
@@ -39,5 +39,5 @@ func GateObstacle(gate *release.Gate) *pb.Obstacle {
 	if rev == 0 {
 		return nil
 	}
-	return &pb.Obstacle{Revision: uint64(rev), Why: why, PatienceNs: int64(decisionPatience)}
+	return &pb.Obstacle{Revision: uint64(rev), Why: why, PatienceNs: int64(decisionGracePeriod)}
 }

@@ -58,10 +58,10 @@ func (t *Tree) WaitLoaded(ctx context.Context, rev manifest.Revision) error {
 // Set has the trees of this node, in the order of the settings. A tree is added once the
 // cluster knows it, and is never removed. A Set is safe for concurrent use.
 type Set struct {
-	log  *slog.Logger
-	lag  lagTracker
-	told told
-	Work *work.Board // on which trees say how far they are; set before Observe runs
+	logger *slog.Logger
+	lag    lagTracker
+	told   stateCache
+	Work   *work.Board // on which trees say how far they are; set before Observe runs
 
 	names []string  // of the trees of the settings
 	begun time.Time // when the daemon started
@@ -72,8 +72,8 @@ type Set struct {
 }
 
 // NewSet makes the Set for the trees of the settings.
-func NewSet(names []string, log *slog.Logger) *Set {
-	s := &Set{log: log, names: names, begun: time.Now(), whole: make(chan struct{})}
+func NewSet(names []string, logger *slog.Logger) *Set {
+	s := &Set{logger: logger, names: names, begun: time.Now(), whole: make(chan struct{})}
 	if len(names) == 0 {
 		close(s.whole)
 	}
@@ -106,15 +106,15 @@ func (s *Set) Complete() bool {
 	}
 }
 
-// openWithin is how long after the start of the daemon commands wait for trees that are not
+// openTimeout is how long after the start of the daemon commands wait for trees that are not
 // open yet. Later, only a mount or a lost quorum keeps one closed.
-const openWithin = 10 * time.Second
+const openTimeout = 10 * time.Second
 
 // Ready returns the open trees with these names, or all open trees if there are no names.
 // Just after the start of the daemon it waits for the others. missing names those that are not
 // open, or not in the settings.
 func (s *Set) Ready(ctx context.Context, names []string) (open []*Tree, missing error) {
-	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(openWithin))
+	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(openTimeout))
 	defer cancel()
 	if len(names) == 0 {
 		names = s.names

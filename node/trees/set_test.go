@@ -20,7 +20,7 @@ func TestReadyWaitsAfterTheStart(t *testing.T) {
 			s.Add(&Tree{Config: config.Tree{Name: "a"}})
 		}()
 		open, missing := s.Ready(t.Context(), nil)
-		if len(open) != 1 || missing == nil || missing.Error() != "tree b is not open yet: `gatesync status` says why" || time.Since(s.begun) != openWithin {
+		if len(open) != 1 || missing == nil || missing.Error() != "tree b is not open yet: `gatesync status` says why" || time.Since(s.begun) != openTimeout {
 			t.Errorf("after %s: %d trees, missing: %v", time.Since(s.begun), len(open), missing)
 		}
 		if open, missing = s.Ready(t.Context(), []string{"a"}); len(open) != 1 || missing != nil {
@@ -29,7 +29,7 @@ func TestReadyWaitsAfterTheStart(t *testing.T) {
 		if _, missing = s.Ready(t.Context(), []string{"c"}); missing == nil || !strings.Contains(missing.Error(), `no tree "c"`) {
 			t.Errorf("a tree that is in no settings: %v", missing)
 		}
-		if time.Since(s.begun) != openWithin {
+		if time.Since(s.begun) != openTimeout {
 			t.Errorf("it waited again, until %s", time.Since(s.begun))
 		}
 		s.Add(&Tree{Config: config.Tree{Name: "b"}})
@@ -47,7 +47,7 @@ func TestStatesNameWhatIsAboutToOpen(t *testing.T) {
 	if all := s.States(); len(all) != 1 || all[0].GetName() != "a" || !all[0].GetUnfit() || !all[0].GetHealth().GetBusy() {
 		t.Errorf("at the start: %v", all)
 	}
-	s.begun = time.Now().Add(-openWithin)
+	s.begun = time.Now().Add(-openTimeout)
 	if all := s.States(); len(all) != 0 {
 		t.Errorf("after a tree could not be opened: %v", all)
 	}

@@ -18,11 +18,11 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// statesEvery is how often other nodes get to know something new about the trees.
-const statesEvery = time.Second
+// statesInterval is how often the tree states for other nodes are refreshed.
+const statesInterval = time.Second
 
-// told is what other nodes are told about the trees.
-type told struct {
+// stateCache holds the tree states that are reported to other nodes.
+type stateCache struct {
 	mu      sync.Mutex
 	states  []*pb.TreeState
 	failing map[string]string // tree to the reason why something cannot be written there
@@ -49,16 +49,16 @@ func failing(tree string, paths []loop.Trouble) string {
 	return text
 }
 
-// States returns what other nodes need to know about the trees. It never waits, and may
-// be a second old. Trees that a daemon is about to open are named, because the leader would
-// otherwise take this node for one without them.
+// States returns the tree states for other nodes. It never waits, and the result may be a
+// second old. It includes trees that the daemon is about to open, because the leader would
+// otherwise assume that this node lacks them.
 func (s *Set) States() []*pb.TreeState {
 	s.told.mu.Lock()
 	defer s.told.mu.Unlock()
 	open := s.All()
 	out := make([]*pb.TreeState, 0, len(s.names))
 	for _, name := range s.names {
-		if _, opened := Find(open, name); !opened && time.Since(s.begun) < openWithin {
+		if _, opened := Find(open, name); !opened && time.Since(s.begun) < openTimeout {
 			out = append(out, &pb.TreeState{Name: name, Unfit: true, Health: &pb.TreeHealth{Busy: true}})
 		}
 	}
@@ -85,7 +85,7 @@ func (s *Set) FreshStates(ctx context.Context) []*pb.TreeState {
 
 // Observe keeps States current until ctx ends.
 func (s *Set) Observe(ctx context.Context) error {
-	tick := time.NewTicker(statesEvery)
+	tick := time.NewTicker(statesInterval)
 	defer tick.Stop()
 	for {
 		pulse.Busy(ctx, pulse.Short)
@@ -101,7 +101,7 @@ func (s *Set) Observe(ctx context.Context) error {
 
 // Refresh makes States current now. A tree that does not answer keeps its old state.
 func (s *Set) Refresh(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, statesEvery)
+	ctx, cancel := context.WithTimeout(ctx, statesInterval)
 	defer cancel()
 	for _, t := range s.All() {
 		st, err := t.Syncer.Status(ctx)
@@ -124,7 +124,7 @@ func (s *Set) Refresh(ctx context.Context) {
 	}
 }
 
-func (t *told) put(state *pb.TreeState, failing string) {
+func (t *stateCache) put(state *pb.TreeState, failing string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.states = slices.DeleteFunc(t.states, func(old *pb.TreeState) bool { return old.GetName() == state.GetName() })

@@ -81,7 +81,8 @@ func (d *digests) dir(dir manifest.Path, anc *loop.AncestorMap) manifest.Digest 
 // RejectedCount counts the artifacts that the gateway beside this node has refused.
 func RejectedCount(st loop.Status) int { return len(st.Noted[loop.GuardRejected]) }
 
-// HeldCount counts what status calls held: noted paths but the rejected ones, or the whole tree.
+// HeldCount counts the paths that status shows as held: all noted paths except the rejected
+// ones, or the whole tree.
 func HeldCount(st loop.Status) int {
 	n := len(st.Notes) - RejectedCount(st)
 	if _, noted := st.Notes[""]; st.RootLost != "" && !noted {
@@ -93,16 +94,17 @@ func HeldCount(st loop.Status) int {
 // summaryShare bounds the cost of KeepSummaries. It pauses this many times as long as it works.
 const summaryShare = 10
 
-// KeepSummaries sums up the trees until ctx ends, so that little is left to do when somebody asks.
+// KeepSummaries updates the summaries of the trees until ctx ends, so that a status request
+// has little left to do.
 func (s *Set) KeepSummaries(ctx context.Context) error {
 	for {
 		begun := time.Now()
 		for _, t := range s.All() {
-			try, cancel := context.WithTimeout(ctx, statesEvery) // whoever asks waits behind this
+			try, cancel := context.WithTimeout(ctx, statesInterval) // whoever asks waits behind this
 			t.Summary(try)
 			cancel()
 		}
-		if wait.For(ctx, max(statesEvery, summaryShare*time.Since(begun))) != nil {
+		if wait.For(ctx, max(statesInterval, summaryShare*time.Since(begun))) != nil {
 			return nil
 		}
 	}

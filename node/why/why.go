@@ -15,13 +15,13 @@ import (
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
-// Report is what all nodes say about one path.
+// Report holds the answers of all nodes about one path.
 type Report struct {
 	Tree       string `json:"tree"`
 	Path       string `json:"path"`
 	PathBase64 string `json:"path_base64,omitempty"` // if the path is not UTF-8
-	// Committed is what the cluster has, as the asked node knows it. Revision and Author
-	// say where it came from; 0 and "" if the cluster has nothing there.
+	// Committed is the cluster's entry, as the asked node knows it. Revision and Author say
+	// where it came from. They are 0 and "" if the cluster has no entry.
 	Committed string   `json:"committed"`
 	Revision  uint64   `json:"revision,omitempty"`
 	Author    string   `json:"author,omitempty"`
@@ -40,7 +40,7 @@ func NewReport(tree string, p manifest.Path, committed manifest.Node, author str
 	return r
 }
 
-// Answer is what one node says.
+// Answer is the state of the path on one node.
 type Answer struct {
 	Node  string `json:"node"`            // name
 	Error string `json:"error,omitempty"` // why the node cannot say; then nothing else is set
@@ -50,7 +50,7 @@ type Answer struct {
 	Reasons []Reason `json:"reasons"`
 }
 
-// Reason is one thing that keeps a path.
+// Reason is one reason why a path differs from the cluster's.
 type Reason struct {
 	// Kind is ignored, held, conflict, rejected, refused, busy, unreadable, unfit, unsent,
 	// failing, content or waiting.
@@ -59,15 +59,15 @@ type Reason struct {
 	Since *time.Time `json:"since,omitempty"`
 }
 
-// textMost bounds each text of another node, in bytes.
-const textMost = 4096
+// maxText bounds each text of another node, in bytes.
+const maxText = 4096
 
 // Plain returns an answer of another node with texts that can be printed.
 func (a Answer) Plain() Answer {
-	a.Node, a.Error, a.Here = cluster.PlainText(a.Node, textMost), cluster.PlainText(a.Error, textMost), cluster.PlainText(a.Here, textMost)
+	a.Node, a.Error, a.Here = cluster.PlainText(a.Node, maxText), cluster.PlainText(a.Error, maxText), cluster.PlainText(a.Here, maxText)
 	reasons := []Reason{}
 	for _, r := range a.Reasons[:min(len(a.Reasons), 100)] {
-		reasons = append(reasons, Reason{Kind: cluster.PlainText(r.Kind, textMost), Text: cluster.PlainText(r.Text, textMost), Since: r.Since})
+		reasons = append(reasons, Reason{Kind: cluster.PlainText(r.Kind, maxText), Text: cluster.PlainText(r.Text, maxText), Since: r.Since})
 	}
 	a.Reasons = reasons
 	return a
@@ -91,7 +91,7 @@ type Facts struct {
 	Holders   []string            // other nodes that answer and have it
 }
 
-// Explain says what exists at a path and what keeps it.
+// Explain describes the entry at a path, and why it differs from the cluster's.
 func Explain(f Facts) Answer {
 	a := Answer{Here: here(f), Reasons: []Reason{}}
 	committed := f.Loop.Committed.Entry
@@ -135,10 +135,10 @@ func Explain(f Facts) Answer {
 	return a
 }
 
-type sayer func(kind string, since time.Time, format string, args ...any)
+type explainer func(kind string, since time.Time, format string, args ...any)
 
 // held is about guards.
-func held(f Facts, say sayer) {
+func held(f Facts, say explainer) {
 	if f.Loop.RootLost != "" {
 		say("held", time.Time{}, "the whole tree is held: %s", f.Loop.RootLost)
 		return
@@ -157,8 +157,8 @@ func held(f Facts, say sayer) {
 	}
 }
 
-// trouble is about what gatesync tries again by itself.
-func trouble(f Facts, say sayer) {
+// trouble adds the reasons for failures that gatesync retries by itself.
+func trouble(f Facts, say explainer) {
 	known, since := f.Loop, f.Loop.Since
 	if known.Unread.Path != "" || known.Unread.Why != "" {
 		say("unreadable", time.Time{}, "the directory %q cannot be read: %s", known.Unread.Path, known.Unread.Why)

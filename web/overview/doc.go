@@ -1,4 +1,4 @@
-// Package overview says in one look how a node and its cluster are: whether all is well,
+// Package overview summarizes a node and its cluster: whether all is well,
 // and if not, the one command that helps.
 //
 // A Gatherer asks a Source, which is the daemon itself or a connection to it, and adds the

@@ -14,8 +14,8 @@ type Series struct {
 	Least       float64   // the largest value is drawn as if it were at least this
 }
 
-// unnoticed is a lag in seconds that is not worth a word.
-const unnoticed = 0.05
+// minVisibleLag is the lag, in seconds, that is too small to mention.
+const minVisibleLag = 0.05
 
 // LastHour returns the traffic and the lag. It returns nil if the node does not know them.
 func (o *Overview) LastHour() []Series {
@@ -32,7 +32,7 @@ func (o *Overview) LastHour() []Series {
 		in, out, revisions = in+s.ReceivedBytes, out+s.SentBytes, revisions+s.Revisions
 	}
 	traffic.Says = fmt.Sprintf("%s received, %s sent, %s", Size(in), Size(out), Plural(revisions, "revision"))
-	if most := slices.Max(lag.Values); most >= unnoticed {
+	if most := slices.Max(lag.Values); most >= minVisibleLag {
 		lag.Says = "at most " + lagText(most) + " behind"
 	}
 	return []Series{traffic, lag}

@@ -37,10 +37,10 @@ type Overview struct {
 	Latest  []Revision
 }
 
-// latestShown is how many revisions an Overview has.
-const latestShown = 12
+// maxRevisions is how many revisions an Overview has.
+const maxRevisions = 12
 
-// Gatherer makes an Overview of what a Source answers.
+// Gatherer builds an Overview from the answers of a Source.
 type Gatherer struct {
 	Source Source
 	Advise func(status.Status, time.Time) []Remark // adds to the findings; may be nil
@@ -70,7 +70,7 @@ func (g *Gatherer) Gather(ctx context.Context) (*Overview, error) {
 		}
 	}
 	if s.Revision != g.seen || g.latest == nil { // a revision may have very many paths
-		commits, err := g.Source.Latest(ctx, latestShown)
+		commits, err := g.Source.Latest(ctx, maxRevisions)
 		if err != nil {
 			return nil, err
 		}

@@ -41,7 +41,7 @@ func revisions(commits []manifest.Commit) []Revision {
 			default:
 				r.Changed++
 			}
-			if len(r.Paths) < pathsShown {
+			if len(r.Paths) < maxPaths {
 				r.Paths = append(r.Paths, Path{sign, string(ch.Path)})
 			}
 		}

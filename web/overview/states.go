@@ -10,7 +10,7 @@ import (
 	"github.com/gatesync/gatesync/node/status"
 )
 
-// State says in two words how a member or a tree is.
+// State is a short label for the condition of a member or a tree.
 type State struct {
 	Level Level
 	Says  string
@@ -61,7 +61,7 @@ func (o *Overview) Ago(t time.Time) string {
 
 // Show returns the command that shows the differences of a revision.
 func (o *Overview) Show(r Revision) string {
-	return commander{o.Status}.line("show", strconv.FormatUint(r.Number, 10))
+	return commandBuilder{o.Status}.line("show", strconv.FormatUint(r.Number, 10))
 }
 
 // Counts says how many paths a revision has changed. It returns "" for one path.

@@ -32,7 +32,7 @@ func levelOf(s diagnosis.Severity) Level {
 	return Well
 }
 
-// Verdict is the one thing to know, and the one command that helps.
+// Verdict is the most urgent finding, with the command that helps.
 type Verdict struct {
 	Level   Level
 	Title   string

@@ -9,8 +9,8 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// Waiting is something in a tree that does not go on by itself, with its reason and the
-// commands that end it. The first command changes nothing.
+// Waiting is something in a tree that needs an operator, with its reason and the commands
+// that resolve it. The first command changes nothing.
 type Waiting struct {
 	Tree  string
 	What  string // held, rejected, conflict, blocked
@@ -20,30 +20,30 @@ type Waiting struct {
 	Ways  []Way
 }
 
-// Way is a command that ends something, and what it does.
+// Way is a command that resolves a Waiting, with its description.
 type Way struct{ Command, Does string }
 
-// pathsShown is how many paths of one thing are named.
-const pathsShown = 5
+// maxPaths is how many paths of one thing are named.
+const maxPaths = 5
 
-// guardRejected is the guard of what the gateway beside a node refused.
+// guardRejected is the guard of files that the gateway beside a node rejected.
 const guardRejected = "rejected"
 
 func waiting(s status.Status, held []*pb.HeldItem, conflicts []*pb.Conflict) []Waiting {
-	c := commander{status: s}
+	c := commandBuilder{status: s}
 	out := append(c.held(held), c.conflicts(conflicts)...)
 	for _, t := range s.Trees {
-		for _, x := range t.Troubles[:min(len(t.Troubles), pathsShown)] {
+		for _, x := range t.Troubles[:min(len(t.Troubles), maxPaths)] {
 			out = append(out, Waiting{Tree: t.Name, What: "blocked", Why: x.Why, Count: 1, Paths: []string{x.Path}, Ways: []Way{c.why(x.Path)}})
 		}
 	}
 	return out
 }
 
-// commander writes command lines for the node of a status.
-type commander struct{ status status.Status }
+// commandBuilder writes command lines for the node of a status.
+type commandBuilder struct{ status status.Status }
 
-func (c commander) line(command string, words ...string) string {
+func (c commandBuilder) line(command string, words ...string) string {
 	line := "gatesync " + command
 	if dir := c.status.Data.Path; dir != "" && dir != diagnosis.DefaultDataDir {
 		line += " --data-dir " + Quote(dir)
@@ -52,7 +52,7 @@ func (c commander) line(command string, words ...string) string {
 }
 
 // held groups held paths by their reason.
-func (c commander) held(items []*pb.HeldItem) (out []Waiting) {
+func (c commandBuilder) held(items []*pb.HeldItem) (out []Waiting) {
 	type group struct{ tree, guard, why string }
 	at, trees := map[group]int{}, map[string]int{}
 	guards := []string{}
@@ -72,7 +72,7 @@ func (c commander) held(items []*pb.HeldItem) (out []Waiting) {
 		}
 		w := &out[i]
 		w.Count++
-		if len(w.Paths) < pathsShown && len(x.GetPath()) > 0 {
+		if len(w.Paths) < maxPaths && len(x.GetPath()) > 0 {
 			w.Paths = append(w.Paths, string(x.GetPath()))
 		}
 	}
@@ -82,9 +82,9 @@ func (c commander) held(items []*pb.HeldItem) (out []Waiting) {
 	return out
 }
 
-// heldWays returns what ends a hold. alone is set if nothing else in the tree is held, so
-// that a command for the whole tree decides about nothing else.
-func (c commander) heldWays(w Waiting, guard string, alone bool) []Way {
+// heldWays returns the commands that end a hold. alone is set if nothing else in the tree is
+// held, so that a command for the whole tree affects nothing else.
+func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
 	var words []string
 	if len(c.status.Trees) > 1 {
 		words = append(words, "--tree", Quote(w.Tree))
@@ -107,10 +107,10 @@ func (c commander) heldWays(w Waiting, guard string, alone bool) []Way {
 	return []Way{list, restore, {c.line("approve", words...), "replicates it to all nodes"}}
 }
 
-func (c commander) conflicts(all []*pb.Conflict) (out []Waiting) {
+func (c commandBuilder) conflicts(all []*pb.Conflict) (out []Waiting) {
 	trees := map[string]int{}
 	for _, x := range all {
-		if trees[x.GetTree()]++; trees[x.GetTree()] > pathsShown {
+		if trees[x.GetTree()]++; trees[x.GetTree()] > maxPaths {
 			continue
 		}
 		why := cmp.Or(x.GetWhy(), "another edit was committed first, as revision "+Count(x.GetWinner()))
@@ -120,9 +120,9 @@ func (c commander) conflicts(all []*pb.Conflict) (out []Waiting) {
 		}})
 	}
 	for tree, n := range trees {
-		if n > pathsShown {
+		if n > maxPaths {
 			out = append(out, Waiting{
-				Tree: tree, What: "conflict", Why: "more edits were saved as conflicts", Count: n - pathsShown,
+				Tree: tree, What: "conflict", Why: "more edits were saved as conflicts", Count: n - maxPaths,
 				Ways: []Way{{c.line("conflicts"), "lists each one"}},
 			})
 		}
@@ -130,6 +130,6 @@ func (c commander) conflicts(all []*pb.Conflict) (out []Waiting) {
 	return out
 }
 
-func (c commander) why(path string) Way {
+func (c commandBuilder) why(path string) Way {
 	return Way{c.line("why", pathWord(path)), "says what keeps it"}
 }

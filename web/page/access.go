@@ -33,9 +33,9 @@ func (p *Page) admits(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// fromHere reports whether a request comes from a program on this machine that means this
-// machine. A web page of somebody else may give its own name the address 127.0.0.1, and a
-// proxy may pass on what others ask.
+// fromHere reports whether a request comes from this machine and is addressed to it. A
+// foreign web page may resolve its own name to 127.0.0.1, and a proxy may forward remote
+// requests.
 func fromHere(r *http.Request) bool {
 	if r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != "" {
 		return false

@@ -33,8 +33,8 @@ func charts(all []overview.Series) (out []chart) {
 	return out
 }
 
-// bars returns one bar for each value, upwards (-1) or downwards (1) from a base line. What
-// is not nothing can be seen.
+// bars returns one bar for each value, upwards (-1) or downwards (1) from a base line. Every
+// value above zero is visible.
 func bars(values []float64, scale float64, base, direction int) string {
 	var b strings.Builder
 	for i, v := range values {

@@ -33,10 +33,10 @@ var (
 var parts = [...]string{"title", "head", "verdict", "cluster", "trees", "hour", "latest", "remarks"}
 
 const (
-	fresh     = time.Second // how often a node is asked at the most
-	pause     = 20          // times what a look has taken, until the next one
-	askWithin = 8 * time.Second
-	sendLimit = 10 * time.Second // for a browser that does not read
+	refreshInterval = time.Second // how often a node is asked at the most
+	pauseFactor     = 20          // times what a look has taken, until the next one
+	gatherTimeout   = 8 * time.Second
+	sendTimeout     = 10 * time.Second // for a browser that does not read
 )
 
 // Page is the handler of / and /events.
@@ -128,7 +128,7 @@ func (p *Page) Events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would keep the events back
 	out := http.NewResponseController(w)
 	_ = out.SetReadDeadline(time.Time{}) // the server's own would end the stream
-	tick := time.NewTicker(fresh)
+	tick := time.NewTicker(refreshInterval)
 	defer tick.Stop()
 	sent := map[string]string{}
 	for {
@@ -145,7 +145,7 @@ func (p *Page) Events(w http.ResponseWriter, r *http.Request) {
 			text = "data: " + string(b) + "\n\n"
 			maps.Copy(sent, changed)
 		}
-		_ = out.SetWriteDeadline(time.Now().Add(sendLimit))
+		_ = out.SetWriteDeadline(time.Now().Add(sendTimeout))
 		if _, err := w.Write([]byte(text)); err != nil || out.Flush() != nil {
 			return
 		}
@@ -168,18 +168,18 @@ func (p *Page) current(ctx context.Context) (map[string]string, error) {
 		return p.look, p.err
 	}
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askWithin) // the answer is for others, too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), gatherTimeout) // the answer is for others, too
 	defer cancel()
 	var o *overview.Overview
 	if o, p.err = p.gatherer.Gather(ctx); p.err == nil {
 		p.look, p.err = p.render(o)
 	}
 	now := time.Now()
-	p.until = now.Add(max(fresh-50*time.Millisecond, pause*now.Sub(begun)))
+	p.until = now.Add(max(refreshInterval-50*time.Millisecond, pauseFactor*now.Sub(begun)))
 	return p.look, p.err
 }
 
-// facts are what the templates show.
+// facts is the data of the templates.
 type facts struct {
 	*overview.Overview
 	Picture picture

@@ -34,9 +34,9 @@ type line struct {
 }
 
 const (
-	pictureWidth = 420
-	named        = 8  // so many members around the leader have a name
-	perRow       = 24 // small dots
+	pictureWidth    = 420
+	maxNamedMembers = 8  // so many members around the leader have a name
+	perRow          = 24 // small dots
 )
 
 // draw places the members of a status.
@@ -57,7 +57,7 @@ func draw(o *overview.Overview) picture {
 			around = append(around, m)
 		}
 	}
-	rest := around[min(named, len(around)):]
+	rest := around[min(maxNamedMembers, len(around)):]
 	around = around[:len(around)-len(rest)]
 	center, places := ring(len(around))
 	for i := range p.Nodes {
@@ -151,14 +151,14 @@ func newDot(o *overview.Overview, m status.MemberStatus) dot {
 	return d
 }
 
-// labelRoom is how many characters of a name have room below a dot.
-const labelRoom = 15
+// maxLabel is how many characters of a name have room below a dot.
+const maxLabel = 15
 
 // short returns a name that has room below a dot.
 func short(name string) string {
 	r := []rune(overview.Name(name))
-	if len(r) <= labelRoom {
+	if len(r) <= maxLabel {
 		return string(r)
 	}
-	return string(r[:labelRoom-5]) + "…" + string(r[len(r)-4:])
+	return string(r[:maxLabel-5]) + "…" + string(r[len(r)-4:])
 }

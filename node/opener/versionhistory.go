@@ -8,13 +8,13 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// versionsKept is how many earlier versions of an artifact are remembered. A gateway that
+// maxVersions is how many earlier versions of an artifact are remembered. A gateway that
 // refuses one version after the other still runs the one from before.
-const versionsKept = 16
+const maxVersions = 16
 
-// versions knows the earlier versions of the artifacts of a tree. It reads the history at the
+// versionHistory knows the earlier versions of the artifacts of a tree. It reads the history at the
 // first question, and later only what is new. Safe for concurrent use.
-type versions struct {
+type versionHistory struct {
 	tree string
 	log  interface {
 		Since(tree string, after manifest.Revision) ([]manifest.Commit, bool)
@@ -28,7 +28,7 @@ type versions struct {
 }
 
 // Earlier returns the earlier versions of an artifact, newest first.
-func (v *versions) Earlier(p manifest.Path) []manifest.Entry {
+func (v *versionHistory) Earlier(p manifest.Path) []manifest.Entry {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.of == nil {
@@ -43,7 +43,7 @@ func (v *versions) Earlier(p manifest.Path) []manifest.Entry {
 				continue
 			}
 			all := slices.Insert(v.of[ch.Path], 0, old)
-			v.of[ch.Path] = all[:min(len(all), versionsKept)]
+			v.of[ch.Path] = all[:min(len(all), maxVersions)]
 		}
 	}
 	v.upTo = max(v.upTo, now)

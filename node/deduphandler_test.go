@@ -15,13 +15,13 @@ import (
 func TestTroubleIsToldWhenItBegins(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	log := steady(slog.New(slog.NewTextHandler(&out, nil))).With("tree", "server")
+	logger := deduplicate(slog.New(slog.NewTextHandler(&out, nil))).With("tree", "server")
 	now, port, lines := time.Unix(1_700_000_000, 0), 40_000, 0
 	fail := func(level slog.Level, peer, why string) {
 		port++
 		r := slog.NewRecord(now, level, "cannot reach", 0)
 		r.Add("peer", peer, "remote", port, "error", fmt.Errorf("dial from port %d: %s", port, why))
-		if err := log.Handler().Handle(context.Background(), r); err != nil {
+		if err := logger.Handler().Handle(context.Background(), r); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -48,7 +48,7 @@ func TestTroubleIsToldWhenItBegins(t *testing.T) {
 	fail(slog.LevelInfo, "a", "refused")
 	fail(slog.LevelInfo, "a", "refused")
 	told("what is no trouble is never left out", 2)
-	log.Warn("the log has no leader")
-	log.Warn("the log has no leader")
+	logger.Warn("the log has no leader")
+	logger.Warn("the log has no leader")
 	told("nor is a change of state", 2)
 }

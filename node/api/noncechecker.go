@@ -16,8 +16,8 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// seesWithin is how long a look into a tree's directory may take.
-const seesWithin = 3 * time.Second
+// nonceTimeout is how long a lookup in a tree's directory may take.
+const nonceTimeout = 3 * time.Second
 
 // nonceChecker answers whether a name exists under .gatesync of this node's trees. With it,
 // `doctor` on another node finds out whether both nodes share one directory.
@@ -64,7 +64,7 @@ func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesRes
 		res.Error = "an earlier look into its directory has not ended: it hangs"
 		return res
 	}
-	ctx, cancel := context.WithTimeout(ctx, seesWithin)
+	ctx, cancel := context.WithTimeout(ctx, nonceTimeout)
 	defer cancel()
 	ch := make(chan error, 1)
 	go func() {
@@ -78,7 +78,7 @@ func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesRes
 			res.Error = err.Error()
 		}
 	case <-ctx.Done():
-		res.Error = fmt.Sprintf("its directory does not answer within %s", seesWithin)
+		res.Error = fmt.Sprintf("its directory does not answer within %s", nonceTimeout)
 	}
 	return res
 }

@@ -71,18 +71,18 @@ func TestDirectoriesThatMeetBehindASymlink(t *testing.T) {
 				}
 			}
 			if !strings.Contains(name, "yet to be made") {
-				says(t, "opening them", err, c.want)
+				checkError(t, "opening them", err, c.want)
 			}
 			before, err := CheckOverlap(cfg)
 			if err == nil && c.share != "" && c.want != nil {
 				err = share.Prepare(cfg.Share, func(real string) error { return before.CheckShare(cfg.Share, real) })
 			}
-			says(t, "making a node", err, c.want)
+			checkError(t, "making a node", err, c.want)
 		})
 	}
 }
 
-func says(t *testing.T, what string, err error, want []string) {
+func checkError(t *testing.T, what string, err error, want []string) {
 	t.Helper()
 	if want == nil && err != nil || want != nil && err == nil {
 		t.Fatalf("%s: %v", what, err)
@@ -106,5 +106,5 @@ func TestShareYieldsToATree(t *testing.T) {
 	if err := a.tree("server", "/t", "/m/tree"); err != nil {
 		t.Fatal(err)
 	}
-	says(t, "the next look", a.CheckShare("/s", "/m/tree/share"), []string{"tree server", "leads to /m/tree/share"})
+	checkError(t, "the next look", a.CheckShare("/s", "/m/tree/share"), []string{"tree server", "leads to /m/tree/share"})
 }

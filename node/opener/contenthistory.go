@@ -6,10 +6,10 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// formers remembers which content each path has held, in 8 bytes for each content. Two of
-// them have the same hash once in 2^64 questions. Then an edit is kept as a conflict
-// although the cluster knows its content.
-type formers struct {
+// contentHistory remembers which content each path has held, as a hash of 8 bytes. A lookup collides
+// once in 2^64 times. Then an edit is saved as a conflict although the cluster knows its
+// content.
+type contentHistory struct {
 	seed maphash.Seed
 	held map[uint64]struct{}
 	upTo manifest.Revision // that it was told of
@@ -24,12 +24,12 @@ type heldContent struct {
 	target string
 }
 
-func newFormers() *formers {
-	return &formers{seed: maphash.MakeSeed(), held: map[uint64]struct{}{}}
+func newFormers() *contentHistory {
+	return &contentHistory{seed: maphash.MakeSeed(), held: map[uint64]struct{}{}}
 }
 
 // add takes the commits after upTo. now is the newest revision.
-func (f *formers) add(commits []manifest.Commit, now manifest.Revision) {
+func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 	for _, c := range commits {
 		for _, ch := range c.Changes {
 			for _, e := range []manifest.Entry{ch.Old.Entry, ch.New} {
@@ -43,11 +43,11 @@ func (f *formers) add(commits []manifest.Commit, now manifest.Revision) {
 }
 
 // has reports whether a path has held this file or symlink.
-func (f *formers) has(p manifest.Path, e manifest.Entry) bool {
+func (f *contentHistory) has(p manifest.Path, e manifest.Entry) bool {
 	_, ok := f.held[f.key(p, e)]
 	return ok
 }
 
-func (f *formers) key(p manifest.Path, e manifest.Entry) uint64 {
+func (f *contentHistory) key(p manifest.Path, e manifest.Entry) uint64 {
 	return maphash.Comparable(f.seed, heldContent{p, e.Kind, e.Size, e.Digest, e.Target})
 }

@@ -69,7 +69,7 @@ func TestRubbishOnTheLocalSocket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.unharmed(t)
+	b.requireUnharmed(t)
 }
 
 // Rubbish on Raft's own streams does no harm. A length without data allocates no memory, and Raft
@@ -115,5 +115,5 @@ func TestRubbishOnRaftsStreams(t *testing.T) {
 		}
 		_ = c.Close()
 	}
-	b.unharmed(t)
+	b.requireUnharmed(t)
 }

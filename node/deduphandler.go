@@ -11,57 +11,57 @@ import (
 )
 
 const (
-	// sameWithin is how soon the same line has to come again to count as the same trouble.
-	sameWithin = time.Minute
-	// remindEvery is how often lasting trouble is logged again.
-	remindEvery = time.Hour
-	// troublesMost bounds how many lines are remembered.
-	troublesMost = 1024
+	// repeatWindow is how soon a line has to recur to count as a repetition.
+	repeatWindow = time.Minute
+	// reminderInterval is how often a lasting problem is logged again.
+	reminderInterval = time.Hour
+	// maxTrackedLines bounds how many lines are remembered.
+	maxTrackedLines = 1024
 )
 
-// steadyLog logs trouble when it begins, and not at each attempt. So a member that is down
+// dedupHandler logs a problem when it begins, and not at each attempt. So a member that is down
 // for a night causes a few lines, and not thousands.
 //
 // If a warning or an error comes again within a minute, it is logged with the level debug.
-// Lines are the same if they differ only in numbers. Lasting trouble is logged once an
+// Lines are the same if they differ only in numbers. A lasting problem is logged once an
 // hour. Lines without a peer or an error report a change of state and always appear. A
-// steadyLog is safe for concurrent use.
-type steadyLog struct {
+// dedupHandler is safe for concurrent use.
+type dedupHandler struct {
 	slog.Handler
 	about string // the attributes of the logger, as far as they count
-	seen  *troubles
+	seen  *lineHistory
 }
 
-// troubles has the lines that were logged.
-type troubles struct {
+// lineHistory remembers the lines that were logged.
+type lineHistory struct {
 	mu  sync.Mutex
-	all map[string]*trouble
+	all map[string]*lineTimes
 }
 
-// trouble is when a line last came, and was last told.
-type trouble struct{ came, told time.Time }
+// lineTimes records when a line last occurred, and when it was last logged.
+type lineTimes struct{ came, told time.Time }
 
-// steady wraps a logger's handler.
-func steady(log *slog.Logger) *slog.Logger {
-	return slog.New(&steadyLog{Handler: log.Handler(), seen: &troubles{all: map[string]*trouble{}}})
+// deduplicate wraps a logger's handler.
+func deduplicate(logger *slog.Logger) *slog.Logger {
+	return slog.New(&dedupHandler{Handler: logger.Handler(), seen: &lineHistory{all: map[string]*lineTimes{}}})
 }
 
 // WithAttrs implements slog.Handler.
-func (l *steadyLog) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (l *dedupHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	about := l.about
 	for _, a := range attrs {
 		about += subject(a)
 	}
-	return &steadyLog{Handler: l.Handler.WithAttrs(attrs), about: about, seen: l.seen}
+	return &dedupHandler{Handler: l.Handler.WithAttrs(attrs), about: about, seen: l.seen}
 }
 
 // WithGroup implements slog.Handler.
-func (l *steadyLog) WithGroup(name string) slog.Handler {
-	return &steadyLog{Handler: l.Handler.WithGroup(name), about: l.about, seen: l.seen}
+func (l *dedupHandler) WithGroup(name string) slog.Handler {
+	return &dedupHandler{Handler: l.Handler.WithGroup(name), about: l.about, seen: l.seen}
 }
 
 // Handle implements slog.Handler.
-func (l *steadyLog) Handle(ctx context.Context, r slog.Record) error {
+func (l *dedupHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level >= slog.LevelWarn {
 		key := l.about + r.Message
 		r.Attrs(func(a slog.Attr) bool { key += subject(a); return true })
@@ -95,18 +95,18 @@ func subject(a slog.Attr) string {
 }
 
 // news reports whether a line has to be logged with its own level.
-func (t *troubles) news(key string, now time.Time) bool {
+func (t *lineHistory) news(key string, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known := t.all[key]
 	if known == nil {
-		if len(t.all) >= troublesMost {
+		if len(t.all) >= maxTrackedLines {
 			clear(t.all)
 		}
-		known = &trouble{}
+		known = &lineTimes{}
 		t.all[key] = known
 	}
-	again := now.Sub(known.came) > sameWithin || now.Sub(known.told) > remindEvery
+	again := now.Sub(known.came) > repeatWindow || now.Sub(known.told) > reminderInterval
 	known.came = now
 	if again {
 		known.told = now

@@ -8,13 +8,13 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// leaderless is how long a node that has not read its log looks for a leader of its own
-// incarnation. Only then does it believe that the cluster was recovered without it. A
-// leader calls within half a heartbeat.
-const leaderless = 5 * time.Second
+// leaderSearchTimeout is how long a node that has not read its log looks for a leader of its own
+// incarnation. Only then does it accept that the cluster was recovered without it. A leader
+// calls within half a heartbeat.
+const leaderSearchTimeout = 5 * time.Second
 
-// word has what this node knows about another node that refuses it.
-type word struct {
+// refusalEvidence holds the facts from which this node decides whether to trust another node's refusal.
+type refusalEvidence struct {
 	life    bool // the other node says that the cluster has a newer incarnation
 	read    bool // this node has read its log, so it knows the members
 	member  bool // the other node is a member in the log
@@ -30,7 +30,7 @@ type word struct {
 // A signature does not prove a newer incarnation. A node that was removed and then
 // recovered while it was cut off has the CA's key, too. In contrast, this node believes at
 // once that its data directory is a copy or an old one, because it might vote twice.
-func (w word) doubt() string {
+func (w refusalEvidence) doubt() string {
 	switch {
 	case w.read && !w.member:
 		return "it is no member of the cluster"
@@ -42,7 +42,7 @@ func (w word) doubt() string {
 		return ""
 	case !w.named:
 		return "this node has not read its log, and does not know it"
-	case w.alone < leaderless:
+	case w.alone < leaderSearchTimeout:
 		return readsFirst
 	}
 	return ""

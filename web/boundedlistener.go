@@ -9,10 +9,10 @@ import (
 // maxConns is the maximum of open connections. Probes and scrapers need a few.
 const maxConns = 256
 
-// bounded is a listener with at most max open connections. Each further one closes
+// boundedListener is a listener with at most max open connections. Each further one closes
 // the oldest, because a probe ends within milliseconds and an old connection is
 // broken or hostile.
-type bounded struct {
+type boundedListener struct {
 	net.Listener
 	max int
 
@@ -21,7 +21,7 @@ type bounded struct {
 }
 
 // Accept implements net.Listener.
-func (b *bounded) Accept() (net.Conn, error) {
+func (b *boundedListener) Accept() (net.Conn, error) {
 	c, err := b.Listener.Accept()
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func (b *bounded) Accept() (net.Conn, error) {
 
 type boundedConn struct {
 	net.Conn
-	of *bounded
+	of *boundedListener
 	at *list.Element
 }
 

@@ -15,7 +15,7 @@ import (
 // Each script lists which nodes an observer asks, and how that ends. The random choice is always
 // the first.
 func TestChoosingAParent(t *testing.T) {
-	endings := map[string]ending{
+	endings := map[string]attemptResult{
 		"unreachable": endUnreachable, "lost": endLost, "full": endFull, "loop": endLoop, "no-upstream": endNoUpstream,
 		"behind": endBehind, "stalled": endStalled, "better": endBetter, "diverged": endDiverged,
 	}
@@ -100,7 +100,7 @@ func TestChoosingAParent(t *testing.T) {
 			asks r1`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := parents{self: "me"}
+			p := parentSelector{self: "me"}
 			now := time.Unix(1000, 0)
 			var members []cluster.Member
 			first := func(int) int { return 0 }
@@ -193,7 +193,7 @@ type forestModel struct {
 	now      time.Time
 	members  []cluster.Member
 	dead     map[cluster.NodeID]bool
-	search   map[cluster.NodeID]*parents
+	search   map[cluster.NodeID]*parentSelector
 	parent   map[cluster.NodeID]cluster.NodeID
 	children map[cluster.NodeID]map[cluster.NodeID]bool
 	seed     uint64
@@ -206,7 +206,7 @@ func (w *forestModel) dice(n int) int {
 
 func newForestModel(members, followers int) *forestModel {
 	w := &forestModel{
-		now: time.Unix(1000, 0), dead: map[cluster.NodeID]bool{}, search: map[cluster.NodeID]*parents{},
+		now: time.Unix(1000, 0), dead: map[cluster.NodeID]bool{}, search: map[cluster.NodeID]*parentSelector{},
 		parent: map[cluster.NodeID]cluster.NodeID{}, children: map[cluster.NodeID]map[cluster.NodeID]bool{}, seed: 7,
 	}
 	add := func(id cluster.NodeID, role cluster.Role) {
@@ -219,7 +219,7 @@ func newForestModel(members, followers int) *forestModel {
 	for i := range followers {
 		id := cluster.NodeID(fmt.Sprint("f", i))
 		add(id, cluster.Follower)
-		w.search[id] = &parents{self: id}
+		w.search[id] = &parentSelector{self: id}
 	}
 	return w
 }
@@ -247,7 +247,7 @@ func (w *forestModel) ask(id cluster.NodeID) {
 	if to == "" {
 		return
 	}
-	end := func(how ending, instead ...cluster.NodeID) { p.ended(w.now, to, how, instead, w.dice) }
+	end := func(how attemptResult, instead ...cluster.NodeID) { p.ended(w.now, to, how, instead, w.dice) }
 	path, fed := w.above(to)
 	switch {
 	case w.dead[to]:

@@ -8,22 +8,22 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// parents decides which node an observer asks next to feed it. It reads no clock and throws
-// no dice; the caller passes both in. A node that is full names its children, and the
-// search goes on among them at random. So the tree stays low and even.
-type parents struct {
+// parentSelector selects the node that an observer asks next to feed it. The caller supplies the
+// time and the random numbers. A node that is full names its children, and the search
+// continues among them at random. So the tree stays shallow and balanced.
+type parentSelector struct {
 	self  cluster.NodeID
 	hints []cluster.NodeID             // named by the latest redirect, and asked first
 	rests map[cluster.NodeID]time.Time // not asked before then
 	fails map[cluster.NodeID]int       // in a row
 }
 
-// ending is how an attempt to be fed ended.
-type ending int
+// attemptResult is the result of an attempt to attach to a parent.
+type attemptResult int
 
 const (
-	endUnreachable ending = iota // it never answered
-	endLost                      // it fed this node, and does no more
+	endUnreachable attemptResult = iota // it never answered
+	endLost                             // it fed this node, and does no more
 	endFull
 	endLoop
 	endNoUpstream
@@ -34,17 +34,17 @@ const (
 	endBetter // this node found another parent that hears from a leader
 )
 
-// rest is how long a node is not asked again after an attempt, before a random part is
-// added. For unreachable nodes it doubles each time, up to restMost.
-var rest = map[ending]time.Duration{
+// retryDelay is how long a node is not asked again after an attempt, before a random part is
+// added. For unreachable nodes it doubles each time, up to maxRetryDelay.
+var retryDelay = map[attemptResult]time.Duration{
 	endUnreachable: time.Second, endLost: 500 * time.Millisecond, endFull: 10 * time.Second, endLoop: 3 * time.Second, endNoUpstream: time.Second,
 	endBehind: time.Second, endNoFollower: time.Second, endDiverged: time.Minute, endStalled: 10 * time.Second, endBetter: 5 * time.Second,
 }
 
-const restMost = 30 * time.Second
+const maxRetryDelay = 30 * time.Second
 
 // endingOf reads a redirect.
-func endingOf(why pb.FollowRedirect_Why) ending {
+func endingOf(why pb.FollowRedirect_Why) attemptResult {
 	switch why {
 	case pb.FollowRedirect_FULL:
 		return endFull
@@ -65,9 +65,9 @@ func endingOf(why pb.FollowRedirect_Why) ending {
 // next picks the node to ask. Nodes that a full parent named come first, then members of
 // Raft, then other observers. The dice decide among equals. If no node may be asked now,
 // next returns when to try again.
-func (p *parents) next(now time.Time, members []cluster.Member, dice func(n int) int) (cluster.NodeID, time.Duration) {
+func (p *parentSelector) next(now time.Time, members []cluster.Member, dice func(n int) int) (cluster.NodeID, time.Duration) {
 	var hinted, raft, others []cluster.NodeID
-	soonest := restMost
+	soonest := maxRetryDelay
 	for _, m := range members {
 		if m.ID == p.self {
 			continue
@@ -94,13 +94,13 @@ func (p *parents) next(now time.Time, members []cluster.Member, dice func(n int)
 }
 
 // ended notes the result of an attempt.
-func (p *parents) ended(now time.Time, id cluster.NodeID, how ending, instead []cluster.NodeID, dice func(n int) int) {
+func (p *parentSelector) ended(now time.Time, id cluster.NodeID, how attemptResult, instead []cluster.NodeID, dice func(n int) int) {
 	if p.rests == nil {
 		p.rests, p.fails = map[cluster.NodeID]time.Time{}, map[cluster.NodeID]int{}
 	}
-	pause := rest[how]
+	pause := retryDelay[how]
 	if how == endUnreachable {
-		pause = min(pause<<min(p.fails[id], 8), restMost)
+		pause = min(pause<<min(p.fails[id], 8), maxRetryDelay)
 		p.fails[id]++
 	} else {
 		delete(p.fails, id)
@@ -113,7 +113,7 @@ func (p *parents) ended(now time.Time, id cluster.NodeID, how ending, instead []
 }
 
 // keep forgets nodes that are no members any more.
-func (p *parents) keep(members []cluster.Member) {
+func (p *parentSelector) keep(members []cluster.Member) {
 	for id := range p.rests {
 		if !cluster.Contains(members, id) {
 			delete(p.rests, id)

@@ -53,8 +53,8 @@ func (a *OverlapGuard) CheckShare(path, real string) error {
 	return nil
 }
 
-// meets names what lies in a directory, or around it. name is a tree that does not
-// count. a.mu is held.
+// meets names a known directory that contains the given one or lies in it. It skips the tree
+// called name. The caller holds a.mu.
 func (a *OverlapGuard) meets(name, real string) error {
 	if config.Nested(real, a.data) {
 		return fmt.Errorf("and the data directory (%s) lie in one another: name another directory", a.data)
