@@ -6,187 +6,262 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// raftStates are all values of the label "state", so that each series exists.
-var raftStates = [...]string{"leader", "follower", "candidate", "shutdown"}
-
-// metric is the description of a metric, also in parts for the documentation.
+// metric is one row of the table of metrics.
 type metric struct {
-	desc       *prometheus.Desc
-	name, help string
-	labels     []string
+	name   string
+	kind   prometheus.ValueType
+	labels []string
+	help   string
+	values valuesFunc
 }
 
-// collector makes metrics of the State at each scrape.
-type collector struct {
-	source Source
-	now    func() time.Time
-	all    []metric
+// valuesFunc calls emit once for each series that a metric has in a state.
+type valuesFunc func(s State, emit emitFunc)
 
-	build, revision, quorum, ready, raft, members, alive, certificate       *prometheus.Desc
-	ca, format                                                              *prometheus.Desc
-	applied, lag, entries, held, conflicts, rejected, busy, rootLost        *prometheus.Desc
-	failing, unsent, watched, overflows, dataFree, dataReserve, dataTrouble *prometheus.Desc
-	proposals, blobs, blobBytes, blobDisk, carrierBytes, carrierUp          *prometheus.Desc
-	carrierContent, carrierWire                                             *prometheus.Desc
-	edited, repaired, refused, hookFailed, rollout, loaded, healthy         *prometheus.Desc
-	corrupt, mended, lostBlobs, scrubbed, scrubs                            *prometheus.Desc
-	targetRevision, targetCurrent, targetHeld, targetPusher                 *prometheus.Desc
+// emitFunc receives the value of one series, and the values of its labels.
+type emitFunc func(value float64, labels ...string)
+
+// metrics returns the table of all metrics. docs/metrics.md is generated from it.
+func metrics() []metric {
+	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+	return []metric{
+		{"gatesync_build_info", gauge, []string{"version", "node", "name"},
+			"Always 1; the version is in the label.",
+			func(s State, emit emitFunc) { emit(1, s.Version, s.Node, s.Name) }},
+		{"gatesync_revision", gauge, nil,
+			"Newest committed revision known to this node.",
+			perNode(func(s State) float64 { return float64(s.Revision) })},
+		{"gatesync_quorum", gauge, nil,
+			"1 while a leader is known and answers, else 0.",
+			perNode(func(s State) float64 { return truth(s.Quorum) })},
+		{"gatesync_ready", gauge, nil,
+			"1 while /readyz says that the gateway should get traffic, else 0.",
+			perNode(func(s State) float64 { return truth(s.Ready) })},
+		{"gatesync_raft_state", gauge, []string{"state"},
+			"1 for the state that this node's Raft is in.",
+			raftStateValues},
+		{"gatesync_members", gauge, nil,
+			"Members of the cluster.",
+			perNode(func(s State) float64 { return float64(s.Members) })},
+		{"gatesync_members_alive", gauge, nil,
+			"Members that this node hears from, itself included.",
+			perNode(func(s State) float64 { return float64(s.Alive) })},
+		{"gatesync_certificate_expiry_seconds", gauge, nil,
+			"Seconds until this node's certificate expires.",
+			secondsUntil(func(s State) time.Time { return s.CertificateExpires })},
+		{"gatesync_ca_expiry_seconds", gauge, nil,
+			"Seconds until the CA of this node's certificate expires.",
+			secondsUntil(func(s State) time.Time { return s.CAExpires })},
+		{"gatesync_log_format", gauge, []string{"which"},
+			"Format of the log: the active one, and the newest that this node understands.",
+			logFormatValues},
+		{"gatesync_tree_applied_revision", gauge, []string{"tree"},
+			"Revision that the tree on disk agrees with.",
+			perTree(func(t Tree) float64 { return float64(t.Applied) })},
+		{"gatesync_tree_apply_lag_seconds", gauge, []string{"tree"},
+			"Age of the oldest committed revision that the tree lacks.",
+			perTree(func(t Tree) float64 { return t.Lag.Seconds() })},
+		{"gatesync_tree_entries", gauge, []string{"tree"},
+			"Entries of the tree as committed.",
+			perTree(func(t Tree) float64 { return float64(t.Entries) })},
+		{"gatesync_held", gauge, []string{"tree"},
+			"Paths that a guard holds back.",
+			perTree(func(t Tree) float64 { return float64(t.Held) })},
+		{"gatesync_tree_edited", gauge, []string{"tree"},
+			"Local edits that remain in a read-only tree (write: never).",
+			perTree(func(t Tree) float64 { return float64(t.Edited) })},
+		{"gatesync_tree_repaired_total", counter, []string{"tree"},
+			"Local edits that were undone in a read-only tree (write: never).",
+			perTree(func(t Tree) float64 { return float64(t.Repaired) })},
+		{"gatesync_check_refused", gauge, []string{"tree"},
+			"Local edits that the tree's check refuses, and 1 more while it refuses what is committed.",
+			perTree(func(t Tree) float64 { return float64(t.Refused) })},
+		{"gatesync_rollout", gauge, []string{"tree", "state"},
+			"1 while a rollout is in this state, else 0: running, paused or taking back.",
+			rolloutValues},
+		{"gatesync_loaded_revision", gauge, []string{"tree"},
+			"Revision whose files the gateway has loaded: apply has succeeded with them.",
+			perTree(func(t Tree) float64 { return float64(t.Loaded) })},
+		{"gatesync_healthy_revision", gauge, []string{"tree"},
+			"Revision with whose files the gateway was last found healthy.",
+			perTree(func(t Tree) float64 { return float64(t.Healthy) })},
+		{"gatesync_hook_failed", gauge, []string{"tree", "hook"},
+			"1 if the last run of a hook failed, else 0.",
+			hookValues},
+		{"gatesync_conflicts", gauge, []string{"tree"},
+			"Edits that were saved as conflicts.",
+			perTree(func(t Tree) float64 { return float64(t.Conflicts) })},
+		{"gatesync_rejected", gauge, []string{"tree"},
+			"Paths that the gateway beside this node rejected.",
+			perTree(func(t Tree) float64 { return float64(t.Rejected) })},
+		{"gatesync_busy", gauge, []string{"tree"},
+			"Paths that a program is writing.",
+			perTree(func(t Tree) float64 { return float64(t.Busy) })},
+		{"gatesync_tree_root_lost", gauge, []string{"tree"},
+			"1 while the tree's root is missing or belongs to something else.",
+			perTree(func(t Tree) float64 { return truth(t.Lost != "") })},
+		{"gatesync_failing", gauge, []string{"tree"},
+			"Committed changes that cannot be written to this node's disk.",
+			perTree(func(t Tree) float64 { return float64(t.Failing) })},
+		{"gatesync_tree_unsent", gauge, []string{"tree"},
+			"Local edits that are not committed yet.",
+			perTree(func(t Tree) float64 { return float64(t.Unsent) })},
+		{"gatesync_tree_watched_directories", gauge, []string{"tree"},
+			"Directories whose file events the kernel reports.",
+			perTree(func(t Tree) float64 { return float64(t.Watched) })},
+		{"gatesync_tree_event_overflows_total", counter, []string{"tree"},
+			"How often file events were lost and the tree was scanned instead.",
+			perTree(func(t Tree) float64 { return float64(t.Overflows) })},
+		{"gatesync_data_free_bytes", gauge, nil,
+			"Free space on the data directory's disk.",
+			perNode(func(s State) float64 { return float64(s.Data.Free) })},
+		{"gatesync_data_reserve_bytes", gauge, nil,
+			"Space on the data directory's disk below which no content is taken.",
+			perNode(func(s State) float64 { return float64(s.Data.Reserve) })},
+		{"gatesync_data_trouble", gauge, nil,
+			"1 while the data directory's disk is full or hangs.",
+			perNode(func(s State) float64 { return truth(s.Data.Trouble) })},
+		{"gatesync_proposals_total", counter, []string{"result"},
+			"Changes proposed by this node, by result.",
+			proposalValues},
+		{"gatesync_blobs", gauge, nil,
+			"Blobs in the store.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Count) })},
+		{"gatesync_blob_bytes", gauge, nil,
+			"Bytes of content in the blob store.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Bytes) })},
+		{"gatesync_blob_disk_bytes", gauge, nil,
+			"Bytes that the blob store takes on disk.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Disk) })},
+		{"gatesync_blobs_corrupt_total", counter, nil,
+			"Blobs found damaged on this node's disk.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Corrupt) })},
+		{"gatesync_blobs_mended_total", counter, nil,
+			"Blobs missing after damage that were fetched again.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Mended) })},
+		{"gatesync_blobs_lost", gauge, nil,
+			"Blobs damaged here that no other member has.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Lost) })},
+		{"gatesync_scrub_bytes_total", counter, nil,
+			"Bytes of content that the scrub of the blob store has read.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Scrubbed) })},
+		{"gatesync_scrub_passes_total", counter, nil,
+			"Complete passes of the scrub.",
+			perNode(func(s State) float64 { return float64(s.Blobs.Scrubs) })},
+		{"gatesync_carrier_up", gauge, []string{"carrier"},
+			"1 while this carrier can be used.",
+			carrierUpValues},
+		{"gatesync_carrier_bytes_total", counter, []string{"carrier", "direction"},
+			"Bytes of content by carrier and direction.",
+			carrierByteValues},
+		{"gatesync_carrier_content_bytes_total", counter, []string{"carrier", "direction", "encoding"},
+			"Bytes of content by carrier, direction and encoding (whole, delta).",
+			perEncoding(func(m Moved) (sent, received uint64) { return m.Sent, m.Received })},
+		{"gatesync_carrier_wire_bytes_total", counter, []string{"carrier", "direction", "encoding"},
+			"Bytes transferred for content by carrier, direction and encoding (whole, delta).",
+			perEncoding(func(m Moved) (sent, received uint64) { return m.SentWire, m.ReceivedWire })},
+		{"gatesync_target_revision", gauge, []string{"target"},
+			"Revision that a target certainly has, as its pusher last reported.",
+			perTarget(func(t Target) float64 { return float64(t.Revision) })},
+		{"gatesync_target_current", gauge, []string{"target"},
+			"1 while a target has everything that is committed; 0 during a push, and while it cannot be reached or refuses.",
+			perTarget(func(t Target) float64 { return truth(t.Current) })},
+		{"gatesync_target_held", gauge, []string{"target"},
+			"Paths that were created at a target and are held there.",
+			perTarget(func(t Target) float64 { return float64(t.Held) })},
+		{"gatesync_target_pusher", gauge, []string{"target"},
+			"1 on the node that pushes to the target.",
+			perTarget(func(t Target) float64 { return truth(t.Mine) })},
+	}
 }
 
-func newCollector(source Source) *collector {
-	var all []metric
-	d := func(name, help string, labels ...string) *prometheus.Desc {
-		m := metric{prometheus.NewDesc("gatesync_"+name, help, labels, nil), "gatesync_" + name, help, labels}
-		all = append(all, m)
-		return m.desc
-	}
-	c := &collector{
-		source:         source,
-		now:            time.Now,
-		build:          d("build_info", "Always 1; the version is in the label.", "version", "node", "name"),
-		revision:       d("revision", "Newest committed revision known to this node."),
-		quorum:         d("quorum", "1 while a leader is known and answers, else 0."),
-		ready:          d("ready", "1 while /readyz says that the gateway should get traffic, else 0."),
-		raft:           d("raft_state", "1 for the state that this node's Raft is in.", "state"),
-		members:        d("members", "Members of the cluster."),
-		alive:          d("members_alive", "Members that this node hears from, itself included."),
-		certificate:    d("certificate_expiry_seconds", "Seconds until this node's certificate ends."),
-		ca:             d("ca_expiry_seconds", "Seconds until the CA of this node's certificate ends."),
-		format:         d("log_format", "Format of the log: the active one, and the newest that this node understands.", "which"),
-		applied:        d("tree_applied_revision", "Revision that the tree on disk agrees with.", "tree"),
-		lag:            d("tree_apply_lag_seconds", "Age of the oldest committed revision that the tree lacks.", "tree"),
-		entries:        d("tree_entries", "Entries of the tree as committed.", "tree"),
-		held:           d("held", "Paths that a guard holds back.", "tree"),
-		edited:         d("tree_edited", "Local edits that remain in a tree that takes none (write: never).", "tree"),
-		repaired:       d("tree_repaired_total", "Local edits that were undone in a tree that takes none (write: never).", "tree"),
-		refused:        d("check_refused", "Local edits that the tree's check refuses, and 1 more while it refuses what is committed.", "tree"),
-		rollout:        d("rollout", "1 while a change that not all nodes have is in this state, else 0: running, paused or taking back.", "tree", "state"),
-		loaded:         d("loaded_revision", "Revision whose files the gateway has loaded: apply has succeeded with them.", "tree"),
-		healthy:        d("healthy_revision", "Revision with whose files the gateway was last found healthy.", "tree"),
-		hookFailed:     d("hook_failed", "1 if the last run of a program of the settings failed, else 0.", "tree", "hook"),
-		conflicts:      d("conflicts", "Contents that lost a conflict and are kept aside.", "tree"),
-		rejected:       d("rejected", "Paths that the gateway beside this node rejected.", "tree"),
-		busy:           d("busy", "Paths that a program is writing.", "tree"),
-		rootLost:       d("tree_root_lost", "1 while the tree's root is missing or belongs to something else.", "tree"),
-		failing:        d("failing", "Committed changes that cannot be written to this node's disk.", "tree"),
-		unsent:         d("tree_unsent", "Local edits that are not committed yet.", "tree"),
-		watched:        d("tree_watched_directories", "Directories whose file events the kernel reports.", "tree"),
-		overflows:      d("tree_event_overflows_total", "How often file events were lost and the tree was scanned instead.", "tree"),
-		dataFree:       d("data_free_bytes", "Free space on the data directory's disk."),
-		dataReserve:    d("data_reserve_bytes", "Space on the data directory's disk below which no content is taken."),
-		dataTrouble:    d("data_trouble", "1 while the data directory's disk is full or hangs."),
-		proposals:      d("proposals_total", "Changes proposed by this node, by result.", "result"),
-		blobs:          d("blobs", "Blobs in the store."),
-		blobBytes:      d("blob_bytes", "Bytes of content in the blob store."),
-		blobDisk:       d("blob_disk_bytes", "Bytes that the blob store takes on disk."),
-		corrupt:        d("blobs_corrupt_total", "Blobs found damaged on this node's disk."),
-		mended:         d("blobs_mended_total", "Blobs missing after damage that were fetched again."),
-		lostBlobs:      d("blobs_lost", "Blobs damaged here that no other member has."),
-		scrubbed:       d("scrub_bytes_total", "Bytes of content that the scrub of the blob store has read."),
-		scrubs:         d("scrub_passes_total", "Complete passes of the scrub."),
-		carrierUp:      d("carrier_up", "1 while this carrier can be used.", "carrier"),
-		carrierBytes:   d("carrier_bytes_total", "Bytes of content by carrier and direction.", "carrier", "direction"),
-		carrierContent: d("carrier_content_bytes_total", "Bytes of content by carrier, direction and encoding (whole, delta).", "carrier", "direction", "encoding"),
-		carrierWire:    d("carrier_wire_bytes_total", "Bytes transferred for content by carrier, direction and encoding (whole, delta).", "carrier", "direction", "encoding"),
-		targetRevision: d("target_revision", "Revision that a target certainly has, as its pusher last said.", "target"),
-		targetCurrent:  d("target_current", "1 while a target has everything that is committed; 0 during a push, and while it cannot be reached or refuses.", "target"),
-		targetHeld:     d("target_held", "Paths that were created at a target and are held there.", "target"),
-		targetPusher:   d("target_pusher", "1 on the node that pushes to the target.", "target"),
-	}
-	c.all = all
-	return c
+func perNode(value func(State) float64) valuesFunc {
+	return func(s State, emit emitFunc) { emit(value(s)) }
 }
 
-// Describe implements prometheus.Collector.
-func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, m := range c.all {
-		ch <- m.desc
+func perTree(value func(Tree) float64) valuesFunc {
+	return func(s State, emit emitFunc) {
+		for _, t := range s.Trees {
+			emit(value(t), t.Name)
+		}
 	}
 }
 
-// Collect implements prometheus.Collector.
-func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	s := c.source.State()
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+func perTarget(value func(Target) float64) valuesFunc {
+	return func(s State, emit emitFunc) {
+		for _, t := range s.Targets {
+			emit(value(t), t.Name)
+		}
 	}
-	counter := func(d *prometheus.Desc, v uint64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
+}
+
+// perEncoding makes one series for each carrier, direction and encoding.
+func perEncoding(value func(Moved) (sent, received uint64)) valuesFunc {
+	return func(s State, emit emitFunc) {
+		for _, c := range s.Carriers {
+			for encoding, moved := range map[string]Moved{"whole": c.Whole, "delta": c.Deltas} {
+				sent, received := value(moved)
+				emit(float64(sent), c.Name, "sent", encoding)
+				emit(float64(received), c.Name, "received", encoding)
+			}
+		}
 	}
-	gauge(c.build, 1, s.Version, s.Node, s.Name)
-	gauge(c.revision, float64(s.Revision))
-	gauge(c.quorum, truth(s.Quorum))
-	gauge(c.ready, truth(s.Ready))
-	for _, state := range raftStates {
-		gauge(c.raft, truth(s.Raft == state), state)
+}
+
+// secondsUntil makes no series while the time is unknown.
+func secondsUntil(when func(State) time.Time) valuesFunc {
+	return func(s State, emit emitFunc) {
+		if t := when(s); !t.IsZero() {
+			emit(time.Until(t).Seconds())
+		}
 	}
-	gauge(c.members, float64(s.Members))
-	gauge(c.alive, float64(s.Alive))
-	gauge(c.dataFree, float64(s.Data.Free))
-	gauge(c.dataReserve, float64(s.Data.Reserve))
-	gauge(c.dataTrouble, truth(s.Data.Trouble))
-	if !s.CertificateExpires.IsZero() {
-		gauge(c.certificate, s.CertificateExpires.Sub(c.now()).Seconds())
+}
+
+func raftStateValues(s State, emit emitFunc) {
+	for _, state := range []string{"leader", "follower", "candidate", "shutdown"} {
+		emit(truth(s.Raft == state), state)
 	}
-	if !s.CAExpires.IsZero() {
-		gauge(c.ca, s.CAExpires.Sub(c.now()).Seconds())
-	}
+}
+
+func logFormatValues(s State, emit emitFunc) {
 	if s.NewestFormat > 0 {
-		gauge(c.format, float64(s.Format), "active")
-		gauge(c.format, float64(s.NewestFormat), "newest")
+		emit(float64(s.Format), "active")
+		emit(float64(s.NewestFormat), "newest")
 	}
+}
+
+func rolloutValues(s State, emit emitFunc) {
 	for _, t := range s.Trees {
-		gauge(c.applied, float64(t.Applied), t.Name)
-		gauge(c.loaded, float64(t.Loaded), t.Name)
-		gauge(c.healthy, float64(t.Healthy), t.Name)
-		gauge(c.lag, t.Lag.Seconds(), t.Name)
-		gauge(c.entries, float64(t.Entries), t.Name)
-		gauge(c.held, float64(t.Held), t.Name)
-		gauge(c.edited, float64(t.Edited), t.Name)
-		counter(c.repaired, t.Repaired, t.Name)
-		gauge(c.conflicts, float64(t.Conflicts), t.Name)
-		gauge(c.rejected, float64(t.Rejected), t.Name)
-		gauge(c.busy, float64(t.Busy), t.Name)
-		gauge(c.refused, float64(t.Refused), t.Name)
 		for _, state := range []string{"running", "paused", "taking back"} {
-			gauge(c.rollout, truth(t.Rollout == state), t.Name, state)
+			emit(truth(t.Rollout == state), t.Name, state)
 		}
+	}
+}
+
+func hookValues(s State, emit emitFunc) {
+	for _, t := range s.Trees {
 		for hook, failed := range t.FailedHooks {
-			gauge(c.hookFailed, truth(failed), t.Name, hook)
+			emit(truth(failed), t.Name, hook)
 		}
-		gauge(c.rootLost, truth(t.Lost != ""), t.Name)
-		gauge(c.failing, float64(t.Failing), t.Name)
-		gauge(c.unsent, float64(t.Unsent), t.Name)
-		gauge(c.watched, float64(t.Watched), t.Name)
-		counter(c.overflows, t.Overflows, t.Name)
 	}
+}
+
+func proposalValues(s State, emit emitFunc) {
 	for result, n := range s.Proposals {
-		counter(c.proposals, n, result)
+		emit(float64(n), result)
 	}
-	gauge(c.blobs, float64(s.Blobs.Count))
-	gauge(c.blobBytes, float64(s.Blobs.Bytes))
-	gauge(c.blobDisk, float64(s.Blobs.Disk))
-	counter(c.corrupt, s.Blobs.Corrupt)
-	counter(c.mended, s.Blobs.Mended)
-	gauge(c.lostBlobs, float64(s.Blobs.Lost))
-	counter(c.scrubbed, s.Blobs.Scrubbed)
-	counter(c.scrubs, s.Blobs.Scrubs)
-	for _, t := range s.Targets {
-		gauge(c.targetRevision, float64(t.Revision), t.Name)
-		gauge(c.targetCurrent, truth(t.Current), t.Name)
-		gauge(c.targetHeld, float64(t.Held), t.Name)
-		gauge(c.targetPusher, truth(t.Mine), t.Name)
+}
+
+func carrierUpValues(s State, emit emitFunc) {
+	for _, c := range s.Carriers {
+		emit(truth(c.Well), c.Name)
 	}
-	for _, k := range s.Carriers {
-		gauge(c.carrierUp, truth(k.Well), k.Name)
-		counter(c.carrierBytes, k.Whole.Sent+k.Deltas.Sent, k.Name, "sent")
-		counter(c.carrierBytes, k.Whole.Received+k.Deltas.Received, k.Name, "received")
-		for encoding, m := range map[string]Moved{"whole": k.Whole, "delta": k.Deltas} {
-			counter(c.carrierContent, m.Sent, k.Name, "sent", encoding)
-			counter(c.carrierContent, m.Received, k.Name, "received", encoding)
-			counter(c.carrierWire, m.SentWire, k.Name, "sent", encoding)
-			counter(c.carrierWire, m.ReceivedWire, k.Name, "received", encoding)
-		}
+}
+
+func carrierByteValues(s State, emit emitFunc) {
+	for _, c := range s.Carriers {
+		emit(float64(c.Whole.Sent+c.Deltas.Sent), c.Name, "sent")
+		emit(float64(c.Whole.Received+c.Deltas.Received), c.Name, "received")
 	}
 }
 

@@ -18,7 +18,7 @@ const metricsPage = "../docs/metrics.md"
 func TestMetricsPage(t *testing.T) {
 	var page strings.Builder
 	page.WriteString("# Metrics\n\nAll metrics of a daemon, at `/metrics` ([monitoring](monitoring.md)). Names and labels stay.\n\n| metric | meaning | labels |\n| --- | --- | --- |\n")
-	for _, m := range newCollector(nil).all {
+	for _, m := range metrics() {
 		labels := ""
 		if len(m.labels) > 0 {
 			labels = "`" + strings.Join(m.labels, "`, `") + "`"
@@ -38,7 +38,7 @@ func TestMetricsPage(t *testing.T) {
 // The alerts and the dashboard use only metrics that exist.
 func TestMonitoringFiles(t *testing.T) {
 	exists := map[string]bool{}
-	for _, m := range newCollector(nil).all {
+	for _, m := range metrics() {
 		exists[m.name] = true
 	}
 	for _, file := range []string{"rules.yaml", "grafana.json"} {
