@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/text"
 )
 
 func checkData(s *checkBuilder, f Facts) {
@@ -62,10 +62,10 @@ func dataMount(s *checkBuilder, d Data) {
 func dataRoom(s *checkBuilder, d Data) {
 	switch {
 	case d.Free < d.Reserve:
-		s.problem(d.Path, "make room, or lower free_reserve in gatesync.yaml", "%s are free, less than the reserve of %s, so this node takes no content", size(d.Free), size(d.Reserve))
+		s.problem(d.Path, "make room, or lower free_reserve in gatesync.yaml", "%s are free, less than the reserve of %s, so this node takes no content", text.Size(d.Free), text.Size(d.Reserve))
 		s.as(diagnosis.DataDisk)
 	case d.Free < 2*d.Reserve:
-		s.warn(d.Path, "make room", "%s are free; below %s this node takes no content", size(d.Free), size(d.Reserve))
+		s.warn(d.Path, "make room", "%s are free; below %s this node takes no content", text.Size(d.Free), text.Size(d.Reserve))
 	}
 	if d.Files > 0 && d.FreeFiles < 10_000 {
 		s.warn(d.Path, "delete files there, or use a filesystem with more inodes", "the inodes are nearly used up: %d more files can be created", d.FreeFiles)
@@ -73,4 +73,3 @@ func dataRoom(s *checkBuilder, d Data) {
 }
 
 // size formats a number of bytes for people.
-func size(n int64) string { return config.Size(n).Rounded() }

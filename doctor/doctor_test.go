@@ -239,7 +239,7 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// share adds a share to the facts of well, and then applies change.
+// share adds a share to healthyFacts, and then applies change.
 func share(change func(*Tree, *SeenShare)) func(*Facts) {
 	return func(f *Facts) {
 		f.Share = &Tree{Name: "share", Path: "/mnt/x", Real: "/mnt/x", Mount: nfs(""), Trial: &Trial{Steps: []Step{{Op: "create"}}, Owner: 1000}}

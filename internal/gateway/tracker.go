@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
@@ -174,7 +175,7 @@ func (t *Tracker) healthAt(onTrial bool) (at time.Time, due bool) {
 }
 
 func (t *Tracker) retryAt() time.Time {
-	return t.lastEnd.Add(loop.Backoff(firstRetryDelay, maxRetryDelay, max(0, t.failures-1)))
+	return t.lastEnd.Add(backoff.Delay(firstRetryDelay, maxRetryDelay, max(0, t.failures-1)))
 }
 
 // begin starts a hook. One that the settings do not have succeeds at once.

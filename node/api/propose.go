@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/proto"
@@ -355,7 +356,8 @@ func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 // spread replicates the blobs to a majority and returns the receipts. It retries until ctx ends.
 func (p *proposal) spread(ctx context.Context, refs []manifest.BlobRef) ([]manifest.Receipt, error) {
 	bases := p.replaced()
-	for pause := firstReceiptDelay; ; pause = min(2*pause, maxReceiptDelay) {
+	retry := backoff.Backoff{First: firstReceiptDelay, Max: maxReceiptDelay}
+	for {
 		receipts, err := p.of.cfg.Carrier.Spread(ctx, refs, bases)
 		if err == nil {
 			return receipts, nil
@@ -366,7 +368,7 @@ func (p *proposal) spread(ctx context.Context, refs []manifest.BlobRef) ([]manif
 				err = fmt.Errorf("%w (%w)", cluster.ErrNoQuorum, err)
 			}
 			return nil, fmt.Errorf("the content did not come to a majority in time: %w", err)
-		case <-time.After(pause):
+		case <-time.After(retry.Next()):
 		}
 	}
 }

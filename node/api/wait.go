@@ -99,7 +99,9 @@ var (
 
 // waitMembers waits for all members at the same time, and for the rollouts of the revision. The
 // error says why these have not ended well. A wait for some members ignores rollouts.
-func (s *localService) waitMembers(ctx context.Context, rev manifest.Revision, req *pb.WaitRequest) (answers []*memberAnswer, rollout error) {
+func (s *localService) waitMembers(
+	ctx context.Context, rev manifest.Revision, req *pb.WaitRequest,
+) (answers []*memberAnswer, rollout error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var waiting sync.WaitGroup

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -114,9 +115,9 @@ func (r *Renewer) Run(ctx context.Context) error {
 func (r *Renewer) pause(err error) time.Duration {
 	if err != nil {
 		_, end := r.Identity.Validity()
-		most := min(maxRenewDelay, max(firstRenewDelay, end.Sub(r.Now())/8))
+		limit := min(maxRenewDelay, max(firstRenewDelay, end.Sub(r.Now())/8))
 		r.failures++
-		return min(most, firstRenewDelay<<min(r.failures-1, 10))
+		return backoff.Delay(firstRenewDelay, limit, r.failures-1)
 	}
 	r.failures = 0
 	if r.OwnPKI {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
@@ -103,7 +104,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 
 // complete fetches missing content until nothing is missing or ctx ends.
 func (k *Keeper) complete(ctx context.Context, all bool) {
-	pause := firstFetchDelay
+	retry := backoff.Backoff{First: firstFetchDelay, Max: maxFetchDelay}
 	missed := map[manifest.Digest]time.Time{} // since when
 	ctx, end := k.Work.Begin(ctx, Fetching, "")
 	defer end()
@@ -134,15 +135,14 @@ func (k *Keeper) complete(ctx context.Context, all bool) {
 		got, full, err := k.bring(ctx, overdue)
 		if got > 0 {
 			k.nowhere.Store(nil)
-			pause = firstFetchDelay
+			retry.Reset()
 			continue
 		}
 		k.name(slices.DeleteFunc(overdue, func(ref manifest.BlobRef) bool { return full[ref.Digest] }))
 		if err != nil {
 			k.Logger.Warn("content that this node should hold cannot be fetched now; trying again", "blobs", len(overdue), "err", err)
 		}
-		_ = wait.For(ctx, pause)
-		pause = min(2*pause, maxFetchDelay)
+		_ = wait.For(ctx, retry.Next())
 		all = true // perhaps it was trimmed
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -34,7 +35,8 @@ func (c *Carrier) fetchUp(ctx context.Context, blobs []manifest.BlobRef, bases m
 	}
 	deadline := time.Now().Add(parentFetchTimeout)
 	left := blobs
-	for pause := firstParentDelay; len(left) > 0 && time.Now().Before(deadline); pause = min(2*pause, maxParentDelay) {
+	retry := backoff.Backoff{First: firstParentDelay, Max: maxParentDelay}
+	for len(left) > 0 && time.Now().Before(deadline) {
 		parent, _, ok := c.Upstream()
 		if !ok {
 			break
@@ -44,7 +46,7 @@ func (c *Carrier) fetchUp(ctx context.Context, blobs []manifest.BlobRef, bases m
 		if ctx.Err() != nil || len(left) == 0 || !coming {
 			break
 		}
-		_ = wait.For(ctx, pause)
+		_ = wait.For(ctx, retry.Next())
 	}
 	if len(left) == 0 {
 		return nil

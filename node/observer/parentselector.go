@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -43,8 +44,8 @@ var retryDelay = map[attemptResult]time.Duration{
 
 const maxRetryDelay = 30 * time.Second
 
-// endingOf reads a redirect.
-func endingOf(why pb.FollowRedirect_Why) attemptResult {
+// resultOf reads a redirect.
+func resultOf(why pb.FollowRedirect_Why) attemptResult {
 	switch why {
 	case pb.FollowRedirect_FULL:
 		return endFull
@@ -100,7 +101,7 @@ func (p *parentSelector) ended(now time.Time, id cluster.NodeID, how attemptResu
 	}
 	pause := retryDelay[how]
 	if how == endUnreachable {
-		pause = min(pause<<min(p.fails[id], 8), maxRetryDelay)
+		pause = backoff.Delay(pause, maxRetryDelay, p.fails[id])
 		p.fails[id]++
 	} else {
 		delete(p.fails, id)

@@ -352,7 +352,7 @@ func (in *parentSession) snapshot(ctx context.Context, m *pb.FollowResponse) err
 }
 
 func (in *parentSession) redirected(r *pb.FollowRedirect) error {
-	end := &endedError{how: endingOf(r.GetWhy()), why: "it does not feed this node: " + r.GetWhy().String()}
+	end := &endedError{how: resultOf(r.GetWhy()), why: "it does not feed this node: " + r.GetWhy().String()}
 	for _, m := range r.GetInstead()[:min(len(r.GetInstead()), 4*FeedChildren)] {
 		id := cluster.NodeID(m.GetId())
 		if id == in.f.Self || !cluster.IsNodeID(m.GetId()) || len(m.GetAddress()) > cluster.MaxAddress {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -55,7 +56,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 		case err == nil:
 			refusals = 0
 		case errors.As(err, &refused):
-			news, again = nil, time.After(min(maxAnnounceDelay, firstAnnounceDelay<<min(refusals, 20)))
+			news, again = nil, time.After(backoff.Delay(firstAnnounceDelay, maxAnnounceDelay, refusals))
 			refusals++
 		default:
 			a.Logger.Debug("cannot announce this node yet", "err", err)

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
 )
 
 // seedInterval keeps questions to seeds that are down rare.
@@ -30,10 +30,7 @@ type addressDialer interface {
 }
 
 func (s *Seeds) Run(ctx context.Context) error {
-	tick := time.NewTicker(seedInterval)
-	defer tick.Stop()
-	for {
-		pulse.Busy(ctx, pulse.Short)
+	periodic.Every(ctx, seedInterval, func() {
 		if s.Peers.lonely() {
 			for _, addr := range s.Addresses {
 				if err := s.ask(ctx, addr); err != nil {
@@ -41,13 +38,8 @@ func (s *Seeds) Run(ctx context.Context) error {
 				}
 			}
 		}
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return nil
 }
 
 func (s *Seeds) ask(ctx context.Context, addr string) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/wait"
@@ -153,12 +154,12 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer g.judge.close()
 	ch, stop := g.Log.Watch()
 	defer stop()
-	begun, pause, again := false, firstRecheckDelay, false
+	begun, retries, again := false, 0, false
 	for {
 		begun = begun || g.begin(s.Floor())
 		var retry <-chan time.Time
 		if begun && !g.advance(ctx, again) {
-			retry = time.After(pause)
+			retry = time.After(backoff.Delay(firstRecheckDelay, maxRecheckDelay, retries))
 		}
 		again = false
 		select {
@@ -166,9 +167,9 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 			return
 		case <-ch:
 		case <-g.again:
-			again, pause = true, firstRecheckDelay
+			again, retries = true, 0
 		case <-retry:
-			again, pause = true, min(2*pause, maxRecheckDelay)
+			again, retries = true, retries+1
 		}
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/pulse"
 )
 
 const (
@@ -102,10 +102,8 @@ func (h *LastHour) Status() *status.LastHour {
 // RecordLastHour fills in LastHour until ctx ends. It asks no tree, because a mount may
 // hang.
 func (r *Report) RecordLastHour(ctx context.Context) error {
-	tick := time.NewTicker(sampleInterval)
-	defer tick.Stop()
-	for logRead := false; ; {
-		pulse.Busy(ctx, pulse.Short)
+	logRead := false
+	periodic.Every(ctx, sampleInterval, func() {
 		in, out := r.Traffic()
 		lag := time.Duration(0)
 		for _, t := range r.Trees.States() {
@@ -116,11 +114,6 @@ func (r *Report) RecordLastHour(ctx context.Context) error {
 			logRead = true
 			r.LastHour.beginCounting(r.Log.CommitTimes(time.Now().Add(-time.Hour)))
 		}
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return nil
 }

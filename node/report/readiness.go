@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/ready"
 	"github.com/gatesync/gatesync/node/trees"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer"
 )
 
@@ -30,20 +30,12 @@ const (
 
 // FollowLeader records the committed revision that the leader reports, until ctx ends.
 func (r *Report) FollowLeader(ctx context.Context) error {
-	tick := time.NewTicker(leaderPollInterval)
-	defer tick.Stop()
-	for {
-		pulse.Busy(ctx, pulse.Short)
+	periodic.Every(ctx, leaderPollInterval, func() {
 		if revision, at, ok := r.leaderRevision(); ok {
 			r.History.Told(revision, at)
 		}
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return nil
 }
 
 // leaderRevision returns the committed revision that the leader last reported, and when.

@@ -12,9 +12,9 @@ import (
 
 	gproto "google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
@@ -85,18 +85,10 @@ func (s *Set) FreshStates(ctx context.Context) []*pb.TreeState {
 
 // Observe keeps States current until ctx ends.
 func (s *Set) Observe(ctx context.Context) error {
-	tick := time.NewTicker(statesInterval)
-	defer tick.Stop()
-	for {
-		pulse.Busy(ctx, pulse.Short)
+	periodic.Every(ctx, statesInterval, func() {
 		s.Refresh(ctx)
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	})
+	return nil
 }
 
 // Refresh makes States current now. A tree that does not answer keeps its old state.
