@@ -62,7 +62,8 @@ func dataMount(s *checkBuilder, d Data) {
 func dataRoom(s *checkBuilder, d Data) {
 	switch {
 	case d.Free < d.Reserve:
-		s.problem(d.Path, "make room, or lower free_reserve in gatesync.yaml", "%s are free, less than the reserve of %s, so this node takes no content", text.Size(d.Free), text.Size(d.Reserve))
+		s.problem(d.Path, "make room, or lower free_reserve in gatesync.yaml",
+			"%s are free, less than the reserve of %s, so this node takes no content", text.Size(d.Free), text.Size(d.Reserve))
 		s.as(diagnosis.DataDisk)
 	case d.Free < 2*d.Reserve:
 		s.warn(d.Path, "make room", "%s are free; below %s this node takes no content", text.Size(d.Free), text.Size(d.Reserve))

@@ -94,7 +94,8 @@ func TestFindings(t *testing.T) {
 
 		{"identity: not yet", group(func(c *Cluster) { c.CertBegins = now.Add(time.Hour) }), "identity", Problem, "clock here is slow"},
 		{"identity: ended", group(func(c *Cluster) { c.CertEnds = now.Add(-time.Hour) }), "identity", Problem, "ended on"},
-		{"identity: ends, stopped", both(group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), group(func(c *Cluster) { c.Running = false })),
+		{"identity: ends, stopped",
+			both(group(func(c *Cluster) { c.CertEnds = now.AddDate(0, 0, 3) }), group(func(c *Cluster) { c.Running = false })),
 			"identity", Warning, "Run `gatesync run`"},
 		{"identity: ends, own PKI", group(func(c *Cluster) { c.CertEnds, c.OwnPKI = now.AddDate(0, 0, 3), true }),
 			"identity", Warning, "Install a new one"},
@@ -125,7 +126,8 @@ func TestFindings(t *testing.T) {
 		{"members: clock off", peer(func(m *Member) { m.Clock = -4 * time.Second }), "members", Warning, "its clock is 4s behind this one's"},
 		{"members: clock far off", peer(func(m *Member) { m.Clock = time.Hour }), "members", Problem, "1h0m0s ahead of"},
 		{"members: clock within the error", peer(func(m *Member) { m.Clock, m.ClockErr = 2*time.Second, time.Second }), "", "", ""},
-		{"members: certificate of an own PKI ends", both(group(func(c *Cluster) { c.OwnPKI = true }), peer(func(m *Member) { m.CertEnds = now.AddDate(0, 0, 1) })), "members", Warning, "its certificate ends"},
+		{"members: certificate of an own PKI ends", both(group(func(c *Cluster) { c.OwnPKI = true }),
+			peer(func(m *Member) { m.CertEnds = now.AddDate(0, 0, 1) })), "members", Warning, "its certificate expires"},
 
 		{"quorum: none", group(func(c *Cluster) { c.Quorum = false }), "quorum", Problem, "nothing can be committed"},
 		{"quorum: connections to this node are blocked", group(func(c *Cluster) {

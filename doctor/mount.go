@@ -67,7 +67,8 @@ func nfsCaches(s *checkBuilder, m Mount) {
 	case zero:
 		s.warn(m.Point, "mount it without actimeo=0; actimeo=3 is a good compromise", "actimeo=0: every stat of a file is a call to the server")
 	case number(m, "acdirmax", 60) > 60 || number(m, "acregmax", 60) > 60:
-		s.warn(m.Point, "actimeo=3 (or acdirmax and acregmax of a few seconds)", "attributes are cached for up to %d s, and so late a gateway here may see what another one has written", max(number(m, "acdirmax", 60), number(m, "acregmax", 60)))
+		s.warn(m.Point, "actimeo=3 (or acdirmax and acregmax of a few seconds)", "attributes are cached for up to %d s, "+
+			"so a gateway here may see another gateway's writes that much later", max(number(m, "acdirmax", 60), number(m, "acregmax", 60)))
 	}
 	switch m.Options["lookupcache"] {
 	case "none":

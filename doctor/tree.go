@@ -55,7 +55,8 @@ func treeUser(s *checkBuilder, d Data, t Tree) {
 	case d.DaemonUID == 0:
 		s.note(t.Name, "the daemon runs as root, and it does not need to. See Run as a service in docs/cluster.md")
 	case d.DaemonUID == t.UID:
-		s.note(t.Name, "the daemon runs as user %d, to whom the tree belongs. If that is the gateway's user, whoever breaks into the gateway can read the key of the cluster's CA: see Run as a service in docs/cluster.md", t.UID)
+		s.note(t.Name, "the daemon runs as user %d, to whom the tree belongs. If that is the gateway's user, "+
+			"an attacker who breaks into the gateway can read the key of the cluster's CA: see Run as a service in docs/cluster.md", t.UID)
 	}
 }
 
@@ -138,7 +139,8 @@ func squashed(f Facts, t Tree, x Trial) string {
 	case len(x.Steps) == 0 || x.Owner == f.User.UID:
 		return ""
 	case x.Owner == nobodyUID && f.User.UID == 0:
-		return fmt.Sprintf("the server treats root as nobody (root_squash): what the daemon writes to %s belongs to user %d, and it may not change files of other users", t.Path, nobodyUID)
+		return fmt.Sprintf("the server treats root as nobody (root_squash): what the daemon writes to %s belongs to user %d, "+
+			"and it may not change files of other users", t.Path, nobodyUID)
 	}
 	return fmt.Sprintf("files that user %d creates there belong to user %d: the server maps users (all_squash, or other id numbers)", f.User.UID, x.Owner)
 }

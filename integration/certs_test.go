@@ -202,7 +202,7 @@ func TestPromise_Available_OwnPKIReplacedByChangingFiles(t *testing.T) {
 		for _, n := range c.nodes {
 			eventually(t, 10*time.Second, n.name+" has read its files", func() error {
 				log, err := os.ReadFile(n.logFile())
-				if got := strings.Count(string(log), "took over the cluster's CAs"); err == nil && got != want {
+				if got := strings.Count(string(log), "installed the cluster's CAs"); err == nil && got != want {
 					err = fmt.Errorf("it took over CAs %d times, want %d", got, want)
 				}
 				return err

@@ -123,7 +123,7 @@ func TestPromise_NoLoss_WipedParts(t *testing.T) {
 	}
 	for part, words := range map[string]string{
 		"raft":      "this node's log is gone",
-		"node.json": "says who this node is is gone",
+		"node.json": "with this node's identity is gone",
 		"tls":       "key or certificate is gone",
 	} {
 		back := wipe(part)

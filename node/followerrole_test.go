@@ -80,7 +80,7 @@ func TestPromise_Converge_MadeAFollowerWhileAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, func() error {
-		if !strings.Contains(top.log.String(), "it is a follower now") {
+		if !strings.Contains(top.log.String(), "it is an observer now") {
 			return errors.New("it is still in Raft")
 		}
 		return nil

@@ -176,19 +176,21 @@ func TestAProposalIsUnderThePolicyOfItsTree(t *testing.T) {
 	g.run()
 	link := func(target string) manifest.Entry { return manifest.Entry{Kind: manifest.Symlink, Target: target} }
 	for what, p := range map[string]local.Proposal{
-		"is absolute":          server(file("/etc/passwd", "x", 0)),
-		"has a .. element":     server(file("a/../../x", "x", 0)),
-		".. element":           server(file("../x", "x", 0)),
-		"belongs to gatesync":  server(file(".gatesync/marker.json", "x", 0)),
-		"is ignored here":      server(file("x.bak", "x", 0)),
-		"absolute target":      server(entryAt("l", link("/etc"), 0)),
-		"out of the tree":      server(entryAt("l", link("../x"), 0)),
-		"unknown kind":         server(local.Change{Change: manifest.Change{Path: "k", New: manifest.Entry{Kind: 9}}}),
-		"its content did not":  server(entryAt("f", manifest.Entry{Kind: manifest.File}, 0)),
-		"without changes":      server(),
-		`no tree "elsewhere"`:  {Tree: "elsewhere", Changes: []local.Change{file("a", "x", 0)}},
-		"announced was":        server(local.Change{Change: manifest.Change{Path: "f", New: manifest.Entry{Kind: manifest.File, Size: 1, Digest: manifest.DigestOf([]byte("y"))}}, Content: strings.NewReader("x")}),
-		"which is no new file": server(local.Change{Change: manifest.Change{Path: "d", New: manifest.Entry{Kind: manifest.Dir}}, Content: strings.NewReader("x")}),
+		"is absolute":         server(file("/etc/passwd", "x", 0)),
+		"has a .. element":    server(file("a/../../x", "x", 0)),
+		".. element":          server(file("../x", "x", 0)),
+		"belongs to gatesync": server(file(".gatesync/marker.json", "x", 0)),
+		"is ignored here":     server(file("x.bak", "x", 0)),
+		"absolute target":     server(entryAt("l", link("/etc"), 0)),
+		"out of the tree":     server(entryAt("l", link("../x"), 0)),
+		"unknown kind":        server(local.Change{Change: manifest.Change{Path: "k", New: manifest.Entry{Kind: 9}}}),
+		"neither content nor": server(entryAt("f", manifest.Entry{Kind: manifest.File}, 0)),
+		"without changes":     server(),
+		`no tree "elsewhere"`: {Tree: "elsewhere", Changes: []local.Change{file("a", "x", 0)}},
+		"announced was": server(local.Change{Change: manifest.Change{Path: "f", New: manifest.Entry{Kind: manifest.File, Size: 1,
+			Digest: manifest.DigestOf([]byte("y"))}}, Content: strings.NewReader("x")}),
+		"which is not a new file": server(local.Change{Change: manifest.Change{Path: "d", New: manifest.Entry{Kind: manifest.Dir}},
+			Content: strings.NewReader("x")}),
 	} {
 		_, err := g.propose(p)
 		if !errors.Is(err, cluster.ErrNotCommitted) || !strings.Contains(fmt.Sprint(err), what) {

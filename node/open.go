@@ -206,7 +206,8 @@ func (n *Node) takeDataDir() (instance transport.Instance, err error) {
 	case err != nil:
 		n.logger.Warn("other users can read the data directory, which has the key of the cluster's CA", "err", err)
 	case wasOpen:
-		n.logger.Warn("the data directory was open to other users, who may have read the key of the cluster's CA; it is closed now. `gatesync rotate-ca` replaces the key")
+		n.logger.Warn("the data directory was open to other users, who may have read the key of the cluster's CA; it is closed now. " +
+			"`gatesync rotate-ca` replaces the key")
 	}
 	before := n.file.CurrentIncarnation()
 	if n.file.YieldTo <= before { // otherwise the node gives up its log, so its format does not matter
@@ -339,7 +340,8 @@ func (n *Node) wire() {
 	n.trees.Work = &n.work
 	n.wireObservers()
 	n.peers = peers.New(peers.Config{
-		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started, Logger: n.logger,
+		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started,
+		Logger:   n.logger,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack, DemotedToObserver: n.ownRole.DemotedElsewhere,
 	})
 	n.divergence = n.newDivergence()
@@ -347,8 +349,10 @@ func (n *Node) wire() {
 	n.useShare()
 	n.carrier = &content.Carrier{Self: n.file.Node, Members: n.log, Alive: n.peers.Alive, Way: n.push, Follows: n.ownRole.Observes, Upstream: n.following.Upstream}
 	n.memory = newMemoryKeeper(n.logger)
-	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming, Dropped: n.blobs.Dropped, Work: &n.work, Logger: n.logger}
-	n.repair = &content.Repair{Cleanup: n.cleanup(), Blobs: n.blobs, Trees: n.trees, Current: n.current, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming, Again: content.RepairAgain, Logger: n.logger}
+	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming,
+		Dropped: n.blobs.Dropped, Work: &n.work, Logger: n.logger}
+	n.repair = &content.Repair{Cleanup: n.cleanup(), Blobs: n.blobs, Trees: n.trees, Current: n.current, Fetch: n.carrier.Fetch,
+		Coming: n.carrier.Coming, Again: content.RepairAgain, Logger: n.logger}
 	n.sshTargets = api.NewSSHTargets(n.cfg, n.logger)
 	n.upkeep = n.newUpkeep()
 	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.logger}

@@ -14,7 +14,8 @@ func (n *Node) refill(ctx context.Context) error {
 		return nil
 	}
 	if n.file.Store != "" {
-		n.logger.Warn("the blob store is a new one: its content is fetched again; the files that conflicts had kept on this node are lost", "was", n.file.Store, "is", n.blobs.ID())
+		n.logger.Warn("the blob store is a new one: its content is fetched again; "+
+			"the files that were saved as conflicts on this node are lost", "was", n.file.Store, "is", n.blobs.ID())
 	}
 	if n.current(ctx) != nil || n.keeper.WaitFor(ctx, n.log.Revision()) != nil {
 		return nil // stopping

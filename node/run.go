@@ -130,7 +130,8 @@ func (n *Node) start(s *stages) {
 	}
 	s.run("announcements", time.Second, (&peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.logger}).Run)
 	s.run("membership", time.Second, n.voterControl.Run)
-	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward, Logger: n.logger}).Run)
+	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward,
+		Logger: n.logger}).Run)
 	s.run("pushers", time.Second, n.pushers().Run)
 	s.run("rollouts", time.Second, n.rollouts().Run)
 	s.run("formats", time.Second, n.format.Run)
@@ -141,7 +142,8 @@ func (n *Node) start(s *stages) {
 	s.run("memory", time.Second, n.memory.run)
 	s.run("settings", time.Second, n.reloadSettings)
 	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
-	if err := n.opener.Start(func(tree string, fn func(context.Context) error) { s.run(report.TreePart+tree, treeStopTimeout, fn) }); err != nil {
+	runTree := func(tree string, fn func(context.Context) error) { s.run(report.TreePart+tree, treeStopTimeout, fn) }
+	if err := n.opener.Start(runTree); err != nil {
 		s.fail(err)
 		return
 	}
@@ -173,7 +175,8 @@ func (n *Node) clusterLog() raftstore.WithoutFiles { return raftstore.WithoutFil
 
 func (n *Node) cleanup() *content.Cleanup {
 	return &content.Cleanup{
-		Self: n.file.Node, Log: n.log, Keep: func() config.History { return n.settings.current().History }, Blobs: n.blobs, Trees: n.trees, Now: n.peers.Clock, Logger: n.logger,
+		Self: n.file.Node, Log: n.log, Keep: func() config.History { return n.settings.current().History }, Blobs: n.blobs,
+		Trees: n.trees, Now: n.peers.Clock, Logger: n.logger,
 	}
 }
 
@@ -212,7 +215,8 @@ func (n *Node) registerCluster() {
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
 	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(api.JoinConfig{
 		Log: n.log, Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM, Signer: n.signer(), Addresses: n.book.Members, Now: time.Now,
-		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax }, Rules: n.report.CommonRules,
+		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax },
+		Rules: n.report.CommonRules,
 	}))
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, Trees: n.cfg.Trees, Refusals: n.server.Refusals(),

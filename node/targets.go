@@ -35,7 +35,7 @@ func (n *Node) openOrFetch(ctx context.Context, ref manifest.BlobRef) (io.ReadCl
 	var failed error
 	err = n.carrier.Fetch(ctx, []manifest.BlobRef{ref}, nil, func(_ manifest.Digest, err error) { failed = err })
 	if err = errors.Join(err, failed); err != nil {
-		return nil, fmt.Errorf("content that has not come to this node yet: %w", err)
+		return nil, fmt.Errorf("content has not reached this node yet: %w", err)
 	}
 	return n.blobs.Open(ref.Digest)
 }

@@ -95,7 +95,7 @@ func (l *look) at(path string) (err error) {
 		return &os.PathError{Op: "stat", Path: l.real, Err: err}
 	}
 	if st.Mode&unix.S_IFMT != unix.S_IFDIR {
-		return fmt.Errorf("%s is no directory", l.real)
+		return fmt.Errorf("%s is not a directory", l.real)
 	}
 	l.mode, l.uid, l.gid = modeOf(st), st.Uid, st.Gid
 	var fs unix.Statfs_t

@@ -38,7 +38,9 @@ func (s *localService) Backup(_ *pb.BackupRequest, stream grpc.ServerStreamingSe
 		return err
 	}
 	if !s.cfg.KnowsCommitted() {
-		return status.Error(codes.FailedPrecondition, "since its start this node has not learnt yet which entries of its log are committed: try again once there is a leader; if there will be none, stop this daemon and make the backup again, which then reads the log as far as it was known to be committed")
+		return status.Error(codes.FailedPrecondition, "this node does not know yet which entries of its log are committed: "+
+			"try again once there is a leader. If there will be none, stop this daemon and make the backup again; "+
+			"it then uses the entries that were known to be committed")
 	}
 	ctx, end := s.cfg.Work.Begin(ctx, "write a backup", "")
 	defer end()

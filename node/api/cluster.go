@@ -148,11 +148,11 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 	case cmd.GetPutSighting() != nil:
 		author = cmd.GetPutSighting().GetNode()
 	case cmd.GetInitCluster() != nil:
-		return status.Error(codes.InvalidArgument, "a cluster is begun once")
+		return status.Error(codes.InvalidArgument, "a cluster can be initialized only once")
 	case cmd.GetBeginIncarnation() != nil:
-		return status.Error(codes.InvalidArgument, "a life of the cluster is begun by recover or restore-cluster, not through the log")
+		return status.Error(codes.InvalidArgument, "only recover or restore-cluster can start a new incarnation of the cluster")
 	case cmd.GetSetFormat() != nil, cmd.GetUseAuthority() != nil, cmd.GetPutSteward() != nil, cmd.GetAssignTarget() != nil:
-		return status.Error(codes.PermissionDenied, "that is the leader's to decide")
+		return status.Error(codes.PermissionDenied, "only the leader may propose that")
 	default:
 		return nil
 	}

@@ -197,13 +197,15 @@ func (s *joinServer) plausible(req *pb.JoinRequest) error {
 		return bad("the joining gatesync %s is too old for this cluster, whose log is of format %d: it knows formats up to %d: install the version that the members run; the token is still good",
 			req.GetVersion(), s.cfg.Log.Format(), req.GetFormat())
 	case req.GetFollower() && s.cfg.Log.Format() < machine.FollowersFormat:
-		return status.Errorf(codes.FailedPrecondition, "the cluster's log is of format %d, followers need format %d: it is used as soon as every member runs this version of gatesync (`gatesync status` names those that do not); the token is still good", s.cfg.Log.Format(), machine.FollowersFormat)
+		return status.Errorf(codes.FailedPrecondition, "the cluster's log is of format %d, observers need format %d: "+
+			"it is used as soon as every member runs this version of gatesync (`gatesync status` names those that do not); "+
+			"the token is still good", s.cfg.Log.Format(), machine.FollowersFormat)
 	case !cluster.IsNodeID(req.GetNodeId()):
-		return bad("%q is no node id", req.GetNodeId())
+		return bad("%q is not a node id", req.GetNodeId())
 	case !cluster.IsName(req.GetName()):
-		return bad("%q is no node name", req.GetName())
+		return bad("%q is not a node name", req.GetName())
 	case len(req.GetStore()) == 0 || len(req.GetStore()) > 64:
-		return bad("%q is no id of a blob store", req.GetStore())
+		return bad("%q is not the id of a blob store", req.GetStore())
 	case len(req.GetAddress()) > cluster.MaxAddress:
 		return bad("an address of %d bytes", len(req.GetAddress()))
 	}

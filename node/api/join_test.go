@@ -41,7 +41,8 @@ func (f forestLog) Trees() []machine.TreeInfo { return f.fixedForest.Trees() }
 
 func TestJoinersAreCheckedBeforeTheTokenIsUsed(t *testing.T) {
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	s := &joinServer{cfg: JoinConfig{Log: forestLog{fixedForest: fixedForest{"server", "tenants"}}, Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
+	s := &joinServer{cfg: JoinConfig{Log: forestLog{fixedForest: fixedForest{"server", "tenants"}},
+		Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
 	for name, c := range map[string]struct {
 		change func(*pb.JoinRequest)
 		says   string
@@ -50,8 +51,8 @@ func TestJoinersAreCheckedBeforeTheTokenIsUsed(t *testing.T) {
 		"clock 4 min":   {func(r *pb.JoinRequest) { r.ClockNs = now.Add(4 * time.Minute).UnixNano() }, ""},
 		"clock 3 hours": {func(r *pb.JoinRequest) { r.ClockNs = now.Add(-3 * time.Hour).UnixNano() }, "says 2026-01-01T09:00:00Z, this member's clock says 2026-01-01T12:00:00Z: they differ by 3h0m0s"},
 		"old program":   {func(r *pb.JoinRequest) { r.Format = 0 }, "too old"},
-		"bad id":        {func(r *pb.JoinRequest) { r.NodeId = "../../x" }, "no node id"},
-		"bad name":      {func(r *pb.JoinRequest) { r.Name = "a\nb" }, "no node name"},
+		"bad id":        {func(r *pb.JoinRequest) { r.NodeId = "../../x" }, "not a node id"},
+		"bad name":      {func(r *pb.JoinRequest) { r.Name = "a\nb" }, "not a node name"},
 		"extra tree":    {func(r *pb.JoinRequest) { r.Trees = []string{"server", "tenants", "confg"} }, "does not know confg"},
 		"witness":       {func(r *pb.JoinRequest) { r.Trees = nil }, ""},
 		"missing tree":  {func(r *pb.JoinRequest) { r.Trees = []string{"server"} }, "lacks tenants"},
@@ -82,7 +83,8 @@ func FuzzJoinRequest(f *testing.F) {
 		if proto.Unmarshal(b, req) != nil {
 			return
 		}
-		s := &joinServer{cfg: JoinConfig{Log: forestLog{fixedForest: fixedForest{"server"}}, Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
+		s := &joinServer{cfg: JoinConfig{Log: forestLog{fixedForest: fixedForest{"server"}},
+			Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
 		if s.plausible(req) != nil {
 			return
 		}

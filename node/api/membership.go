@@ -243,10 +243,12 @@ func mayLeave(all []leader.Standing, id cluster.NodeID, force bool) error {
 	}
 	switch {
 	case alive < need:
-		return temporaryError{refused("without it only %d of %d voters are alive, and nothing could be committed any more: start %s first, or add a node (--force does it nevertheless)",
+		return temporaryError{refused("without it only %d of %d voters are alive, and nothing could be committed any more: "+
+			"start %s first, or add a node (--force does it nevertheless)",
 			alive, len(others), strings.Join(dead, ", "))}
 	case m.Alive && whole < need:
-		return temporaryError{refused("without it only %d of %d voters hold all content: wait until %s has fetched it, see `gatesync members` (--force does not wait)",
+		return temporaryError{refused("without it only %d of %d voters hold all content: wait until %s has fetched it, "+
+			"see `gatesync members` (--force does not wait)",
 			whole, len(others), strings.Join(behind, ", "))}
 	}
 	return nil
@@ -262,7 +264,8 @@ func mayVote(all []leader.Standing, id cluster.NodeID, force bool) error {
 	case !m.Alive:
 		return temporaryError{refused("%s does not answer: start its daemon first", m.Name)}
 	case !m.Ready && !force:
-		return temporaryError{refused("%s has not caught up: it does not hold all of the log and the content yet; see `gatesync members`, and try again when it does (--force does not wait)", m.Name)}
+		return temporaryError{refused("%s has not caught up: it does not hold all of the log and the content yet; "+
+			"see `gatesync members`, and try again when it does (--force does not wait)", m.Name)}
 	case len(others) >= leader.MaxVoters:
 		return refused("there are %d voters, as many as Raft should have: `gatesync demote` another first", len(others))
 	}

@@ -61,7 +61,7 @@ func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesRes
 		return res
 	}
 	if !s.begin(req.GetTree()) {
-		res.Error = "an earlier look into its directory has not ended: it hangs"
+		res.Error = "an earlier lookup in its directory still hangs"
 		return res
 	}
 	ctx, cancel := context.WithTimeout(ctx, nonceTimeout)

@@ -56,7 +56,7 @@ func TestSightsOfAHungDirectory(t *testing.T) {
 	if res := s.ask(ctx, req); !strings.Contains(res.GetError(), "does not answer") {
 		t.Errorf("%v", res)
 	}
-	if res := s.ask(t.Context(), req); !strings.Contains(res.GetError(), "has not ended") {
+	if res := s.ask(t.Context(), req); !strings.Contains(res.GetError(), "still hangs") {
 		t.Errorf("%v", res)
 	}
 	w, err := os.OpenFile(fifo, os.O_WRONLY, 0)

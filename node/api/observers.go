@@ -40,7 +40,8 @@ func (s *clusterService) changeFollower(ctx context.Context, id cluster.NodeID, 
 // *cluster.NotLeaderError, so that the caller asks the next leader.
 func (s *clusterService) mayFollow(ctx context.Context, id cluster.NodeID, force bool) error {
 	if s.cfg.Log.Format() < machine.FollowersFormat {
-		return refused("the cluster's log is of format %d, followers need format %d: upgrade every member first", s.cfg.Log.Format(), machine.FollowersFormat)
+		return refused("the cluster's log is of format %d, observers need format %d: upgrade every member first", s.cfg.Log.Format(),
+			machine.FollowersFormat)
 	}
 	var all []leader.Standing
 	if err := s.soon(ctx, func(now []leader.Standing) error { all = now; return mayLeave(now, id, force) }); err != nil {
@@ -67,7 +68,8 @@ func (s *clusterService) mayDial(ctx context.Context, id cluster.NodeID) error {
 		_, err = pb.NewClusterClient(conn).Hello(ctx, s.cfg.Peers.HelloRequest(ctx))
 	}
 	if err != nil {
-		return refused("the leader cannot reach %s, and members of Raft have to be reachable: open the way to it first (--force does not ask): %v", id, err)
+		return refused("the leader cannot reach %s, and members of Raft have to be reachable: "+
+			"allow connections to it first (--force skips this check): %v", id, err)
 	}
 	return nil
 }
@@ -80,7 +82,8 @@ const maxVia = 16
 func (s *clusterService) passOn(ctx context.Context, caller cluster.NodeID, req *pb.ProposeRequest) (*pb.ProposeResponse, error) {
 	author := cluster.NodeID(req.GetVia()[0])
 	if !s.cfg.Peers.IsObserver(author) || len(req.GetVia()) > maxVia {
-		return nil, status.Errorf(codes.PermissionDenied, "%s passes on a command of %q, who is no follower", caller, cluster.Excerpt(string(author)))
+		return nil, status.Errorf(codes.PermissionDenied, "%s forwards a command of %q, which is not an observer", caller,
+			cluster.Excerpt(string(author)))
 	}
 	if err := allowed(author, req.GetCommand()); err != nil {
 		return nil, err

@@ -98,7 +98,7 @@ func (p *proposal) receive(ctx context.Context) error {
 		case *pb.ProposeChangesetRequest_Content:
 			err = p.takeContent(of.Content)
 		default:
-			err = badProposal("a message of a proposal says nothing that this version knows")
+			err = badProposal("a proposal has a message that this version does not understand")
 		}
 		if err != nil {
 			return err
@@ -109,7 +109,7 @@ func (p *proposal) receive(ctx context.Context) error {
 		return badProposal("a proposal without changes")
 	case len(p.unsent) > 0:
 		for i := range p.unsent {
-			return badProposal("%s: its content did not come, and no digest names it", p.changes[i].Path)
+			return badProposal("%s: it has neither content nor a digest", p.changes[i].Path)
 		}
 	}
 	return p.haveContent(ctx)
@@ -201,7 +201,7 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 	i := int(first.GetChange())
 	switch {
 	case i >= len(p.changes) || !p.changes[i].New.HasContent():
-		return badProposal("content for change %d, which is no new file", i)
+		return badProposal("content for change %d, which is not a new file", i)
 	case len(first.GetData()) > maxPiece:
 		return errPiece()
 	}
@@ -212,7 +212,7 @@ func (p *proposal) takeContent(first *pb.ProposalContent) error {
 		err = r.drained()
 	}
 	if err != nil {
-		return fmt.Errorf("take in the content of %s: %w", p.changes[i].Path, err)
+		return fmt.Errorf("store the content of %s: %w", p.changes[i].Path, err)
 	}
 	if !p.unsent[i] && ref != e.Blob() {
 		return badProposal("%s: its content is %s of %d bytes, announced was %s of %d", p.changes[i].Path,
@@ -367,7 +367,7 @@ func (p *proposal) spread(ctx context.Context, refs []manifest.BlobRef) ([]manif
 			if !p.of.cfg.Log.Quorum() {
 				err = fmt.Errorf("%w (%w)", cluster.ErrNoQuorum, err)
 			}
-			return nil, fmt.Errorf("the content did not come to a majority in time: %w", err)
+			return nil, fmt.Errorf("the content was not replicated to a majority in time: %w", err)
 		case <-time.After(retry.Next()):
 		}
 	}

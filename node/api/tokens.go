@@ -23,7 +23,7 @@ const (
 func tokenLimits(req *pb.TokenRequest) (time.Duration, uint32, error) {
 	life, uses := time.Duration(req.GetTtlNs()), req.GetUses()
 	if life <= 0 || uses == 0 {
-		return 0, 0, status.Error(codes.InvalidArgument, "a token needs a life and a number of uses")
+		return 0, 0, status.Error(codes.InvalidArgument, "a token needs a lifetime and a number of uses")
 	}
 	return min(life, maxTokenLifetime), min(uses, maxTokenUses), nil
 }

@@ -249,7 +249,7 @@ func (s *localService) waitTargets(ctx context.Context, rev manifest.Revision, r
 				continue
 			}
 			late = append(late, t.Name)
-			why = append(why, fmt.Sprintf("target %s is %s: %s", t.Name, t.State, cmp.Or(t.Error, "`gatesync targets list` tells how it goes")))
+			why = append(why, fmt.Sprintf("target %s is %s: %s", t.Name, t.State, cmp.Or(t.Error, "`gatesync targets list` shows the progress")))
 		}
 		if len(late) > 0 && wait.For(ctx, look) == nil {
 			continue

@@ -53,7 +53,8 @@ func TestWaitNamesMembersInOrder(t *testing.T) {
 			}
 		})
 		answers, err := s.waitMembers(t.Context(), 7, &pb.WaitRequest{Only: []string{"gw1", "gw2", "gw3", "gw4"}})
-		if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) || time.Since(begun) != answerTimeout {
+		if res := waitResponse(7, answers, nil); err != nil || !slices.Equal(res.GetDead(), []string{"gw1", "gw2", "gw3"}) ||
+			time.Since(begun) != answerTimeout {
 			t.Errorf("%q after %s, %v", res.GetDead(), time.Since(begun), err)
 		}
 	})
@@ -93,7 +94,8 @@ func TestVerifyWithoutAQuorum(t *testing.T) {
 // The answer to `wait` names the content that a member lacks.
 func TestWaitNamesContentThatNobodyHas(t *testing.T) {
 	late := &memberAnswer{member: cluster.Member{Name: "gw1"}, err: context.DeadlineExceeded, lacks: []string{"blob 12 of server: a.xml"}}
-	if why := waitResponse(7, []*memberAnswer{late}, nil).GetWhy(); len(why) != 1 || !strings.Contains(why[0], "gw1 lacks blob 12 of server: a.xml") {
+	if why := waitResponse(7, []*memberAnswer{late}, nil).GetWhy(); len(why) != 1 ||
+		!strings.Contains(why[0], "gw1 lacks blob 12 of server: a.xml") {
 		t.Errorf("wait says %q", why)
 	}
 }

@@ -194,9 +194,9 @@ func (r *Renewer) tooLong() bool {
 
 // trustChanged cuts the connections that the CAs of the CA file do not allow any more.
 func (r *Renewer) trustChanged() {
-	r.Logger.Info("took over the cluster's CAs", "trusted", r.Identity.Trusted())
+	r.Logger.Info("installed the cluster's CAs", "trusted", r.Identity.Trusted())
 	if cut := r.Prune(); len(cut) > 0 {
-		r.Logger.Info("cut the connections whose certificates are not trusted any more", "nodes", cut)
+		r.Logger.Info("closed the connections whose certificates are not trusted any more", "nodes", cut)
 	}
 }
 
@@ -220,9 +220,9 @@ func (r *Renewer) warn() {
 	r.warned = now
 	todo := "it renews itself as soon as this node has read the log, or a member answers"
 	if r.OwnPKI {
-		todo = "bring a new one of your PKI; no restart is needed"
+		todo = "install a new one from your PKI; no restart is needed"
 	}
-	r.Logger.Warn("this node's certificate ends soon: "+todo, "ends", end, "days_left", int(end.Sub(now).Hours()/24))
+	r.Logger.Warn("this node's certificate expires soon: "+todo, "ends", end, "days_left", int(end.Sub(now).Hours()/24))
 }
 
 // WarnBefore returns how long before its expiry a certificate causes a warning. life is its

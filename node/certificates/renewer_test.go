@@ -116,7 +116,7 @@ func TestRenewerWarnsOnceADayWhenItCannotRenew(t *testing.T) {
 			t.Fatal("renewed without anybody to sign")
 		}
 	}
-	if got := strings.Count(out.String(), "ends soon"); got != 2 {
+	if got := strings.Count(out.String(), "expires soon"); got != 2 {
 		t.Errorf("warned %d times in two days:\n%s", got, out.String())
 	}
 }

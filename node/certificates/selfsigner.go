@@ -51,11 +51,12 @@ func RenewExpired(id *transport.Identity, files transport.Files, s SelfSigner, l
 		return
 	}
 	if err := renew(id, files, s.sign); err != nil {
-		logger.Error("this node's certificate has expired, and it cannot make itself a new one: if the clock is right, "+cluster.ReplaceSelf, "ended", end, "err", err)
+		logger.Error("this node's certificate has expired, and it cannot sign a new one itself: if the clock is right, "+cluster.ReplaceSelf,
+			"ended", end, "err", err)
 		return
 	}
 	_, now := id.Validity()
-	logger.Warn("this node's certificate had expired; it has made itself a new one with the CA in its log", "ended", end, "ends", now)
+	logger.Warn("this node's certificate had expired; it has signed a new one with the CA in its log", "ended", end, "ends", now)
 }
 
 // renew replaces the certificate of this node. The CAs that were trusted before stay in

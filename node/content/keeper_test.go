@@ -96,7 +96,9 @@ func (l *fakeCluster) calls() (n int) {
 	return n
 }
 
-func (l *fakeCluster) fetch(_ context.Context, refs []manifest.BlobRef, bases manifest.Bases, done func(manifest.Digest, error)) (err error) {
+func (l *fakeCluster) fetch(
+	_ context.Context, refs []manifest.BlobRef, bases manifest.Bases, done func(manifest.Digest, error),
+) (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.asked = append(l.asked, append([]manifest.BlobRef(nil), refs...))

@@ -28,7 +28,7 @@ func (d Dir) Retire(now time.Time) error {
 	mark := oldMark + now.UTC().Format("20060102-150405")
 	for _, path := range []string{d.NodePath(), d.Raft()} {
 		if err := MoveAside(path, path+mark); err != nil {
-			return fmt.Errorf("put the former node aside: %w", err)
+			return fmt.Errorf("move the former node's files: %w", err)
 		}
 	}
 	return nil

@@ -57,11 +57,11 @@ func (a *OverlapGuard) CheckShare(path, real string) error {
 // called name. The caller holds a.mu.
 func (a *OverlapGuard) meets(name, real string) error {
 	if config.Nested(real, a.data) {
-		return fmt.Errorf("and the data directory (%s) lie in one another: name another directory", a.data)
+		return fmt.Errorf("and the data directory (%s) overlap: name another directory", a.data)
 	}
 	for other, place := range a.trees {
 		if other != name && config.Nested(real, place) {
-			return fmt.Errorf("and tree %s (%s) lie in one another: name another directory", other, place)
+			return fmt.Errorf("and tree %s (%s) overlap: name another directory", other, place)
 		}
 	}
 	return nil
@@ -107,7 +107,7 @@ func CheckOverlap(cfg config.Config) (*OverlapGuard, error) {
 	for _, t := range cfg.Trees {
 		real, err := vfs.Pass(vfs.NewGate(t.Path), "resolve", func() (string, error) { return realOf(t.Path) }, nil)
 		if err != nil {
-			return nil, &RootError{t.Name, t.Path, "cannot be looked at: " + err.Error()}
+			return nil, &RootError{t.Name, t.Path, "cannot be examined: " + err.Error()}
 		}
 		if err := a.tree(t.Name, t.Path, real); err != nil {
 			return nil, err

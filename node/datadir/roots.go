@@ -50,7 +50,7 @@ func CheckRoots(cfg config.Config) (missing, clusters []string, err error) {
 			continue
 		}
 		if err != nil {
-			return nil, nil, &RootError{t.Name, t.Path, "cannot be looked at: " + err.Error()}
+			return nil, nil, &RootError{t.Name, t.Path, "cannot be examined: " + err.Error()}
 		}
 		if !info.IsDir() {
 			return nil, nil, &RootError{t.Name, t.Path, "is no directory"}

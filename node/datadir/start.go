@@ -82,7 +82,8 @@ func (d Dir) setAside(f *NodeFile, logger *slog.Logger) error {
 			return err
 		}
 	}
-	logger.Warn("the cluster was recovered without this node: its old log is put aside, it rejoins as a non-voter; what its trees hold and the cluster does not goes aside (`gatesync conflicts`)",
+	logger.Warn("the cluster was recovered without this node: it archives its old log and rejoins as a non-voter; "+
+		"files that only this node has are saved as conflicts (`gatesync conflicts`)",
 		"incarnation", f.YieldTo.String(), "old_log", aside)
 	f.Incarnation, f.YieldTo = f.YieldTo, 0
 	f.HasLog, f.Joiner, f.Adopt, f.FollowerAt = false, true, false, 0
@@ -117,9 +118,9 @@ type PartError struct {
 
 func (e *PartError) Error() string {
 	why := map[string]string{
-		"raft":      "this node's log is gone. It may have voted and acknowledged what it now does not know, so it may not come back as its old self",
-		"node.json": "the file that says who this node is is gone, while its log or records are still there",
-		"tls":       "this node's key or certificate is gone, and nobody would talk to it",
+		"raft":      "this node's log is gone. It may have lost votes and acknowledged entries, so it cannot rejoin with the same identity",
+		"node.json": "the file with this node's identity is gone, while its log or records are still there",
+		"tls":       "this node's key or certificate is gone, so no member would accept it",
 	}[e.Part]
 	return fmt.Sprintf("%s lacks %s: %s. Put it back as it last was, if you can; else "+cluster.ReplaceSelf+". If this was the only member left: `gatesync restore-cluster` from a backup",
 		e.DataDir, e.Part, why)

@@ -91,7 +91,8 @@ func ViewAt(log Log, tree string, rev manifest.Revision) (view manifest.View, ne
 	}
 	commits, ok := log.Since(tree, rev)
 	if !ok {
-		return view, 0, status.Errorf(codes.NotFound, "the history does not reach back to revision %d any more: the oldest that can be had is %d (history.keep in gatesync.yaml)", rev, log.Oldest()-1)
+		return view, 0, status.Errorf(codes.NotFound, "the history does not reach back to revision %d any more: "+
+			"the oldest available revision is %d (history.keep in gatesync.yaml)", rev, log.Oldest()-1)
 	}
 	return view.Before(rev, commits), newest, nil
 }

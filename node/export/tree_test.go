@@ -128,7 +128,7 @@ func TestMaterializeRevisions(t *testing.T) {
 		}
 	}
 	s.oldest = 3
-	for rev, says := range map[uint64]string{1: "the oldest that can be had is 2", 5: "its newest is 4"} {
+	for rev, says := range map[uint64]string{1: "the oldest available revision is 2", 5: "its newest is 4"} {
 		if _, err := s.materialize(&pb.MaterializeRequest{Revision: rev}, nil); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("revision %d: %v, want %q", rev, err, says)
 		}

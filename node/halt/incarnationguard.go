@@ -26,7 +26,8 @@ type YieldError struct {
 }
 
 func (e *YieldError) Error() string {
-	return fmt.Sprintf("the cluster was recovered without this node (incarnation %s, says %s): started again, it rejoins by itself, and what it alone holds goes aside", e.To, e.Addr)
+	return fmt.Sprintf("the cluster was recovered without this node (incarnation %s, says %s): "+
+		"after a restart it rejoins by itself, and files that only it has are saved as conflicts", e.To, e.Addr)
 }
 
 // IncarnationGuard proves which incarnation of the cluster this node belongs to, and listens to members
@@ -101,7 +102,7 @@ func (l *IncarnationGuard) Refused(err error) {
 	if errors.As(err, &other) && !other.Yield() {
 		if other.Newer() {
 			l.doubted.Store(&claim{at: time.Now(), text: err.Error()})
-			l.note(other.Node, "a newer life of the cluster", err)
+			l.note(other.Node, "a newer incarnation of the cluster", err)
 		}
 		return
 	}
@@ -177,8 +178,8 @@ func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 	if why == "" {
 		return err
 	}
-	err = fmt.Errorf("not heeded, %s: %w", why, err)
-	l.note(from, "its word on this node", err)
+	err = fmt.Errorf("ignored, %s: %w", why, err)
+	l.note(from, "its refusal of this node", err)
 	if why != readsFirst {
 		l.doubted.Store(&claim{at: time.Now(), text: err.Error() + ". If it did happen there: " + cluster.JoinAgain})
 	}

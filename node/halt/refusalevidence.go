@@ -33,7 +33,7 @@ type refusalEvidence struct {
 func (w refusalEvidence) doubt() string {
 	switch {
 	case w.read && !w.member:
-		return "it is no member of the cluster"
+		return "it is not a member of the cluster"
 	case w.read:
 		return ""
 	case w.removed:

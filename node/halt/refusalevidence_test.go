@@ -13,7 +13,7 @@ func TestWhoseWordOnThisNodeCounts(t *testing.T) {
 	}{
 		{refusalEvidence{life: true, read: true, member: true}, ""},
 		{refusalEvidence{life: true, read: true, member: true, removed: true}, ""}, // it was not committed
-		{refusalEvidence{life: true, read: true, named: true, alone: long}, "no member"},
+		{refusalEvidence{life: true, read: true, named: true, alone: long}, "not a member"},
 		{refusalEvidence{life: true, named: true, alone: long}, ""},
 		{refusalEvidence{life: true, named: true, alone: long - 1}, "reads its log first"},
 		{refusalEvidence{life: true, alone: long}, "does not know it"},
@@ -22,7 +22,7 @@ func TestWhoseWordOnThisNodeCounts(t *testing.T) {
 		// That is believed at once, because a copy must not vote.
 		{refusalEvidence{}, ""},
 		{refusalEvidence{named: true, removed: true}, "was removed"},
-		{refusalEvidence{read: true}, "no member"},
+		{refusalEvidence{read: true}, "not a member"},
 	} {
 		if got := c.w.doubt(); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %q, want %q", c.w, got, c.want)

@@ -51,7 +51,8 @@ type pusherFixture struct {
 }
 
 func newPusherFixture(t *testing.T, targets int) *pusherFixture {
-	b := &pusherFixture{t: t, at: time.Unix(1000, 0), since: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine(), leader: "n-1"}}
+	b := &pusherFixture{t: t, at: time.Unix(1000, 0), since: time.Unix(1000, 0),
+		log: &targetsInLog{Machine: machine.NewMachine(), leader: "n-1"}}
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{

@@ -137,15 +137,15 @@ func (c *RolloutControl) logStep(v manifest.View, step RolloutStep, err error) {
 	logger := c.Logger.With("tree", v.Tree, "what", v.Rollout.Doubted())
 	switch did := step.Action; {
 	case err != nil && did == machine.RolloutRevert:
-		logger.Warn("a change cannot be taken back yet", "err", err)
+		logger.Warn("a change cannot be reverted yet", "err", err)
 	case err != nil:
-		logger.Debug("a rollout cannot go on now", "err", err)
+		logger.Debug("a rollout cannot continue now", "err", err)
 	case did == machine.RolloutRelease:
-		logger.Info("a rollout goes on", "to", step.Nodes)
+		logger.Info("a rollout continues", "to", step.Nodes)
 	case did == machine.RolloutFinish:
 		logger.Info("a rollout has reached all nodes")
 	case did == machine.RolloutRevert:
-		logger.Warn("a change was taken back on all nodes", "why", step.Why)
+		logger.Warn("a change was reverted on all nodes", "why", step.Why)
 	default:
 		logger.Warn("a rollout has failed", "why", step.Why)
 	}
@@ -187,7 +187,7 @@ func (c *RolloutControl) secure(ctx context.Context, v manifest.View, changes []
 	}
 	given, err := c.Spread(ctx, all, bases)
 	if err != nil {
-		return nil, fmt.Errorf("bring the old files to a majority: %w", err)
+		return nil, fmt.Errorf("replicate the old files to a majority: %w", err)
 	}
 	receipts := make([]*pb.Receipt, len(given))
 	for i, g := range given {

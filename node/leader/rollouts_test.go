@@ -31,7 +31,8 @@ type rolloutFixture struct {
 }
 
 func newRolloutFixture(t *testing.T) *rolloutFixture {
-	b := &rolloutFixture{t: t, at: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine()}, sick: map[string]string{}, away: map[string]bool{}}
+	b := &rolloutFixture{t: t, at: time.Unix(1000, 0), log: &targetsInLog{Machine: machine.NewMachine()}, sick: map[string]string{},
+		away: map[string]bool{}}
 	b.says = map[string][]*pb.TreeState{}
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {

@@ -150,7 +150,7 @@ func (s *VoterControl) due(standings []Standing) (*change, error) {
 		case !in && m.Role != cluster.Follower:
 			return &change{newNonVoter, m.ID, "it has joined"}, nil
 		case in && m.Role == cluster.Follower && s.mayLeaveRaft(m):
-			return &change{noMember, m.ID, "it is a follower now"}, nil
+			return &change{noMember, m.ID, "it is an observer now"}, nil
 		}
 	}
 	for _, r := range servers {

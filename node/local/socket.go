@@ -61,7 +61,8 @@ type EndedError struct {
 }
 
 func (e *EndedError) Error() string {
-	return fmt.Sprintf("the daemon of %s ended while it answered: the end of its log says why (journalctl -u gatesync). If it says nothing, the system has probably ended it for want of memory: allow more", e.DataDir)
+	return fmt.Sprintf("the daemon of %s ended while it answered: the end of its log says why (journalctl -u gatesync). "+
+		"If it says nothing, the system has probably killed it for lack of memory: allow more", e.DataDir)
 }
 
 func (e *EndedError) Unwrap() error { return e.Cause }
@@ -81,10 +82,10 @@ func (e *HungError) Error() string {
 	}
 	answers := "does not answer"
 	if e.Begun {
-		answers = "does not answer any more (what was asked of it may still be done when it goes on)"
+		answers = "does not answer any more (it may still carry out the request when it resumes)"
 	}
 	if e.Stopped {
-		return fmt.Sprintf("%s was stopped by a signal: `kill -CONT %d` lets it go on", who, e.PID)
+		return fmt.Sprintf("%s was stopped by a signal: `kill -CONT %d` resumes it", who, e.PID)
 	}
 	return fmt.Sprintf("%s runs and %s: look at its log, its disks and the machine's load; `gatesync doctor` says more", who, answers)
 }

@@ -192,7 +192,8 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 }
 
 func (m *Members) take(all []cluster.Member, server *transport.Server, instances *transport.Instances) {
-	k := &memberSnapshot{ids: map[cluster.NodeID]bool{}, byName: map[string]cluster.NodeID{}, removed: m.log.Removed, whole: m.LogRead() && len(all) > 0}
+	k := &memberSnapshot{ids: map[cluster.NodeID]bool{}, byName: map[string]cluster.NodeID{}, removed: m.log.Removed,
+		whole: m.LogRead() && len(all) > 0}
 	for _, o := range all {
 		k.ids[o.ID], k.byName[o.Name] = true, o.ID
 	}

@@ -97,7 +97,7 @@ func (f *Feeder) Follow(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.Fol
 	case errors.Is(err, raftstore.ErrBehind):
 		return stream.Send(&pb.FollowResponse{Redirect: &pb.FollowRedirect{Why: pb.FollowRedirect_BEHIND}})
 	case errors.Is(err, raftstore.ErrDiverged):
-		f.Logger.Warn("a follower's log is not a part of this cluster's; it has to rebuild its state", "id", string(caller), "err", err)
+		f.Logger.Warn("an observer's log is not a part of this cluster's; it has to rebuild its state", "id", string(caller), "err", err)
 		return stream.Send(&pb.FollowResponse{Redirect: &pb.FollowRedirect{Why: pb.FollowRedirect_DIVERGED}})
 	case err != nil:
 		return err
@@ -170,7 +170,10 @@ func (f *Feeder) heed(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.Follo
 }
 
 // send is the stream's one sender.
-func (f *Feeder) send(ctx context.Context, stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResponse], id cluster.NodeID, child *childStream, portions <-chan raftstore.Portion, failed <-chan error) error {
+func (f *Feeder) send(
+	ctx context.Context, stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResponse],
+	id cluster.NodeID, child *childStream, portions <-chan raftstore.Portion, failed <-chan error,
+) error {
 	tick := time.NewTicker(pulseInterval)
 	defer tick.Stop()
 	var ahead []uint64 // last index of each portion that is not acknowledged

@@ -85,7 +85,7 @@ func (f *Receiver) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		pulse.Busy(ctx, pulse.Short)
 		if err := f.SaveRole(); err != nil {
-			f.Logger.Warn("cannot save whether this node is a follower; trying again", "err", err)
+			f.Logger.Warn("cannot save whether this node is an observer; trying again", "err", err)
 		}
 		if !f.Observes() {
 			if was {
@@ -142,12 +142,12 @@ func (f *Receiver) round(ctx context.Context) {
 	switch {
 	case was:
 		f.orphan, f.told = time.Now(), false
-		f.Logger.Info("this follower looks for another parent", "parent", string(id), "why", err)
+		f.Logger.Info("this observer looks for another parent", "parent", string(id), "why", err)
 	case !f.told && time.Since(f.orphan) > orphanWarningDelay:
 		f.told = true
-		f.Logger.Warn("this follower has no parent, so it gets nothing new; it goes on looking for one", "tried", string(id), "why", err)
+		f.Logger.Warn("this observer has no parent, so it gets no changes; it keeps looking for one", "tried", string(id), "why", err)
 	default:
-		f.Logger.Debug("that node does not feed this follower", "parent", string(id), "why", err)
+		f.Logger.Debug("that node does not feed this observer", "parent", string(id), "why", err)
 	}
 }
 
@@ -217,7 +217,7 @@ func (f *Receiver) attach(ctx context.Context, id cluster.NodeID) error {
 	var receiving sync.WaitGroup
 	defer receiving.Wait()
 	defer cancel(nil)
-	quiet := &endedError{how: endStalled, why: "it has not said anything for some seconds"}
+	quiet := &endedError{how: endStalled, why: "it has been silent for some seconds"}
 	dog := time.AfterFunc(attachTimeout, func() { cancel(quiet) })
 	defer dog.Stop()
 	stream, err := f.call(ctx, id, false)
@@ -378,9 +378,10 @@ func (in *parentSession) pulse(ctx context.Context, p *pb.FollowPulse) error {
 	f.parent, f.path, f.heard, f.cast = in.id, p.GetPath(), time.Now(), false
 	f.mu.Unlock()
 	if began {
-		f.Logger.Info("this follower has a parent", "parent", string(in.id), "depth", len(p.GetPath()))
+		f.Logger.Info("this observer has a parent", "parent", string(in.id), "depth", len(p.GetPath()))
 	}
-	in.told = raftstore.ParentState{Leader: cluster.NodeID(p.GetLeader()), Quorum: p.GetQuorum() && p.GetLeader() != "", CaughtUp: p.GetCaughtUp(), Applied: p.GetApplied()}
+	in.told = raftstore.ParentState{Leader: cluster.NodeID(p.GetLeader()), Quorum: p.GetQuorum() && p.GetLeader() != "",
+		CaughtUp: p.GetCaughtUp(), Applied: p.GetApplied()}
 	if err := f.Log.Take(ctx, in.told, 0, 0, nil); err != nil {
 		return err
 	}

@@ -149,7 +149,8 @@ func writeSettings(cfg config.Config) error {
 		return err
 	}
 	if string(have) != string(want) {
-		return fmt.Errorf("%s exists already and says otherwise than the flags: move it away, then take over from it what you need", config.Path(cfg.DataDir))
+		return fmt.Errorf("%s exists already and differs from the flags: move it away, then copy the settings that you need from it",
+			config.Path(cfg.DataDir))
 	}
 	return nil
 }

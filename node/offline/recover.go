@@ -82,7 +82,8 @@ func (r *Recovery) open(ctx context.Context, cfg config.Config) (err error) {
 		return fmt.Errorf("this node's log is empty: it has not received the cluster's yet. Recover on another survivor, or `gatesync restore-cluster` from a backup")
 	}
 	if !cluster.Contains(m.Members(), r.file.Node) {
-		return fmt.Errorf("this node's own log says that it is no member of the cluster any more: recover on another survivor. To come back, "+cluster.JoinAgain+": %w", cluster.ErrNotMember)
+		return fmt.Errorf("this node's own log says that it is not a member of the cluster any more: recover on another survivor. "+
+			"To come back, "+cluster.JoinAgain+": %w", cluster.ErrNotMember)
 	}
 	r.Facts.Revision, r.Facts.LastIndex, r.Facts.LastTerm = uint64(m.Revision()), r.log.End, r.log.LastTerm
 	r.ask = func() error {

@@ -196,7 +196,8 @@ func (r *Recovery) hello(ctx context.Context, identity *transport.Identity, m *R
 	case errors.Is(err, cluster.ErrNotMember):
 		return fmt.Errorf("%s: %w", m.Name, err)
 	case err != nil && !isGone(err, r.file.Cluster):
-		return fmt.Errorf("%s (%s) answers and does not accept this node: it may be one of a living majority, and would give up its log for the recovered one. Mend that first: %w", m.Name, m.Address, err)
+		return fmt.Errorf("%s (%s) answers and does not accept this node: it may belong to a working majority, "+
+			"and would give up its log for the recovered one. Fix that first: %w", m.Name, m.Address, err)
 	case err != nil:
 		return nil // as was to be expected
 	}

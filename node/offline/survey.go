@@ -123,7 +123,7 @@ func (s *Surveyed) askDaemon(ctx context.Context) error {
 		s.Damaged = append(s.Damaged, st.Data.Trouble)
 	}
 	if n := st.Blobs.Corrupt; n > 0 {
-		s.Damaged = append(s.Damaged, fmt.Sprintf("%d blobs were found damaged since the daemon started, %d were brought back", n, st.Blobs.Mended))
+		s.Damaged = append(s.Damaged, fmt.Sprintf("%d blobs were found damaged since the daemon started, %d were repaired", n, st.Blobs.Mended))
 	}
 	for _, l := range st.Blobs.Lost {
 		s.Damaged = append(s.Damaged, fmt.Sprintf("blob %s (%d bytes) is lost: no member that can be reached has it", l.Digest, l.Size))
@@ -209,7 +209,8 @@ func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m clus
 	out := doctor.Member{Name: m.Name, Address: m.Address, Voter: m.Role == cluster.Voter, Proxy: transport.ProxyName(m.Address)}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster, transport.Instance{Incarnation: s.file.CurrentIncarnation()})
+	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster,
+		transport.Instance{Incarnation: s.file.CurrentIncarnation()})
 	var clocks *transport.ClockError
 	if errors.As(err, &clocks) && !clocks.There.IsZero() {
 		out.Clock, out.HasClock = clocks.There.Sub(clocks.Here), true

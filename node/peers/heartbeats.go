@@ -186,7 +186,7 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 		return status.Errorf(codes.InvalidArgument, "%s says that it is %q", from, cluster.Excerpt(s.GetId()))
 	}
 	if len(s.GetVersion()) > maxVersion || strings.ContainsFunc(s.GetVersion(), unicode.IsControl) || len(s.GetTrees()) > maxTreeStates {
-		return status.Errorf(codes.InvalidArgument, "%s says more of itself than there can be", from)
+		return status.Errorf(codes.InvalidArgument, "%s reports a state that exceeds the limits", from)
 	}
 	clean(s)
 	strangers := p.cfg.LogUnread()

@@ -28,7 +28,7 @@ func OpenSeen(path string, logger *slog.Logger) *Seen {
 	s := &Seen{path: path, logger: logger, wake: wait.NewSignal()}
 	var err error
 	if s.Last, err = datadir.ReadSeen(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		logger.Warn("what this node knew about other members cannot be read; it learns that again", "file", path, "err", err)
+		logger.Warn("cannot read the saved state of the other members; this node learns it again", "file", path, "err", err)
 	}
 	return s
 }

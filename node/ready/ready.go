@@ -97,7 +97,7 @@ func (f Facts) alone() string {
 		if f.Told {
 			return ""
 		}
-		return "no leader has said yet what is committed"
+		return "no leader has reported the committed revision yet"
 	}
 	silence := f.Silence.Round(time.Second)
 	switch {

@@ -33,7 +33,7 @@ func TestReasons(t *testing.T) {
 		"not open":    {func(f *ready.Facts, _ *ready.Tree) { f.Closed = []string{"tenants"} }, "not open yet: tree tenants"},
 		"stuck loop":  {func(f *ready.Facts, _ *ready.Tree) { f.Stuck = []string{"the scanner stands still"} }, "stands still"},
 
-		"just started":              {func(f *ready.Facts, _ *ready.Tree) { f.Told = false }, "no leader has said yet"},
+		"just started":              {func(f *ready.Facts, _ *ready.Tree) { f.Told = false }, "no leader has reported"},
 		"returns with old files":    {func(_ *ready.Facts, t *ready.Tree) { t.Lacks, t.Reached = true, false }, "when this node started"},
 		"a moment behind":           {func(_ *ready.Facts, t *ready.Tree) { t.Lacks, t.Behind = true, 30*time.Second }, ""},
 		"behind for too long":       {func(_ *ready.Facts, t *ready.Tree) { t.Lacks, t.Behind = true, 31*time.Second }, "31s behind, the limit is 30s"},

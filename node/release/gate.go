@@ -348,7 +348,7 @@ func (g *Gate) Stays() string {
 		return fmt.Sprintf("it is held at revision %d", g.hold.Revision)
 	}
 	if r := g.waits(); r != nil {
-		return fmt.Sprintf("the rollout of revision %d has not come here yet", r.Newest)
+		return fmt.Sprintf("the rollout of revision %d has not reached this node yet", r.Newest)
 	}
 	if g.refused == nil || g.released.Manifest == nil {
 		return ""
@@ -385,7 +385,7 @@ func (g *Gate) Lacks(p manifest.Path) string {
 	case is.Hold != nil:
 		return fmt.Sprintf("the tree is held at revision %d: `gatesync hold --end` there ends that", is.Hold.Revision)
 	case waits != nil:
-		return "the rollout has not come here yet: `gatesync rollout status` shows how far it is"
+		return "the rollout has not reached this node yet: `gatesync rollout status` shows how far it is"
 	}
 	return "the check of this node refuses the newest revision: " + is.Refused.Why
 }

@@ -45,7 +45,7 @@ func (g *Gate) awaitRollout(ctx context.Context) error {
 	for {
 		r := g.waits()
 		if r == nil {
-			return errors.New("a rollout has just come here")
+			return errors.New("a rollout has just reached this node")
 		}
 		select {
 		case <-ctx.Done():

@@ -15,7 +15,8 @@ func (r *Report) releaseStatus(ts *status.TreeStatus, t *trees.Tree, is loop.Sta
 	if t.Config.Rollout.Rules() != nil {
 		ts.RolloutNeeds = r.rolloutNeeds()
 		if r.allShare(t.Config.Name) {
-			ts.Notices = append(ts.Notices, "all nodes have the same directory, and so each change at the same time: its rollout can only take a change back, not try it on one gateway first")
+			ts.Notices = append(ts.Notices, "all nodes have the same directory, and so each change at the same time: "+
+				"its rollout can only revert a change, not try it on one gateway first")
 		}
 	}
 	for _, p := range is.Noted[loop.GuardCheck] {

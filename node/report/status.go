@@ -84,7 +84,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 		if _, open := trees.Find(r.Trees.All(), t.Name); !open {
 			why := "the cluster does not know this tree yet; it is added as soon as there is a quorum"
 			if f, known := r.Record.Tree(t.Name); known && !f.New {
-				why = "its mount has not answered yet; the tree is taken up as soon as it does"
+				why = "its mount has not answered yet; the tree is opened as soon as it does"
 			}
 			s.Trees = append(s.Trees, status.TreeStatus{Name: t.Name, Path: t.Path, Preset: preset(t.Preset), Ignore: t.Ignore, RulesDiffer: r.rulesDiffer(t.Name), Root: why, Storage: storageUnknown, StorageWhy: "the tree is not open yet"})
 		}
@@ -309,7 +309,8 @@ const maxTroubles = 10
 func (r *Report) dataStatus() status.DataStatus {
 	d := status.DataStatus{Path: r.Config.DataDir, Free: r.Log.Free(), Reserve: int64(r.Config.FreeReserve), Trouble: r.Log.Trouble(), Silent: r.Log.Silent()}
 	if d.Trouble == "" && d.Free < d.Reserve {
-		d.Trouble = fmt.Sprintf("no room for content: %s are free and %s are kept in reserve; free some space, it goes on by itself", config.Size(d.Free).Rounded(), config.Size(d.Reserve).Rounded())
+		d.Trouble = fmt.Sprintf("no room for content: %s are free and %s are kept in reserve; free some space, "+
+			"and the node continues by itself", config.Size(d.Free).Rounded(), config.Size(d.Reserve).Rounded())
 	}
 	return d
 }

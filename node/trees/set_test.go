@@ -20,7 +20,8 @@ func TestReadyWaitsAfterTheStart(t *testing.T) {
 			s.Add(&Tree{Config: config.Tree{Name: "a"}})
 		}()
 		open, missing := s.Ready(t.Context(), nil)
-		if len(open) != 1 || missing == nil || missing.Error() != "tree b is not open yet: `gatesync status` says why" || time.Since(s.begun) != openTimeout {
+		if len(open) != 1 || missing == nil || missing.Error() != "tree b is not open yet: `gatesync status` says why" ||
+			time.Since(s.begun) != openTimeout {
 			t.Errorf("after %s: %d trees, missing: %v", time.Since(s.begun), len(open), missing)
 		}
 		if open, missing = s.Ready(t.Context(), []string{"a"}); len(open) != 1 || missing != nil {

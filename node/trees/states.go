@@ -42,7 +42,7 @@ func failing(tree string, paths []loop.Trouble) string {
 	if len(paths) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("tree %s cannot take in %q (%s)", tree, paths[0].Path, paths[0].Why)
+	text := fmt.Sprintf("tree %s cannot replicate %q (%s)", tree, paths[0].Path, paths[0].Why)
 	if more := len(paths) - 1; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}

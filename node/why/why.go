@@ -117,7 +117,7 @@ func Explain(f Facts) Answer {
 		say("refused", time.Time{}, "%s", f.Refused)
 	}
 	for _, c := range f.Conflicts {
-		say("conflict", time.Unix(0, c.Time), "an edit lost a conflict (%s) and is kept aside: `gatesync conflicts show %s` there", c.Why, c.ID)
+		say("conflict", time.Unix(0, c.Time), "an edit lost a conflict (%s) and was saved: `gatesync conflicts show %s` there", c.Why, c.ID)
 	}
 	if f.Rule == "" && !a.Same {
 		trouble(f, say)

@@ -131,5 +131,5 @@ func (c commandBuilder) conflicts(all []*pb.Conflict) (out []Waiting) {
 }
 
 func (c commandBuilder) why(path string) Way {
-	return Way{c.line("why", pathWord(path)), "says what keeps it"}
+	return Way{c.line("why", pathWord(path)), "says why it is not replicated"}
 }

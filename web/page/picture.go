@@ -99,7 +99,8 @@ func (p *picture) follow(at map[string]int, id, upstream string) {
 	// The line begins and ends beside the dots.
 	long := math.Hypot(b.X-a.X, b.Y-a.Y)
 	dx, dy := (b.X-a.X)/long, (b.Y-a.Y)/long
-	p.Lines = append(p.Lines, line{a.X + dx*(a.Radius+5), a.Y + dy*(a.Radius+5), b.X - dx*(b.Radius+5), b.Y - dy*(b.Radius+5), b.Level, b.Down})
+	p.Lines = append(p.Lines, line{a.X + dx*(a.Radius+5), a.Y + dy*(a.Radius+5),
+		b.X - dx*(b.Radius+5), b.Y - dy*(b.Radius+5), b.Level, b.Down})
 }
 
 // rank puts observers after the members of Raft.
