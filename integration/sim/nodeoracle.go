@@ -226,7 +226,9 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	case !edited && !n.excused(s.Path, unrecordedWrite):
 		n.w.fail("node %d saves %s of %q as a conflict, and its gateway never wrote that", n.index, lost, s.Path)
 	case s.Aside.Why == "another node's change was committed first" && ownCommit && !n.w.oracle.reverts[s.New.Revision]:
-		n.w.fail("node %d has a conflict with itself over %q", n.index, s.Path)
+		if !n.excused(s.Path, writtenToNewRoot) {
+			n.w.fail("node %d has a conflict with itself over %q", n.index, s.Path)
+		}
 	}
 }
 

@@ -52,6 +52,9 @@ func (n *node) findRoot() {
 		if fresh { // the saved state belongs to the old root
 			n.saved.ancestors, n.saved.joined, n.saved.begun = map[manifest.Path]loop.Ancestor{}, false, false
 			n.saved.followed, n.saved.reached = 0, 0
+			for p := range n.disk.at {
+				n.excuses.grant(p, writtenToNewRoot)
+			}
 			if r.approved {
 				n.excuseApprovedRoot()
 			}
