@@ -11,8 +11,8 @@ import (
 	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
-// patience ends a wait that would otherwise hang.
-const patience = time.Minute
+// patience ends a wait that would otherwise hang. On a busy machine, Synapse needs over a minute to start.
+const patience = 5 * time.Minute
 
 // process is a program that the test has started. One goroutine at a time may use it.
 type process struct {

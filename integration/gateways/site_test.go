@@ -55,13 +55,16 @@ func startChecked(t *testing.T, s site, rest string) (nodes []checked) {
 	}
 	first.write(s.page, s.good(1))
 	first.must("wait")
+	var settings []string
 	for _, n := range cluster {
 		g, hooks := s.start(n)
-		n.hooks(fmt.Sprintf(`{%s, health: "%s/shop"%s`, hooks, g.base, rest))
+		settings = append(settings, fmt.Sprintf(`{%s, health: "%s/shop"%s`, hooks, g.base, rest))
 		nodes = append(nodes, checked{n, s, g})
 	}
-	for _, n := range nodes {
+	for i, n := range nodes {
+		// A daemon runs a new apply hook at once, and its signal would end a gateway that is still starting.
 		s.ready(n.gateway)
+		n.hooks(settings[i])
 	}
 	return nodes
 }
