@@ -26,7 +26,7 @@ type Placement struct {
 	Changing bool
 	// Refused is the first local edit that the check refuses, or "".
 	Refused manifest.Path
-	// HeldPaths counts the paths that guards hold. The disk may differ from the log there.
+	// HeldPaths counts the paths that guards hold, or that programs keep busy. The disk may differ from the log there.
 	HeldPaths int
 	// Missing counts the committed entries that the disk lacks because their deletion is held.
 	Missing int
@@ -43,7 +43,8 @@ func (l *Loop) Placement() Placement {
 	t, notes := l.works.counted(), l.noteSum()
 	p := Placement{
 		Known: l.mayAct(), Revision: l.Placed(), Held: notes.unplaced, Checksum: l.anc.sum, Changes: l.changedDirs.changes,
-		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()), HeldPaths: len(l.notes.byPath),
+		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()),
+		HeldPaths: len(l.notes.byPath) + t.stuck,
 	}
 	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
 		p.Refused = refused[0]
