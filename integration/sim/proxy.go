@@ -40,6 +40,9 @@ func (n *node) snapshotTree() treeSnapshot {
 		}
 		return true
 	})
+	for _, p := range n.loop.Status().Noted[loop.GuardLeft] { // a deleted directory stays while it has held files
+		s.excuses[p] = heldPath
+	}
 	return s
 }
 
