@@ -155,7 +155,7 @@ func TestPublishStepByStep(t *testing.T) {
 	}
 	write(t, from, "new.xml", "BAD")
 	check := never(t, "BAD", c.except(first)...)
-	if a := first.ask("publish", "--from", from, "."); a.code != 1 || !strings.Contains(a.stderr, "was rolled back on all nodes") {
+	if a := first.ask("publish", "--from", from, "."); a.code != 1 || !strings.Contains(a.stderr, "was taken back on all nodes") {
 		t.Errorf("%+v", a)
 	}
 	check()
@@ -204,7 +204,7 @@ func TestRolloutCommands(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(author.tree, "own.xml")); !os.IsNotExist(err) {
 		t.Errorf("an edit of a node that waits has spread: %v", err)
 	}
-	if a := author.ask("rollout", "abort"); a.code != 0 || !strings.Contains(a.stdout, "rolled back on all nodes") {
+	if a := author.ask("rollout", "abort"); a.code != 0 || !strings.Contains(a.stdout, "taken back on all nodes") {
 		t.Errorf("%+v", a)
 	}
 	c.rolledOut("routes.xml", "good")

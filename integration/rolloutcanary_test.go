@@ -35,7 +35,7 @@ func TestPromise_Gateway_AnUnhealthyCanaryIsNotReplaced(t *testing.T) {
 			write(t, canary.tree, "routes.xml", "BAD")
 			canary.waitRollout(t, "running")
 			react(canary, others[0])
-			others[0].waitRollout(t, "last rolled back")
+			others[0].waitRollout(t, "last taken back")
 			check()
 		})
 	}

@@ -159,8 +159,8 @@ func (n *Node) start(s *stages) {
 	s.run("keeper", time.Second, n.keeper.Run).flushes()
 	s.run("targets", 2*time.Second, n.upkeep.Run)
 	s.run("refill", time.Second, n.refill).flushes()
-	s.run("janitor", time.Second, n.cleanup().Run).flushes()
-	s.run("mender", time.Second, n.repair.Run).flushes()
+	s.run("cleanup", time.Second, n.cleanup().Run).flushes()
+	s.run("repair", time.Second, n.repair.Run).flushes()
 	if n.cfg.Scrub > 0 {
 		s.run("scrub", time.Second, n.scrubber.Run)
 	}

@@ -116,7 +116,7 @@ func (s *Syncer) spread(ctx context.Context, refs []manifest.BlobRef, bases mani
 	})
 	both.Go(func() (err error) {
 		if receipts, err = s.cfg.Carrier.Spread(ctx, refs, bases); err != nil {
-			return fmt.Errorf("spread content: %w", err)
+			return fmt.Errorf("replicate content: %w", err)
 		}
 		return nil
 	})

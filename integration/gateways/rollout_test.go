@@ -22,7 +22,7 @@ func TestBadConfiguration(t *testing.T) {
 			underLoad(t, nodes, "failing by hand, taken back", func() {
 				two.write(s.page, s.failing)
 				two.fails()
-				two.over("last rolled back")
+				two.over("last taken back")
 				two.recovers()
 			}, two)
 			for _, end := range ends {
@@ -36,7 +36,7 @@ func TestBadConfiguration(t *testing.T) {
 				}
 			})
 			underLoad(t, nodes, "failing and published, taken back", func() {
-				if out, err := one.publish(s.failing); err == nil || !strings.Contains(out, "was rolled back on all nodes") {
+				if out, err := one.publish(s.failing); err == nil || !strings.Contains(out, "was taken back on all nodes") {
 					t.Errorf("publish of a failing page: %v\n%s", err, out)
 				}
 				one.recovers()

@@ -16,9 +16,9 @@ import (
 // maxRollbackSearch is how many revisions are searched for the rollback of a rollout.
 const maxRollbackSearch = 1000
 
-// RolledBackBy returns the commit that rolled back rev, or the newest such commit if rev
+// TakenBackBy returns the commit that took back rev, or the newest such commit if rev
 // is 0. It returns nil if there is none.
-func (c Client) RolledBackBy(ctx context.Context, tree string, rev manifest.Revision) (found *manifest.Commit, err error) {
+func (c Client) TakenBackBy(ctx context.Context, tree string, rev manifest.Revision) (found *manifest.Commit, err error) {
 	err = c.Commits(ctx, &pb.LogRequest{Tree: tree, Limit: maxRollbackSearch}, func(commit manifest.Commit) error {
 		if commit.TakesBack != 0 && (rev == 0 && found == nil || rev != 0 && commit.TakesBack <= rev && rev < commit.Revision) {
 			found = &commit
@@ -41,11 +41,11 @@ func (c Client) AwaitRolloutEnd(ctx context.Context, tree string, rev manifest.R
 		i := slices.IndexFunc(s.Rollouts, func(r status.RolloutStatus) bool { return r.Tree == tree && r.From <= uint64(rev) })
 		known := s.Revision >= uint64(rev) // else this node has yet to hear of the rollout
 		if known && i < 0 {
-			return c.RolledBackBy(ctx, tree, rev)
+			return c.TakenBackBy(ctx, tree, rev)
 		}
 		if i >= 0 && s.Rollouts[i].To != newest { // an earlier change may go on without this one
 			newest = s.Rollouts[i].To
-			if back, err := c.RolledBackBy(ctx, tree, rev); back != nil || err != nil {
+			if back, err := c.TakenBackBy(ctx, tree, rev); back != nil || err != nil {
 				return back, err
 			}
 		}
@@ -82,7 +82,7 @@ type Rollout struct {
 	AtOnce bool                   // to all nodes at once, regardless of the settings
 }
 
-// AwaitRollout waits until the rollout of a revision is complete. It fails if the revision was rolled back.
+// AwaitRollout waits until the rollout of a revision is complete. It fails if the revision was taken back.
 func (c Client) AwaitRollout(ctx context.Context, tree string, rev manifest.Revision, timeout time.Duration) error {
 	stop := c.reportWaiting(ctx, &pb.WaitRequest{Revision: uint64(rev), Tree: tree})
 	back, err := c.AwaitRolloutEnd(ctx, tree, rev, timeout)
@@ -91,7 +91,7 @@ func (c Client) AwaitRollout(ctx context.Context, tree string, rev manifest.Revi
 	case err != nil:
 		return fmt.Errorf("revision %d is committed, and not all nodes have it: %w", rev, err)
 	case back != nil:
-		return fmt.Errorf("revision %d was rolled back on all nodes by revision %d: %s", rev, back.Revision, back.Message)
+		return fmt.Errorf("revision %d was taken back on all nodes by revision %d: %s", rev, back.Revision, back.Message)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type NodeFile struct {
 	Address string     `json:"address"`
 	Epoch   uint64     `json:"address_epoch"`
 	Joiner  bool       `json:"joiner"` // came into an existing cluster
-	Adopt   bool       `json:"adopt"`  // spreads what stood in its trees
+	Adopt   bool       `json:"adopt"`  // replicates the files that its trees had before the join
 	Trees   []TreeFile `json:"trees"`
 
 	// Incarnation is the incarnation of the cluster to which this node belongs; if absent,

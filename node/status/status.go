@@ -124,7 +124,7 @@ type MemberStatus struct {
 	// Trees says which of its trees keep their files although the cluster has newer ones, and
 	// which hooks have failed there.
 	Trees  []string `json:"trees,omitempty"`
-	Stuck  []string `json:"stuck,omitempty"`  // what keeps it from going on, such as loops that stand still
+	Stuck  []string `json:"stuck,omitempty"`  // what keeps it from going on, such as loops that are stuck
 	Leader string   `json:"leader,omitempty"` // id of the leader that it follows, as it last reported
 	// Unready is the first reason why its /readyz answers 503. Older versions do not report it.
 	Unready string `json:"unready,omitempty"`

@@ -53,7 +53,7 @@ func (s *scene) commit(c manifest.Commit) {
 func member(n int, role string, applied uint64) status.MemberStatus {
 	return status.MemberStatus{
 		ID: fmt.Sprint("n-", n), Name: fmt.Sprint("gw", n), Role: role, Address: fmt.Sprintf("10.0.0.%d:7946", n),
-		Alive: true, Applied: applied, Votes: role == "voter" || role == "witness", Version: "v1.0.0",
+		Alive: true, Applied: applied, Votes: role == "voter" || role == "witness", Version: "0.1.0-dev",
 	}
 }
 
@@ -88,7 +88,8 @@ func lastHour() *status.LastHour {
 // healthy is a cluster of three gateways with nothing to do.
 func healthy() *scene {
 	s := &scene{status: status.Status{
-		Node: status.NodeStatus{ID: "n-1", Name: "gw1", Role: "voter", Version: "v1.0.0", Started: time.Now().Add(-50 * time.Hour)}, Leader: "n-2", Quorum: true, CaughtUp: true, Ready: true,
+		Node:   status.NodeStatus{ID: "n-1", Name: "gw1", Role: "voter", Version: "0.1.0-dev", Started: time.Now().Add(-50 * time.Hour)},
+		Leader: "n-2", Quorum: true, CaughtUp: true, Ready: true,
 		Revision: 1204, Members: []status.MemberStatus{member(1, "voter", 1204), member(2, "voter", 1204), member(3, "voter", 1204)},
 		Voters: 3, VotersAlive: 3, Tolerance: 1, Data: status.DataStatus{Path: "/var/lib/gatesync"}, LastHour: lastHour(),
 		Trees: []status.TreeStatus{{Name: "server", Path: "/opt/apim/repository/deployment/server", Preset: "wso2", Files: 2314, Bytes: 61 << 20, Applied: 1204}},
@@ -96,7 +97,10 @@ func healthy() *scene {
 	s.latest = []manifest.Commit{
 		changed(1204, 1, 3*time.Minute, "", edit("synapse-configs/default/api/orders_v2.xml")),
 		changed(1203, 3, 14*time.Minute, "raise the limits for partners", edit("synapse-configs/default/sequences/throttle.xml"), edit("synapse-configs/default/local-entries/limits.xml")),
-		changed(1202, 2, 2*time.Hour, "", added("webapps/portal.war"), added("webapps/portal/index.html"), manifest.Committed{Path: "webapps/old.war", Old: manifest.Node{Entry: manifest.Entry{Kind: manifest.File}}}),
+		changed(1202, 2, 2*time.Hour, "", added("synapse-configs/default/api/portal_v2.xml"),
+			manifest.Committed{
+				Path: "synapse-configs/default/api/portal_v1.xml", Old: manifest.Node{Entry: manifest.Entry{Kind: manifest.File}},
+			}),
 		changed(1201, 1, 26*time.Hour, "", edit("synapse-configs/default/endpoints/Payment_EP.xml")),
 	}
 	return s

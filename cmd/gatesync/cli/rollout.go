@@ -22,7 +22,7 @@ func (a *app) rolloutCmd() *cobra.Command {
 		Use:   "rollout",
 		Short: "Show, pause, resume, finish or abort a rollout",
 		Long: `A rollout applies a change to a few nodes first, and then to the others as long as
-the gateways stay healthy. If a gateway fails, the change is rolled back on all
+the gateways stay healthy. If a gateway fails, the change is taken back on all
 nodes. If a tree has the setting "rollout", every change starts one. You can also
 start one with ` + "`gatesync publish --rollout`" + `.`,
 		Example: "  gatesync rollout status",
@@ -32,12 +32,12 @@ start one with ` + "`gatesync publish --rollout`" + `.`,
 	a.jsonFlag(cmd)
 	cmd.AddCommand(a.rolloutStatusCmd(),
 		a.rolloutActionCmd("pause", "Pause a rollout",
-			"A paused rollout neither advances nor rolls back until you resume or abort it."),
+			"A paused rollout stays as it is until you resume or abort it."),
 		a.rolloutActionCmd("resume", "Resume a paused rollout",
 			"Resume the rollout. The nodes that have the change must stay healthy for the full\nhealth_for period again."),
 		a.rolloutActionCmd("finish", "Apply the change to all nodes now",
 			"Apply the change to the remaining nodes without waiting for health checks."),
-		a.rolloutActionCmd("abort", "Roll the change back on all nodes",
+		a.rolloutActionCmd("abort", "Take the change back on all nodes",
 			"Restore all files to their state before the rollout. This creates a new revision,\nwhich `gatesync rollback` can undo."),
 	)
 	return cmd
@@ -47,7 +47,7 @@ func (a *app) rolloutStatusCmd() *cobra.Command {
 	return a.jsonFlag(&cobra.Command{
 		Use:     "status",
 		Short:   "Show the progress of rollouts",
-		Long:    `Show the rollouts in progress and the last change that was rolled back.`,
+		Long:    `Show the rollouts in progress and the last change that was taken back.`,
 		Example: "  gatesync rollout status --data-dir /var/lib/gatesync",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.showRollouts(cmd.Context()) },
@@ -60,7 +60,7 @@ func (a *app) showRollouts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		back, err := a.client(c).RolledBackBy(ctx, "", 0)
+		back, err := a.client(c).TakenBackBy(ctx, "", 0)
 		if err != nil {
 			return err
 		}
@@ -95,7 +95,7 @@ func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.
 		table(w, rows)
 	}
 	if back != nil {
-		fmt.Fprintf(w, "last rolled back: %s of tree %s, %s ago: %s\n",
+		fmt.Fprintf(w, "last taken back: %s of tree %s, %s ago: %s\n",
 			client.Revisions(uint64(back.TakesBack), uint64(back.Revision-1)), back.Tree,
 			text.Duration(now.Sub(time.Unix(0, back.Time)).Round(time.Second)), text.Printable(back.Message))
 	}
@@ -114,7 +114,7 @@ func revisionsOf(r status.RolloutStatus) string { return client.Revisions(r.From
 type jsonTakenBack struct {
 	Tree     string    `json:"tree"`
 	From     uint64    `json:"from"`
-	Revision uint64    `json:"revision"` // the revision that rolled it back
+	Revision uint64    `json:"revision"` // the revision that took it back
 	Time     time.Time `json:"time"`
 	Why      string    `json:"why"`
 }

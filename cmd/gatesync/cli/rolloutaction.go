@@ -68,14 +68,14 @@ func (o rolloutAction) run(ctx context.Context, daemon client.Client) error {
 	back, err := daemon.AwaitRolloutEnd(ctx, r.Tree, manifest.Revision(r.From), o.timeout)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s will be rolled back, but the rollback is not complete yet: %w", revisionsOf(r), err)
+		return fmt.Errorf("%s will be taken back, but that is not complete yet: %w", revisionsOf(r), err)
 	case back == nil:
-		return fmt.Errorf("nothing to roll back: the files are the same as before %s, or all nodes already had them", revisionsOf(r))
+		return fmt.Errorf("nothing to take back: the files are the same as before %s, or all nodes already had them", revisionsOf(r))
 	}
-	return o.print(r, uint64(back.Revision), "%s rolled back on all nodes")
+	return o.print(r, uint64(back.Revision), "%s taken back on all nodes")
 }
 
-// print reports what was done. revision is the one that rolled the change back.
+// print reports what was done. revision is the one that took the change back.
 func (o rolloutAction) print(r status.RolloutStatus, revision uint64, format string) error {
 	if o.app.json {
 		return o.app.printJSON(map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": o.action, "revision": revision})

@@ -34,7 +34,7 @@ If a tree has hooks, the command waits until apply and health have succeeded. If
 revision has a rollout, it waits for the rollout to end.
 
 The command fails early if a hook has failed, a check refuses the revision, a tree is
-on hold, a file cannot be written, or the rollout is paused or rolled back.
+on hold, a file cannot be written, or the rollout is paused or taken back.
 
 It also lists changes that are held on any live member, because these have not been
 replicated.
