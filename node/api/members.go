@@ -22,7 +22,7 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 	if err != nil {
 		return nil, err
 	}
-	asked := false
+	asked, wasMember := false, !s.cfg.Peers.Disowned()
 	err = s.askLeader(ctx, func(ctx context.Context, c pb.ClusterClient) error {
 		_, err := c.RemoveMember(ctx, &pb.RemoveMemberRequest{Id: string(m.ID), Force: req.GetForce()})
 		if asked && status.Code(err) == codes.NotFound {
@@ -34,7 +34,7 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 	switch {
 	case status.Code(err) == codes.NotFound: // this node has not heard of it yet
 		err = s.noMember(req.GetNode())
-	case asked && m.ID == s.cfg.Self && errors.Is(err, cluster.ErrNotMember):
+	case asked && wasMember && m.ID == s.cfg.Self && errors.Is(err, cluster.ErrNotMember):
 		err = nil // the removal cut the connection before the answer arrived
 	}
 	res := &pb.RemoveNodeResponse{Id: string(m.ID)}
