@@ -55,6 +55,7 @@ func (l *Loop) dropAncestors() {
 	clear(l.volumes)
 	l.progress.reset()
 	l.works.each(func(w *work) bool {
+		l.works.touch(w)
 		w.news.chain, w.evidence.here, w.evidence.looked, w.evidence.missed = nil, false, false, false
 		w.otherRoot = w.state == proposed || w.state == applying
 		return true

@@ -77,6 +77,7 @@ func (l *Loop) locationChanged(p LocationChanged) {
 	l.knownMount()
 	if was != p {
 		l.works.each(func(w *work) bool {
+			l.works.touch(w)
 			l.location.knowOwn(w)
 			if w.state == lookDue && w.doubtful() {
 				w.shared.doubts = 0
