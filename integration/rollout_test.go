@@ -273,7 +273,7 @@ func TestRolloutToAllKindsOfNodes(t *testing.T) {
 		if err == nil && strings.Contains(s, "running") {
 			t.Errorf("the target has a change that is still tried: %s", s)
 		}
-		together = together || strings.Contains(s, left.name+"  waits (one directory with "+right.name+")")
+		together = together || strings.Contains(s, left.name+"  waiting (one directory with "+right.name+")")
 		return err
 	})
 	if !together {
