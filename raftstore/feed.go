@@ -220,7 +220,12 @@ func (f *Feed) snapshot() (Portion, error) {
 }
 
 // ParentState is a parent's view of the cluster at one moment.
-type ParentState struct {
+type ParentState = Told
+
+// Told is the former name of ParentState. Released signatures contain it, so it stays the defined type.
+//
+// Deprecated: Use ParentState.
+type Told struct {
 	Leader   cluster.NodeID
 	Quorum   bool   // a leader works, as far as the parent can see
 	CaughtUp bool   // the parent has applied what that leader had committed when it was found
@@ -243,8 +248,3 @@ func (s *Store) Tell() ParentState {
 
 // AppliedIndex is the entry up to which this node has applied the log.
 func (s *Store) AppliedIndex() uint64 { return s.raft.AppliedIndex() }
-
-// Told is the former name of ParentState.
-//
-// Deprecated: Use ParentState.
-type Told = ParentState

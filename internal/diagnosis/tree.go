@@ -77,7 +77,7 @@ func decisions(t status.TreeStatus) (out []Finding) {
 	if held > 0 {
 		out = append(out, Finding{
 			Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held back by guards",
-			Detail: "Nothing is replicated or undone there until you decide.", Command: showHeld,
+			Detail: "These changes are neither replicated nor undone until you decide.", Command: showHeld,
 			Advice: "Then `gatesync restore` puts the cluster's files back, or `gatesync approve` replicates the change.",
 		})
 	}

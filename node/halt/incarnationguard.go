@@ -32,7 +32,12 @@ func (e *YieldError) Error() string {
 
 // IncarnationGuard proves which incarnation of the cluster this node belongs to, and listens to members
 // that refuse it. NewIncarnationGuard makes one.
-type IncarnationGuard struct {
+type IncarnationGuard = Life
+
+// Life is the former name of IncarnationGuard. Released signatures contain it, so it stays the defined type.
+//
+// Deprecated: Use IncarnationGuard.
+type Life struct {
 	file    datadir.NodeFile
 	atStart raftstore.Peeked
 	members *members.Members
@@ -185,11 +190,6 @@ func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 	}
 	return nil
 }
-
-// Life is the former name of IncarnationGuard.
-//
-// Deprecated: Use IncarnationGuard.
-type Life = IncarnationGuard
 
 // NewLife is the former name of NewIncarnationGuard.
 //
