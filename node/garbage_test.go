@@ -20,7 +20,6 @@ import (
 
 // Rubbish on the local socket does no harm, and only the owner may open the socket.
 func TestRubbishOnTheLocalSocket(t *testing.T) {
-	t.Parallel()
 	b := besiege(t)
 	info, err := os.Lstat(local.Socket(b.cfg.DataDir))
 	if err != nil || info.Mode().Perm() != 0o600 {
@@ -77,7 +76,6 @@ func TestRubbishOnTheLocalSocket(t *testing.T) {
 //
 // This test does not run in parallel, because it measures the memory of the whole process.
 func TestRubbishOnRaftsStreams(t *testing.T) {
-	t.Parallel()
 	b := besiege(t)
 	id, err := transport.LoadIdentity(datadir.IdentityFiles(b.evil.cfg))
 	if err != nil {

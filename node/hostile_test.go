@@ -110,7 +110,8 @@ func (b *hostileFixture) tree(t *testing.T) map[string]*pb.Node {
 }
 
 // requireUnharmed checks that the node still works and has grown little, that it has not flooded its
-// logger, and that it has made no files beside the tree.
+// logger, and that it has made no files beside the tree. It measures the heap of the whole process, so a test
+// that calls it must not be parallel.
 func (b *hostileFixture) requireUnharmed(t *testing.T) {
 	t.Helper()
 	name := fmt.Sprintf("after-%d.xml", time.Now().UnixNano())
@@ -172,7 +173,6 @@ func (b *hostileFixture) changeset(seq uint64, changes ...*pb.Change) *pb.Comman
 }
 
 func TestPromise_OwnTree_HostileProposals(t *testing.T) {
-	t.Parallel()
 	b := besiege(t)
 	dir := &pb.Entry{Kind: uint32(manifest.Dir), Mode: 0o755}
 	link := func(target string) *pb.Entry {
@@ -231,7 +231,6 @@ func TestPromise_OwnTree_HostileProposals(t *testing.T) {
 // Commands in the name of another member, and commands that no member may send, are refused before
 // they reach the log.
 func TestHostileCommands(t *testing.T) {
-	t.Parallel()
 	b := besiege(t)
 	rev := func() uint64 { s, err := b.status(); _ = err; return uint64(s.Revision) }
 	before := rev()
@@ -291,7 +290,6 @@ func TestHostileCommands(t *testing.T) {
 // A member can describe only itself. Statements about others change no address, whatever epoch they
 // claim. Those about itself are limited in size.
 func TestLiesInHello(t *testing.T) {
-	t.Parallel()
 	b := besiege(t)
 	cl, victim := pb.NewClusterClient(b.conn), b.victim.Node.ID
 	state := func(change func(*pb.NodeState)) *pb.NodeState {
@@ -339,7 +337,6 @@ func TestLiesInHello(t *testing.T) {
 // Members are trusted not to lie, so a forged receipt is accepted. The file that it brings into the
 // log has no content, and delays nothing else.
 func TestForgedReceiptsHoldNobodyUp(t *testing.T) {
-	t.Parallel()
 	b := besiege(t)
 	d := manifest.DigestOf([]byte("nobody has this"))
 	c := b.changeset(1, &pb.Change{Path: []byte("hollow.xml"), New: &pb.Entry{Kind: 1, Mode: 0o644, Size: 15, Digest: d[:]}})

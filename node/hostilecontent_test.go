@@ -19,7 +19,6 @@ import (
 // The node refuses false content, impossible sizes, and streams that break the protocol or stall.
 // It logs that once, and its memory does not grow.
 func TestHostileContent(t *testing.T) {
-	t.Parallel()
 	b := besiege(t)
 	content := pb.NewContentClient(b.conn)
 	d := manifest.DigestOf([]byte("x"))
