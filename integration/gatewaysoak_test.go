@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -127,13 +126,7 @@ func (s *gatewaySoak) requireQuiet() {
 // rounds, or the time in GATESYNC_SOAK.
 func TestPromise_Truth_GatewaySoak(t *testing.T) {
 	t.Parallel()
-	var limit time.Duration
-	if v := os.Getenv("GATESYNC_SOAK"); v != "" {
-		var err error
-		if limit, err = time.ParseDuration(v); err != nil {
-			t.Fatalf("GATESYNC_SOAK: %v", err)
-		}
-	}
+	limit := soakDuration(t)
 	s := &gatewaySoak{t: t, c: newCluster(t, 3), rng: rand.New(rand.NewPCG(seedOf(t), 3)), done: map[string]int{}}
 	for i := range 4 {
 		write(t, s.c.nodes[0].tree, fmt.Sprintf("%d.conf", i), "first\n")

@@ -197,13 +197,7 @@ func (s *soak) round(n int) {
 // stays, and the test prints how to repeat the run.
 func TestPromise_NoLoss_Soak(t *testing.T) {
 	t.Parallel()
-	var limit time.Duration
-	if v := os.Getenv("GATESYNC_SOAK"); v != "" {
-		var err error
-		if limit, err = time.ParseDuration(v); err != nil {
-			t.Fatalf("GATESYNC_SOAK: %v", err)
-		}
-	}
+	limit := soakDuration(t)
 	if os.Getuid() != 0 {
 		t.Log("not root: no partitions and no disks, only what happens to processes")
 	}
@@ -230,4 +224,18 @@ func TestPromise_NoLoss_Soak(t *testing.T) {
 		}
 		s.end()
 	}
+}
+
+// soakDuration returns the time in GATESYNC_SOAK, or 0 if that is not set.
+func soakDuration(t *testing.T) time.Duration {
+	t.Helper()
+	v := os.Getenv("GATESYNC_SOAK")
+	if v == "" {
+		return 0
+	}
+	limit, err := time.ParseDuration(v)
+	if err != nil {
+		t.Fatalf("GATESYNC_SOAK: %v", err)
+	}
+	return limit
 }

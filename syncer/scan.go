@@ -149,7 +149,7 @@ func (sc *scanner) tryAgain() {
 		return
 	}
 	if sc.retryAt.IsZero() {
-		sc.retryAt = time.Now().Add(min(loop.Backoff(scanRetryInterval, sc.s.cfg.ScanInterval, sc.retries), sc.s.cfg.ScanInterval))
+		sc.retryAt = time.Now().Add(loop.Backoff(scanRetryInterval, sc.s.cfg.ScanInterval, sc.retries))
 		sc.retries++
 	}
 }

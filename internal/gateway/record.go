@@ -15,8 +15,8 @@ type Record struct {
 	// Dirty is true if the gateway may have read an edit that the cluster does not have. The hooks
 	// run again when that edit is gone.
 	Dirty bool `json:"dirty,omitempty"`
-	// HeldPaths counts the paths that guards held when the tree was last at rest. The gateway may have
-	// read them, so the hooks run again when there are fewer.
+	// HeldPaths counts the paths that were held or busy when the tree was last at rest. The gateway may
+	// have read them, so the hooks run again when there are fewer.
 	HeldPaths int `json:"held_paths,omitempty"`
 
 	Placed  Files `json:"placed"`

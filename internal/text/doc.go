@@ -1,5 +1,5 @@
 // Package text formats names, numbers and durations for people.
 //
 // It promises that a name can be shown anywhere (Name) and pasted into a shell (Quote),
-// whatever bytes it has. The diagnosis and the status page call it. All functions are pure.
+// whatever bytes it has. All functions are pure.
 package text

@@ -6,12 +6,11 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 )
 
 // Path returns a path in full. It quotes a path that has characters which are not printable.
 func Path(p string) string {
-	if !utf8.ValidString(p) || strings.ContainsFunc(p, func(r rune) bool { return !unicode.IsPrint(r) }) {
+	if !printable(p) {
 		return strconv.Quote(p)
 	}
 	return p

@@ -108,7 +108,7 @@ func followObstacle(ctx context.Context, log localLog, t *trees.Tree) *pb.Obstac
 		return pauseObstacle(view.Rollout)
 	}
 	if st, err := t.Syncer.Status(ctx); err == nil && len(st.Loop.Failing) > 0 && log.Quorum() {
-		return &pb.Obstacle{Why: failingText(st.Loop.Failing[0].Path, st.Loop.Failing[0].Why), PatienceNs: int64(retryGracePeriod)}
+		return &pb.Obstacle{Why: trees.NotPlaced(st.Loop.Failing[0]), PatienceNs: int64(retryGracePeriod)}
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func unfinished(ctx context.Context, t *trees.Tree) string {
 	defer cancel()
 	switch st, _ := t.Syncer.StatusOrLast(ctx); {
 	case len(st.Loop.Failing) > 0:
-		return failingText(st.Loop.Failing[0].Path, st.Loop.Failing[0].Why)
+		return trees.NotPlaced(st.Loop.Failing[0])
 	case st.Loop.Unsent > 0:
 		return unsentText(st.Loop.UnsentWhy)
 	case t.Release.Status().Busy:
@@ -144,7 +144,3 @@ func unfinished(ctx context.Context, t *trees.Tree) string {
 }
 
 func unsentText(why string) string { return "the edits on this node cannot be committed: " + why }
-
-func failingText(p manifest.Path, why string) string {
-	return fmt.Sprintf("%q cannot be placed: %s", p, why)
-}

@@ -29,9 +29,11 @@ func DiskObstacle(disk loop.Placement) *pb.Obstacle {
 	if disk.BlockedBusy {
 		patience = writerGracePeriod
 	}
-	why := fmt.Sprintf("%q cannot be placed: %s", disk.Blocked.Path, disk.Blocked.Why)
-	return &pb.Obstacle{Revision: uint64(disk.BlockedAt), Why: why, PatienceNs: int64(patience)}
+	return &pb.Obstacle{Revision: uint64(disk.BlockedAt), Why: NotPlaced(disk.Blocked), PatienceNs: int64(patience)}
 }
+
+// NotPlaced says why the committed change of a path is not on the disk.
+func NotPlaced(t loop.Trouble) string { return fmt.Sprintf("%q cannot be placed: %s", t.Path, t.Why) }
 
 // GateObstacle returns the hold or the refusal of the check that keeps a tree at its revision, or nil.
 func GateObstacle(gate *release.Gate) *pb.Obstacle {

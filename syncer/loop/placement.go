@@ -67,10 +67,8 @@ func (l *Loop) Placement() Placement {
 // Placed returns the revision up to which the disk has all changes, except for held paths.
 // Unlike Applied, it does not pass a change that waits for a busy path.
 func (l *Loop) Placed() manifest.Revision {
-	t, placed := l.works.counted(), l.view.Revision
-	for rev := range t.pending { // Applied may have passed it while its path was busy
-		placed = min(placed, rev-1)
-	}
+	t := l.works.counted()
+	placed := t.followed(l.view.Revision) // not Applied, which may have passed a change while its path was busy
 	for p := range t.inUse.all() {
 		placed = min(placed, l.works.byPath[p].news.pending-1)
 	}

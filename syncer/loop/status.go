@@ -87,10 +87,7 @@ func (l *Loop) Revision() manifest.Revision { return l.view.Revision }
 // Applied returns the revision up to which the disk has followed the log, except for
 // held and busy paths. A change that cannot be written is not applied.
 func (l *Loop) Applied() manifest.Revision {
-	applied := l.view.Revision
-	for rev := range l.works.counted().pending {
-		applied = min(applied, rev-1)
-	}
+	applied := l.works.counted().followed(l.view.Revision)
 	if l.mayAct() {
 		l.progress.applied = max(l.progress.applied, applied)
 	}

@@ -77,6 +77,14 @@ func (w *work) count() count {
 	return c
 }
 
+// followed returns the newest revision up to view for which no work is pending.
+func (t *tally) followed(view manifest.Revision) manifest.Revision {
+	for rev := range t.pending {
+		view = min(view, rev-1)
+	}
+	return view
+}
+
 // replace takes another count of the path p instead of the last one.
 func (t *tally) replace(p manifest.Path, was, is count) {
 	if was == is {
