@@ -100,10 +100,11 @@ func TestWaitNamesContentThatNobodyHas(t *testing.T) {
 	}
 }
 
-// expiredContext is a connection to a member that gives up just before its caller does.
-type expiredContext struct{ conn *grpc.ClientConn }
+// fixedDialer returns the same connection for each member.
+type fixedDialer struct{ conn *grpc.ClientConn }
 
-func newExpiredContext(t *testing.T) expiredContext {
+// newExpiringDialer returns a connection whose calls give up just before their caller does.
+func newExpiringDialer(t *testing.T) fixedDialer {
 	ends := func(ctx context.Context, _ string, _, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
 		end, _ := ctx.Deadline()
 		time.Sleep(time.Until(end) - 20*time.Millisecond)
@@ -114,10 +115,10 @@ func newExpiredContext(t *testing.T) expiredContext {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	return expiredContext{conn}
+	return fixedDialer{conn}
 }
 
-func (o expiredContext) Dial(context.Context, cluster.NodeID) (*grpc.ClientConn, error) {
+func (o fixedDialer) Dial(context.Context, cluster.NodeID) (*grpc.ClientConn, error) {
 	return o.conn, nil
 }
 
@@ -130,7 +131,7 @@ func (quorumLog) Quorum() bool { return true }
 func TestWaitTellsLateMembersFromSilentOnes(t *testing.T) {
 	late := cluster.Member{ID: "n-2", Name: "gw2"}
 	s := &localService{cfg: LocalConfig{
-		Self: "n-1", Log: quorumLog{memberLog{members: []cluster.Member{late}}}, Peers: peersOf(late), Dial: newExpiredContext(t),
+		Self: "n-1", Log: quorumLog{memberLog{members: []cluster.Member{late}}}, Peers: peersOf(late), Dial: newExpiringDialer(t),
 		Trees: &trees.Set{}, Lacking: func() []string { return nil },
 	}}
 	if err := s.cfg.Peers.Hear("n-2", &pb.NodeState{Id: "n-2"}, nil); err != nil {

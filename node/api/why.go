@@ -20,10 +20,18 @@ import (
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // whyTimeout is how long one node may take to say what it knows about a path.
 const whyTimeout = 5 * time.Second
+
+// A member that has just restarted is heard before this node has connected to it again. Until then,
+// for about a second, calls fail with the error of the last attempt. So they are repeated.
+const (
+	reconnectTimeout  = 2 * time.Second
+	reconnectInterval = 50 * time.Millisecond
+)
 
 // Explainer explains the state of a path on this node.
 type Explainer struct {
@@ -148,10 +156,14 @@ func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string
 	if !s.cfg.Peers.Alive(m.ID) {
 		return why.Answer{Node: m.Name, Error: "it does not answer"}
 	}
+	indirect := s.cfg.Peers.IsObserver(m.ID) || s.cfg.Peers.Observes() // there may be no route between the two
 	conn, err := s.cfg.Dial.Dial(ctx, m.ID)
 	var res *pb.WhyResponse
-	if err == nil {
+	for end := time.Now().Add(reconnectTimeout); conn != nil; {
 		res, err = pb.NewClusterClient(conn).Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(p)})
+		if indirect || status.Code(err) != codes.Unavailable || time.Now().After(end) || wait.For(ctx, reconnectInterval) != nil {
+			break
+		}
 	}
 	a := why.Answer{}
 	if err == nil {
@@ -161,7 +173,7 @@ func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string
 	case status.Code(err) == codes.Unimplemented:
 		h, _ := s.cfg.Peers.Last(m.ID)
 		a = why.Answer{Error: fmt.Sprintf("it cannot say, because its version (%s) is older: upgrade it", h.State.GetVersion())}
-	case err != nil && (s.cfg.Peers.IsObserver(m.ID) || s.cfg.Peers.Observes()):
+	case err != nil && indirect:
 		a = why.Answer{Error: "it cannot be asked from here: run `gatesync why` there"}
 	case err != nil:
 		a = why.Answer{Error: "it cannot be asked: " + err.Error()}
