@@ -79,6 +79,24 @@ func TestStagesWaitForAFlushAndOnceForADiskThatHangs(t *testing.T) {
 	})
 }
 
+func TestStagesWaitForTheLastFlushOfATree(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newStages(quiet(), 0)
+		flushed := make(chan struct{})
+		s.runTree("server", func(ctx context.Context) error {
+			defer close(flushed)
+			<-ctx.Done()
+			time.Sleep(treeStopTimeout + 2*time.Second)
+			return nil
+		})
+		if err := s.stop(); err != nil {
+			t.Error(err)
+		}
+		<-flushed
+	})
+}
+
 func TestStagesTellTheFirstFailure(t *testing.T) {
 	t.Parallel()
 	s := newStages(quiet(), 0)

@@ -18,7 +18,6 @@ import (
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/peers"
-	"github.com/gatesync/gatesync/node/report"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
@@ -100,10 +99,6 @@ func (n *Node) sayProxy() {
 	}
 }
 
-// treeStopTimeout is how long a tree may take to stop. A tree that hangs in a mount is left
-// behind.
-const treeStopTimeout = 2500 * time.Millisecond
-
 // start starts all parts. Run stops them in the reverse order. Parts that write to the data
 // directory are marked with flushes.
 func (n *Node) start(s *stages) {
@@ -142,8 +137,7 @@ func (n *Node) start(s *stages) {
 	s.run("memory", time.Second, n.memory.run)
 	s.run("settings", time.Second, n.reloadSettings)
 	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
-	runTree := func(tree string, fn func(context.Context) error) { s.run(report.TreePart+tree, treeStopTimeout, fn) }
-	if err := n.opener.Start(runTree); err != nil {
+	if err := n.opener.Start(s.runTree); err != nil {
 		s.fail(err)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -55,6 +56,14 @@ func (s *stages) run(name string, limit time.Duration, fn func(context.Context) 
 		}
 	}()
 	return st
+}
+
+// treeStopTimeout is how long a tree may take to stop, apart from waiting for a busy disk.
+const treeStopTimeout = 2500 * time.Millisecond
+
+// runTree starts the part of a tree. A tree flushes its records to the data directory when it stops.
+func (s *stages) runTree(tree string, fn func(context.Context) error) {
+	s.run(report.TreePart+tree, treeStopTimeout, fn).flushes()
 }
 
 // closer adds a part that is open and has no Run. It is closed when its turn to stop comes.
