@@ -2,6 +2,7 @@ package periodic
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -28,6 +29,26 @@ func TestEveryRunsAtOnceAndReportsProgress(t *testing.T) {
 		})
 		if !slices.Equal(calls, []time.Duration{0, time.Second, 2 * time.Second}) || stuckLater() {
 			t.Errorf("calls at %v, stuck while idle: %v", calls, stuckLater())
+		}
+	})
+}
+
+func TestUntilErrorEndsWithTheFirstErrorOrTheContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		gone, calls, begun := errors.New("gone"), 0, time.Now()
+		err := UntilError(ctx, time.Second, func() error {
+			if calls++; calls == 3 {
+				return gone
+			}
+			return nil
+		})
+		if took := time.Since(begun); !errors.Is(err, gone) || took != 2*time.Second {
+			t.Errorf("ended after %s with %v, want 2s and %v", took, err, gone)
+		}
+		if err := UntilError(ctx, time.Second, func() error { return nil }); err != nil {
+			t.Errorf("the end of the context gave %v, want nil", err)
 		}
 	})
 }

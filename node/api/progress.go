@@ -2,11 +2,12 @@ package api
 
 import (
 	"context"
-	"time"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 	"github.com/gatesync/gatesync/work"
 )
 
@@ -23,15 +24,8 @@ func sendProgress(ctx context.Context, send func(*pb.Progress)) (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(progressInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-				send(progressOf(ctx))
-			}
+		if wait.For(ctx, progressInterval) == nil { // a short job sends no progress
+			periodic.Every(ctx, progressInterval, func() { send(progressOf(ctx)) })
 		}
 	}()
 	return func() {

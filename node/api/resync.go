@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -134,21 +135,15 @@ func (r Resync) obstacle(ctx context.Context) *pb.Obstacle {
 // untilNoQuorum returns an error once there was no quorum for QuorumWithin, because the
 // trees would retry without end. It returns nil when ctx ends.
 func untilNoQuorum(ctx context.Context, log interface{ Quorum() bool }) error {
-	tick := time.NewTicker(progressInterval)
-	defer tick.Stop()
 	seen := time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	return periodic.UntilError(ctx, progressInterval, func() error {
 		if log.Quorum() {
 			seen = time.Now()
 		} else if time.Since(seen) >= QuorumWithin {
 			return cluster.ErrNoQuorum
 		}
-	}
+		return nil
+	})
 }
 
 const (

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/periodic"
 )
 
 // presenceInterval is how often a daemon looks whether its data directory still exists.
@@ -66,21 +66,13 @@ func (p *Presence) Gone() string {
 
 // Run looks until ctx ends, or until something is gone, which it returns as a *GoneError.
 func (p *Presence) Run(ctx context.Context) error {
-	tick := time.NewTicker(presenceInterval)
-	defer tick.Stop()
-	for {
-		pulse.Busy(ctx, pulse.Short)
+	return periodic.UntilError(ctx, presenceInterval, func() error {
 		if gone := p.look(); gone != nil {
 			p.gone.Store(gone)
 			return gone
 		}
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+		return nil
+	})
 }
 
 // look returns an error for the missing part, or nil. An I/O error does not count as a missing part.

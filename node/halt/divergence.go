@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
 )
 
@@ -147,11 +147,8 @@ func (v *voterDigests) compare(newest *pb.StateCheck, log *raftstore.Store) {
 
 // Run works until ctx ends. It returns a *RebuildError once the log is marked for a rebuild.
 func (d *Divergence) Run(ctx context.Context) error {
-	tick := time.NewTicker(compareInterval)
-	defer tick.Stop()
 	agreed := time.Now() // when this node last had no reason to rebuild
-	for {
-		pulse.Busy(ctx, pulse.Short)
+	return periodic.UntilError(ctx, compareInterval, func() error {
 		v, why := d.judge(), d.Log.Diverged()
 		if !v.rebuild {
 			agreed = time.Now()
@@ -168,13 +165,8 @@ func (d *Divergence) Run(ctx context.Context) error {
 		case !v.diverged:
 			d.endRebuild(ctx)
 		}
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+		return nil
+	})
 }
 
 // abandon marks the log for a rebuild, and reports whether the mark is on disk.

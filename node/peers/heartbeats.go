@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -92,18 +92,8 @@ type Heard struct {
 func (p *Heartbeats) Run(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	tick := time.NewTicker(helloInterval)
-	defer tick.Stop()
-	for {
-		pulse.Busy(ctx, pulse.Short)
-		p.round(ctx, &calls, false)
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
+	periodic.Every(ctx, helloInterval, func() { p.round(ctx, &calls, false) })
+	return nil
 }
 
 func (p *Heartbeats) round(ctx context.Context, calls *sync.WaitGroup, all bool) {

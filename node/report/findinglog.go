@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
-	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // diagnoseInterval is how often the daemon diagnoses itself for its log.
@@ -15,24 +16,17 @@ const diagnoseInterval = 10 * time.Second
 // LogFindings logs each problem and warning when it has lasted, and again when it has ended. It
 // runs until ctx ends.
 func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
-	tick := time.NewTicker(diagnoseInterval)
-	defer tick.Stop()
 	log := findingLog{logger: logger}
-	for {
-		pulse.Idle(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		pulse.Busy(ctx, pulse.Short)
+	_ = wait.For(ctx, diagnoseInterval) // the node is still starting; Every notices the end of ctx
+	periodic.Every(ctx, diagnoseInterval, func() {
 		asking, cancel := context.WithTimeout(ctx, statusTimeout)
 		s := r.status(asking, false)
 		cancel()
 		if ctx.Err() == nil {
 			log.update(ctx, diagnosis.Diagnose(s, time.Now()))
 		}
-	}
+	})
+	return nil
 }
 
 // findingKey identifies a finding while its texts change.
