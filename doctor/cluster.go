@@ -67,7 +67,7 @@ func checkMembers(s *checkBuilder, f Facts) {
 			s.found(m.Name, x)
 		}
 		if left := m.CertEnds.Sub(f.Now); !m.CertEnds.IsZero() && left < certWarningPeriod && c.OwnPKI {
-			s.warn(m.Name, "install a new one there", "its certificate expires on %s", day(m.CertEnds))
+			s.warn(m.Name, "install a new certificate on that node", "its certificate expires on %s", day(m.CertEnds))
 		}
 	}
 }

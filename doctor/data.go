@@ -63,10 +63,10 @@ func dataRoom(s *checkBuilder, d Data) {
 	switch {
 	case d.Free < d.Reserve:
 		s.problem(d.Path, "make room, or lower free_reserve in gatesync.yaml",
-			"%s are free, less than the reserve of %s, so this node takes no content", text.Size(d.Free), text.Size(d.Reserve))
+			"%s are free, less than the reserve of %s, so this node stores no new content", text.Size(d.Free), text.Size(d.Reserve))
 		s.as(diagnosis.DataDisk)
 	case d.Free < 2*d.Reserve:
-		s.warn(d.Path, "make room", "%s are free; below %s this node takes no content", text.Size(d.Free), text.Size(d.Reserve))
+		s.warn(d.Path, "make room", "%s are free; below %s this node stores no new content", text.Size(d.Free), text.Size(d.Reserve))
 	}
 	if d.Files > 0 && d.FreeFiles < 10_000 {
 		s.warn(d.Path, "delete files there, or use a filesystem with more inodes", "the inodes are nearly used up: %d more files can be created", d.FreeFiles)

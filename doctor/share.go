@@ -25,7 +25,8 @@ func checkShare(s *checkBuilder, f Facts) {
 		return
 	}
 	if !t.Mount.Network() {
-		s.warn(t.Path, "mount there what the other members have, too, or remove `share` from gatesync.yaml", "it is on a filesystem of this machine (%s), which no other member sees", t.Mount.Type)
+		s.warn(t.Path, "mount the share of the other members there, or remove `share` from gatesync.yaml",
+			"it is on a filesystem of this machine (%s), which no other member sees", t.Mount.Type)
 	}
 	if t.Trial != nil {
 		if bad, failed := t.Trial.Failed("make a directory", "create", "write", "flush", "read back", "rename", "remove"); failed {

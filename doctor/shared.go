@@ -40,14 +40,16 @@ func checkSight(s *checkBuilder, f Facts, t Tree) {
 		s.warn(t.Name, "if this lasts, look at `gatesync status` on the nodes that are named", "the daemon does not know yet whether other nodes have the same directory: %s", told.Why)
 	}
 	if told.Storage == "direct" && told.Steward == "" {
-		s.warn(t.Name, "wait some seconds for the leader to name one; if it does not, `gatesync status` shows which nodes are down", "it has no steward, so changes of other nodes are not written there")
+		s.warn(t.Name, "wait some seconds for the leader to name one; if it does not, `gatesync status` shows which nodes are down",
+			"it has no steward (the node that writes the changes of other nodes there), so those changes wait")
 	}
 	others := strings.Join(see, ", ")
 	switch {
 	case len(see) > 0 && t.Storage == "local":
 		s.problem(t.Name, "set storage to auto (or direct) on all of them, or give each a directory of its own", "storage is local, but the same directory is the tree of %s", others)
 	case len(see) > 0 && f.Cluster.Running && told.Storage == "local":
-		s.problem(t.Name, "look at `gatesync status` on each; the daemons recognise each other by files in .gatesync", "the daemon takes the directory for its own, but it is also the tree of %s", others)
+		s.problem(t.Name, "look at `gatesync status` on each; the daemons recognise each other by files in .gatesync",
+			"the daemon treats the directory as unshared, but it is also the tree of %s", others)
 	case len(see) > 0:
 		s.note(t.Name, "the same directory is also the tree of %s", others)
 	case t.Storage == "direct" && len(miss) > 0:

@@ -70,7 +70,8 @@ func treeMarker(s *checkBuilder, f Facts, t Tree) {
 	case !t.Marker.There:
 		s.note(t.Name, "its root has no marker yet, because the daemon has not run with it, or it is another directory now")
 	case !t.Marker.Ours:
-		s.problem(t.Name, "mount the right directory; or `gatesync restore --tree "+t.Name+"` if this one is to be filled by this cluster", "its root belongs to something else: %s", t.Marker.Why)
+		s.problem(t.Name, "mount the right directory; or `gatesync restore --tree "+t.Name+"` if this one is to be filled by this cluster",
+			"its directory does not have this tree's marker: %s", t.Marker.Why)
 	}
 }
 

@@ -128,7 +128,8 @@ func TestRollback(t *testing.T) {
 	c.waitTree(time.Minute, after, c.nodes...)
 	back := rollback(n, fmt.Sprint(good), "--message", "orders failed", "--author", "maria")
 	c.waitTree(time.Minute, before, c.nodes...)
-	if got := n.must("show", fmt.Sprint(back)); !strings.Contains(got, "by:      maria\nmessage: orders failed\nchanges: 4 paths: +1 ~1 -2\n") {
+	if got := n.must("show", fmt.Sprint(back)); !strings.Contains(got,
+		"by:      maria\nmessage: orders failed\nchanges: 4 paths (1 added, 1 changed, 2 deleted)\n") {
 		t.Errorf("the history says %q", got)
 	}
 	rollback(c.nodes[2], fmt.Sprint(back-1))
@@ -292,7 +293,7 @@ func TestPublishWhatACheckRefuses(t *testing.T) {
 		t.Errorf("revision %d was committed after %d", now, good)
 	}
 	a = c.nodes[0].ask("publish", "--from", from, "--timeout", "3s", ".")
-	late := checked.name + "  does not have it yet: the check of this node refuses the newest revision"
+	late := checked.name + "  does not have the revision yet: the check of this node refuses the newest revision"
 	if a.code != 1 || !strings.Contains(a.stdout, late) || !strings.Contains(a.stderr, "is committed, but "+checked.name) {
 		t.Errorf("elsewhere: %+v, want %q", a, late)
 	}

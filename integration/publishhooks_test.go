@@ -80,7 +80,8 @@ func TestPublishWaitsForHooks(t *testing.T) {
 	if is := out.Nodes[1].Hooks; a.code != 1 || !strings.Contains(a.stderr, "a hook has failed on "+observer.name) || len(is) != 1 || is[0].OK || is[0].Why != "sh: exit status 1" {
 		t.Errorf("a hook fails: %+v", a)
 	}
-	if a := first.ask("publish", "--from", from, "."); a.code != 1 || !strings.Contains(a.stdout, observer.name+"  has it, but apply has failed: sh: exit status 1: line 1; line 2\n") {
+	if a := first.ask("publish", "--from", from, "."); a.code != 1 ||
+		!strings.Contains(a.stdout, observer.name+"  has the revision, but apply has failed: sh: exit status 1: line 1; line 2\n") {
 		t.Errorf("the same release again, for people: %+v", a)
 	}
 	if a := first.ask("publish", "--from", from, "--if-changed", "."); a.code != 0 || a.stdout != "nothing differs from what the tree has\n" {

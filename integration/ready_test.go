@@ -179,7 +179,8 @@ func TestPromise_Truth_WaitNamesWhatIsHeld(t *testing.T) {
 			t.Errorf("wait on %s: exit code %d: %s%s", n.name, a.code, a.stdout, a.stderr)
 		}
 	}
-	if a := first.ask("why", "api/7.xml"); a.code != 0 || !strings.Contains(a.stdout, "gw3: nothing\n  ! held (mass-delete)") || !strings.Contains(a.stdout, "gw2: the same") {
+	if a := first.ask("why", "api/7.xml"); a.code != 0 || !strings.Contains(a.stdout, "gw2: matches the cluster") ||
+		!strings.Contains(a.stdout, "gw3: no file or directory at this path\n  ! held (mass-delete)") {
 		t.Errorf("why: exit code %d: %s%s", a.code, a.stdout, a.stderr)
 	}
 	victim.must("restore")

@@ -274,7 +274,8 @@ func publishBesideOldMembers(t *testing.T, c *cluster, upgraded *node) {
 func newCommandsBesideOldMembers(t *testing.T, c *cluster, upgraded *node, old []*node) {
 	t.Helper()
 	from := filepath.Join(c.dir, "new-commands")
-	if a := upgraded.ask("why", "published/a.xml"); !strings.Contains(a.stdout, old[0].name+": it cannot say, because its version") {
+	if a := upgraded.ask("why", "published/a.xml"); !strings.Contains(a.stdout,
+		old[0].name+": the node cannot answer, because its version") {
 		t.Errorf("why: %+v", a)
 	}
 	was := old[0].bin

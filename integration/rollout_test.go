@@ -150,7 +150,8 @@ func TestPublishStepByStep(t *testing.T) {
 	c := rollingOut(t, 3)
 	first, from := c.nodes[0], filepath.Join(c.dir, "release")
 	write(t, from, "new.xml", "new")
-	if a := first.ask("publish", "--from", from, "--rollout", "health_for=1s", "."); a.code != 0 || strings.Count(a.stdout, "has it") != 3 {
+	if a := first.ask("publish", "--from", from, "--rollout", "health_for=1s", "."); a.code != 0 ||
+		strings.Count(a.stdout, "has the revision") != 3 {
 		t.Errorf("%+v", a)
 	}
 	write(t, from, "new.xml", "BAD")
@@ -273,7 +274,7 @@ func TestRolloutToAllKindsOfNodes(t *testing.T) {
 		if err == nil && strings.Contains(s, "running") {
 			t.Errorf("the target has a change that is still tried: %s", s)
 		}
-		together = together || strings.Contains(s, left.name+"  waiting (one directory with "+right.name+")")
+		together = together || strings.Contains(s, left.name+"  waiting (shares its directory with "+right.name+")")
 		return err
 	})
 	if !together {

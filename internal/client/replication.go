@@ -43,7 +43,7 @@ func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revisi
 		req := &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(max(time.Until(end), time.Millisecond))}
 		res, err := c.Await(ctx, req)
 		if err != nil {
-			return Replication{}, fmt.Errorf("revision %d is committed, but which nodes have it is not known: %w", rev, err)
+			return Replication{}, fmt.Errorf("revision %d is committed, but it is unknown which nodes have it: %w", rev, err)
 		}
 		if o.Wait != "all" || len(res.GetDead()) == 0 || res.GetEarly() || time.Until(end) < time.Second {
 			s, err := Status(ctx, c)

@@ -70,7 +70,8 @@ func (d *diagnoser) certificates() {
 	if r := ca.Replacing; r != nil && len(r.Waits) == 0 && len(r.Dead) > 0 {
 		f := Finding{
 			Code: CARotationWaits, Severity: Warning, Title: "the replacement of the CA waits for " + strings.Join(r.Dead, ", "),
-			Command: StartDaemon, On: r.Dead[0], Advice: "Only if a node is gone for good, run `gatesync remove` for it.",
+			Command: StartDaemon, On: r.Dead[0],
+			Advice: lines(withoutService, "Only if a node is gone for good, run `gatesync remove` for it."),
 		}
 		if r.Step == "renew" {
 			f.Detail = "The old CA stays trusted until every node has a certificate of the new one."

@@ -88,6 +88,9 @@ const (
 	runRetry     = "gatesync retry"
 )
 
+// withoutService follows StartDaemon, because one node does not know how another is started.
+const withoutService = "If gatesync is not installed as a service, start the daemon with `gatesync run`."
+
 // Action returns the command of a finding with the place to run it, or "" if it has none.
 func Action(f Finding) string {
 	switch {

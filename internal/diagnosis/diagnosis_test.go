@@ -91,7 +91,9 @@ func clusterScenarios() []scenario {
 		{"others still name the dead leader", all(following("n-3"), down(2)), []Code{NoLeader, MemberDown}, "", "blocked|recover"},
 		{
 			"no quorum", all(following(""), down(1), down(2)), []Code{NoQuorum, MemberDown, MemberDown},
-			"On gw2, run `systemctl start gatesync`.\nStart the daemons of these voters: gw2, gw3.", "remove",
+			"On gw2, run `systemctl start gatesync`.\n" +
+				"If gatesync is not installed as a service, start the daemon with `gatesync run`.\n" +
+				"Start the daemons of these voters: gw2, gw3.", "remove",
 		},
 		{
 			"no quorum since the start", all(following(""), down(1), down(2), func(s *status.Status) { s.CaughtUp = false }),
@@ -154,7 +156,8 @@ func nodeScenarios() []scenario {
 		{"stuck", func(s *status.Status) { s.Stuck = []string{"scans"} }, []Code{Stuck}, "systemctl restart gatesync", ""},
 		{"dropped, still full", dropped(300 << 20), []Code{HistoryDropped}, "Free some space", ""},
 		{"dropped, room again", dropped(1 << 30), []Code{HistoryDropped}, "2 old file versions", "Free some space"},
-		{"lost", func(s *status.Status) { s.Blobs.Lost = []content.LostBlob{{Where: []string{"a"}}} }, []Code{ContentLost}, "to:\n  a", ""},
+		{"lost", func(s *status.Status) { s.Blobs.Lost = []content.LostBlob{{Where: []string{"a"}}} }, []Code{ContentLost},
+			"have that content:\n  a", ""},
 		{"share gone", share(status.CarrierStatus{Why: "no answer"}), []Code{ShareUnusable}, "no answer", ""},
 		{"share unreadable", share(status.CarrierStatus{Well: true, Doubts: map[string]string{"gw2": "no"}}), []Code{MemberShare}, "gw2", ""},
 		{"clock slow", func(s *status.Status) { s.Node.CertificateBegins = testTime().Add(1) }, []Code{CertificateNotYetValid}, "is slow", ""},
@@ -174,7 +177,8 @@ func treeScenarios() []scenario {
 	behind := tree(func(t *status.TreeStatus) { t.LagSeconds = 60 })
 	return []scenario{
 		{"behind", behind, []Code{TreeBehind}, "1 min behind", ""},
-		{"a rollout", all(behind, rolloutIn(running)), []Code{RolloutRunning}, "7 to 8 is running\nIt has reached 1 of 2 nodes (gw1)", ""},
+		{"a rollout", all(behind, rolloutIn(running)), []Code{RolloutRunning},
+			"7 to 8 is running\nThe change has reached 1 of 2 nodes (gw1)", ""},
 		{"paused", rolloutIn(status.RolloutStatus{From: 8, To: 8, State: "paused", Why: "500"}), []Code{RolloutPaused}, "8 is paused\n500", ""},
 		{"no rollouts yet", tree(func(t *status.TreeStatus) { t.RolloutNeeds = []string{"gw2"} }), []Code{RolloutDisabled}, "on gw2", ""},
 		{"held", tree(func(t *status.TreeStatus) { t.Held = 45 }), []Code{PathsHeld}, "tree server: 45 paths held", ""},

@@ -16,7 +16,8 @@ func (d *diagnoser) divergence(member string, v *status.Divergence) {
 	f := Finding{
 		Code: Diverged, Severity: Problem, Title: "this node has diverged from the cluster", Command: showConflict,
 		Detail: "Reason: " + v.Why + ".\nIt is not ready until it has rebuilt its state from the cluster, which it does by itself.",
-		Advice: "That lists the files that only this node had. If no machine was restored from a snapshot, check its disk and memory.",
+		Advice: "The conflicts are the files that only this node had. " +
+			"If no machine was restored from a snapshot, check its disk and memory.",
 	}
 	if v.Rebuilding {
 		f.Detail += " The rebuild has begun."

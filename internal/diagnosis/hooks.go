@@ -16,7 +16,8 @@ func hooks(t status.TreeStatus) (out []Finding) {
 			Code: EditsRefused, Severity: Problem,
 			Title:   fmt.Sprintf("the check refuses %s, which %s on this node", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay")),
 			Detail:  lines(listPaths(t.CheckRefuses, n, false), indented(t.CheckRefuses[0].Why)),
-			Command: runRetry, Advice: "That runs the check again. Correct the files, or put the cluster's files back with `gatesync restore`.",
+			Command: runRetry,
+			Advice:  "This command runs the check again. Correct the files, or put the cluster's files back with `gatesync restore`.",
 		})
 	}
 	r := t.Release
@@ -27,14 +28,14 @@ func hooks(t status.TreeStatus) (out []Finding) {
 		out = append(out, Finding{
 			Code: TreeOnHold, Severity: Warning, Title: fmt.Sprintf("it is held at revision %d", r.Hold.Revision),
 			Detail:  "An operator put it on hold on " + timestamp(r.Hold.Since, time.Local) + ". Its own edits wait, too.",
-			Command: showLog, Advice: "That lists the newer revisions. `gatesync hold --end` lets the tree take them.",
+			Command: showLog, Advice: "The log lists the newer revisions. `gatesync hold --end` lets the tree receive them.",
 		})
 	}
 	if r.Refused != nil {
 		out = append(out, Finding{
 			Code: RevisionRefused, Severity: Problem,
 			Title:   fmt.Sprintf("the check refuses revision %d, so this gateway keeps its own files", r.Refused.Revision),
-			Detail:  lines("It has refused them since "+timestamp(r.Refused.Since, time.Local)+":", indented(r.Refused.Why)),
+			Detail:  lines("The check has refused them since "+timestamp(r.Refused.Since, time.Local)+":", indented(r.Refused.Why)),
 			Command: fmt.Sprintf("gatesync show %d", r.Refused.Revision),
 			Advice:  "Correct the files on the node that changed them. `gatesync retry` runs the check here again.",
 		})
@@ -58,7 +59,7 @@ func hooks(t status.TreeStatus) (out []Finding) {
 func failedHook(code Code, name string, o *release.Outcome) Finding {
 	return Finding{
 		Code: code, Severity: Problem, Title: fmt.Sprintf("%s has failed after revision %d", name, o.Revision),
-		Detail: indented(o.Why + "\n" + o.Output), Command: runRetry, Advice: "That runs the hook again.",
+		Detail: indented(o.Why + "\n" + o.Output), Command: runRetry, Advice: "This command runs the hook again.",
 	}
 }
 
@@ -69,7 +70,8 @@ func Gateway(t status.TreeStatus) string {
 	if r == nil || r.Placed == 0 && r.Apply == nil && r.Health == nil && !r.Busy {
 		return ""
 	}
-	return fmt.Sprintf("placed %s, loaded %s, healthy %s", text.Count(r.Placed), text.Count(r.Loaded), text.Count(r.Healthy))
+	return fmt.Sprintf("revision %s is on disk, the gateway has loaded %s and was last healthy with %s",
+		text.Count(r.Placed), text.Count(r.Loaded), text.Count(r.Healthy))
 }
 
 // loading reports whether the hooks of a tree have not yet succeeded with the files on the disk.

@@ -85,7 +85,7 @@ func (d *diagnoser) missingContent(m status.MemberStatus) {
 		f.Code, f.Severity, f.Detail = ContentUnavailable, Problem, "No member that answers has:\n"+indented(strings.Join(m.Nowhere, "\n"))
 		f.Advice = "Start the members that are down, or put a file with that content into a tree. Until then the node counts as behind."
 	case m.Missing > 0 && len(m.Stuck) == 0:
-		f.Code, f.Severity, f.Detail = ContentFetching, Note, "It is fetching them from the other members."
+		f.Code, f.Severity, f.Detail = ContentFetching, Note, "The node is fetching that content from the other members."
 	default:
 		return
 	}
@@ -145,6 +145,7 @@ func (m Down) Finding() Finding {
 	case m.Quorum:
 		f.Advice += " Only if the node is gone for good, run " + remove + "."
 	}
+	f.Advice = lines(withoutService, f.Advice)
 	return f
 }
 

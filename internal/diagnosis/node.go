@@ -32,7 +32,7 @@ func (d *diagnoser) node() {
 	for _, task := range s.Stuck {
 		d.add(Finding{
 			Code: Stuck, Severity: Problem, Title: task, Detail: "Either a disk does not answer, or this is a bug in gatesync.",
-			Command: RunDoctor, Advice: "If the disks are fine, restart the daemon with `systemctl restart gatesync`.",
+			Command: RunDoctor, Advice: "If the disks are fine, restart the daemon (as a service: `systemctl restart gatesync`).",
 		})
 	}
 	if s.MemoryTrouble != "" {
@@ -89,7 +89,7 @@ func (d *diagnoser) content() {
 		d.add(Finding{
 			Code: ContentLost, Severity: Problem,
 			Title:  fmt.Sprintf("CONTENT LOST: blob %s (%s) is damaged here, and no reachable member has it", l.Digest, text.Size(l.Size)),
-			Detail: "It belongs to:\n" + indented(strings.Join(l.Where, "\n")), Command: RunDoctor,
+			Detail: "These files have that content:\n" + indented(strings.Join(l.Where, "\n")), Command: RunDoctor,
 			Advice: "Start the members that are down, or restore the files from a backup. Then check the disk.",
 		})
 	}

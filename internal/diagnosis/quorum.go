@@ -100,7 +100,8 @@ func (v Voters) noQuorum() Finding {
 		Detail: fmt.Sprintf("%s, and %d are needed. %s", v.count(), v.needed(), stillServing), Command: RunDoctor,
 	}
 	if len(v.Down) > 0 {
-		f.Command, f.On, f.Advice = StartDaemon, v.Down[0], "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+"."
+		f.Command, f.On = StartDaemon, v.Down[0]
+		f.Advice = lines(withoutService, "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+".")
 	}
 	if v.Stopped {
 		f.Command, f.On = StartDaemon, ""
@@ -147,7 +148,8 @@ func (v Voters) Redundancy() (Finding, bool) {
 	}
 	f := Finding{Code: NoSpareVoter, Severity: Problem, Title: "no further voter may fail: " + v.count(), Advice: v.unblock()}
 	if !v.Blocked {
-		f.Command, f.On, f.Advice = StartDaemon, v.Down[0], "Or let another member vote instead, with `gatesync promote`."
+		f.Command, f.On = StartDaemon, v.Down[0]
+		f.Advice = lines(withoutService, "Or let another member vote instead, with `gatesync promote`.")
 	}
 	return f, true
 }

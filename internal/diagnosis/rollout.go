@@ -49,7 +49,8 @@ func rollout(r status.RolloutStatus) Finding {
 			}
 		}
 		f.Code, f.Severity, f.Title = RolloutRunning, Note, name+" is running"
-		f.Detail = fmt.Sprintf("It has reached %d of %s (%s). The others follow while these gateways are healthy, and edits there wait.",
+		f.Detail = fmt.Sprintf("The change has reached %d of %s (%s). "+
+			"The other nodes follow while these gateways are healthy, and edits there wait.",
 			len(reached), text.Plural(len(r.Nodes), "node"), strings.Join(reached, ", "))
 	}
 	return f

@@ -65,7 +65,7 @@ func decisions(t status.TreeStatus) (out []Finding) {
 	if t.Rejected > 0 {
 		out = append(out, Finding{
 			Code: PathsRejected, Severity: Problem, Title: "the gateway here rejected " + text.Plural(t.Rejected, "file"),
-			Detail: "It runs the previous version. The other gateways are not affected.", Command: showHeld,
+			Detail: "This gateway runs the previous version. The other gateways are not affected.", Command: showHeld,
 			Advice: "Correct the file, or fix this host and run `gatesync retry`. " +
 				"If you put the old version back yourself, `gatesync approve` replicates it.",
 		})

@@ -114,7 +114,7 @@ func (s *localService) revisionOf(req *pb.LocateRequest) (manifest.Revision, err
 		return 0, status.Error(codes.NotFound, "the history has no revision")
 	}
 	oldest := commits[len(commits)-1]
-	return 0, status.Errorf(codes.NotFound, "the history does not reach back to %s: the oldest revision that can be had is %d, of %s",
+	return 0, status.Errorf(codes.NotFound, "the history does not reach back to %s: the oldest available revision is %d, of %s",
 		asked.Format(time.DateTime), oldest.Revision, time.Unix(0, oldest.Time).Format(time.DateTime))
 }
 

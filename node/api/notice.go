@@ -29,7 +29,7 @@ func notice(ctx context.Context, list []*trees.Tree) error {
 		g.Go(func() error {
 			err := t.Syncer.Notice(gctx)
 			if errors.Is(err, context.DeadlineExceeded) {
-				return fmt.Errorf("looking at tree %s takes long: see `gatesync status`, and try again", t.Config.Name)
+				return fmt.Errorf("scanning tree %s takes too long: see `gatesync status`, and try again", t.Config.Name)
 			}
 			return err
 		})
@@ -42,7 +42,7 @@ func notice(ctx context.Context, list []*trees.Tree) error {
 func (s *localService) nothingHeld(tree string, paths []manifest.Path) string {
 	what := "nothing is held, refused or rejected on this node"
 	if len(paths) > 0 {
-		what += " at these paths: `gatesync held` lists what is"
+		what += " at these paths: `gatesync held` lists the held paths"
 	}
 	var others []string
 	for _, m := range s.cfg.Log.Members() {

@@ -28,7 +28,7 @@ func (s *localService) RotateCA(ctx context.Context, req *pb.RotateCARequest) (*
 	case len(a.Key) == 0:
 		return nil, status.Error(codes.FailedPrecondition, "this cluster uses certificates of its operator's own PKI: put both CAs into the CA file of every node, then replace the certificates, then take the old CA out; no restart is needed")
 	case a.Also != nil:
-		return nil, status.Error(codes.FailedPrecondition, "the CA is being replaced already: see `gatesync status` for how far that is")
+		return nil, status.Error(codes.FailedPrecondition, "the CA is being replaced already: `gatesync status` shows the progress")
 	}
 	id, _, _ := s.cfg.Log.Cluster()
 	cert, key, err := transport.NewCA(id)
@@ -51,7 +51,8 @@ func (s *localService) RotateCA(ctx context.Context, req *pb.RotateCARequest) (*
 
 func (s *localService) finishRotation(ctx context.Context, a machine.Authorities) (*pb.RotateCAResponse, error) {
 	if a.Also == nil || a.Incoming {
-		return nil, status.Error(codes.FailedPrecondition, "there is no old CA to drop: see `gatesync status` for how far its replacement is")
+		return nil, status.Error(codes.FailedPrecondition,
+			"there is no old CA to drop: `gatesync status` shows the progress of a replacement")
 	}
 	s.cfg.Peers.Refresh(ctx) // a daemon that has just started has not heard from other members yet
 	if _, waits, _ := leader.NextCAStep(a, s.cfg.Certificates()); len(waits) > 0 {

@@ -62,7 +62,7 @@ func (s *localService) RevokeToken(ctx context.Context, req *pb.RevokeTokenReque
 			return &pb.RevokeTokenResponse{}, s.do(ctx, &pb.Command{Do: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: t.ID}}})
 		}
 	}
-	return nil, status.Errorf(codes.NotFound, "no token %q lets a node in (any more): see `gatesync token list`", req.GetId())
+	return nil, status.Errorf(codes.NotFound, "there is no valid token %q: see `gatesync token list`", req.GetId())
 }
 
 // read waits until this node knows the committed revision.

@@ -63,7 +63,7 @@ func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) w
 	}
 	t, ok := trees.Find(e.Trees.All(), tree)
 	if !ok {
-		return why.Answer{Node: e.Name, Error: "it does not have this tree"}
+		return why.Answer{Node: e.Name, Error: "the node does not have this tree"}
 	}
 	known, seen, large, err := t.Syncer.Explain(ctx, p)
 	if err != nil {
@@ -112,7 +112,7 @@ func (s *localService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResp
 		return nil, err
 	}
 	if p == "" {
-		return nil, status.Errorf(codes.InvalidArgument, "name a path in the tree; `gatesync status` says how tree %s is", tree)
+		return nil, status.Errorf(codes.InvalidArgument, "name a path in the tree; `gatesync status` shows the state of tree %s", tree)
 	}
 	view, ok := s.cfg.Log.View(tree)
 	if !ok {
@@ -154,7 +154,7 @@ func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string
 		return s.cfg.Explain.explain(ctx, tree, p)
 	}
 	if !s.cfg.Peers.Alive(m.ID) {
-		return why.Answer{Node: m.Name, Error: "it does not answer"}
+		return why.Answer{Node: m.Name, Error: "the node does not answer"}
 	}
 	indirect := s.cfg.Peers.IsObserver(m.ID) || s.cfg.Peers.Observes() // there may be no route between the two
 	conn, err := s.cfg.Dial.Dial(ctx, m.ID)
@@ -172,11 +172,11 @@ func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string
 	switch {
 	case status.Code(err) == codes.Unimplemented:
 		h, _ := s.cfg.Peers.Last(m.ID)
-		a = why.Answer{Error: fmt.Sprintf("it cannot say, because its version (%s) is older: upgrade it", h.State.GetVersion())}
+		a = why.Answer{Error: fmt.Sprintf("the node cannot answer, because its version (%s) is older: upgrade it", h.State.GetVersion())}
 	case err != nil && indirect:
-		a = why.Answer{Error: "it cannot be asked from here: run `gatesync why` there"}
+		a = why.Answer{Error: "the node cannot be reached from here: run `gatesync why` there"}
 	case err != nil:
-		a = why.Answer{Error: "it cannot be asked: " + err.Error()}
+		a = why.Answer{Error: "the request to the node failed: " + err.Error()}
 	}
 	a.Node = m.Name
 	return a.Plain()
@@ -224,7 +224,7 @@ func (s *localService) pathIn(ctx context.Context, tree, path string) (string, m
 	case len(all) == 0:
 		return "", "", errors.New("this node does not know yet which trees there are: try again in a moment")
 	}
-	return "", "", status.Errorf(codes.InvalidArgument, "say with --tree which one is meant: %s", strings.Join(all, ", "))
+	return "", "", status.Errorf(codes.InvalidArgument, "choose a tree with --tree: %s", strings.Join(all, ", "))
 }
 
 // parseTyped reads a relative path that a person typed. "." is the tree's directory.

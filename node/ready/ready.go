@@ -122,7 +122,7 @@ func (t Tree) reason(told, limit time.Duration) string {
 		return fmt.Sprintf("lacks %d files or directories of the cluster, whose deletion is held: see `gatesync held`", t.Missing)
 	case t.Lacks && t.Stays:
 	case t.Lacks && !t.Reached:
-		return "does not have yet what the cluster had when this node started"
+		return "still lacks changes that the cluster had when this node started"
 	case t.Lacks && t.Behind > told:
 		return fmt.Sprintf("is %s behind, the limit is %s", t.Behind.Round(time.Second), limit)
 	case t.Failing > 0 && t.FailingFor > told:

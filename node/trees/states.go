@@ -155,7 +155,7 @@ func Waiting(st loop.Status) (paths int, what string) {
 		case len(noted) == 1:
 			texts = append(texts, fmt.Sprintf("%q (%s)", noted[0], g))
 		default:
-			texts = append(texts, fmt.Sprintf("%d paths (%s), the first is %q", len(noted), g, noted[0]))
+			texts = append(texts, fmt.Sprintf("%d paths (%s), including %q", len(noted), g, noted[0]))
 		}
 	}
 	return paths, strings.Join(texts, "; ")

@@ -18,7 +18,7 @@ func TestWhatWaitsForAnOperator(t *testing.T) {
 		{loop.Status{Noted: map[loop.Guard][]manifest.Path{
 			loop.GuardMassDelete: {"d/a", "d/b"}, loop.GuardUnfit: {"pipe"}, loop.GuardUnread: {""},
 			loop.GuardLeft: {"left"}, loop.GuardJoiner: {"own"}, loop.GuardWrite: {"edit"},
-		}}, 4, `2 paths (mass-delete), the first is "d/a"; "own" (joiner)`},
+		}}, 4, `2 paths (mass-delete), including "d/a"; "own" (joiner)`},
 	} {
 		if paths, what := Waiting(c.status); paths != c.paths || what != c.what {
 			t.Errorf("%d %q, want %d %q", paths, what, c.paths, c.what)

@@ -117,7 +117,8 @@ func Explain(f Facts) Answer {
 		say("refused", time.Time{}, "%s", f.Refused)
 	}
 	for _, c := range f.Conflicts {
-		say("conflict", time.Unix(0, c.Time), "an edit lost a conflict (%s) and was saved: `gatesync conflicts show %s` there", c.Why, c.ID)
+		say("conflict", time.Unix(0, c.Time),
+			"an edit lost a conflict (%s) and was saved: `gatesync conflicts show %s` on that node", c.Why, c.ID)
 	}
 	if f.Rule == "" && !a.Same {
 		trouble(f, say)
@@ -127,9 +128,9 @@ func Explain(f Facts) Answer {
 		case f.Loop.Settling:
 			say("waiting", time.Time{}, "the tree has not been compared with the cluster yet since the daemon started")
 		case f.Loop.Working:
-			say("waiting", time.Time{}, "it is being worked on at this moment")
+			say("waiting", time.Time{}, "the daemon is processing this path at this moment")
 		case !f.Large:
-			say("waiting", time.Time{}, "no reason is known: `gatesync resync` there looks at it again")
+			say("waiting", time.Time{}, "no reason is known: `gatesync resync` on that node checks the path again")
 		}
 	}
 	return a
@@ -151,7 +152,7 @@ func held(f Facts, say explainer) {
 		case loop.GuardUnfit:
 			kind = "unfit"
 		}
-		say(kind, time.Unix(0, n.Time), "held (%s): %s; see `gatesync held` there", n.Guard, n.Why)
+		say(kind, time.Unix(0, n.Time), "held (%s): %s; see `gatesync held` on that node", n.Guard, n.Why)
 	} else if n := f.Loop.AboveNote; n.Guard != "" && !f.Loop.Working {
 		say("held", time.Unix(0, n.Time), "%q above it is held (%s): %s", f.Loop.Above, n.Guard, n.Why)
 	}
@@ -165,10 +166,10 @@ func trouble(f Facts, say explainer) {
 	}
 	switch f.Seen.Result {
 	case loop.Unreadable:
-		say("unreadable", since, "it cannot be read: %s", f.Seen.Why)
+		say("unreadable", since, "the path cannot be read: %s", f.Seen.Why)
 	case loop.Unfit:
 		if known.Note.Guard == "" {
-			say("unfit", time.Time{}, "it cannot be replicated: %s", f.Seen.Why)
+			say("unfit", time.Time{}, "the path cannot be replicated: %s", f.Seen.Why)
 		}
 	case loop.Busy:
 		say("busy", since, "%s", f.Seen.Why)

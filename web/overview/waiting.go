@@ -91,7 +91,7 @@ func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
 	}
 	switch {
 	case guard == "root":
-		return []Way{{c.line("doctor"), "says what is wrong with the directory"}}
+		return []Way{{c.line("doctor"), "shows what is wrong with the directory"}}
 	case guard == "unfit" || guard == "volume" || strings.HasPrefix(guard, "unread"):
 		return nil // the reason says what to change, and no command can
 	case w.Count == 1 && len(w.Paths) == 1:
@@ -102,9 +102,9 @@ func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
 	list := Way{c.line("held", "--all"), "lists each path"}
 	restore := Way{c.line("restore", words...), "puts the cluster's files back here"}
 	if guard == guardRejected {
-		return []Way{list, {c.line("retry", words...), "offers it to the gateway again"}, restore}
+		return []Way{list, {c.line("retry", words...), "offers the change to the gateway again"}, restore}
 	}
-	return []Way{list, restore, {c.line("approve", words...), "replicates it to all nodes"}}
+	return []Way{list, restore, {c.line("approve", words...), "replicates the change to all nodes"}}
 }
 
 func (c commandBuilder) conflicts(all []*pb.Conflict) (out []Waiting) {
@@ -131,5 +131,5 @@ func (c commandBuilder) conflicts(all []*pb.Conflict) (out []Waiting) {
 }
 
 func (c commandBuilder) why(path string) Way {
-	return Way{c.line("why", pathWord(path)), "says why it is not replicated"}
+	return Way{c.line("why", pathWord(path)), "shows why the path is not replicated"}
 }

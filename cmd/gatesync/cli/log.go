@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -154,11 +155,21 @@ func summarize(changes []manifest.Committed, pathsFollow bool) string {
 	for _, c := range changes {
 		n[sign(c)]++
 	}
-	first := ""
-	if !pathsFollow {
-		first = ", first " + text.Path(string(changes[0].Path))
+	var counts []string
+	for _, kind := range []struct{ sign, verb string }{{"+", "added"}, {"~", "changed"}, {"-", "deleted"}} {
+		if n[kind.sign] > 0 {
+			counts = append(counts, text.Count(n[kind.sign])+" "+kind.verb)
+		}
 	}
-	return fmt.Sprintf("%s: +%d ~%d -%d%s", text.Plural(len(changes), "path"), n["+"], n["~"], n["-"], first)
+	summary := text.Plural(len(changes), "path")
+	if len(changes) == 0 {
+		return summary
+	}
+	summary += " (" + strings.Join(counts, ", ") + ")"
+	if !pathsFollow {
+		summary += ", including " + text.Path(string(changes[0].Path))
+	}
+	return summary
 }
 
 // sign returns + for an addition, ~ for a change and - for a deletion.

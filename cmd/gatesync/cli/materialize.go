@@ -221,7 +221,7 @@ func (m *materialization) begin(t *pb.TreeNode) error {
 // end completes the content of the latest file and waits until it is staged.
 func (m *materialization) end(err error) error {
 	if m.pipe == nil {
-		return errors.New("the end of a content was received without a file")
+		return errors.New("the end of a file was received before its beginning")
 	}
 	_ = m.pipe.CloseWithError(err) // always nil; nil is EOF
 	m.pipe = nil

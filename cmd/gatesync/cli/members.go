@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,11 +39,19 @@ are marked "chosen"; the cluster assigns all other roles.`,
 				rows = append(rows, append(memberRow(s, m, time.Now()), contentCell(m), m.Version, m.ID))
 			}
 			table(a.Stdout, rows)
+			writeChosenNote(a.Stdout, s.Members)
 			fmt.Fprintf(a.Stdout, "\nquorum %s\n", quorumLine(s))
 			return nil
 		})
 	}
 	return a.jsonFlag(cmd)
+}
+
+// writeChosenNote explains the mark "(chosen)" below a table of members that has it.
+func writeChosenNote(w io.Writer, members []status.MemberStatus) {
+	if slices.ContainsFunc(members, func(m status.MemberStatus) bool { return m.Chosen != "" }) {
+		fmt.Fprintln(w, "(chosen) marks a role that an operator set; `gatesync promote --auto NODE` lets the cluster assign it again")
+	}
 }
 
 func contentCell(m status.MemberStatus) string {

@@ -130,7 +130,7 @@ func (a *app) showRecovery(f offline.RecoveryFacts) {
 		fmt.Fprintf(a.Stdout, "\n%s may not have been committed (the log is known to be committed up to %d); recovery commits:\n",
 			text.Plural(n, "revision"), f.KnownCommitted)
 		for _, u := range first(f.Uncertain) {
-			fmt.Fprintf(a.Stdout, "  revision %d of %s by %s: %s, first %s\n",
+			fmt.Fprintf(a.Stdout, "  revision %d of %s by %s: %s, including %s\n",
 				u.Revision, u.Tree, u.Author, text.Plural(u.Changes, "change"), text.Path(u.First))
 		}
 		more(a.Stdout, n)
@@ -147,7 +147,7 @@ func (a *app) showRecovery(f offline.RecoveryFacts) {
 	}
 	fmt.Fprintln(a.Stdout, "\nMAY BE LOST: revisions that the other voters committed and this node's log does not hold.\nThis node cannot know whether there are any.")
 	if newer := f.Newer(); len(newer) > 0 {
-		fmt.Fprintf(a.Stdout, "\nBETTER ELSEWHERE: the log of %s is longer than this node's. Stop its daemon and recover there.\n",
+		fmt.Fprintf(a.Stdout, "\nUSE ANOTHER NODE: the log of %s is longer than this node's. Stop its daemon and recover there.\n",
 			strings.Join(newer, ", "))
 	}
 	if err := f.Needless(); err != nil {

@@ -23,10 +23,10 @@ func hooksText(runs []client.HookRun) string {
 }
 
 var stateTexts = map[string]string{
-	"applied": "has it",
-	"late":    "does not have it yet",
-	"held":    "does not run it, because a guard holds a change there",
-	"away":    "is offline, and gets it when it reconnects",
+	"applied": "has the revision",
+	"late":    "does not have the revision yet",
+	"held":    "does not run the revision, because a guard holds a change there",
+	"away":    "is offline, and gets the revision when it reconnects",
 }
 
 // showReplication prints a line for each node.

@@ -88,7 +88,7 @@ func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.
 				state += ": " + text.Printable(n.Why)
 			}
 			if len(n.With) > 0 {
-				state += " (one directory with " + strings.Join(n.With, ", ") + ")"
+				state += " (shares its directory with " + strings.Join(n.With, ", ") + ")"
 			}
 			rows = append(rows, []string{"  " + n.Name, state})
 		}
@@ -102,10 +102,10 @@ func writeRollouts(w io.Writer, rollouts []status.RolloutStatus, back *manifest.
 }
 
 var rolloutTexts = map[string]string{
-	"healthy":  "has it, and is healthy",
-	"checking": "is receiving it, or its gateway is being checked",
+	"healthy":  "has the change, and is healthy",
+	"checking": "is receiving the change, or its gateway is being checked",
 	"failed":   "has failed",
-	"silent":   "may have it, and does not answer",
+	"silent":   "may have the change, and does not answer",
 	"waiting":  "waiting",
 }
 

@@ -149,6 +149,7 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 		members = append(members, memberRow(s, m, now))
 	}
 	table(w, members)
+	writeChosenNote(w, s.Members)
 	if line := proxyLine(s); line != "" {
 		fmt.Fprintln(w, line)
 	}
@@ -185,14 +186,14 @@ func readyLine(s status.Status, findings []status.Finding) string {
 	case s.Ready:
 		for _, t := range s.Trees {
 			if state := diagnosis.TreeState(s, findings, t); state.Label != diagnosis.Current {
-				return fmt.Sprintf("yes (/readyz); tree %s: %s", t.Name, state.Label)
+				return fmt.Sprintf("yes (/readyz), load balancers may use this gateway; tree %s: %s", t.Name, state.Label)
 			}
 		}
-		return "yes, this gateway has current files (/readyz)"
+		return "yes (/readyz), load balancers may use this gateway; its files are current"
 	case len(s.Unready) == 0:
 		return ""
 	}
-	line := "NO (/readyz): " + s.Unready[0]
+	line := "NO (/readyz), load balancers should not use this gateway: " + s.Unready[0]
 	if more := len(s.Unready) - 1; more > 0 {
 		line += fmt.Sprintf("; and %s", text.Plural(more, "more reason"))
 	}
@@ -228,15 +229,16 @@ func writeTrees(w io.Writer, s status.Status) {
 // locationLine describes a directory that several nodes share. It returns "" for a
 // directory of this node alone.
 func locationLine(t status.TreeStatus) string {
+	const steward = "steward (the node that applies the cluster's changes)"
 	switch {
 	case t.StorageWhy != "":
 		return t.Name + ": nothing is replicated yet: " + t.StorageWhy
 	case t.Storage != "direct":
 		return ""
 	case t.Steward == "":
-		return t.Name + ": other nodes have the same directory; it has no steward at the moment"
+		return t.Name + ": other nodes have the same directory; at the moment it has no " + steward
 	}
-	return fmt.Sprintf("%s: other nodes have the same directory; %s is its steward", t.Name, t.Steward)
+	return fmt.Sprintf("%s: other nodes have the same directory; %s is its %s", t.Name, t.Steward, steward)
 }
 
 // proxyLine names the members that are reached through an HTTP proxy. It returns ""
@@ -313,7 +315,7 @@ func memberRow(s status.Status, m status.MemberStatus, now time.Time) []string {
 		case m.LastSeen != nil:
 			alive = "no, seen " + ago(now.Sub(*m.LastSeen))
 		case m.DeadSince != nil:
-			alive = "no, not within " + text.Duration(now.Sub(*m.DeadSince).Round(time.Second))
+			alive = "no, not seen for " + text.Duration(now.Sub(*m.DeadSince).Round(time.Second))
 		}
 	}
 	applied := text.Count(m.Applied)

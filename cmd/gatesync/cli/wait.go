@@ -120,7 +120,7 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 		fmt.Fprintf(a.Stdout, "and by the targets %s\n", strings.Join(at, ", "))
 	}
 	if dead := res.GetDead(); len(dead) > 0 {
-		fmt.Fprintf(a.Stderr, "not waited for, because they do not answer: %s\n", strings.Join(dead, ", "))
+		fmt.Fprintf(a.Stderr, "did not wait for these nodes, because they do not answer: %s\n", strings.Join(dead, ", "))
 	}
 	if held := res.GetHeld(); len(held) > 0 {
 		fmt.Fprintf(a.Stderr, "held back by guards:\n  %s\n"+

@@ -62,7 +62,7 @@ func writeWhy(w io.Writer, r why.Report) {
 	if r.Revision > 0 {
 		from = fmt.Sprintf(" (revision %s, from %s)", text.Count(r.Revision), r.Author)
 	}
-	fmt.Fprintf(w, "the cluster has: %s%s\n", r.Committed, from)
+	fmt.Fprintf(w, "the cluster has: %s%s\n", entryText(r.Committed), from)
 	somewhere := r.Revision > 0
 	for _, n := range r.Nodes {
 		somewhere = somewhere || !n.Same || len(n.Reasons) > 0
@@ -70,9 +70,9 @@ func writeWhy(w io.Writer, r why.Report) {
 		case n.Error != "":
 			fmt.Fprintf(w, "\n%s: %s\n", n.Node, n.Error)
 		case n.Same:
-			fmt.Fprintf(w, "\n%s: the same\n", n.Node)
+			fmt.Fprintf(w, "\n%s: matches the cluster\n", n.Node)
 		default:
-			fmt.Fprintf(w, "\n%s: %s\n", n.Node, n.Here)
+			fmt.Fprintf(w, "\n%s: %s\n", n.Node, entryText(n.Here))
 		}
 		for _, reason := range n.Reasons {
 			since := ""
@@ -85,4 +85,13 @@ func writeWhy(w io.Writer, r why.Report) {
 	if !somewhere {
 		fmt.Fprintln(w, "\nthis path does not exist on any node: check the spelling, and --tree")
 	}
+}
+
+// entryText returns the description of an entry for people. The report has the bare word
+// "nothing" for a missing entry, which scripts may compare.
+func entryText(description string) string {
+	if description == "nothing" {
+		return "no file or directory at this path"
+	}
+	return description
 }

@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/why"
+)
+
+func TestWhyNamesWhatIsMissing(t *testing.T) {
+	report := why.NewReport("server", "a.xml", manifest.Node{}, "")
+	report.Nodes = []why.Answer{{Node: "gw1", Here: "nothing", Same: true}, {Node: "gw2", Here: "directory"}}
+	var out strings.Builder
+	writeWhy(&out, report)
+	want := "a.xml in tree server\nthe cluster has: no file or directory at this path\n\ngw1: matches the cluster\n\ngw2: directory\n"
+	if out.String() != want {
+		t.Errorf("have\n%s\nwant\n%s", &out, want)
+	}
+}
