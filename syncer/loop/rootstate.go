@@ -147,11 +147,12 @@ func (r *rootState) regain() {
 	r.outdateScan()
 }
 
-// replace records that the root has a new marker, so its files are unknown.
+// replace records that the root has a new marker, so its files are unknown. The approval of an
+// earlier root does not apply to them.
 func (r *rootState) replace(earlierIncarnation bool) {
 	r.enter(joinPhase(r.recovering(), earlierIncarnation))
 	r.lostWhy, r.scan, r.replaced = "", neverScanned, true
-	r.begun, r.begunSaved = nil, false
+	r.begun, r.begunSaved, r.takenOver = nil, false, false
 	if earlierIncarnation {
 		r.ruling = Restore
 	}
