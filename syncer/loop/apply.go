@@ -175,6 +175,9 @@ func (l *Loop) stepEnded(w *work, r StepResult) {
 		if w.step.Repair {
 			l.repairs.add(w.path, l.now)
 		}
+		if l.location.shared() && l.rulings[w.path] == Restore {
+			l.location.restores.add(w.path, l.now.Add(l.cfg.Settle))
+		}
 		l.changedDirs.changes++ // also if the ancestor stays, as after a restore
 		l.setAncestor(w, r.Ancestor)
 		if c, _ := l.view.Manifest.Get(w.path); c.Entry.Same(w.step.New.Entry) {

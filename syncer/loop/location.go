@@ -6,6 +6,7 @@ import "github.com/gatesync/gatesync/manifest"
 type location struct {
 	LocationChanged        // the newest
 	self            string // Config.Self
+	restores        recentRestores
 }
 
 // shared reports whether other nodes have this directory.

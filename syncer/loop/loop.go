@@ -99,8 +99,9 @@ func New(cfg Config, st State) *Loop {
 	l := &Loop{
 		cfg: cfg, timers: timers, out: []Effect{Rescan{}},
 		view: manifest.View{Manifest: manifest.New()}, anc: st.Ancestors, changedDirs: newChangedDirs(), volumes: pathSet{},
-		progress: newProgress(st), root: newRootState(st), location: location{LocationChanged{Unknown: cfg.Placing}, cfg.Self},
-		works: works, ready: pathSet{}, firstFailure: map[manifest.Path]time.Time{},
+		progress: newProgress(st), root: newRootState(st),
+		location: location{LocationChanged: LocationChanged{Unknown: cfg.Placing}, self: cfg.Self},
+		works:    works, ready: pathSet{}, firstFailure: map[manifest.Path]time.Time{},
 		looks: newLookQueue(), proposals: newProposalQueue(cfg.Order), fetches: newFetchQueue(),
 		steps: newStepQueue(works, cfg.BigFile), groups: newGroupWaits(cfg.Settle, timers),
 		notes: newNoteMap(st.Notes), rulings: map[manifest.Path]Verb{}, deletions: newDeletionGuard(),

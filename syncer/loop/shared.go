@@ -106,6 +106,7 @@ func (l *Loop) knownMount() {
 // cache. It reports whether the verdict needs no further action.
 func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool {
 	l.saveOverwritten(w, s)
+	l.location.restores.expire(l.now)
 	if v == manifest.Nothing || v == manifest.Agree {
 		w.noDoubt()
 		return false
@@ -120,6 +121,9 @@ func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool
 		l.lookNow(w)
 		return true
 	}
+	if v == manifest.Materialize && s.committed.Entry.Absent() && l.location.restores.has(w.path, l.now) {
+		return l.handleOvertakenRestore(w, s.committed)
+	}
 	if w.evidence.here && v == manifest.Collide {
 		l.keep(w, s.disk, s.committed.Revision, l.sharedConflictReason(s.ancestor))
 	}
@@ -130,6 +134,19 @@ func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool
 		l.lookForCommitted(w)
 	}
 	return !l.location.steward()
+}
+
+// handleOvertakenRestore decides about a file that this node restored while its deletion was committed.
+// The steward may have found the path missing, and would take the file for a late write. So this node
+// proposes the file as new if the deletion came from this mount, and otherwise removes it again.
+func (l *Loop) handleOvertakenRestore(w *work, deletion manifest.Node) (handled bool) {
+	if !w.ownOnMount(deletion) {
+		l.rulings[w.path] = Restore
+		return false
+	}
+	w.witnessed()
+	l.recordOwnCommit(w, deletion)
+	return true
 }
 
 // handleSharedEdit decides about an entry that the disk has and the log has not. The node
