@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // deletionOracle checks the promise of the mass-deletion guard in the log, independently of what
@@ -17,7 +18,14 @@ type deletionOracle struct {
 	offers map[string][]newFile  // new files that each node has offered; they count as present
 	made   map[string][]newFile  // files that each node's gateway has made
 
-	approved map[changeID]exception // proposed changes that an operator has approved; they do not count
+	approved  map[changeID]exception // proposed changes that an operator has approved; they do not count
+	proposals map[manifest.ChangesetID]proposal
+}
+
+// proposal is what a node knew when it proposed some changes.
+type proposal struct {
+	loop.Propose
+	skew time.Duration // of the node's clock
 }
 
 type treeSize struct {
@@ -33,6 +41,11 @@ type fileFlow struct {
 	what    content
 	files   int
 	deleted bool
+
+	// These are set for a removed file.
+	path      manifest.Path
+	commit    manifest.Commit
+	forgotten bool // the node could not find the commit after a restart
 }
 
 type newFile struct {
@@ -41,17 +54,12 @@ type newFile struct {
 	what content
 }
 
-const (
-	deletionWindow = time.Minute
-	// maxCommitDelay is how long a deletion may take from the guard's decision to the commit.
-	// Meanwhile other nodes may delete the files that it would have left.
-	maxCommitDelay = 30 * time.Second
-)
+const deletionWindow = time.Minute
 
 func newDeletionOracle() deletionOracle {
 	return deletionOracle{
 		flows: map[string][]fileFlow{}, offers: map[string][]newFile{}, made: map[string][]newFile{},
-		approved: map[changeID]exception{},
+		approved: map[changeID]exception{}, proposals: map[manifest.ChangesetID]proposal{},
 	}
 }
 
@@ -104,7 +112,10 @@ func (b *deletionOracle) take(w *world, c manifest.Commit) {
 				w.use(b.approved[changeID{c.ID, ch.Path}])
 				continue
 			}
-			b.flows[n.id] = append(b.flows[n.id], fileFlow{w.now, ch.Path.Base(), contentOf(ch.Old.Entry), -1, ch.New.Absent()})
+			b.flows[n.id] = append(b.flows[n.id], fileFlow{
+				at: w.now, name: ch.Path.Base(), what: contentOf(ch.Old.Entry), files: -1, deleted: ch.New.Absent(),
+				path: ch.Path, commit: c,
+			})
 			if ch.New.Absent() {
 				deleted = append(deleted, contentOf(ch.Old.Entry))
 			}
@@ -112,7 +123,7 @@ func (b *deletionOracle) take(w *world, c manifest.Commit) {
 	}
 	b.sizes = append(b.sizes, treeSize{w.now, after})
 	if len(deleted) > 0 {
-		b.check(w, n, deleted, after)
+		b.check(w, n, b.proposals[c.ID].Propose, deleted, after)
 	}
 }
 
@@ -123,24 +134,70 @@ func (b *deletionOracle) counted(w *world, n *node, o newFile) bool {
 	return c.Entry.IsLeaf() && (c.Author == n.id || contentOf(c.Entry) != o.what)
 }
 
-// windowMayBeReset reports whether the node has restarted within the last minute, and a changed
-// clock or a trimmed history hides its earlier deletions.
-func (n *node) windowMayBeReset() bool {
-	return n.life > 1 && n.w.now.Sub(n.upAt) < deletionWindow && (n.skew != 0 || n.w.oracle.machine.Oldest() > 1)
+// restarted marks the deletions that a node cannot count after a restart, because their commits were
+// trimmed or its clock has moved out of their minute. All its other deletions still count.
+func (b *deletionOracle) restarted(n *node) {
+	for k, f := range b.flows[n.id] {
+		outOfWindow := time.Duration(n.wall()-f.commit.Time).Abs() > deletionWindow
+		if f.files < 0 && (f.commit.Revision < n.machine.Oldest() || outOfWindow && b.proposals[f.commit.ID].skew != n.skew) {
+			b.flows[n.id][k].forgotten = true
+		}
+	}
 }
 
-// check checks the minute before a commit that deleted files. The guard does not hold
-// files that only moved or became a directory.
-func (b *deletionOracle) check(w *world, n *node, deleted []content, after int) {
+// lostRace reports whether another node has removed a file that a proposal would have left, in a
+// revision that the proposer did not know.
+func (b *deletionOracle) lostRace(n *node, e loop.Propose) bool {
+	unknown := func(f fileFlow) bool {
+		return f.files < 0 && f.commit.Revision > e.AsOf &&
+			!slices.ContainsFunc(e.Changes, func(c manifest.Change) bool { return c.Path == f.path })
+	}
+	for id, flows := range b.flows {
+		if id != n.id && slices.ContainsFunc(flows, unknown) {
+			return true
+		}
+	}
+	return false
+}
+
+// check checks the minute before a commit that deleted files.
+func (b *deletionOracle) check(w *world, n *node, e loop.Propose, deleted []content, after int) {
 	b.sizes = slices.DeleteFunc(b.sizes, func(s treeSize) bool { return w.now.Sub(s.at) > 2*deletionWindow })
 	b.flows[n.id] = slices.DeleteFunc(b.flows[n.id], func(f fileFlow) bool { return w.now.Sub(f.at) >= deletionWindow })
+	remembered := slices.DeleteFunc(slices.Clone(b.flows[n.id]), func(f fileFlow) bool { return f.forgotten })
+	all := b.count(n, b.flows[n.id], deleted, after)
+	if all.tooMany {
+		if c := b.count(n, remembered, deleted, after); c.tooMany {
+			w.fail("NoSurpriseDelete: node %d deletes %d of %d files within a minute", n.index, c.gone, c.before)
+			return
+		}
+		w.use(windowReset)
+	}
+	switch {
+	case all.emptied && b.lostRace(n, e):
+		w.use(concurrentDeletions)
+	case all.emptied:
+		w.fail("NoSurpriseDelete: node %d leaves the tree empty", n.index)
+	}
+}
+
+// deletionCount says how many files a node has removed, and which limits that breaks.
+type deletionCount struct {
+	gone, before     int
+	tooMany, emptied bool
+}
+
+// count compares some flows of a node with the limits. The guard does not hold files that only
+// moved or became a directory.
+func (b *deletionOracle) count(n *node, flows []fileFlow, deleted []content, after int) deletionCount {
+	w := n.w
 	net, gone := map[content]int{}, 0
 	// unmoved counts the deleted files that no new file replaces, by content. A new file
 	// cannot belong to a deletion that was judged before it came and to this one.
 	unmoved := map[content]int{}
 	arrive := func(what content) { unmoved[what] = min(unmoved[what], 0) - 1 }
 	came, went := map[string]int{}, map[string]int{} // by name
-	for _, f := range b.flows[n.id] {
+	for _, f := range flows {
 		net[f.what] -= f.files
 		if f.files > 0 {
 			came[f.name]++
@@ -154,13 +211,9 @@ func (b *deletionOracle) check(w *world, n *node, deleted []content, after int) 
 			unmoved[f.what]++
 		}
 	}
-	most, others := 0, false // others: another node has deleted files meanwhile
+	most := 0
 	for _, s := range b.sizes {
 		most = max(most, s.files)
-	}
-	for id, flows := range b.flows {
-		recent := func(f fileFlow) bool { return f.files < 0 && w.now.Sub(f.at) < maxCommitDelay }
-		others = others || id != n.id && slices.ContainsFunc(flows, recent)
 	}
 	offered := map[manifest.Path]bool{}
 	for _, o := range b.offers[n.id] {
@@ -181,19 +234,12 @@ func (b *deletionOracle) check(w *world, n *node, deleted []content, after int) 
 		replaced += min(files, came[name])
 	}
 	if !slices.ContainsFunc(deleted, func(what content) bool { return unmoved[what] > 0 }) {
-		return
+		return deletionCount{}
 	}
 	limit, before := w.opt.Limit, max(most, after+gone)+len(offered)
-	tooMany := gone-replaced > limit.Count && (gone-replaced)*100 > before*limit.Percent
-	emptied := after == 0 && len(offered) == 0
-	switch {
-	case tooMany && n.windowMayBeReset():
-		w.use(windowReset)
-	case tooMany:
-		w.fail("NoSurpriseDelete: node %d deletes %d of %d files within a minute", n.index, gone, before)
-	case emptied && others:
-		w.use(concurrentDeletions)
-	case emptied:
-		w.fail("NoSurpriseDelete: node %d leaves the tree empty", n.index)
+	return deletionCount{
+		gone: gone, before: before,
+		tooMany: gone-replaced > limit.Count && (gone-replaced)*100 > before*limit.Percent,
+		emptied: after == 0 && len(offered) == 0,
 	}
 }

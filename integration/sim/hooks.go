@@ -125,10 +125,6 @@ func (n *node) treeState() *pb.TreeState {
 	}
 	if n.hold > 0 {
 		s.Gateway.Obstacle = &pb.Obstacle{Revision: uint64(n.hold + 1)}
-		n.w.trials.stopped(n, n.hold)
-	}
-	if s.GetGateway().GetWaits() != "" {
-		n.w.trials.stopped(n, r.Loaded.Revision)
 	}
 	for _, run := range []*gateway.Run{r.Apply, r.Health} {
 		if run != nil {

@@ -38,6 +38,10 @@ func (n *node) look(at loop.LookAt) {
 func (n *node) observe(at loop.LookAt) loop.Observation {
 	i := n.cachedInode(at.Path)
 	n.rules.saw[at.Path] = i != nil && i.edit
+	delete(n.rules.sawLate, at.Path)
+	if i != nil && n.on != nil && n.on.late[at.Path] == i {
+		n.rules.sawLate[at.Path] = i.entry()
+	}
 	if n.on != nil && i != nil && i.restored && n.w.oracle.view().Manifest.Entry(at.Path).Absent() {
 		n.excuses.grant(at.Path, restoredAndApproved)
 	}

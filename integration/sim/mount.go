@@ -19,6 +19,7 @@ type mount struct {
 	renewed bool                     // the directory was emptied and has got a new marker
 	named   int                      // length of the log that names the steward
 	shadows map[manifest.Path]shadow // the state of each path before its last change
+	late    map[manifest.Path]*inode // the file that a steward has last written late to each path
 }
 
 type shadow struct {
@@ -36,7 +37,7 @@ const (
 
 // mountAll gives the nodes the same disk.
 func (w *world) mountAll(nodes []*node) {
-	m := &mount{id: "m-sim", nodes: nodes, shadows: map[manifest.Path]shadow{}}
+	m := &mount{id: "m-sim", nodes: nodes, shadows: map[manifest.Path]shadow{}, late: map[manifest.Path]*inode{}}
 	w.mount = m
 	first := nodes[0]
 	first.disk.changed = func(p manifest.Path, was *inode) { m.shadows[p] = shadow{was, w.now, nil} }
@@ -183,10 +184,11 @@ func (n *node) lateStep(s loop.Step) loop.StepOutcome {
 	}
 	n.w.ledger.excuse(n.disk.at[s.Path], lateSteward)
 	n.place(s)
-	late := n.disk.at[s.Path].entry()
+	n.on.late[s.Path] = n.disk.at[s.Path]
+	late, committed := n.disk.at[s.Path].entry(), n.w.oracle.view().Manifest.Entry(s.Path)
 	for _, o := range n.on.nodes {
 		// The write looks like an edit if it replaces one that was not read, or changes only the mode.
-		if o.rules.unread[s.Path] || n.w.oracle.view().Manifest.Entry(s.Path).SameContent(late) {
+		if o.rules.unread[s.Path] || committed.SameContent(late) && !committed.Same(late) {
 			o.excuses.grant(s.Path, lateSteward)
 		}
 	}

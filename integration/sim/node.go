@@ -26,7 +26,6 @@ type node struct {
 	on     *mount // the shared mount with its tree, or nil for a local tree
 	acting bool   // it believes that it is the steward
 	downAt time.Time
-	upAt   time.Time
 
 	// State on the machine's disks.
 	disk    *disk
@@ -126,7 +125,7 @@ func (n *node) start() {
 	w.trace("node %d starts", n.index)
 	n.alive, n.wake, n.jobs = true, time.Time{}, nil
 	n.rest = map[manifest.Path]quietFile{}
-	n.life, n.upAt = n.life+1, w.now
+	n.life++
 	n.seq = (n.seq/reservedProposals + 1) * reservedProposals
 
 	n.machine, n.applied, n.backlog = machine.NewMachine(), 0, len(w.log)
@@ -259,6 +258,7 @@ func (n *node) readLog() {
 	}
 	if !r.read {
 		ev.Lately = n.lately()
+		n.w.oracle.deletions.restarted(n)
 	}
 	for _, c := range commits {
 		if c.Revision > view.Revision {

@@ -20,9 +20,10 @@ type nodeOracle struct {
 	readOnly map[manifest.Path]bool              // the last edit was made while the tree accepted none
 
 	// For a shared mount, which other daemons and gateways also change.
-	saw    map[manifest.Path]bool // the last look saw an edit of a gateway
-	events map[manifest.Path]int  // events about this machine's gateway that the daemon has not received yet
-	unread map[manifest.Path]bool // a gateway has changed the path, and no look has seen the result
+	saw     map[manifest.Path]bool           // the last look saw an edit of a gateway
+	sawLate map[manifest.Path]manifest.Entry // the last look saw this late write of a steward
+	events  map[manifest.Path]int            // events about this machine's gateway that the daemon has not received yet
+	unread  map[manifest.Path]bool           // a gateway has changed the path, and no look has seen the result
 }
 
 // entryKey identifies an entry without its times.
@@ -39,6 +40,7 @@ func newNodeOracle() nodeOracle {
 		by: map[manifest.Path]map[entryKey]bool{}, lately: map[manifest.Path]map[entryKey]bool{},
 		gone: map[manifest.Path]time.Time{}, before: map[manifest.Path]bool{}, readOnly: map[manifest.Path]bool{},
 		saw: map[manifest.Path]bool{}, events: map[manifest.Path]int{}, unread: map[manifest.Path]bool{},
+		sawLate: map[manifest.Path]manifest.Entry{},
 	}
 }
 
@@ -146,8 +148,8 @@ func (r *nodeOracle) offer(n *node, e loop.Propose) {
 	case len(deleted) < 2, added, !n.disk.bare(), !all, n.editsWait():
 	case !slices.ContainsFunc(deleted, func(p manifest.Path) bool { return n.excuseFor(p, approvedPath) == "" }):
 		n.w.use(approvedPath)
-	case n.on != nil && n.w.now.Sub(n.w.oracle.deleted) < 2*time.Second:
-		n.w.use(concurrentDeletions) // another node of the mount has just deleted the other files
+	case n.on != nil && n.w.oracle.deletions.lostRace(n, e):
+		n.w.use(concurrentDeletions)
 	default:
 		n.w.fail("NoSurpriseDelete: node %d empties the tree", n.index)
 	}
@@ -221,7 +223,7 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	edited := r.by[s.Path][entryKeyOf(lost)] && (n.on == nil || r.saw[s.Path])
 	ownCommit := s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry)
 	switch {
-	case !edited && n.on != nil && n.w.oracle.hasHeld(s.Path, lost):
+	case !edited && r.sawLate[s.Path].Same(lost) && n.w.oracle.hasHeld(s.Path, lost):
 		n.w.use(lateSteward)
 	case !edited && !n.excused(s.Path, unrecordedWrite):
 		n.w.fail("node %d saves %s of %q as a conflict, and its gateway never wrote that", n.index, lost, s.Path)

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -20,7 +19,6 @@ type oracle struct {
 	refused   map[manifest.ChangesetID][]manifest.Refusal // the refusals in each answer
 	removed   map[string]bool
 	last      manifest.Revision
-	deleted   time.Time // time of the last deletion
 	deletions deletionOracle
 
 	released releaseLog                 // see rollout.go
@@ -96,9 +94,6 @@ func (o *oracle) commit(w *world, c manifest.Commit) {
 		w.trace("revision %d by %s: %q is now %s", c.Revision, c.ID, ch.Path, ch.New)
 		for _, n := range w.nodes {
 			n.excuses.end(ch.Path)
-		}
-		if ch.New.Absent() {
-			o.deleted = w.now
 		}
 		if ch.Old.Entry.HasContent() {
 			o.left[ch.Old.Entry.Digest] = c.Revision

@@ -20,7 +20,7 @@ type memberInfo = cluster.Member
 type offer struct {
 	n        *node
 	life     int // the run of the daemon that waits for the answer
-	batch    loop.Propose
+	batch    proposal
 	cs       manifest.Changeset
 	cmd      *pb.Command
 	content  []manifest.Digest
@@ -33,7 +33,7 @@ type offer struct {
 
 // offer begins to propose a batch of changes.
 func (n *node) offer(e loop.Propose) {
-	o := &offer{n: n, life: n.life, batch: e, voters: map[string]string{}}
+	o := &offer{n: n, life: n.life, batch: proposal{e, n.skew}, voters: map[string]string{}}
 	o.cs = manifest.Changeset{
 		Tree: treeName, Origin: e.Origin, Time: n.wall(), Changes: e.Changes,
 	}
@@ -148,6 +148,7 @@ func (o *offer) submit() {
 	o.sent = true
 	n.seq++
 	o.cs.ID = manifest.ChangesetID{Node: n.id, Seq: n.seq}
+	w.oracle.deletions.proposals[o.cs.ID] = o.batch
 	for _, c := range o.cs.Changes {
 		w.oracle.deletions.approved[changeID{o.cs.ID, c.Path}] = n.excuseFor(c.Path, approvedPath, approvedRoot)
 		if c.New.Kind == manifest.File && c.New.Size == 0 && n.excused(c.Path, damagedAsNew, approvedPath) {

@@ -2,8 +2,8 @@ package sim
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -15,17 +15,21 @@ type rolloutOracle struct {
 	tolerated map[manifest.Digest]bool // contents for which people have repaired the gateways
 
 	// These belong to the present rollout.
-	passed  manifest.Revision                   // the newest revision whose files have passed a step
-	doomed  bool                                // a person has aborted it, or the files of passed have failed
-	victims map[manifest.Digest][]*node         // the gateways that have failed with each committed content
-	hidden  map[manifest.Path]manifest.Revision // the revision of each path that a local edit has hidden from a gateway
-	late    map[*node]manifest.Revision         // the oldest revision at which each gateway was stopped
+	passed  manifest.Revision                 // the newest revision whose files have passed a step
+	doomed  bool                              // a person has aborted it, or the files of passed have failed
+	victims map[manifest.Digest][]*node       // the gateways that have failed with each committed content
+	hidden  map[gatewayPath]manifest.Revision // the revision that a local edit hid when the gateway last read the path
+}
+
+type gatewayPath struct {
+	node *node
+	path manifest.Path
 }
 
 func newRolloutOracle() rolloutOracle {
 	return rolloutOracle{
 		manifests: []*manifest.Manifest{manifest.New()}, tolerated: map[manifest.Digest]bool{},
-		victims: map[manifest.Digest][]*node{}, hidden: map[manifest.Path]manifest.Revision{}, late: map[*node]manifest.Revision{},
+		victims: map[manifest.Digest][]*node{}, hidden: map[gatewayPath]manifest.Revision{},
 	}
 }
 
@@ -36,11 +40,12 @@ func (t *rolloutOracle) tried(n *node, s treeSnapshot) {
 	v := n.w.oracle.view()
 	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
 		d := c.Entry.Digest
+		delete(t.hidden, gatewayPath{n, p})
 		switch {
 		case v.Rollout == nil || n.w.defectOf(c.Entry, n.index) == harmless || v.Rollout.UpTo(n.id) < c.Revision:
 		case s.entries[p].Digest != d:
 			if s.excuses[p] != "" {
-				t.hidden[p] = c.Revision
+				t.hidden[gatewayPath{n, p}] = c.Revision
 			}
 		case !slices.Contains(t.victims[d], n):
 			t.victims[d] = append(t.victims[d], n)
@@ -67,7 +72,6 @@ func (t *rolloutOracle) take(w *world, before manifest.View, steer *pb.SteerRoll
 	t.passed, t.doomed = 0, false
 	clear(t.victims)
 	clear(t.hidden)
-	clear(t.late)
 }
 
 // decided checks a decision about the rollout of v.
@@ -115,12 +119,27 @@ func (t *rolloutOracle) forgetGone(m *manifest.Manifest) {
 
 // checkPause fails the run if the leader asks for a person without one of the two known reasons.
 func (t *rolloutOracle) checkPause(w *world, v manifest.View, why string) {
-	unmarked := v.Rollout.BackTo() < t.passed && t.passed < v.Rollout.Newest
-	if unmarked || strings.Contains(why, "would delete") {
+	unmarked := v.Rollout.BackTo() < t.passed && t.passed < v.Rollout.Newest && w.oracle.reverts[t.passed]
+	if unmarked || deletesMost(v.Manifest, t.manifests[v.Rollout.BackTo()]) {
 		w.use(revertNeedsHuman)
 		return
 	}
 	w.fail("Unattended: the rollout of %s waits for a person: %s", v.Rollout.Doubted(), why)
+}
+
+// deletesMost reports whether going back to an earlier tree deletes more than half of the files.
+func deletesMost(now, earlier *manifest.Manifest) bool {
+	files, deleted := 0, 0
+	now.All(func(p manifest.Path, c manifest.Node) bool {
+		if c.Entry.IsLeaf() {
+			files++
+			if earlier.Entry(p).Absent() {
+				deleted++
+			}
+		}
+		return true
+	})
+	return 2*deleted > files
 }
 
 // checkRelease fails the run if a bad content goes beyond the step in which it has failed. The
@@ -135,7 +154,7 @@ func (t *rolloutOracle) checkRelease(w *world, v manifest.View, to []string, fur
 		}
 		failed, leftOut := 0, 0
 		for _, n := range t.victims[d] {
-			if at, late := t.late[n]; late && at < c.Revision { // the leader may not know yet that this gateway has the content
+			if n.leftOut(c.Revision) {
 				leftOut++
 			} else {
 				failed++
@@ -143,7 +162,7 @@ func (t *rolloutOracle) checkRelease(w *world, v manifest.View, to []string, fur
 		}
 		untried := furtherStep && w.defectOf(c.Entry, everyNode) != harmless
 		switch {
-		case furtherStep && failed > 0, failed >= r.Rules.Canary, untried && t.hidden[p] != c.Revision:
+		case furtherStep && failed > 0, failed >= r.Rules.Canary, untried && !t.hiddenFromAll(w, r, p, c.Revision):
 			w.fail("Gateway: %q of revision %d has failed on %d gateways, and is released to %v", p, c.Revision, failed, to)
 		case untried:
 			w.use(hiddenByEdit)
@@ -160,9 +179,33 @@ func hasContent(m *manifest.Manifest, d manifest.Digest) (has bool) {
 	return has
 }
 
-// stopped notes that a gateway has told the others that it loads nothing after a revision.
-func (t *rolloutOracle) stopped(n *node, at manifest.Revision) {
-	if was, ok := t.late[n]; !ok || at < was {
-		t.late[n] = at
+// hiddenFromAll reports whether local edits hide a revision of a path from all gateways that
+// could have tried it, and there is such a gateway.
+func (t *rolloutOracle) hiddenFromAll(w *world, r *manifest.Rollout, p manifest.Path, rev manifest.Revision) (hidden bool) {
+	for _, n := range w.nodes {
+		switch {
+		case t.hidden[gatewayPath{n, p}] == rev:
+			hidden = true
+		case !n.gone && r.UpTo(n.id) >= rev && !n.leftOut(rev):
+			return false
+		}
 	}
+	return hidden
+}
+
+// leftOut reports whether the leader has last heard that the gateway is held or blocked before a
+// revision. The next heartbeat that says otherwise ends that.
+func (n *node) leftOut(rev manifest.Revision) bool {
+	var states []*pb.TreeState
+	if leader := n.w.term.leader; leader == n {
+		states = append(states, n.treeState())
+	} else {
+		heard, _ := leader.steers.peers.Last(cluster.NodeID(n.id))
+		states = heard.State.GetTrees()
+	}
+	return slices.ContainsFunc(states, func(s *pb.TreeState) bool {
+		g := s.GetGateway()
+		held := s.GetHealth().GetHeld() && g.GetObstacle().GetRevision() <= uint64(rev)
+		return held || g.GetWaits() != "" && g.GetLoaded() < uint64(rev)
+	})
 }
