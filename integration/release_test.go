@@ -117,8 +117,8 @@ func upgradeFrom(t *testing.T, r release) {
 	c.spreads(joiner, "from-a-new-member")
 	c.spreads(old[0], "from-an-old-member")
 	publishBesideOldMembers(t, c, leader)
+	leader.waitFormat(r.format, 5, old[0].name, old[1].name)
 	if r.format < 4 {
-		leader.waitFormat(r.format, 4, old[0].name, old[1].name)
 		newCommandsBesideOldMembers(t, c, leader, old)
 		noRolloutsBesideOldMembers(t, c, leader, old)
 	}
@@ -134,7 +134,7 @@ func upgradeFrom(t *testing.T, r release) {
 		upgraded(n)
 	}
 	for _, n := range c.nodes {
-		n.waitFormat(4, 4)
+		n.waitFormat(5, 5)
 	}
 	target.tls.stop()
 	target.tls = target.listenOn(target.tls.addr, "--tree", "server="+target.dst)

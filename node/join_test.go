@@ -181,7 +181,7 @@ func TestPromise_OwnTree_AUsedTokenMakesNobodyElsesCertificate(t *testing.T) {
 		defer conn.Close()
 		_, err = pb.NewJoinClient(conn).Join(t.Context(), &pb.JoinRequest{
 			TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), CsrDer: csr, Name: "gw2", Address: "127.0.0.1:1",
-			Store: "s-1", ClockNs: time.Now().UnixNano(), Format: machine.Newest, Trees: []string{"server"},
+			Store: "s-1", ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat, Trees: []string{"server"},
 		})
 		return err
 	}

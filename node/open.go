@@ -247,7 +247,7 @@ func (n *Node) listen(instance transport.Instance) (err error) {
 	n.server, err = transport.Listen(transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.members.Is, Lookup: n.members.Lookup, Log: n.logger,
-		Formats:  transport.Formats{Knows: machine.Newest, Active: n.format.Active, Outdated: n.format.Outdated},
+		Formats:  transport.Formats{Knows: machine.MaxFormat, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.life.Refused, Proof: n.life.Proof,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	})
@@ -325,7 +325,7 @@ func (n *Node) self() cluster.Member {
 	}
 	return cluster.Member{
 		ID: n.file.Node, Name: n.file.Name, Address: n.file.Address, Store: n.blobs.ID(), Epoch: n.file.Epoch,
-		Format: machine.Newest, Witness: len(n.cfg.Trees) == 0, Role: role,
+		Format: machine.MaxFormat, Witness: len(n.cfg.Trees) == 0, Role: role,
 	}
 }
 

@@ -30,7 +30,7 @@ func TestPromise_OwnTree_DowngradeIsRefusedAtTheStart(t *testing.T) {
 	if err := n.log.Barrier(t.Context()); err != nil { // until it leads
 		t.Fatal(err)
 	}
-	_, _, err = n.log.ApplyLocal(t.Context(), &pb.Command{Format: machine.Newest + 1, Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
+	_, _, err = n.log.ApplyLocal(t.Context(), &pb.Command{Format: machine.MaxFormat + 1, Do: &pb.Command_Noop{Noop: &pb.Noop{}}})
 	if err := errors.Join(err, n.Close()); err != nil {
 		t.Fatal(err)
 	}

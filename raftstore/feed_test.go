@@ -129,7 +129,7 @@ func TestAFollowerIsFedAndProposes(t *testing.T) {
 	}
 	c.await(two, "has caught up", two.CaughtUp)
 	c.await(two, "a leader, and a quorum", func() bool { _, ok := two.Leader(); return ok && two.Quorum() })
-	c.do(stores[0], putMember("f-2", machine.Newest))
+	c.do(stores[0], putMember("f-2", machine.MaxFormat))
 	if r := c.mkdir(two, "from-below"); r.Revision == 0 {
 		t.Fatalf("%+v", r)
 	}

@@ -157,7 +157,7 @@ func TestPromise_Available_AFollowerKeepsNoVote(t *testing.T) {
 	c := newTestCluster(t)
 	stores := c.found(3)
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		c.do(stores[0], putMember(id, machine.Newest))
+		c.do(stores[0], putMember(id, machine.MaxFormat))
 	}
 	c.do(stores[0], raiseFormat(machine.FollowersFormat))
 	c.do(stores[0], &pb.Command{Format: machine.Format, Do: &pb.Command_SetRole{SetRole: &pb.SetRole{Id: "n-3", Role: "follower"}}})

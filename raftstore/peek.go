@@ -32,7 +32,7 @@ func Peek(dir string) (Peeked, error) {
 	if err := outlineLog(o, dir, through); err != nil {
 		return Peeked{}, err
 	}
-	if o.Format() > machine.Newest {
+	if o.Format() > machine.MaxFormat {
 		return Peeked{}, &machine.NewerError{What: "the log in " + dir, Format: o.Format()}
 	}
 	return Peeked{Format: o.Format(), Authorities: o.Authorities(), Removed: o.Removed()}, nil

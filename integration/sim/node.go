@@ -94,7 +94,7 @@ func (w *world) newNode() *node {
 func (n *node) announcement() *pb.Command {
 	m := &pb.Member{Id: n.id, Name: n.id, Store: n.store.id, AddressEpoch: n.epoch}
 	if n.w.opt.Rollouts {
-		m.Format = machine.Newest
+		m.Format = machine.MaxFormat
 	}
 	return command(&pb.Command{TimeNs: n.wall(), Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: m}}})
 }

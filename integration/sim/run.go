@@ -70,7 +70,7 @@ func (w *world) createCluster() {
 		w.append(record{cmd: n.announcement()})
 	}
 	if w.opt.Rollouts {
-		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.Newest}}})})
+		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.MaxFormat}}})})
 		w.decidePauses()
 	}
 	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: treeName, Id: "t-sim", Generation: 1}}})})

@@ -10,8 +10,8 @@ import (
 
 // Members may send commands of every format that this version knows.
 func TestCommandsOfEveryKnownFormatAreForwarded(t *testing.T) {
-	for format := range uint32(machine.Newest + 2) {
-		known := format >= machine.Format && format <= machine.Newest
+	for format := range uint32(machine.MaxFormat + 2) {
+		known := format >= machine.Format && format <= machine.MaxFormat
 		if err := allowed("n-1", &pb.Command{Format: format, Do: &pb.Command_Noop{Noop: &pb.Noop{}}}); (err == nil) != known {
 			t.Errorf("format %d: %v", format, err)
 		}
@@ -24,7 +24,7 @@ func TestMembersMayNotDecideForTheLeader(t *testing.T) {
 		{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: 99}}},
 		{Do: &pb.Command_UseAuthority{UseAuthority: &pb.UseAuthority{Fingerprint: "x"}}},
 	} {
-		cmd.Format = machine.Newest
+		cmd.Format = machine.MaxFormat
 		if err := allowed("n-1", cmd); err == nil || !strings.Contains(err.Error(), "leader") {
 			t.Errorf("%v: %v", cmd, err)
 		}

@@ -33,7 +33,7 @@ func (s *localService) rolloutsKnown() error {
 		return nil
 	}
 	var names []string
-	_, waits := leader.NextFormat(s.cfg.Log.Format(), machine.Newest, s.cfg.Log.Members())
+	_, waits := leader.NextFormat(s.cfg.Log.Format(), machine.MaxFormat, s.cfg.Log.Members())
 	for _, m := range waits {
 		names = append(names, m.Name)
 	}

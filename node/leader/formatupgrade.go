@@ -42,7 +42,7 @@ func (u *FormatUpgrade) step(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
 	defer cancel()
 	active := u.Log.Format()
-	to, _ := NextFormat(active, machine.Newest, u.Log.Members())
+	to, _ := NextFormat(active, machine.MaxFormat, u.Log.Members())
 	if to <= active {
 		return nil
 	}

@@ -37,10 +37,10 @@ func newRolloutFixture(t *testing.T) *rolloutFixture {
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{
-			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Store: fmt.Sprint("s-", i), Format: machine.Newest,
+			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Store: fmt.Sprint("s-", i), Format: machine.MaxFormat,
 		}}}})
 	}
-	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.Newest}}})
+	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.MaxFormat}}})
 	b.log.say(t, &pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: "site", Id: "t-1", Generation: 1}}})
 	b.lead("n-1")
 	return b

@@ -77,7 +77,7 @@ func Init(_ context.Context, cfg config.Config) (made Made, err error) {
 	}
 	err = raftstore.Bootstrap(raftstore.Config{Dir: d.Raft(), ID: made.Node},
 		&pb.InitCluster{ClusterId: made.Cluster, CaCertPem: caPEM, CaKeyPem: caKey},
-		cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter, Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.Newest})
+		cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter, Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.MaxFormat})
 	if err != nil {
 		return made, fmt.Errorf("begin the cluster's log: %w", err)
 	}

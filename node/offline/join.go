@@ -164,7 +164,7 @@ func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, addr
 	}
 	req := &pb.JoinRequest{
 		TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), Name: cfg.Name, Address: addr, Store: store,
-		ClockNs: now().UnixNano(), Version: o.Version, Format: machine.Newest, RootClusters: clusters, Follower: o.Follower,
+		ClockNs: now().UnixNano(), Version: o.Version, Format: machine.MaxFormat, RootClusters: clusters, Follower: o.Follower,
 	}
 	for _, t := range cfg.Trees {
 		req.Trees = append(req.Trees, t.Name)

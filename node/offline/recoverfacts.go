@@ -206,7 +206,7 @@ func (r *Recovery) hello(ctx context.Context, identity *transport.Identity, m *R
 		return nil
 	}
 	res, err := pb.NewClusterClient(conn).Hello(ctx, &pb.HelloRequest{State: &pb.NodeState{
-		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: machine.Newest,
+		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat,
 	}})
 	if err != nil {
 		m.Alive = true // a node of the cluster answers, although with an error

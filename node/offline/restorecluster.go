@@ -75,7 +75,7 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	}
 	next := state.Machine.Incarnation().Next()
 	now := time.Now().UnixNano()
-	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: machine.Newest}
+	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: machine.MaxFormat}
 	begin := &pb.BeginIncarnation{Incarnation: uint64(next), Founder: machine.FromMember(founder)}
 	if err := state.Machine.Begin(begin, string(made.Node), now); err != nil {
 		return made, sum, err

@@ -23,7 +23,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 	term, through, last := r.Log.Extent()
 	return &pb.NodeState{
 		LogTerm: term, LogApplied: through, LogLast: last, Trusts: r.Identity.Trusted(), Issuer: issuer,
-		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: machine.Newest,
+		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: machine.MaxFormat,
 		Store: r.Blobs.ID(), Revision: uint64(r.Log.Revision()), Applied: uint64(applied), ClockNs: time.Now().UnixNano(),
 		Leader: string(leader), Raft: !r.Role.SavedAsObserver(), Visit: r.Visit,
 		Trees:   r.Trees.States(),

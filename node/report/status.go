@@ -336,7 +336,7 @@ func (r *Report) raftState() string {
 }
 
 func (r *Report) formatStatus() status.FormatStatus {
-	s := status.FormatStatus{Active: r.Log.Format(), Newest: machine.Newest}
+	s := status.FormatStatus{Active: r.Log.Format(), Newest: machine.MaxFormat}
 	_, waits := leader.NextFormat(s.Active, s.Newest, r.Log.Members())
 	for _, m := range waits {
 		s.Waits = append(s.Waits, m.Name)

@@ -15,6 +15,16 @@ import (
 // command only says how to read the command, and is never above the active one.
 const Format = 1
 
+// Newest is the newest format of release 67e5da0c.
+//
+// Deprecated: Use MaxFormat, which follows the version of the program.
+const Newest = 4
+
+// UnattendedFormat is the format from which a cluster needs no person for deployments and for
+// machines that come and go. Nodes also wait for it before they change their disks in a way
+// that the previous release cannot read.
+const UnattendedFormat = 5
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32
@@ -28,7 +38,7 @@ type NewerError struct {
 }
 
 func (e *NewerError) Error() string {
-	return fmt.Sprintf("%s is of format %d, this gatesync knows formats up to %d: install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, Newest)
+	return fmt.Sprintf("%s is of format %d, this gatesync knows formats up to %d: install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, MaxFormat)
 }
 
 // setFormat raises the active format. It checks here, at the command's place in
@@ -47,9 +57,9 @@ func (m *Machine) setFormat(c *pb.SetFormat) *pb.Outcome {
 			return refuse(CodeFormat, "not every member understands format %d yet", to)
 		}
 	}
-	if to > Newest {
+	if to > MaxFormat {
 		m.ahead = to
-		return refuse(CodeFormat, "the log was raised to format %d, this version knows %d; upgrade this node", to, Newest)
+		return refuse(CodeFormat, "the log was raised to format %d, this version knows %d; upgrade this node", to, MaxFormat)
 	}
 	m.format = to
 	return accepted()

@@ -75,7 +75,7 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ahead > 0 {
-		return refuse(CodeFormat, "the log is of format %d, this version knows %d; upgrade this node", m.ahead, Newest)
+		return refuse(CodeFormat, "the log is of format %d, this version knows %d; upgrade this node", m.ahead, MaxFormat)
 	}
 	if f := cmd.GetFormat(); f == 0 || f > m.format {
 		return refuse(CodeFormat, "a command of format %d, the cluster's log is of format %d", f, m.format)

@@ -16,7 +16,7 @@ import (
 func mounted(t testing.TB) *Machine {
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, Newest))
+		mustDo(t, m, knowing(id, MaxFormat))
 	}
 	mustDo(t, m, raise(uint32(mountsFormat)))
 	return m

@@ -6,8 +6,8 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// Newest is the newest format that this build understands.
-const Newest = 4
+// MaxFormat is the newest format that this build understands.
+const MaxFormat = 5
 
 // worded is the place where a later format may change what a commit says. No
 // format does that yet, and newest_next.go shows how one would.

@@ -8,19 +8,19 @@ import (
 
 // This is the next version of gatesync, as far as its tests need one: it
 // understands one format more, in which the machine does something visible. A
-// real next version does the same: it raises Newest, gives what is new a name
+// real next version does the same: it raises MaxFormat, gives what is new a name
 // with the number of its format, and asks has wherever it matters. These lines
 // are then part of format.go.
 
-// Newest is the newest format that this build understands.
-const Newest = 5
+// MaxFormat is the newest format that this build understands.
+const MaxFormat = 6
 
 // messagesNameFormat makes each commit name the format under which it was applied.
-const messagesNameFormat feature = 5
+const messagesNameFormat feature = 6
 
 func (s *state) worded(c manifest.Commit) manifest.Commit {
 	if s.has(messagesNameFormat) {
-		c.Message += "[format 5]"
+		c.Message += "[format 6]"
 	}
 	return c
 }

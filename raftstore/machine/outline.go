@@ -35,7 +35,7 @@ func (o *Outline) ReadSnapshot(in io.Reader) error {
 	return nil
 }
 
-// Format returns the active format. It may be newer than Newest.
+// Format returns the active format. It may be newer than MaxFormat.
 func (o *Outline) Format() uint32 { return o.format }
 
 // Authorities returns the CAs of the cluster.
@@ -85,7 +85,7 @@ func outlined(data []byte) bool {
 		case 12, 16, 41, 42, 43: // RemoveMember, InitCluster and those of authorities
 			return true
 		case 1:
-			if v, n := protowire.ConsumeVarint(data); kind == protowire.VarintType && n > 0 && v > Newest {
+			if v, n := protowire.ConsumeVarint(data); kind == protowire.VarintType && n > 0 && v > MaxFormat {
 				return true
 			}
 		}

@@ -72,7 +72,7 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	switch f := h.GetFormat(); {
 	case f == 0:
 		return errors.New("of no format")
-	case f > Newest:
+	case f > MaxFormat:
 		return &NewerError{What: "a snapshot of the log", Format: f}
 	}
 	if also := h.GetAlsoTrusted(); also != nil {
