@@ -138,9 +138,14 @@ func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool
 
 // handleOvertakenRestore decides about a file that this node restored while its deletion was committed.
 // The steward may have found the path missing, and would take the file for a late write. So this node
-// proposes the file as new if the deletion came from this mount, and otherwise removes it again.
+// proposes the file as new if the deletion came from this mount and no file has replaced its directory.
+// Otherwise it removes the file again.
 func (l *Loop) handleOvertakenRestore(w *work, deletion manifest.Node) (handled bool) {
-	if !w.ownOnMount(deletion) {
+	fileAbove := false
+	for dir := w.path.Dir(); dir != ""; dir = dir.Dir() {
+		fileAbove = fileAbove || l.view.Manifest.Entry(dir).IsLeaf()
+	}
+	if fileAbove || !w.ownOnMount(deletion) {
 		l.rulings[w.path] = Restore
 		return false
 	}
