@@ -90,9 +90,9 @@ func (l *Loop) forget(p manifest.Path) {
 }
 
 // forgetUnless drops the note of a path that agrees again. It keeps the note of
-// something that was left behind and still exists.
+// something that was left behind and still exists, unless the log has it again.
 func (l *Loop) forgetUnless(p manifest.Path, d manifest.Entry) {
-	if n, ok := l.notes.get(p); ok && n.Guard == GuardLeft && n.Entry.Same(d) && !d.Absent() {
+	if n, ok := l.notes.get(p); ok && n.Guard == GuardLeft && n.Entry.Same(d) && !d.Absent() && !l.view.Manifest.Entry(p).Same(d) {
 		return
 	}
 	l.forget(p)
