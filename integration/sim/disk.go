@@ -22,6 +22,7 @@ type inode struct {
 	mode     uint32
 	text     string // content, or a symlink's target
 	writers  int    // processes that have the file open for writing
+	whole    string // the text before the open writer began
 	flushed  string // the text that a power cut leaves
 	torn     bool   // a power cut has damaged the file
 	restored bool   // an operator has restored it, and no gateway has changed it since
@@ -89,11 +90,13 @@ func (d *disk) flushAll() {
 	}
 }
 
-// sync makes the content of a file durable. It skips files that are being written, because
-// half a write must not survive a power cut.
+// sync makes the content of a file durable. Half a write must not survive a power cut, so
+// a file that is being written keeps the text from before that write. Older text never comes back.
 func (i *inode) sync() {
 	if i.writers == 0 {
 		i.flushed = i.text
+	} else {
+		i.flushed = i.whole
 	}
 }
 

@@ -80,6 +80,7 @@ func (n *node) writeInPlace(p manifest.Path) {
 		return
 	}
 	i.writers++
+	i.whole = i.text
 	n.w.ledger.excuse(i, overwrittenByGateway)
 	whole := w.content()
 	var write func(piece int)
