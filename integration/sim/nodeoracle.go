@@ -3,6 +3,7 @@ package sim
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -230,6 +231,13 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	case s.Aside.Why == "another node's change was committed first" && ownCommit && !n.w.oracle.reverts[s.New.Revision]:
 		if !n.excused(s.Path, writtenToNewRoot) {
 			n.w.fail("node %d has a conflict with itself over %q", n.index, s.Path)
+		}
+	case strings.Contains(s.Aside.Why, "written to a replaced directory") && ownCommit && !n.w.oracle.reverts[s.New.Revision]:
+		// On a mount only the steward restores files, so that can happen long after the scan.
+		if _, restored := n.saved.ancestors[s.Path]; n.on != nil && n.on.renewed && !restored {
+			n.w.use(writtenToNewRoot)
+		} else if !n.excused(s.Path, writtenToNewRoot) {
+			n.w.fail("node %d has a conflict with itself over %q in a replaced root", n.index, s.Path)
 		}
 	}
 }

@@ -107,9 +107,19 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 		l.offer(w, f)
 	case l.isEarlierRevision(w, f.sides):
 		l.follow(w, f.sides, "")
+	case l.awaitsRestore(w, f.ancestor):
+		l.follow(w, f.sides, l.conflictReason(w, f.disk, whyNotRestored))
 	default:
 		l.follow(w, f.sides, l.conflictReason(w, f.disk, "another node's change was committed first"))
 	}
+}
+
+const whyNotRestored = "it was written to a replaced directory before the committed version was restored there"
+
+// awaitsRestore reports whether the committed entry is older than this root, and has not been written to it yet.
+// Other content at the path is not based on that entry, even if this node was its author.
+func (l *Loop) awaitsRestore(w *work, a Ancestor) bool {
+	return l.root.replaced && a.Entry.Absent() && w.news.pending == 1 && len(w.news.chain) == 0
 }
 
 // ownCommitReverted reports whether the disk has gone back to the ancestor after its

@@ -125,7 +125,7 @@ func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool
 		return l.handleOvertakenRestore(w, s.committed)
 	}
 	if w.evidence.here && v == manifest.Collide {
-		l.keep(w, s.disk, s.committed.Revision, l.sharedConflictReason(s.ancestor))
+		l.keep(w, s.disk, s.committed.Revision, l.sharedConflictReason(w, s.ancestor))
 	}
 	if w.ownOnMount(s.committed) && l.keepLooking(w, visibilityTimeout) {
 		return true
@@ -202,7 +202,10 @@ func (l *Loop) leaveToSteward(w *work, c manifest.Node) {
 }
 
 // sharedConflictReason returns why an edit on this machine loses against the log.
-func (l *Loop) sharedConflictReason(a Ancestor) string {
+func (l *Loop) sharedConflictReason(w *work, a Ancestor) string {
+	if l.awaitsRestore(w, a) {
+		return whyNotRestored
+	}
 	if l.root.phase != member && a.Entry.Absent() {
 		return "it was written before this node had looked at what stands in this directory"
 	}
