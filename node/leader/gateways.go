@@ -72,9 +72,14 @@ func (g *Gateway) judge(t *pb.TreeState, r manifest.Rollout) (takesPart bool) {
 	if ended || failed || h.GetRefused() >= uint64(rev) {
 		g.Failed = h.GetFailed()
 	}
+	loaded := manifest.Revision(record.GetLoaded())
+	if record.GetWaits() != "" && loaded >= rev && rev > r.Base {
+		// The gateway has loaded the revision. It stays busy only because a later local edit keeps `apply` from running.
+		ended, g.Failed = true, cmp.Or(g.Failed, t.GetFailed())
+	}
 	g.Healthy = ended && g.healthy >= rev && g.Failed == ""
 
-	switch loaded := manifest.Revision(record.GetLoaded()); {
+	switch {
 	case record.GetWaits() != "" && loaded < rev:
 		// A local edit keeps `apply` from running, so the gateway stays with the files that it has tried last.
 		g.Held, rev = true, lastTried(t)

@@ -36,7 +36,11 @@ type gatewayObservation struct {
 	name  string
 	upTo  manifest.Revision // the newest revision that it could take
 	well  bool
+	begun time.Time // when it was first seen with a part of the change
 	alive time.Time // when it last reported the tree
+
+	reported bool              // it has reported the tree at least once
+	healthy  manifest.Revision // the newest revision with which it was healthy
 }
 
 func newTrial(tree string, base manifest.Revision) *trial {
@@ -86,12 +90,18 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 		if r.UpTo(g.ID) <= r.Base {
 			continue
 		}
-		s := gatewayObservation{name: g.Name, upTo: r.UpTo(g.ID), well: g.Alive && g.Healthy, alive: now}
-		if last, ok := t.seen[g.ID]; ok && !g.Alive {
-			s.alive = last.alive
+		s, ok := t.seen[g.ID]
+		if !ok {
+			s.begun = now
 		}
+		if !ok || g.Alive {
+			s.alive = now
+		}
+		s.name, s.upTo, s.well = g.Name, r.UpTo(g.ID), g.Alive && g.Healthy
+		s.reported, s.healthy = s.reported || g.Alive || g.placed > 0, max(s.healthy, g.healthy)
 		seen[g.ID] = s
-		gateways[i].Lost = g.Lost || now.Sub(silentSince(s.alive, since)) > lostTimeout(r)
+		// Silence from before the change does not count, because a node that returns may commit before its first heartbeat.
+		gateways[i].Lost = g.Lost && now.Sub(s.begun) > lostTimeout(r) || now.Sub(silentSince(s.alive, since)) > lostTimeout(r)
 	}
 	t.noteRemovals(r, members)
 	t.seen = seen
@@ -134,9 +144,10 @@ func (t *trial) noteRemovals(r manifest.Rollout, members []cluster.Member) {
 			t.removed[id] = gatewayObservation{name: "node " + id, upTo: rev}
 		}
 	}
+	// A revert explains the failure only if the gateway was healthy with the files that remain.
 	maps.DeleteFunc(t.removed, func(_ string, s gatewayObservation) bool {
-		_, takenBack := t.revertOf(s.upTo)
-		return takenBack
+		back, takenBack := t.revertOf(s.upTo)
+		return takenBack && (!s.reported || s.healthy >= back.backTo)
 	})
 }
 

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -176,6 +177,58 @@ func TestStrandedCanaryKeepsAGoodChange(t *testing.T) {
 			b.edit("n-2", "newer")
 			strand(b)
 			b.want(40, "1 2 3 new")
+		})
+	}
+}
+
+// A removed gateway counts against the change that remains after a revert, unless it was healthy with it.
+func TestRemovedGatewayWithTwoChanges(t *testing.T) {
+	for healthy, want := range map[uint64]string{1: "1 2 3 old", 2: "1 2 3 new"} {
+		b := newTrialFixture(t)
+		b.want(6, "1 2 new")
+		b.says["n-1"] = []*pb.TreeState{{
+			Name: "site", Health: &pb.TreeHealth{Busy: true}, Gateway: &pb.GatewayState{Placed: 3, Loaded: 3, Healthy: healthy},
+		}}
+		b.edit("n-1", "newer")
+		b.want(1, "1 newer")
+		b.remove("n-1")
+		b.Spread = func(context.Context, []manifest.BlobRef, manifest.Bases) ([]manifest.Receipt, error) {
+			return []manifest.Receipt{{Node: "n-2", Store: "s-2"}, {Node: "n-3", Store: "s-3"}}, nil
+		}
+		b.want(20, want)
+	}
+}
+
+// A node that was offline may commit an edit before the leader gets its first heartbeat.
+func TestSilenceBeforeTheChangeIsNoFailure(t *testing.T) {
+	b := newRolloutFixture(t)
+	b.edit("n-2", "old")
+	b.run(20)
+	b.away["n-2"] = true
+	b.run(60)
+	b.edit("n-2", "new")
+	b.want(3, "2 new")
+	b.away["n-2"] = false
+	b.want(20, "1 2 3 new")
+}
+
+// A local edit that blocks `apply` after the gateway has loaded the change does not stop the rollout.
+func TestGatewayBlockedAfterLoadingTheChange(t *testing.T) {
+	for name, c := range map[string]struct {
+		healthy      uint64
+		failed, want string
+	}{
+		"healthy":         {2, "", "1 2 3 new"},
+		"not healthy yet": {1, "", "2 new"},
+		"failed":          {2, "it answers 500", "1 2 3 old"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newTrialFixture(t)
+			b.says["n-2"] = []*pb.TreeState{{
+				Name: "site", Failed: c.failed, Health: &pb.TreeHealth{Busy: true},
+				Gateway: &pb.GatewayState{Placed: 2, Loaded: 2, Healthy: c.healthy, Waits: "the tree lacks 4 paths"},
+			}}
+			b.want(30, c.want)
 		})
 	}
 }
