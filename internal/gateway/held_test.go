@@ -34,3 +34,15 @@ func TestSlowHealthDoesNotSetTheRecordBack(t *testing.T) {
 	b.Finish(b.now, Run{OK: true})
 	b.requireRevisions(3, 2, 2)
 }
+
+// A rollout relies on the health of a gateway that has loaded its change, also if `apply` cannot run again.
+func TestHealthRunsOnTrialWhileApplyIsBlocked(t *testing.T) {
+	b := newFixture(t)
+	b.place(1)
+	b.pass(time.Minute, Apply, Health)
+	b.disk.Missing = 1
+	b.disk.Changes++
+	b.pass(time.Minute)
+	b.onTrial = true
+	b.pass(2*time.Second, Health, Health, Health)
+}

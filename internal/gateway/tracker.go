@@ -168,7 +168,7 @@ func (t *Tracker) healthAt(onTrial bool) (at time.Time, due bool) {
 		return t.retryAt(), true
 	case r.Healthy.Generation < r.Loaded.Generation:
 		return t.lastEnd, true
-	case onTrial && t.hooks.Health != "" && r.Loaded.Generation == r.Placed.Generation:
+	case onTrial && t.hooks.Health != "" && (r.Loaded.Generation == r.Placed.Generation || t.Waits() != ""):
 		return t.lastEnd.Add(healthInterval), true
 	}
 	return time.Time{}, false
