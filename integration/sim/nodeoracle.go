@@ -233,10 +233,7 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 			n.w.fail("node %d has a conflict with itself over %q", n.index, s.Path)
 		}
 	case strings.Contains(s.Aside.Why, "written to a replaced directory") && ownCommit && !n.w.oracle.reverts[s.New.Revision]:
-		// On a mount only the steward restores files, so that can happen long after the scan.
-		if _, restored := n.saved.ancestors[s.Path]; n.on != nil && n.on.renewed && !restored {
-			n.w.use(writtenToNewRoot)
-		} else if !n.excused(s.Path, writtenToNewRoot) {
+		if !n.excused(s.Path, writtenToNewRoot) {
 			n.w.fail("node %d has a conflict with itself over %q in a replaced root", n.index, s.Path)
 		}
 	}
