@@ -20,24 +20,30 @@ func (p Propose) Creates() bool {
 }
 
 // Outdated returns the answer to a batch that must not be proposed, because the node self has
-// committed one of its new paths already. later are the commits after AsOf. With this answer such a
-// path waits until the view has its commit, and the others are proposed again.
+// committed one of its new paths already. For an empty file the commit of any node counts, because
+// it may show that a power cut has damaged the file. later are the commits after AsOf. With this
+// answer such a path waits until the view has its commit, and the others are proposed again.
 func (p Propose) Outdated(self string, later []manifest.Commit) (answer manifest.Result, outdated bool) {
-	own := map[manifest.Path]manifest.Revision{}
-	for _, c := range later {
-		if c.ID.Node != self {
-			continue
-		}
-		for _, ch := range c.Changes {
-			own[ch.Path] = c.Revision
+	empty := map[manifest.Path]bool{}
+	for _, c := range p.Changes {
+		if c.Expect == 0 && c.New.Kind == manifest.File && c.New.Size == 0 {
+			empty[c.Path] = true
 		}
 	}
-	if !slices.ContainsFunc(p.Changes, func(c manifest.Change) bool { return c.Expect == 0 && own[c.Path] != 0 }) {
+	unread := map[manifest.Path]manifest.Revision{}
+	for _, c := range later {
+		for _, ch := range c.Changes {
+			if c.ID.Node == self || empty[ch.Path] {
+				unread[ch.Path] = c.Revision
+			}
+		}
+	}
+	if !slices.ContainsFunc(p.Changes, func(c manifest.Change) bool { return c.Expect == 0 && unread[c.Path] != 0 }) {
 		return answer, false
 	}
 	answer.AsOf = p.AsOf
 	for _, c := range p.Changes {
-		answer.Refused = append(answer.Refused, manifest.Refusal{Path: c.Path, Reason: manifest.Aborted, Current: own[c.Path]})
+		answer.Refused = append(answer.Refused, manifest.Refusal{Path: c.Path, Reason: manifest.Aborted, Current: unread[c.Path]})
 	}
 	return answer, true
 }

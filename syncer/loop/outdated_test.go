@@ -27,3 +27,15 @@ func TestOutdatedBatchWaitsForItsOwnCommitOnly(t *testing.T) {
 		t.Errorf("the answer is %+v, %v; want %+v", got, outdated, want)
 	}
 }
+
+// Another node has created and deleted the path while a rollout kept this node's view behind.
+func TestNewEmptyFileWaitsForTheCommitsOfItsPath(t *testing.T) {
+	later := []manifest.Commit{{Revision: 5, ID: manifest.ChangesetID{Node: "other"}, Changes: []manifest.Committed{{Path: "new"}}}}
+	for size, want := range map[int64]bool{0: true, 1: false} {
+		batch := Propose{AsOf: 1, Changes: []manifest.Change{{Path: "new", New: manifest.Entry{Kind: manifest.File, Size: size}}}}
+		answer, outdated := batch.Outdated("me", later)
+		if outdated != want || outdated && answer.Refused[0].Current != 5 {
+			t.Errorf("a file of %d bytes: %+v, outdated %v, want %v", size, answer, outdated, want)
+		}
+	}
+}
