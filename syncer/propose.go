@@ -63,6 +63,9 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 		Origin: e.Origin,
 		Time:   s.cfg.Now().UnixNano(), Changes: e.Changes,
 	}
+	if set.Message == "" {
+		set.Message = s.reasons.of(e.Changes)
+	}
 	if s.cfg.Check != nil {
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together
 	}

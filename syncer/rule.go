@@ -73,17 +73,26 @@ func (s *Syncer) Rule(ctx context.Context, verb loop.Verb, paths ...manifest.Pat
 		}
 		ruled++
 	}
-	id, answer := s.rulings.begin()
-	defer s.rulings.end(id)
-	s.inbox.post(loop.Ruling{ID: id, Verb: verb, Paths: paths})
-	select {
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	case n := <-answer:
-		ruled += n
+	n, err := s.postRuling(ctx, loop.Ruling{Verb: verb, Paths: paths})
+	if err != nil {
+		return 0, err
 	}
 	if bare {
 		s.remakeRoot()
 	}
-	return ruled, nil
+	return ruled + n, nil
+}
+
+// postRuling gives the loop a decision, and returns on how many paths it has an effect.
+func (s *Syncer) postRuling(ctx context.Context, r loop.Ruling) (int, error) {
+	id, answer := s.rulings.begin()
+	defer s.rulings.end(id)
+	r.ID = id
+	s.inbox.post(r)
+	select {
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	case n := <-answer:
+		return n, nil
+	}
 }

@@ -41,6 +41,7 @@ type Syncer struct {
 	mounts       *mountDetector
 	flood        commitThrottle
 	rulings      rulings
+	reasons      deletionReasons
 	rootLooks    rootLooks
 	noteCheck    noteCheck
 	openedAt     time.Time

@@ -180,6 +180,9 @@ type Ruling struct {
 	ID    uint64 // returned in Ruled
 	Verb  Verb
 	Paths []manifest.Path
+	// OnlyDeletions limits the decision to held deletions of exactly these paths, about which
+	// no operator has decided.
+	OnlyDeletions bool
 }
 
 // Verb is what a Ruling says.
@@ -292,6 +295,9 @@ type Note struct {
 	// Base is the committed revision of the path at that time.
 	Base manifest.Revision
 }
+
+// IsHeldDeletion reports whether the path is missing, and held because too much was deleted at once.
+func (n Note) IsHeldDeletion() bool { return n.Guard == GuardMassDelete && n.Entry.Absent() }
 
 // Guard names the rule that holds a path.
 type Guard string

@@ -280,6 +280,7 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	}
 	if w.missingSince.IsZero() {
 		w.missingSince = l.now
+		l.progress.foundMissing(l.now, l.view.Revision)
 		l.groups.missing.add(w.path)
 		l.deletions.saw(l.now, 2*l.cfg.Settle)
 		w.obs = &obs

@@ -1,6 +1,10 @@
 package loop
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // progress tracks how far the disk has followed the log.
 type progress struct {
@@ -13,6 +17,20 @@ type progress struct {
 	afterPowerLoss bool // this run began after a loss of power, so the log may still have proposals from before it
 	damageMarked   bool // the paths that differed after it are marked (work.afterPowerLoss)
 	sameBoot       bool // State.SameBoot: there was no loss of power, or all these paths are decided
+
+	lastMissing   time.Time         // Status.LastMissing
+	beforeMissing manifest.Revision // Status.BeforeMissing
+}
+
+// missingSeriesGap is the pause after which a missing file begins a new series.
+const missingSeriesGap = 3 * time.Second
+
+// foundMissing records that a file was first found missing while the view had this revision.
+func (p *progress) foundMissing(now time.Time, view manifest.Revision) {
+	if now.Sub(p.lastMissing) > missingSeriesGap {
+		p.beforeMissing = view
+	}
+	p.lastMissing = now
 }
 
 func newProgress(st State) progress {

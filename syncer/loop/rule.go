@@ -5,7 +5,7 @@ import "github.com/gatesync/gatesync/manifest"
 // rule carries out an operator's decision about held paths. While the root is lost, a
 // decision about all paths is also one about the next root (rootFound).
 func (l *Loop) rule(ev Ruling) {
-	if l.root.lost() && len(ev.Paths) == 0 {
+	if l.root.lost() && len(ev.Paths) == 0 && !ev.OnlyDeletions {
 		l.root.ruleNext(ev.Verb)
 	}
 	ruled := l.ruledPaths(ev)
@@ -28,6 +28,14 @@ func (l *Loop) rule(ev Ruling) {
 // An approved path needs the held directories above it.
 func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 	out := pathSet{}
+	if ev.OnlyDeletions {
+		for _, p := range ev.Paths {
+			if l.notes.at(p).IsHeldDeletion() && l.rulings[p] == 0 && !l.root.lost() {
+				out.add(p)
+			}
+		}
+		return out.sorted()
+	}
 	for p, n := range l.notes.byPath {
 		if p == "" || !named(ev.Paths, p) || !l.rulingApplies(p, n, ev.Verb) || ev.Verb == Restore && l.staysHidden(ev, p) {
 			continue

@@ -3,6 +3,7 @@ package loop
 import (
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -34,6 +35,11 @@ type Status struct {
 	Edited    []Trouble                 // the first edits that are held because the tree takes none
 	EditedAll int                       // the number of all of them
 	Repaired  uint64                    // edits that were undone in this run
+
+	// LastMissing is when a file was last found missing. BeforeMissing is the newest revision before
+	// the first file of that series. Both are zero if no file went missing in this run.
+	LastMissing   time.Time
+	BeforeMissing manifest.Revision
 }
 
 // Expected is what the loop expects on the disk. A scan reports differences from it.
@@ -74,6 +80,7 @@ func (l *Loop) Status() Status {
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
+	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
 	for p := range t.unsent.backwards() {
 		s.UnsentWhy = l.works.get(p).trouble.why
 		break

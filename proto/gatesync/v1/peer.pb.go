@@ -79,7 +79,7 @@ func (x FollowRedirect_Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowRedirect_Why.Descriptor instead.
 func (FollowRedirect_Why) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37, 0}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40, 0}
 }
 
 type HelloRequest struct {
@@ -242,6 +242,7 @@ type NodeState struct {
 	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                               // for people
 	Unready       string                 `protobuf:"bytes,150,opt,name=unready,proto3" json:"unready,omitempty"`                         // the first reason why its /readyz answers 503, for people; empty if it is ready
 	Check         *StateCheck            `protobuf:"bytes,140,opt,name=check,proto3" json:"check,omitempty"`                             // missing from older versions
+	Shortfall     *Shortfall             `protobuf:"bytes,160,opt,name=shortfall,proto3" json:"shortfall,omitempty"`                     // missing from older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -486,6 +487,66 @@ func (x *NodeState) GetCheck() *StateCheck {
 	return nil
 }
 
+func (x *NodeState) GetShortfall() *Shortfall {
+	if x != nil {
+		return x.Shortfall
+	}
+	return nil
+}
+
+// Shortfall says what a node's gateway lacks because of held paths and roots.
+type Shortfall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Entries       uint64                 `protobuf:"varint,1,opt,name=entries,proto3" json:"entries,omitempty"`          // committed entries, in all trees
+	AgeMs         uint64                 `protobuf:"varint,2,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"` // of this figure and of NodeState.unready, when the node sent them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Shortfall) Reset() {
+	*x = Shortfall{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Shortfall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Shortfall) ProtoMessage() {}
+
+func (x *Shortfall) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Shortfall.ProtoReflect.Descriptor instead.
+func (*Shortfall) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Shortfall) GetEntries() uint64 {
+	if x != nil {
+		return x.Entries
+	}
+	return 0
+}
+
+func (x *Shortfall) GetAgeMs() uint64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
 // StateCheck lets members compare their replicated state.
 type StateCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -500,7 +561,7 @@ type StateCheck struct {
 
 func (x *StateCheck) Reset() {
 	*x = StateCheck{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -512,7 +573,7 @@ func (x *StateCheck) String() string {
 func (*StateCheck) ProtoMessage() {}
 
 func (x *StateCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[3]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -525,7 +586,7 @@ func (x *StateCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateCheck.ProtoReflect.Descriptor instead.
 func (*StateCheck) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StateCheck) GetIndex() uint64 {
@@ -582,7 +643,7 @@ type LongWork struct {
 
 func (x *LongWork) Reset() {
 	*x = LongWork{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -594,7 +655,7 @@ func (x *LongWork) String() string {
 func (*LongWork) ProtoMessage() {}
 
 func (x *LongWork) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[4]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -607,7 +668,7 @@ func (x *LongWork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LongWork.ProtoReflect.Descriptor instead.
 func (*LongWork) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *LongWork) GetWhat() string {
@@ -681,27 +742,30 @@ func (x *LongWork) GetSecondsLeft() float64 {
 }
 
 type TreeState struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Applied       uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
-	Held          uint64                 `protobuf:"varint,3,opt,name=held,proto3" json:"held,omitempty"`
-	Conflicts     uint64                 `protobuf:"varint,4,opt,name=conflicts,proto3" json:"conflicts,omitempty"`
-	Unfit         bool                   `protobuf:"varint,50,opt,name=unfit,proto3" json:"unfit,omitempty"`                        // its root is lost or does not answer, so the node cannot be a steward
-	HeldWhat      string                 `protobuf:"bytes,51,opt,name=held_what,json=heldWhat,proto3" json:"held_what,omitempty"`   // summary of what an operator can approve or restore, for people
-	Stays         string                 `protobuf:"bytes,71,opt,name=stays,proto3" json:"stays,omitempty"`                         // why it keeps its files although the cluster has newer ones, for people
-	Failed        string                 `protobuf:"bytes,72,opt,name=failed,proto3" json:"failed,omitempty"`                       // the hook that has failed last, and the reason, for people
-	Rules         *TreeRules             `protobuf:"bytes,70,opt,name=rules,proto3" json:"rules,omitempty"`                         // missing from older versions
-	Hooks         []*HookRun             `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                        // how apply and health ended last
-	HooksDue      uint64                 `protobuf:"varint,111,opt,name=hooks_due,json=hooksDue,proto3" json:"hooks_due,omitempty"` // the first revision for which they have not run yet; 0: there is none
-	Health        *TreeHealth            `protobuf:"bytes,120,opt,name=health,proto3" json:"health,omitempty"`
-	Gateway       *GatewayState          `protobuf:"bytes,130,opt,name=gateway,proto3" json:"gateway,omitempty"` // missing from older versions
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Applied   uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
+	Held      uint64                 `protobuf:"varint,3,opt,name=held,proto3" json:"held,omitempty"`
+	Conflicts uint64                 `protobuf:"varint,4,opt,name=conflicts,proto3" json:"conflicts,omitempty"`
+	Unfit     bool                   `protobuf:"varint,50,opt,name=unfit,proto3" json:"unfit,omitempty"`                        // its root is lost or does not answer, so the node cannot be a steward
+	HeldWhat  string                 `protobuf:"bytes,51,opt,name=held_what,json=heldWhat,proto3" json:"held_what,omitempty"`   // summary of what an operator can approve or restore, for people
+	Stays     string                 `protobuf:"bytes,71,opt,name=stays,proto3" json:"stays,omitempty"`                         // why it keeps its files although the cluster has newer ones, for people
+	Failed    string                 `protobuf:"bytes,72,opt,name=failed,proto3" json:"failed,omitempty"`                       // the hook that has failed last, and the reason, for people
+	Rules     *TreeRules             `protobuf:"bytes,70,opt,name=rules,proto3" json:"rules,omitempty"`                         // missing from older versions
+	Hooks     []*HookRun             `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                        // how apply and health ended last
+	HooksDue  uint64                 `protobuf:"varint,111,opt,name=hooks_due,json=hooksDue,proto3" json:"hooks_due,omitempty"` // the first revision for which they have not run yet; 0: there is none
+	Health    *TreeHealth            `protobuf:"bytes,120,opt,name=health,proto3" json:"health,omitempty"`
+	Gateway   *GatewayState          `protobuf:"bytes,130,opt,name=gateway,proto3" json:"gateway,omitempty"` // missing from older versions
+	// The digest of the held deletions that count as this node's own decision. It is empty if there
+	// are none, and in older versions.
+	Deletions     []byte `protobuf:"bytes,160,opt,name=deletions,proto3" json:"deletions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TreeState) Reset() {
 	*x = TreeState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -713,7 +777,7 @@ func (x *TreeState) String() string {
 func (*TreeState) ProtoMessage() {}
 
 func (x *TreeState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[5]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -726,7 +790,7 @@ func (x *TreeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeState.ProtoReflect.Descriptor instead.
 func (*TreeState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TreeState) GetName() string {
@@ -820,6 +884,111 @@ func (x *TreeState) GetGateway() *GatewayState {
 	return nil
 }
 
+func (x *TreeState) GetDeletions() []byte {
+	if x != nil {
+		return x.Deletions
+	}
+	return nil
+}
+
+type HeldDeletionsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tree          string                 `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
+	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldDeletionsRequest) Reset() {
+	*x = HeldDeletionsRequest{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldDeletionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldDeletionsRequest) ProtoMessage() {}
+
+func (x *HeldDeletionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldDeletionsRequest.ProtoReflect.Descriptor instead.
+func (*HeldDeletionsRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *HeldDeletionsRequest) GetTree() string {
+	if x != nil {
+		return x.Tree
+	}
+	return ""
+}
+
+func (x *HeldDeletionsRequest) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+// HeldDeletionsResponse is a part of the set, in ascending order. A key is a hash of a path and of
+// the revision that last changed it.
+type HeldDeletionsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Keys          []uint64               `protobuf:"fixed64,1,rep,packed,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldDeletionsResponse) Reset() {
+	*x = HeldDeletionsResponse{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldDeletionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldDeletionsResponse) ProtoMessage() {}
+
+func (x *HeldDeletionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldDeletionsResponse.ProtoReflect.Descriptor instead.
+func (*HeldDeletionsResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *HeldDeletionsResponse) GetKeys() []uint64 {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 // GatewayState is a node's record of what its gateway has, in revisions. Without hooks the three
 // revisions are equal.
 type GatewayState struct {
@@ -838,7 +1007,7 @@ type GatewayState struct {
 
 func (x *GatewayState) Reset() {
 	*x = GatewayState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -850,7 +1019,7 @@ func (x *GatewayState) String() string {
 func (*GatewayState) ProtoMessage() {}
 
 func (x *GatewayState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[6]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -863,7 +1032,7 @@ func (x *GatewayState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GatewayState.ProtoReflect.Descriptor instead.
 func (*GatewayState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GatewayState) GetPlaced() uint64 {
@@ -920,7 +1089,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -932,7 +1101,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[7]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -945,7 +1114,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Obstacle) GetRevision() uint64 {
@@ -984,7 +1153,7 @@ type HookRun struct {
 
 func (x *HookRun) Reset() {
 	*x = HookRun{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -996,7 +1165,7 @@ func (x *HookRun) String() string {
 func (*HookRun) ProtoMessage() {}
 
 func (x *HookRun) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[8]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1009,7 +1178,7 @@ func (x *HookRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookRun.ProtoReflect.Descriptor instead.
 func (*HookRun) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HookRun) GetHook() string {
@@ -1067,7 +1236,7 @@ type TreeHealth struct {
 
 func (x *TreeHealth) Reset() {
 	*x = TreeHealth{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1248,7 @@ func (x *TreeHealth) String() string {
 func (*TreeHealth) ProtoMessage() {}
 
 func (x *TreeHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[9]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1261,7 @@ func (x *TreeHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeHealth.ProtoReflect.Descriptor instead.
 func (*TreeHealth) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TreeHealth) GetBusy() bool {
@@ -1135,7 +1304,7 @@ type TreeRules struct {
 
 func (x *TreeRules) Reset() {
 	*x = TreeRules{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1316,7 @@ func (x *TreeRules) String() string {
 func (*TreeRules) ProtoMessage() {}
 
 func (x *TreeRules) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1329,7 @@ func (x *TreeRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRules.ProtoReflect.Descriptor instead.
 func (*TreeRules) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TreeRules) GetTree() string {
@@ -1201,7 +1370,7 @@ type TargetState struct {
 
 func (x *TargetState) Reset() {
 	*x = TargetState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1382,7 @@ func (x *TargetState) String() string {
 func (*TargetState) ProtoMessage() {}
 
 func (x *TargetState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1395,7 @@ func (x *TargetState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetState.ProtoReflect.Descriptor instead.
 func (*TargetState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TargetState) GetName() string {
@@ -1297,7 +1466,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1309,7 +1478,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1322,7 +1491,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposeRequest) GetCommand() *Command {
@@ -1349,7 +1518,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1530,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1374,7 +1543,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProposeResponse) GetOutcome() *Outcome {
@@ -1400,7 +1569,7 @@ type AppliedRequest struct {
 
 func (x *AppliedRequest) Reset() {
 	*x = AppliedRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1412,7 +1581,7 @@ func (x *AppliedRequest) String() string {
 func (*AppliedRequest) ProtoMessage() {}
 
 func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1425,7 +1594,7 @@ func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedRequest.ProtoReflect.Descriptor instead.
 func (*AppliedRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AppliedRequest) GetRevision() uint64 {
@@ -1445,7 +1614,7 @@ type AppliedResponse struct {
 
 func (x *AppliedResponse) Reset() {
 	*x = AppliedResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1626,7 @@ func (x *AppliedResponse) String() string {
 func (*AppliedResponse) ProtoMessage() {}
 
 func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1639,7 @@ func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedResponse.ProtoReflect.Descriptor instead.
 func (*AppliedResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AppliedResponse) GetApplied() uint64 {
@@ -1496,7 +1665,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1508,7 +1677,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1521,7 +1690,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RenewRequest) GetCsrDer() []byte {
@@ -1541,7 +1710,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1722,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1735,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RenewResponse) GetCertPem() []byte {
@@ -1593,7 +1762,7 @@ type ManifestRequest struct {
 
 func (x *ManifestRequest) Reset() {
 	*x = ManifestRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1605,7 +1774,7 @@ func (x *ManifestRequest) String() string {
 func (*ManifestRequest) ProtoMessage() {}
 
 func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1618,7 +1787,7 @@ func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestRequest.ProtoReflect.Descriptor instead.
 func (*ManifestRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ManifestRequest) GetTree() string {
@@ -1646,7 +1815,7 @@ type ManifestResponse struct {
 
 func (x *ManifestResponse) Reset() {
 	*x = ManifestResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1827,7 @@ func (x *ManifestResponse) String() string {
 func (*ManifestResponse) ProtoMessage() {}
 
 func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1840,7 @@ func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestResponse.ProtoReflect.Descriptor instead.
 func (*ManifestResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ManifestResponse) GetRevision() uint64 {
@@ -1705,7 +1874,7 @@ type ManifestNode struct {
 
 func (x *ManifestNode) Reset() {
 	*x = ManifestNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1717,7 +1886,7 @@ func (x *ManifestNode) String() string {
 func (*ManifestNode) ProtoMessage() {}
 
 func (x *ManifestNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1730,7 +1899,7 @@ func (x *ManifestNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestNode.ProtoReflect.Descriptor instead.
 func (*ManifestNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ManifestNode) GetPath() []byte {
@@ -1757,7 +1926,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1769,7 +1938,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1782,7 +1951,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemoveMemberRequest) GetId() string {
@@ -1807,7 +1976,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1819,7 +1988,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1832,7 +2001,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 type JoinRequest struct {
@@ -1856,7 +2025,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +2037,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +2050,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JoinRequest) GetTokenId() string {
@@ -1992,7 +2161,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +2173,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +2186,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -2094,7 +2263,7 @@ type ChangeRoleRequest struct {
 
 func (x *ChangeRoleRequest) Reset() {
 	*x = ChangeRoleRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2275,7 @@ func (x *ChangeRoleRequest) String() string {
 func (*ChangeRoleRequest) ProtoMessage() {}
 
 func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2288,7 @@ func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ChangeRoleRequest) GetId() string {
@@ -2151,7 +2320,7 @@ type ChangeRoleResponse struct {
 
 func (x *ChangeRoleResponse) Reset() {
 	*x = ChangeRoleResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2163,7 +2332,7 @@ func (x *ChangeRoleResponse) String() string {
 func (*ChangeRoleResponse) ProtoMessage() {}
 
 func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2176,7 +2345,7 @@ func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleResponse.ProtoReflect.Descriptor instead.
 func (*ChangeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 type TransferRequest struct {
@@ -2188,7 +2357,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2200,7 +2369,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2213,7 +2382,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -2231,7 +2400,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2412,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2425,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 type SeesRequest struct {
@@ -2269,7 +2438,7 @@ type SeesRequest struct {
 
 func (x *SeesRequest) Reset() {
 	*x = SeesRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2450,7 @@ func (x *SeesRequest) String() string {
 func (*SeesRequest) ProtoMessage() {}
 
 func (x *SeesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2463,7 @@ func (x *SeesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesRequest.ProtoReflect.Descriptor instead.
 func (*SeesRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SeesRequest) GetTree() string {
@@ -2322,7 +2491,7 @@ type SeesResponse struct {
 
 func (x *SeesResponse) Reset() {
 	*x = SeesResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2334,7 +2503,7 @@ func (x *SeesResponse) String() string {
 func (*SeesResponse) ProtoMessage() {}
 
 func (x *SeesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2347,7 +2516,7 @@ func (x *SeesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesResponse.ProtoReflect.Descriptor instead.
 func (*SeesResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SeesResponse) GetHas() bool {
@@ -2382,7 +2551,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2394,7 +2563,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2407,7 +2576,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WhyRequest) GetTree() string {
@@ -2434,7 +2603,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2446,7 +2615,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2459,7 +2628,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WhyResponse) GetJson() []byte {
@@ -2479,7 +2648,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +2660,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +2673,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FollowRequest) GetPlace() *FollowPlace {
@@ -2535,7 +2704,7 @@ type FollowPlace struct {
 
 func (x *FollowPlace) Reset() {
 	*x = FollowPlace{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2547,7 +2716,7 @@ func (x *FollowPlace) String() string {
 func (*FollowPlace) ProtoMessage() {}
 
 func (x *FollowPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2560,7 +2729,7 @@ func (x *FollowPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPlace.ProtoReflect.Descriptor instead.
 func (*FollowPlace) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FollowPlace) GetApplied() uint64 {
@@ -2614,7 +2783,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2626,7 +2795,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2639,7 +2808,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FollowResponse) GetPulse() *FollowPulse {
@@ -2712,7 +2881,7 @@ type FollowPulse struct {
 
 func (x *FollowPulse) Reset() {
 	*x = FollowPulse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2724,7 +2893,7 @@ func (x *FollowPulse) String() string {
 func (*FollowPulse) ProtoMessage() {}
 
 func (x *FollowPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2737,7 +2906,7 @@ func (x *FollowPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPulse.ProtoReflect.Descriptor instead.
 func (*FollowPulse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FollowPulse) GetLeader() string {
@@ -2786,7 +2955,7 @@ type FollowRedirect struct {
 
 func (x *FollowRedirect) Reset() {
 	*x = FollowRedirect{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +2967,7 @@ func (x *FollowRedirect) String() string {
 func (*FollowRedirect) ProtoMessage() {}
 
 func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +2980,7 @@ func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRedirect.ProtoReflect.Descriptor instead.
 func (*FollowRedirect) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FollowRedirect) GetWhy() FollowRedirect_Why {
@@ -2843,7 +3012,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2855,7 +3024,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2868,7 +3037,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -2928,7 +3097,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3109,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3122,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -3011,7 +3180,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xdd\x06\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\x94\a\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -3046,7 +3215,11 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\bupstream\x18d \x01(\tR\bupstream\x12)\n" +
 	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12\x19\n" +
 	"\aunready\x18\x96\x01 \x01(\tR\aunready\x12.\n" +
-	"\x05check\x18\x8c\x01 \x01(\v2\x17.gatesync.v1.StateCheckR\x05check\"\x92\x01\n" +
+	"\x05check\x18\x8c\x01 \x01(\v2\x17.gatesync.v1.StateCheckR\x05check\x125\n" +
+	"\tshortfall\x18\xa0\x01 \x01(\v2\x16.gatesync.v1.ShortfallR\tshortfall\"<\n" +
+	"\tShortfall\x12\x18\n" +
+	"\aentries\x18\x01 \x01(\x04R\aentries\x12\x15\n" +
+	"\x06age_ms\x18\x02 \x01(\x04R\x05ageMs\"\x92\x01\n" +
 	"\n" +
 	"StateCheck\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
@@ -3071,7 +3244,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x10items_per_second\x18\b \x01(\x01R\x0eitemsPerSecond\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12!\n" +
 	"\fseconds_left\x18\n" +
-	" \x01(\x01R\vsecondsLeft\"\xaa\x03\n" +
+	" \x01(\x01R\vsecondsLeft\"\xc9\x03\n" +
 	"\tTreeState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x12\n" +
@@ -3085,7 +3258,13 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x05hooks\x18n \x03(\v2\x14.gatesync.v1.HookRunR\x05hooks\x12\x1b\n" +
 	"\thooks_due\x18o \x01(\x04R\bhooksDue\x12/\n" +
 	"\x06health\x18x \x01(\v2\x17.gatesync.v1.TreeHealthR\x06health\x124\n" +
-	"\agateway\x18\x82\x01 \x01(\v2\x19.gatesync.v1.GatewayStateR\agateway\"\xb5\x01\n" +
+	"\agateway\x18\x82\x01 \x01(\v2\x19.gatesync.v1.GatewayStateR\agateway\x12\x1d\n" +
+	"\tdeletions\x18\xa0\x01 \x01(\fR\tdeletions\"B\n" +
+	"\x14HeldDeletionsRequest\x12\x12\n" +
+	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +
+	"\x15HeldDeletionsResponse\x12\x12\n" +
+	"\x04keys\x18\x01 \x03(\x06R\x04keys\"\xb5\x01\n" +
 	"\fGatewayState\x12\x16\n" +
 	"\x06placed\x18\x01 \x01(\x04R\x06placed\x12\x16\n" +
 	"\x06loaded\x18\x02 \x01(\x04R\x06loaded\x12\x18\n" +
@@ -3255,7 +3434,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x13configuration_index\x18\x03 \x01(\x04R\x12configurationIndex\x12$\n" +
 	"\rconfiguration\x18\x04 \x01(\fR\rconfiguration\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\rR\aversion\x12\x12\n" +
-	"\x04size\x18\x06 \x01(\x04R\x04size2\xc4\x05\n" +
+	"\x04size\x18\x06 \x01(\x04R\x04size2\x9e\x06\n" +
 	"\aCluster\x12>\n" +
 	"\x05Hello\x12\x19.gatesync.v1.HelloRequest\x1a\x1a.gatesync.v1.HelloResponse\x12D\n" +
 	"\aPropose\x12\x1b.gatesync.v1.ProposeRequest\x1a\x1c.gatesync.v1.ProposeResponse\x12D\n" +
@@ -3267,7 +3446,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"ChangeRole\x12\x1e.gatesync.v1.ChangeRoleRequest\x1a\x1f.gatesync.v1.ChangeRoleResponse\x12G\n" +
 	"\bTransfer\x12\x1c.gatesync.v1.TransferRequest\x1a\x1d.gatesync.v1.TransferResponse\x12;\n" +
 	"\x04Sees\x12\x18.gatesync.v1.SeesRequest\x1a\x19.gatesync.v1.SeesResponse\x128\n" +
-	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse2C\n" +
+	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse\x12X\n" +
+	"\rHeldDeletions\x12!.gatesync.v1.HeldDeletionsRequest\x1a\".gatesync.v1.HeldDeletionsResponse0\x012C\n" +
 	"\x04Join\x12;\n" +
 	"\x04Join\x12\x18.gatesync.v1.JoinRequest\x1a\x19.gatesync.v1.JoinResponse2M\n" +
 	"\x04Feed\x12E\n" +
@@ -3286,116 +3466,122 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_gatesync_v1_peer_proto_goTypes = []any{
-	(FollowRedirect_Why)(0),      // 0: gatesync.v1.FollowRedirect.Why
-	(*HelloRequest)(nil),         // 1: gatesync.v1.HelloRequest
-	(*HelloResponse)(nil),        // 2: gatesync.v1.HelloResponse
-	(*NodeState)(nil),            // 3: gatesync.v1.NodeState
-	(*StateCheck)(nil),           // 4: gatesync.v1.StateCheck
-	(*LongWork)(nil),             // 5: gatesync.v1.LongWork
-	(*TreeState)(nil),            // 6: gatesync.v1.TreeState
-	(*GatewayState)(nil),         // 7: gatesync.v1.GatewayState
-	(*Obstacle)(nil),             // 8: gatesync.v1.Obstacle
-	(*HookRun)(nil),              // 9: gatesync.v1.HookRun
-	(*TreeHealth)(nil),           // 10: gatesync.v1.TreeHealth
-	(*TreeRules)(nil),            // 11: gatesync.v1.TreeRules
-	(*TargetState)(nil),          // 12: gatesync.v1.TargetState
-	(*ProposeRequest)(nil),       // 13: gatesync.v1.ProposeRequest
-	(*ProposeResponse)(nil),      // 14: gatesync.v1.ProposeResponse
-	(*AppliedRequest)(nil),       // 15: gatesync.v1.AppliedRequest
-	(*AppliedResponse)(nil),      // 16: gatesync.v1.AppliedResponse
-	(*RenewRequest)(nil),         // 17: gatesync.v1.RenewRequest
-	(*RenewResponse)(nil),        // 18: gatesync.v1.RenewResponse
-	(*ManifestRequest)(nil),      // 19: gatesync.v1.ManifestRequest
-	(*ManifestResponse)(nil),     // 20: gatesync.v1.ManifestResponse
-	(*ManifestNode)(nil),         // 21: gatesync.v1.ManifestNode
-	(*RemoveMemberRequest)(nil),  // 22: gatesync.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil), // 23: gatesync.v1.RemoveMemberResponse
-	(*JoinRequest)(nil),          // 24: gatesync.v1.JoinRequest
-	(*JoinResponse)(nil),         // 25: gatesync.v1.JoinResponse
-	(*ChangeRoleRequest)(nil),    // 26: gatesync.v1.ChangeRoleRequest
-	(*ChangeRoleResponse)(nil),   // 27: gatesync.v1.ChangeRoleResponse
-	(*TransferRequest)(nil),      // 28: gatesync.v1.TransferRequest
-	(*TransferResponse)(nil),     // 29: gatesync.v1.TransferResponse
-	(*SeesRequest)(nil),          // 30: gatesync.v1.SeesRequest
-	(*SeesResponse)(nil),         // 31: gatesync.v1.SeesResponse
-	(*WhyRequest)(nil),           // 32: gatesync.v1.WhyRequest
-	(*WhyResponse)(nil),          // 33: gatesync.v1.WhyResponse
-	(*FollowRequest)(nil),        // 34: gatesync.v1.FollowRequest
-	(*FollowPlace)(nil),          // 35: gatesync.v1.FollowPlace
-	(*FollowResponse)(nil),       // 36: gatesync.v1.FollowResponse
-	(*FollowPulse)(nil),          // 37: gatesync.v1.FollowPulse
-	(*FollowRedirect)(nil),       // 38: gatesync.v1.FollowRedirect
-	(*LogEntry)(nil),             // 39: gatesync.v1.LogEntry
-	(*FollowSnapshot)(nil),       // 40: gatesync.v1.FollowSnapshot
-	(*Member)(nil),               // 41: gatesync.v1.Member
-	(*Command)(nil),              // 42: gatesync.v1.Command
-	(*Outcome)(nil),              // 43: gatesync.v1.Outcome
-	(*PutTree)(nil),              // 44: gatesync.v1.PutTree
-	(*Node)(nil),                 // 45: gatesync.v1.Node
+	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
+	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
+	(*HelloResponse)(nil),         // 2: gatesync.v1.HelloResponse
+	(*NodeState)(nil),             // 3: gatesync.v1.NodeState
+	(*Shortfall)(nil),             // 4: gatesync.v1.Shortfall
+	(*StateCheck)(nil),            // 5: gatesync.v1.StateCheck
+	(*LongWork)(nil),              // 6: gatesync.v1.LongWork
+	(*TreeState)(nil),             // 7: gatesync.v1.TreeState
+	(*HeldDeletionsRequest)(nil),  // 8: gatesync.v1.HeldDeletionsRequest
+	(*HeldDeletionsResponse)(nil), // 9: gatesync.v1.HeldDeletionsResponse
+	(*GatewayState)(nil),          // 10: gatesync.v1.GatewayState
+	(*Obstacle)(nil),              // 11: gatesync.v1.Obstacle
+	(*HookRun)(nil),               // 12: gatesync.v1.HookRun
+	(*TreeHealth)(nil),            // 13: gatesync.v1.TreeHealth
+	(*TreeRules)(nil),             // 14: gatesync.v1.TreeRules
+	(*TargetState)(nil),           // 15: gatesync.v1.TargetState
+	(*ProposeRequest)(nil),        // 16: gatesync.v1.ProposeRequest
+	(*ProposeResponse)(nil),       // 17: gatesync.v1.ProposeResponse
+	(*AppliedRequest)(nil),        // 18: gatesync.v1.AppliedRequest
+	(*AppliedResponse)(nil),       // 19: gatesync.v1.AppliedResponse
+	(*RenewRequest)(nil),          // 20: gatesync.v1.RenewRequest
+	(*RenewResponse)(nil),         // 21: gatesync.v1.RenewResponse
+	(*ManifestRequest)(nil),       // 22: gatesync.v1.ManifestRequest
+	(*ManifestResponse)(nil),      // 23: gatesync.v1.ManifestResponse
+	(*ManifestNode)(nil),          // 24: gatesync.v1.ManifestNode
+	(*RemoveMemberRequest)(nil),   // 25: gatesync.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),  // 26: gatesync.v1.RemoveMemberResponse
+	(*JoinRequest)(nil),           // 27: gatesync.v1.JoinRequest
+	(*JoinResponse)(nil),          // 28: gatesync.v1.JoinResponse
+	(*ChangeRoleRequest)(nil),     // 29: gatesync.v1.ChangeRoleRequest
+	(*ChangeRoleResponse)(nil),    // 30: gatesync.v1.ChangeRoleResponse
+	(*TransferRequest)(nil),       // 31: gatesync.v1.TransferRequest
+	(*TransferResponse)(nil),      // 32: gatesync.v1.TransferResponse
+	(*SeesRequest)(nil),           // 33: gatesync.v1.SeesRequest
+	(*SeesResponse)(nil),          // 34: gatesync.v1.SeesResponse
+	(*WhyRequest)(nil),            // 35: gatesync.v1.WhyRequest
+	(*WhyResponse)(nil),           // 36: gatesync.v1.WhyResponse
+	(*FollowRequest)(nil),         // 37: gatesync.v1.FollowRequest
+	(*FollowPlace)(nil),           // 38: gatesync.v1.FollowPlace
+	(*FollowResponse)(nil),        // 39: gatesync.v1.FollowResponse
+	(*FollowPulse)(nil),           // 40: gatesync.v1.FollowPulse
+	(*FollowRedirect)(nil),        // 41: gatesync.v1.FollowRedirect
+	(*LogEntry)(nil),              // 42: gatesync.v1.LogEntry
+	(*FollowSnapshot)(nil),        // 43: gatesync.v1.FollowSnapshot
+	(*Member)(nil),                // 44: gatesync.v1.Member
+	(*Command)(nil),               // 45: gatesync.v1.Command
+	(*Outcome)(nil),               // 46: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 47: gatesync.v1.PutTree
+	(*Node)(nil),                  // 48: gatesync.v1.Node
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	41, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	44, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	41, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	44, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
-	6,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
-	12, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
-	5,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
-	4,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
-	11, // 10: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
-	9,  // 11: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
-	10, // 12: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
-	7,  // 13: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
-	8,  // 14: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
-	42, // 15: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	43, // 16: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
-	6,  // 17: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
-	21, // 18: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	44, // 19: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	45, // 20: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	41, // 21: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	44, // 22: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	11, // 23: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	35, // 24: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	37, // 25: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	39, // 26: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	40, // 27: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	38, // 28: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 29: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	41, // 30: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 31: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	13, // 32: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	15, // 33: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	17, // 34: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	19, // 35: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	22, // 36: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	26, // 37: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	28, // 38: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	30, // 39: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	32, // 40: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	24, // 41: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	34, // 42: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 43: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	14, // 44: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	16, // 45: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	18, // 46: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	20, // 47: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	23, // 48: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	27, // 49: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	29, // 50: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	31, // 51: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	33, // 52: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	25, // 53: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	36, // 54: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	43, // [43:55] is the sub-list for method output_type
-	31, // [31:43] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	7,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
+	15, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
+	6,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
+	5,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
+	4,  // 10: gatesync.v1.NodeState.shortfall:type_name -> gatesync.v1.Shortfall
+	14, // 11: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
+	12, // 12: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
+	13, // 13: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
+	10, // 14: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
+	11, // 15: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
+	45, // 16: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	46, // 17: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	7,  // 18: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
+	24, // 19: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	47, // 20: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	48, // 21: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	44, // 22: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	47, // 23: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	14, // 24: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	38, // 25: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	40, // 26: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	42, // 27: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	43, // 28: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	41, // 29: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 30: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	44, // 31: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 32: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	16, // 33: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	18, // 34: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	20, // 35: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	22, // 36: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	25, // 37: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	29, // 38: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	31, // 39: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	33, // 40: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	35, // 41: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 42: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	27, // 43: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	37, // 44: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 45: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	17, // 46: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	19, // 47: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	21, // 48: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	23, // 49: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	26, // 50: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	30, // 51: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	32, // 52: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	34, // 53: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	36, // 54: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 55: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	28, // 56: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	39, // 57: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	45, // [45:58] is the sub-list for method output_type
+	32, // [32:45] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -3411,7 +3597,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   40,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -19,16 +19,17 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Cluster_Hello_FullMethodName        = "/gatesync.v1.Cluster/Hello"
-	Cluster_Propose_FullMethodName      = "/gatesync.v1.Cluster/Propose"
-	Cluster_Applied_FullMethodName      = "/gatesync.v1.Cluster/Applied"
-	Cluster_Renew_FullMethodName        = "/gatesync.v1.Cluster/Renew"
-	Cluster_Manifest_FullMethodName     = "/gatesync.v1.Cluster/Manifest"
-	Cluster_RemoveMember_FullMethodName = "/gatesync.v1.Cluster/RemoveMember"
-	Cluster_ChangeRole_FullMethodName   = "/gatesync.v1.Cluster/ChangeRole"
-	Cluster_Transfer_FullMethodName     = "/gatesync.v1.Cluster/Transfer"
-	Cluster_Sees_FullMethodName         = "/gatesync.v1.Cluster/Sees"
-	Cluster_Why_FullMethodName          = "/gatesync.v1.Cluster/Why"
+	Cluster_Hello_FullMethodName         = "/gatesync.v1.Cluster/Hello"
+	Cluster_Propose_FullMethodName       = "/gatesync.v1.Cluster/Propose"
+	Cluster_Applied_FullMethodName       = "/gatesync.v1.Cluster/Applied"
+	Cluster_Renew_FullMethodName         = "/gatesync.v1.Cluster/Renew"
+	Cluster_Manifest_FullMethodName      = "/gatesync.v1.Cluster/Manifest"
+	Cluster_RemoveMember_FullMethodName  = "/gatesync.v1.Cluster/RemoveMember"
+	Cluster_ChangeRole_FullMethodName    = "/gatesync.v1.Cluster/ChangeRole"
+	Cluster_Transfer_FullMethodName      = "/gatesync.v1.Cluster/Transfer"
+	Cluster_Sees_FullMethodName          = "/gatesync.v1.Cluster/Sees"
+	Cluster_Why_FullMethodName           = "/gatesync.v1.Cluster/Why"
+	Cluster_HeldDeletions_FullMethodName = "/gatesync.v1.Cluster/HeldDeletions"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -62,6 +63,9 @@ type ClusterClient interface {
 	// Why says what exists at a path of the callee's tree, and what keeps it from
 	// being the same as elsewhere. Members of older versions do not implement it.
 	Why(ctx context.Context, in *WhyRequest, opts ...grpc.CallOption) (*WhyResponse, error)
+	// HeldDeletions sends the set that the callee announces in TreeState.deletions. It answers
+	// NOT_FOUND if the set has changed since. Members of older versions do not implement it.
+	HeldDeletions(ctx context.Context, in *HeldDeletionsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[HeldDeletionsResponse], error)
 }
 
 type clusterClient struct {
@@ -181,6 +185,25 @@ func (c *clusterClient) Why(ctx context.Context, in *WhyRequest, opts ...grpc.Ca
 	return out, nil
 }
 
+func (c *clusterClient) HeldDeletions(ctx context.Context, in *HeldDeletionsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[HeldDeletionsResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Cluster_ServiceDesc.Streams[1], Cluster_HeldDeletions_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[HeldDeletionsRequest, HeldDeletionsResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Cluster_HeldDeletionsClient = grpc.ServerStreamingClient[HeldDeletionsResponse]
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
@@ -212,6 +235,9 @@ type ClusterServer interface {
 	// Why says what exists at a path of the callee's tree, and what keeps it from
 	// being the same as elsewhere. Members of older versions do not implement it.
 	Why(context.Context, *WhyRequest) (*WhyResponse, error)
+	// HeldDeletions sends the set that the callee announces in TreeState.deletions. It answers
+	// NOT_FOUND if the set has changed since. Members of older versions do not implement it.
+	HeldDeletions(*HeldDeletionsRequest, grpc.ServerStreamingServer[HeldDeletionsResponse]) error
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -251,6 +277,9 @@ func (UnimplementedClusterServer) Sees(context.Context, *SeesRequest) (*SeesResp
 }
 func (UnimplementedClusterServer) Why(context.Context, *WhyRequest) (*WhyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Why not implemented")
+}
+func (UnimplementedClusterServer) HeldDeletions(*HeldDeletionsRequest, grpc.ServerStreamingServer[HeldDeletionsResponse]) error {
+	return status.Error(codes.Unimplemented, "method HeldDeletions not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -446,6 +475,17 @@ func _Cluster_Why_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_HeldDeletions_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(HeldDeletionsRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(ClusterServer).HeldDeletions(m, &grpc.GenericServerStream[HeldDeletionsRequest, HeldDeletionsResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Cluster_HeldDeletionsServer = grpc.ServerStreamingServer[HeldDeletionsResponse]
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -494,6 +534,11 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Manifest",
 			Handler:       _Cluster_Manifest_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "HeldDeletions",
+			Handler:       _Cluster_HeldDeletions_Handler,
 			ServerStreams: true,
 		},
 	},
