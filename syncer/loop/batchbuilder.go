@@ -202,9 +202,12 @@ func (bb *batchBuilder) holdWithContent(w *work, d manifest.Entry, why string, b
 }
 
 // awaitsNewName reports whether the file at p was moved, and its new name is still on its
-// way to the log.
+// way to the log. An approved deletion does not wait for a name that the check refuses.
 func (bb *batchBuilder) awaitsNewName(p manifest.Path) bool {
 	to, moved := bb.l.deletions.moves.to[p]
+	if moved && bb.l.rulings[p] == Approve && bb.l.notes.at(to.path).Guard == GuardCheck {
+		return false
+	}
 	return moved && contentOf(bb.l.view.Manifest.Entry(to.path)) != to.what
 }
 

@@ -33,6 +33,8 @@ type refusals struct {
 	batch   uint64    // of the newest check
 	at      time.Time // when the next check is due without a change; zero: not planned
 	pauses  int       // how often that time has come since the last change
+
+	approved pathSet // an operator had approved these before the check refused them
 }
 
 // noted keeps the list of paths in step with the notes. The zero Note means that p has none.
@@ -43,6 +45,7 @@ func (r *refusals) noted(p manifest.Path, n Note) {
 		r.seen[p] = nil
 	case n.Guard != GuardCheck && was:
 		delete(r.seen, p)
+		delete(r.approved, p)
 		r.changed()
 	}
 }
@@ -73,6 +76,10 @@ func (l *Loop) refusedByCheck(w *work, why string) {
 	l.refusals.looked(w.obs)
 	if l.rulings[w.path] == Approve {
 		delete(l.rulings, w.path) // an approval does not overrule the check
+		if l.refusals.approved == nil {
+			l.refusals.approved = pathSet{}
+		}
+		l.refusals.approved.add(w.path)
 	}
 	w.trouble.tries, w.trouble.why, w.proposal.failed, w.dirToPropose = 0, "", false, false
 	l.wakeBelow(w) // they may be what the directory lacked
@@ -163,12 +170,12 @@ func (r *refusals) decided(works *workMap) bool {
 // may not pass. Their notes stay until the check has passed.
 func (l *Loop) sendRefused() {
 	var b batch
-	fitting := l.Unchecked()
+	fitting := l.fittingRefusals()
 	idle := slices.DeleteFunc(slices.Clone(fitting), func(c manifest.Change) bool {
 		obs := l.refusals.seen[c.Path]
 		return l.works.get(c.Path) != nil || obs == nil || !obs.Entry.Same(c.New)
 	})
-	for _, c := range wellFormed(idle, l.view.Manifest) {
+	for _, c := range l.refusals.proposable(idle, l.view.Manifest) {
 		l.recheckWork(c.Path).obs = l.refusals.seen[c.Path]
 		b.add(c)
 	}
@@ -198,15 +205,49 @@ func (l *Loop) releaseMisfits(fitting []manifest.Change) {
 }
 
 // Unchecked lists the edits that the check has refused, as changes that the log would take. They
-// are part of the next check, because a later edit may be what they lacked.
+// are part of the next check, because a later edit may be what they lacked. An edit is left out
+// while the disk or the log has a newer state of its path that is not decided yet.
 func (l *Loop) Unchecked() []manifest.Change {
+	current := slices.DeleteFunc(l.fittingRefusals(), func(c manifest.Change) bool {
+		w := l.works.get(c.Path)
+		if w == nil {
+			return false
+		}
+		busy := w.trouble.tries > 0 && (w.state == lookDue || w.state == looking)
+		return busy || w.news.pending != 0 || w.obs != &unseen && !w.obs.Entry.Same(c.New)
+	})
+	return l.refusals.proposable(current, l.view.Manifest)
+}
+
+// fittingRefusals lists the refused edits that still fit the log.
+func (l *Loop) fittingRefusals() []manifest.Change {
 	var out []manifest.Change
 	for _, p := range slices.SortedFunc(maps.Keys(l.refusals.seen), manifest.Compare) {
 		if c, _ := l.view.Manifest.Get(p); l.notes.at(p).Base == c.Revision {
 			out = append(out, manifest.Change{Path: p, Expect: c.Revision, New: l.notes.at(p).Entry})
 		}
 	}
-	return wellFormed(out, l.view.Manifest)
+	return l.refusals.proposable(out, l.view.Manifest)
+}
+
+// proposable returns the well-formed changes, without the deletions if they would empty the tree. The
+// deletion guard has let those pass because of other files, so it must judge them again.
+func (r *refusals) proposable(changes []manifest.Change, committed *manifest.Manifest) []manifest.Change {
+	changes = wellFormed(changes, committed)
+	deletesFile := func(c manifest.Change) bool { return c.New.Absent() && committed.Entry(c.Path).IsLeaf() }
+	deleted, unapproved := 0, false
+	for _, c := range changes {
+		switch {
+		case c.New.IsLeaf():
+			return changes
+		case deletesFile(c):
+			deleted, unapproved = deleted+1, unapproved || !r.approved.has(c.Path)
+		}
+	}
+	if !unapproved || deleted < countLeaves(committed) {
+		return changes
+	}
+	return wellFormed(slices.DeleteFunc(changes, deletesFile), committed)
 }
 
 // wellFormed leaves out the changes that lack their directory, and those that remove a directory

@@ -1,0 +1,66 @@
+package loop
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// refuse notes that the check has refused a change of a path.
+func (b *bulk) refuse(p manifest.Path, e manifest.Entry) {
+	c, _ := b.view.Manifest.Get(p)
+	b.loop.note(p, Note{Guard: GuardCheck, Why: "wrong", Entry: e, Base: c.Revision})
+}
+
+func (b *bulk) wantUnchecked(t *testing.T, when string, want int) {
+	t.Helper()
+	if got := b.loop.Unchecked(); len(got) != want {
+		t.Errorf("%s: %d refused edits join the next batch, want %d", when, len(got), want)
+	}
+}
+
+func TestRefusedDeletionsEmptyTheTreeOnlyIfApproved(t *testing.T) {
+	b, files := withFolder(2), folder("old", 2)[1:]
+	b.refuse(files[0], manifest.Entry{})
+	b.wantUnchecked(t, "a file remains", 1)
+	b.refuse(files[1], manifest.Entry{})
+	b.wantUnchecked(t, "no file remains", 0)
+	b.refuse("new", b.view.Manifest.Entry(files[0]))
+	b.wantUnchecked(t, "a new file remains", 3)
+	b.loop.forget("new")
+	b.loop.refusals.approved = pathSet{}
+	for _, p := range files {
+		b.loop.refusals.approved.add(p)
+	}
+	b.wantUnchecked(t, "approved", 2)
+}
+
+func TestOutdatedRefusalDoesNotJoinABatch(t *testing.T) {
+	for name, outdate := range map[string]func(*Loop, *work){
+		"busy":               func(l *Loop, w *work) { w.trouble.tries++; l.lookLater(w, time.Second) },
+		"changed in the log": func(l *Loop, w *work) { l.markRemoteChange(w.path, 9) },
+		"changed on disk":    func(_ *Loop, w *work) { w.obs = &Observation{Result: Seen, Entry: manifest.Entry{Kind: manifest.Dir}} },
+	} {
+		b, p := withFolder(2), folder("old", 2)[1]
+		b.refuse(p, manifest.Entry{})
+		w := b.loop.works.ensure(p)
+		b.wantUnchecked(t, "before it is "+name, 1)
+		outdate(b.loop, w)
+		b.wantUnchecked(t, name, 0)
+	}
+}
+
+func TestApprovedDeletionDoesNotWaitForARefusedNewName(t *testing.T) {
+	b, p := withFolder(2), folder("old", 2)[1]
+	moved := b.view.Manifest.Entry(p)
+	b.refuse("new", moved)
+	b.loop.deletions.moves.add(p, place{path: "new", what: contentOf(moved)})
+	bb := batchBuilder{l: b.loop}
+	if !bb.awaitsNewName(p) {
+		t.Error("the old name is deleted without the new one")
+	}
+	if b.loop.rulings[p] = Approve; bb.awaitsNewName(p) {
+		t.Error("the approved deletion still waits")
+	}
+}
