@@ -21,7 +21,7 @@ func (s *Syncer) Rescan(ctx context.Context) error {
 
 // Settle waits until everything that was written into the tree before the call
 // was proposed, and everything committed was applied, except for busy and held
-// paths.
+// paths. Paths with temporary names are proposed without their delay.
 func (s *Syncer) Settle(ctx context.Context) error {
 	newest, _ := s.cfg.Log.View(s.cfg.Tree)
 	if err := s.Rescan(ctx); err != nil {

@@ -26,6 +26,9 @@ func Is[P ~string](path P) bool {
 	}
 }
 
+// IsDir is Is for a path that is known to be a directory. Fewer names are temporary then.
+func IsDir[P ~string](path P) bool { return Is(path + "/") }
+
 // fileOrDirectory reports whether programs use a name for a temporary file or for a directory in which they prepare files.
 func fileOrDirectory(name string) bool {
 	switch extension(name) {

@@ -79,5 +79,6 @@
 // in the right order and together.
 //
 // Special cases have files of their own: shared directories (shared.go), trees that take
-// no edits (readonly.go), hidden files (cover.go) and unreadable directories (unread.go).
+// no edits (readonly.go), hidden files (cover.go), unreadable directories (unread.go) and
+// temporary names (temporary.go).
 package loop

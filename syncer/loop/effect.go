@@ -137,7 +137,7 @@ type PeerBack struct{}
 type WriterGone struct{ Path manifest.Path }
 
 // Recheck asks for a new look at each busy path, because a command is about to wait for the
-// edits that are complete by now.
+// edits that are complete by now. The paths that differ now are not delayed for a temporary name.
 type Recheck struct{}
 
 // Applied answers an Apply, step by step.

@@ -30,11 +30,12 @@ func Backoff(first, most time.Duration, tries int) time.Duration {
 
 func (l *Loop) hinted(ev Hinted) {
 	for _, p := range ev.Paths {
-		l.hint(p)
-		w := l.works.get(p)
+		w := l.works.ensure(p)
 		if ev.Witnessed {
 			w.witnessed()
+			l.looks.temporary.witnessed(w, l.now)
 		}
+		l.hint(p)
 		w.evidence.missed = w.evidence.missed || l.root.scan == scanOutdated
 	}
 }
@@ -75,10 +76,14 @@ func (l *Loop) writerGone(p manifest.Path) {
 const maxRechecks = 4
 
 // recheckBusy looks at the paths that were busy, and counts them as unsettled until a look has
-// found that they still are.
+// found that they still are. It also ends the delay of the temporary names that exist now.
 func (l *Loop) recheckBusy() {
 	var paths []manifest.Path
 	l.works.each(func(w *work) bool {
+		w.urgent = true
+		if w.delayed {
+			l.lookNow(w)
+		}
 		if w.trouble.tries > 0 && !w.proposal.failed && (w.state == lookDue || w.state == looking) {
 			paths = append(paths, w.path)
 		}
@@ -131,6 +136,9 @@ func (l *Loop) lookAgain(w *work) {
 }
 
 func (l *Loop) fireTimers() {
+	for _, w := range l.looks.temporary.takeDue(l.works, l.now, l.timers) {
+		l.lookNow(w)
+	}
 	for {
 		p, ok := l.timers.due(l.now)
 		if !ok {
@@ -194,6 +202,9 @@ func (l *Loop) looked(ev Looked) {
 		if w == nil || w.state != looking {
 			continue // the root was lost meanwhile, or the executor answered twice
 		}
+		_, agreed := l.anc.Get(w.path)
+		_, noted := l.notes.get(w.path)
+		l.looks.temporary.looked(w, obs, !agreed && !noted, l.now)
 		l.takeObservation(w, obs)
 	}
 }

@@ -15,10 +15,12 @@ type lookQueue struct {
 	due     pathSet // became due in this call
 	backlog pathQueue
 	running int // paths in the state looking
+
+	temporary temporaryNames // says when delayed paths are due
 }
 
 func newLookQueue() lookQueue {
-	return lookQueue{due: pathSet{}, backlog: newPathQueue(manifest.Order{})}
+	return lookQueue{due: pathSet{}, backlog: newPathQueue(manifest.Order{}), temporary: temporaryNames{open: pathSet{}}}
 }
 
 func (q *lookQueue) add(p manifest.Path) { q.due.add(p) }

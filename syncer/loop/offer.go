@@ -43,6 +43,11 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 		return
 	}
 	l.unqueue(w)
+	if l.looks.temporary.delays(w, f, l.now, l.timers) {
+		l.enter(w, waiting)
+		w.delayed = true
+		return
+	}
 	if l.enqueue(w, f.sides) && (f.ancestor.Entry.Absent() || f.ancestor.Entry.IsDir()) {
 		l.deletions.arrived(w.path, f.disk, l.now)
 	}

@@ -44,7 +44,7 @@ func (l *Loop) Placement() Placement {
 	p := Placement{
 		Known: l.mayAct(), Revision: l.Placed(), Held: notes.unplaced, Checksum: l.anc.sum, Changes: l.changedDirs.changes,
 		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()),
-		HeldPaths: len(l.notes.byPath) + t.stuck,
+		HeldPaths: len(l.notes.byPath) + t.stuck - t.delayed - l.looks.temporary.stuck(l.works),
 	}
 	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
 		p.Refused = refused[0]

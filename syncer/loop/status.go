@@ -74,7 +74,7 @@ func (l *Loop) Status() Status {
 		Revision: l.view.Revision, Applied: l.Applied(), RootLost: l.root.lostWhy, Scanned: l.root.scan == scanCurrent,
 		Unread: l.root.unread, Entries: l.anc.Len(), Joiner: l.root.joiner(), Aside: l.root.rejoining(),
 		Looking: t.activities[activityLooking], Offering: t.activities[activityOffering], Following: t.activities[activityFollowing],
-		Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32),
+		Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32) + t.delayed,
 		Busy:    l.works.troubles(t.busy, func(w *work) string { return w.trouble.why }),
 		Failing: l.works.troubles(t.failing, func(w *work) string { return w.trouble.failing }),
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,

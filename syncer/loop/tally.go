@@ -17,6 +17,7 @@ type tally struct {
 	due        int                       // works whose next look others should wait for
 	again      int                       // works that will be looked at again
 	stuck      int                       // works that nothing waits for
+	delayed    int                       // those of them that have a temporary name and wait
 	pending    map[manifest.Revision]int // works that have yet to follow this revision
 	awaited    map[uint32]int            // works that an operator waits for, by the mark since which
 	unsent     pathQueue                 // local edits that could not be committed so far
@@ -31,7 +32,7 @@ type count struct {
 	since                                             uint32            // work.unsettledSince
 	activity                                          activity
 	due, again, stuck, awaited, unsent, busy, failing bool
-	inUse                                             bool
+	inUse, delayed                                    bool
 }
 
 // activity tells an operator what a work is about.
@@ -55,17 +56,17 @@ func newTally() tally {
 
 // count returns what w adds to the tally now.
 func (w *work) count() count {
-	stuck := w.stuck()
+	stuck := w.stuck() || w.delayed
 	c := count{
 		activity: activityFollowing, since: w.unsettledSince, again: w.again, stuck: stuck,
 		due:     w.state == looking || w.state == lookDue && !stuck,
 		awaited: !stuck || w.proposal.failed, unsent: w.proposal.failed,
-		busy: stuck && w.trouble.why != "", failing: w.trouble.failing != "",
+		busy: stuck && w.trouble.why != "", failing: w.trouble.failing != "", delayed: w.delayed,
 	}
 	switch {
 	case w.state == lookDue, w.state == looking, w.seen():
 		c.activity = activityLooking
-	case w.state == proposed:
+	case w.state == proposed, w.delayed:
 		c.activity = activityOffering
 	}
 	switch {
@@ -114,7 +115,7 @@ func (t *tally) add(c count, n int) {
 	for _, counts := range []struct {
 		it  bool
 		sum *int
-	}{{c.due, &t.due}, {c.again, &t.again}, {c.stuck, &t.stuck}} {
+	}{{c.due, &t.due}, {c.again, &t.again}, {c.stuck, &t.stuck}, {c.delayed, &t.delayed}} {
 		if counts.it {
 			*counts.sum += n
 		}

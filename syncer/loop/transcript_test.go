@@ -93,6 +93,10 @@ func play(t *testing.T, script string) string {
 		case "missing":
 			fmt.Fprintf(&out, "> %d\n", p.loop.Status().Missing)
 			continue
+		case "placement":
+			disk := p.loop.Placement()
+			fmt.Fprintf(&out, "> changing %v, held %d, pending %d\n", disk.Changing, disk.HeldPaths, p.loop.Status().Unsettled)
+			continue
 		case "waits":
 			fmt.Fprintf(&out, "> for %d\n", p.loop.Unsettled(p.mark))
 			continue
@@ -248,6 +252,8 @@ func (p *player) parse(f []string) Event {
 	switch f[0] {
 	case "start":
 		return Tick{}
+	case "recheck":
+		return Recheck{}
 	case "ignored":
 		return IgnoredChanged{}
 	case "scanned":

@@ -29,6 +29,8 @@ type work struct {
 	shared   *sharedWork   // where other nodes have the same directory; nil: nothing
 	evidence localEvidence // what this machine's file events prove
 
+	delayed      bool // waiting: it has a temporary name (temporary.go)
+	urgent       bool // a command waits for it, so a temporary name does not delay it
 	gathers      bool // fetching: staged steps wait for its content
 	liveNews     bool // the log has changed it while this run followed the log
 	dirToPropose bool // a path below it is to be proposed, and needs it as a directory
