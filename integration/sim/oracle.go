@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -20,6 +21,7 @@ type oracle struct {
 	removed   map[string]bool
 	last      manifest.Revision
 	deletions deletionOracle
+	temporary map[manifest.Path]time.Time // when each temporary name was made
 
 	released releaseLog                 // see rollout.go
 	reverts  map[manifest.Revision]bool // revisions with which a leader reverted others
@@ -31,7 +33,7 @@ func newOracle() oracle {
 		machine: machine.NewMachine(), seen: map[manifest.Digest]manifest.Revision{}, held: map[manifest.Path]map[content]bool{},
 		left:    map[manifest.Digest]manifest.Revision{},
 		commits: map[manifest.ChangesetID]manifest.Revision{}, refused: map[manifest.ChangesetID][]manifest.Refusal{},
-		removed: map[string]bool{}, deletions: newDeletionOracle(),
+		removed: map[string]bool{}, deletions: newDeletionOracle(), temporary: map[manifest.Path]time.Time{},
 		released: releaseLog{}, back: map[manifest.Revision]bool{}, reverts: map[manifest.Revision]bool{},
 	}
 }
@@ -90,6 +92,7 @@ func (o *oracle) take(w *world, r record) *pb.Outcome {
 
 func (o *oracle) commit(w *world, c manifest.Commit) {
 	o.deletions.take(w, c)
+	o.checkTemporary(w, c)
 	for _, ch := range c.Changes {
 		w.trace("revision %d by %s: %q is now %s", c.Revision, c.ID, ch.Path, ch.New)
 		for _, n := range w.nodes {
