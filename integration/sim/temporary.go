@@ -50,11 +50,11 @@ func (n *node) renameStaged(f stagedFile) {
 	n.reportChange(f.temporary, f.final)
 }
 
-// checkTemporary checks that a commit adds no temporary name that is young. An operator who
+// checkTemporary checks that a commit adds no temporary file that is young. An operator who
 // approves a held path wants it at once.
 func (o *oracle) checkTemporary(w *world, c manifest.Commit) {
 	for _, ch := range c.Changes {
-		if made, ok := o.temporary[ch.Path]; ok && w.opt.Rulings == 0 && w.now.Sub(made) < loop.TemporaryDelay {
+		if made, ok := o.temporary[ch.Path]; ok && ch.New.IsLeaf() && w.opt.Rulings == 0 && w.now.Sub(made) < loop.TemporaryDelay {
 			w.fail("Unattended: revision %d has %q, which is %v old", c.Revision, ch.Path, w.now.Sub(made))
 		}
 	}
