@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -41,7 +42,7 @@ func (s *Syncer) Differences(ctx context.Context, fn func(Difference) error) err
 	if !ok {
 		return fmt.Errorf("the log does not know tree %q yet; wait for the node to catch up", s.cfg.Tree)
 	}
-	return s.survey(ctx, anc, view, false, func(v surveyedPath) error {
+	return s.survey(ctx, anc, view, false, newDigester(), func(v surveyedPath) error {
 		d, differs := v.difference(status)
 		if !differs {
 			return nil
@@ -153,8 +154,10 @@ func atOnce(list []surveyedPath, look func(*surveyedPath)) {
 }
 
 // survey looks at every path of disk, ancestor and log in path order. Files that
-// must rest first come last. With rehash it reads every file.
-func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifest.View, rehash bool, fn func(surveyedPath) error) error {
+// must rest first come last. With rehash it reads every file. into takes the content that it reads.
+func (s *Syncer) survey(
+	ctx context.Context, anc *loop.AncestorMap, view manifest.View, rehash bool, into worktree.PutContent, fn func(surveyedPath) error,
+) error {
 	g, done, err := s.tree.Root().Borrow()
 	if err != nil {
 		return err
@@ -169,13 +172,12 @@ func (s *Syncer) survey(ctx context.Context, anc *loop.AncestorMap, view manifes
 		return err
 	}
 	paths = union(union(paths, anc.All), view.Manifest.All)
-	digests := newDigester()
 	look := func(v *surveyedPath) {
 		was := v.anc
 		if rehash {
 			was.Stamp = loop.Stamp{}
 		}
-		v.obs, _ = s.tree.Look(ctx, g.FS, loop.LookAt{Path: v.path, Was: was}, true, digests)
+		v.obs, _ = s.tree.Look(ctx, g.FS, loop.LookAt{Path: v.path, Was: was}, true, into)
 		if v.unread != nil && v.obs.Result != loop.Gone {
 			v.obs.Result, v.obs.Why = loop.Unreadable, fmt.Sprintf("its content is not compared: %v", v.unread)
 		}

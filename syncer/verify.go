@@ -44,7 +44,7 @@ func (s *Syncer) Verify(ctx context.Context, fn func(Drift) error) (Verified, er
 		return Verified{}, fmt.Errorf("the log does not know tree %q yet; wait for the node to catch up", s.cfg.Tree)
 	}
 	done := Verified{Revision: view.Revision}
-	err = s.survey(ctx, anc, view, true, func(v surveyedPath) error {
+	err = s.survey(ctx, anc, view, true, newDigester(), func(v surveyedPath) error {
 		done.Entries++
 		done.Bytes += v.obs.Entry.Size
 		work.Did(ctx, work.Amount{Items: 1, Bytes: uint64(v.obs.Entry.Size)})

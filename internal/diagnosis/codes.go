@@ -52,6 +52,7 @@ const (
 	TreeDiskFull      Code = "tree-disk-full"
 	TreeBehind        Code = "tree-behind"
 	TreeOnHold        Code = "tree-on-hold"
+	TreeDeploying     Code = "tree-deploying"
 	TreeNotice        Code = "tree-notice"
 	PathsHeld         Code = "paths-held"
 	PathsFailing      Code = "paths-failing"

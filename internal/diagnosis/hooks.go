@@ -24,7 +24,9 @@ func hooks(t status.TreeStatus) (out []Finding) {
 	if r == nil {
 		return out
 	}
-	if r.Hold != nil {
+	if r.Hold != nil && r.Hold.Deployment != nil {
+		out = append(out, deploying(*r.Hold.Deployment))
+	} else if r.Hold != nil {
 		out = append(out, Finding{
 			Code: TreeOnHold, Severity: Warning, Title: fmt.Sprintf("it is held at revision %d", r.Hold.Revision),
 			Detail:  "An operator put it on hold on " + timestamp(r.Hold.Since, time.Local) + ". Its own edits wait, too.",

@@ -43,6 +43,8 @@ func label(c Code) string {
 		return "cannot be used"
 	case TreeOnHold:
 		return "on hold"
+	case TreeDeploying:
+		return "deploying"
 	case PathsFailing:
 		return "cannot replicate"
 	case PathsRejected:

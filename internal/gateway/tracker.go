@@ -64,6 +64,9 @@ func New(hooks Hooks, saved Record) *Tracker {
 // Record returns the present record.
 func (t *Tracker) Record() Record { return t.record }
 
+// Running reports whether a hook has begun and not finished.
+func (t *Tracker) Running() bool { return t.running != "" }
+
 // Observe notes which files the disk has now.
 func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 	wasBlocked := !t.known || t.Waits() != ""

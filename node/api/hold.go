@@ -28,7 +28,7 @@ func (s *localService) HoldTree(ctx context.Context, req *pb.HoldTreeRequest) (*
 	} else {
 		rev, err = t.Release.HoldAt(manifest.Revision(req.GetRevision()))
 	}
-	if errors.Is(err, release.ErrOlder) || errors.Is(err, release.ErrNotRead) {
+	if errors.Is(err, release.ErrOlder) || errors.Is(err, release.ErrNotRead) || errors.Is(err, release.ErrDeploying) {
 		err = status.Error(codes.FailedPrecondition, err.Error())
 	}
 	return &pb.HoldTreeResponse{Revision: uint64(rev)}, err

@@ -28,6 +28,9 @@ func (d Dir) Records(tree string) string   { return d.Path("trees", tree+".db") 
 func (d Dir) HoldPath(tree string) string  { return d.Path("trees", tree+".hold.json") }
 func (d Dir) CheckCopy(tree string) string { return d.Path("check", tree) }
 
+// DeployLock is the file that the programs of a deployment keep locked.
+func (d Dir) DeployLock(tree string) string { return d.Path("trees", tree+".deploy.lock") }
+
 // GatewayPath is the file with the record of what the gateway of a tree has loaded.
 func (d Dir) GatewayPath(tree string) string { return d.Path("trees", tree+".gateway.json") }
 

@@ -142,7 +142,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 	if err != nil {
 		return nil, err
 	}
-	tree := &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released}
+	tree := &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released, Deployer: o.deployer(t, released, sy)}
 	o.Trees.Add(tree)
 	return tree, nil
 }

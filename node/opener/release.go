@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -46,6 +47,13 @@ func (o *Opener) release(t config.Tree) (*release.Gate, error) {
 	}), nil
 }
 
+// deployer makes the Deployer of a tree that does not run yet.
+func (o *Opener) deployer(t config.Tree, gate *release.Gate, sy *syncer.Syncer) *deploy.Deployer {
+	return deploy.New(deploy.Config{
+		Name: t.Name, Path: t.Path, LockFile: datadir.Dir(o.Config.DataDir).DeployLock(t.Name), Gate: gate, Tree: sy, Logger: o.Logger,
+	})
+}
+
 // readRecord returns what a gateway has loaded. Without a record the hooks run once, so a damaged
 // file is no error.
 func (o *Opener) readRecord(file string) (r gateway.Record) {
@@ -77,12 +85,13 @@ func checkOf(g *release.Gate) syncer.Check {
 	return g.Check
 }
 
-// runReleased runs a tree together with its gate.
+// runReleased runs a tree together with its gate and its deployments.
 func runReleased(ctx context.Context, t *trees.Tree) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() { t.Release.Run(ctx, t.Syncer) })
+	wg.Go(func() { t.Deployer.Run(ctx) })
 	return t.Syncer.Run(ctx)
 }

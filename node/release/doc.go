@@ -9,6 +9,7 @@
 //     a complete copy of the tree (checkout.Copy).
 //   - A tree without a check gets each view at once.
 //   - A tree that an operator holds gets none after that revision, also after a restart.
+//   - During a deployment the tree is held, and no hook runs (deployment.go).
 //   - A tree takes no change that a rollout has not released to this node.
 //   - apply runs until the gateway has loaded the files on the disk, also after a restart.
 //   - A program that hangs delays only its tree, and is ended after its time.

@@ -344,6 +344,9 @@ type Status struct {
 func (g *Gate) Stays() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if r := g.hold.deployment(); r != nil {
+		return r.Describe()
+	}
 	if g.hold != nil {
 		return fmt.Sprintf("it is held at revision %d", g.hold.Revision)
 	}
@@ -382,6 +385,8 @@ func (g *Gate) Lacks(p manifest.Path) string {
 	switch {
 	case ok && newest.Manifest.Entry(p).Same(given.Manifest.Entry(p)):
 		return ""
+	case is.Hold.deployment() != nil:
+		return is.Hold.Deployment.Describe() + " there, and changes of other nodes wait for its end"
 	case is.Hold != nil:
 		return fmt.Sprintf("the tree is held at revision %d: `gatesync hold --end` there ends that", is.Hold.Revision)
 	case waits != nil:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -13,6 +14,8 @@ import (
 type Hold struct {
 	Revision uint64    `json:"revision"`
 	Since    time.Time `json:"since"`
+	// Deployment is set if the hold belongs to `gatesync deploy`.
+	Deployment *deploy.Record `json:"deployment,omitempty"`
 }
 
 var (
@@ -29,6 +32,8 @@ func (g *Gate) HoldAt(rev manifest.Revision) (manifest.Revision, error) {
 	defer g.mu.Unlock()
 	given, ok := g.given()
 	switch {
+	case g.hold.deployment() != nil:
+		return 0, ErrDeploying
 	case !ok:
 		return 0, ErrNotRead
 	case rev == 0:
@@ -46,6 +51,9 @@ func (g *Gate) EndHold() (manifest.Revision, error) {
 	defer g.mu.Unlock()
 	if g.hold == nil {
 		return 0, nil
+	}
+	if g.hold.Deployment != nil {
+		return 0, ErrDeploying
 	}
 	rev := manifest.Revision(g.hold.Revision)
 	return rev, g.setHold(nil)
@@ -66,10 +74,7 @@ func (g *Gate) setHold(h *Hold) error {
 // the lock.
 func (g *Gate) newest() (manifest.View, bool) {
 	v, ok := g.Log.View(g.cfg.Tree)
-	upTo := v.ReleasedTo(g.cfg.Self)
-	if g.hold != nil {
-		upTo = min(upTo, manifest.Revision(g.hold.Revision))
-	}
+	upTo := min(v.ReleasedTo(g.cfg.Self), g.limit(v.Revision))
 	if !ok || upTo >= v.Revision {
 		return v, ok
 	}
@@ -83,6 +88,15 @@ func (g *Gate) newest() (manifest.View, bool) {
 	return g.last, true
 }
 
-func (g *Gate) allows(rev manifest.Revision) bool {
-	return g.hold == nil || rev <= manifest.Revision(g.hold.Revision)
+func (g *Gate) allows(rev manifest.Revision) bool { return rev <= g.limit(rev) }
+
+// limit returns the newest revision up to rev that the hold allows. The caller holds the lock.
+func (g *Gate) limit(rev manifest.Revision) manifest.Revision {
+	switch {
+	case g.hold == nil:
+		return rev
+	case g.hold.Deployment != nil:
+		return g.deploymentLimit(rev)
+	}
+	return min(rev, manifest.Revision(g.hold.Revision))
 }

@@ -86,7 +86,11 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 		onTrial := g.onTrial()
 		var hook gateway.Hook
 		var askAt time.Time
-		r.with(func(t *gateway.Tracker) { hook, askAt = t.Next(time.Now(), onTrial) })
+		r.with(func(t *gateway.Tracker) {
+			if g.Deployment() == nil { // under the lock, so that awaitIdle sees a hook that has begun before
+				hook, askAt = t.Next(time.Now(), onTrial)
+			}
+		})
 		r.changed.Send()
 		if hook != "" {
 			running.Go(func() { r.execute(ctx, hook) })
@@ -103,6 +107,21 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 		case <-released:
 		case <-r.wake:
 		case <-due:
+		}
+	}
+}
+
+// awaitIdle waits until no hook is running.
+func (r *hookRunner) awaitIdle(ctx context.Context) error {
+	for running := true; ; {
+		next := r.changed.Next()
+		if r.with(func(t *gateway.Tracker) { running = t.Running() }); !running {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-next:
 		}
 	}
 }

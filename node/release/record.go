@@ -101,7 +101,7 @@ func (g *Gate) Obstacle() (manifest.Revision, string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch newest, _ := g.Log.View(g.cfg.Tree); {
-	case g.hold != nil:
+	case g.hold != nil && g.hold.Deployment == nil: // a deployment ends by itself
 		why := fmt.Sprintf("it is held at revision %d; `gatesync hold --end` on that node ends the hold", g.hold.Revision)
 		return manifest.Revision(g.hold.Revision + 1), why
 	case g.refused != nil && same(g.failed, newest.Manifest): // otherwise the newest files are being checked

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -23,7 +24,11 @@ func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Resu
 	g.mu.Lock()
 	newest, _ := g.Log.View(g.cfg.Tree)
 	held := g.hold != nil && newest.Revision >= manifest.Revision(g.hold.Revision)
+	deploying := g.hold.deployment() != nil
 	g.mu.Unlock()
+	if deploying {
+		return manifest.Result{}, cluster.NotCommitted(ErrDeploying)
+	}
 	if held {
 		return manifest.Result{}, cluster.NotCommitted(errors.New("the tree is held, so its edits wait: `gatesync hold --end`"))
 	}
@@ -77,7 +82,7 @@ func (g *Gate) Health() (h Health) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	h.Held = g.hold != nil
+	h.Held = g.hold != nil && (g.hold.Deployment == nil || g.hold.Deployment.Phase == deploy.Open)
 	if g.refused != nil {
 		h.Refused, h.Failed = g.refused.upTo, "its check refuses the files: "+g.refused.Why
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/pulse"
@@ -28,6 +29,8 @@ type Tree struct {
 	Gate   *vfs.Gate // of its root's path
 	// Release is the log that the syncer follows.
 	Release *release.Gate
+	// Deployer runs the deployments of `gatesync deploy`.
+	Deployer *deploy.Deployer
 
 	working context.Context // of the job on the board; nil if there is none
 	endWork func()

@@ -132,24 +132,26 @@ func (l *Loop) Handle(now time.Time, ev Event) []Effect {
 	l.take(ev)
 	l.fireTimers()
 
-	// Only then are paths decided, all of them together, because deletions are
-	// judged by their number and directories depend on what is in them.
-	l.decideReady()
+	if !l.root.paused {
+		// Only then are paths decided, all of them together, because deletions are
+		// judged by their number and directories depend on what is in them.
+		l.decideReady()
 
-	// A join and some holds end when everything is decided. These steps note what stays
-	// held, and may make further paths due for a look.
-	l.endJoining()
-	if l.mayAct() && l.readOnly.end(l.works) {
-		l.emit(Opened{})
-	}
-	l.endUnread()
-	l.acceptVolumes()
+		// A join and some holds end when everything is decided. These steps note what stays
+		// held, and may make further paths due for a look.
+		l.endJoining()
+		if l.mayAct() && l.readOnly.end(l.works) {
+			l.emit(Opened{})
+		}
+		l.endUnread()
+		l.acceptVolumes()
 
-	// The steps above have collected requests. Each kind is sent as one.
-	if fetch, ok := l.fetches.takeRequest(); ok {
-		l.emit(fetch)
+		// The steps above have collected requests. Each kind is sent as one.
+		if fetch, ok := l.fetches.takeRequest(); ok {
+			l.emit(fetch)
+		}
+		l.sendLooks()
 	}
-	l.sendLooks()
 
 	// Last, because it is true only if no path has work left.
 	l.reportProgress()
@@ -194,6 +196,14 @@ func (l *Loop) take(ev Event) {
 		l.locationChanged(ev)
 	case Ruling:
 		l.rule(ev)
+	case Paused:
+		l.root.pause(true)
+	case Resumed:
+		l.root.pause(false)
+		for _, p := range ev.Restore {
+			l.hint(p)
+			l.rulePath(p, Restore)
+		}
 	case IgnoredChanged:
 		l.refusals.ignoredChanged(l.now, l.timers)
 	case Tick:

@@ -64,6 +64,7 @@ type rootState struct {
 	scan    scanPhase
 	unread  []Trouble // directories that the last complete scan could not read
 	lostWhy string    // why nothing may be done; empty if the root is there
+	paused  bool      // programs are deploying into the root (Paused)
 
 	// ruling says what happens to the files of a new root. Restore saves unknown files as conflicts.
 	// Approve makes the other nodes follow the root.
@@ -119,6 +120,9 @@ func (r *rootState) enter(p rootPhase) {
 	}
 	r.phase = p
 }
+
+// pause begins or ends a pause.
+func (r *rootState) pause(paused bool) { r.paused = paused }
 
 // scanned records a complete scan.
 func (r *rootState) scanned(unread []Trouble) { r.scan, r.unread = scanCurrent, unread }

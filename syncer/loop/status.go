@@ -136,10 +136,10 @@ func (l *Loop) Unsettled(mark uint32) (n int) {
 }
 
 // Judged reports whether everything that was due for a look at a mark has been looked
-// at, and whether the guards have judged what was missing then. While the root is lost,
-// nothing is looked at. Busy paths do not count.
+// at, and whether the guards have judged what was missing then. While the root is lost or the loop
+// is paused, nothing is looked at. Busy paths do not count.
 func (l *Loop) Judged(mark uint32) bool {
-	if l.root.lost() {
+	if l.root.lost() || l.root.paused {
 		return true
 	}
 	if !l.mayAct() {

@@ -73,6 +73,7 @@ var level = map[string]int{
 	"cmd":                 13,
 	"integration":         14,
 	"internal/gateway":    3,
+	"internal/deploy":     3,
 
 	"internal/daemontest": 1,
 }

@@ -67,9 +67,15 @@ type editCommand struct {
 func (e editCommand) run(ctx context.Context) error {
 	e.how.Author = cmp.Or(e.how.Author, e.app.person())
 	res, err := e.daemon.Commit(ctx, e.edit, e.how)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	return e.report(ctx, res)
+}
+
+// report prints the result of a commit, and waits for the nodes.
+func (e editCommand) report(ctx context.Context, res client.Result) error {
+	switch {
 	case e.how.DryRun, res.Revision == 0 && (e.ifChanged || e.how.Wait == "none"):
 		return e.preview(res.Changes)
 	case res.Revision == 0:
@@ -119,7 +125,7 @@ func (e editCommand) wait(ctx context.Context, rev manifest.Revision, res client
 	return errors.Join(err, silentIfHeld(at.Err(rev, e.how)))
 }
 
-// jsonEdit is what `publish`, `rollback` and `revert` print with --json.
+// jsonEdit is what `publish`, `deploy`, `rollback` and `revert` print with --json.
 type jsonEdit struct {
 	Tree     string             `json:"tree"`
 	To       uint64             `json:"to,omitempty"` // of a rollback
@@ -132,6 +138,10 @@ type jsonEdit struct {
 }
 
 func (e editCommand) print(rev manifest.Revision, changes []manifest.Committed, at client.Replication) error {
+	return e.app.printJSON(e.toJSON(rev, changes, at))
+}
+
+func (e editCommand) toJSON(rev manifest.Revision, changes []manifest.Committed, at client.Replication) jsonEdit {
 	j := jsonEdit{
 		Tree: e.edit.Tree, To: uint64(e.edit.To), Reverts: newJSONRevert(e.revert), Revision: uint64(rev), Changes: []jsonChange{},
 		Nodes: list(at.Nodes), Why: list(at.Why), Held: list(at.Held),
@@ -139,7 +149,7 @@ func (e editCommand) print(rev manifest.Revision, changes []manifest.Committed, 
 	for _, ch := range changes {
 		j.Changes = append(j.Changes, newJSONChange(ch))
 	}
-	return e.app.printJSON(j)
+	return j
 }
 
 // preview lists changes that are not committed.

@@ -97,10 +97,10 @@ func exitsOf(command string) string {
 		return "0 done · 1 failed, or not everything could be pushed · 2 wrong usage · 3 differences found (--dry-run) · 4 held by a guard"
 	case "doctor":
 		return "0 no problems · 1 problems found, or failed · 2 wrong usage"
-	case "wait":
+	case "wait", "deploy", "deploy commit":
 		return usual + " · 4 held by a guard · 5 no quorum"
 	case "status", "token", "token list", "token revoke", "remove", "promote", "demote", "transfer", "rotate-ca",
-		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "rollout abort":
+		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "rollout abort", "deploy begin":
 		return usual + " · 5 no quorum"
 	}
 	return usual

@@ -4069,6 +4069,334 @@ func (x *HoldTreeResponse) GetRevision() uint64 {
 	return 0
 }
 
+type BeginDeploymentRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *ProposalHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`      // the daemon aborts the deployment after its timeout
+	Attached      bool                   `protobuf:"varint,2,opt,name=attached,proto3" json:"attached,omitempty"` // the caller locks the lock file, and the deployment is aborted when the lock is free
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginDeploymentRequest) Reset() {
+	*x = BeginDeploymentRequest{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginDeploymentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginDeploymentRequest) ProtoMessage() {}
+
+func (x *BeginDeploymentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginDeploymentRequest.ProtoReflect.Descriptor instead.
+func (*BeginDeploymentRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *BeginDeploymentRequest) GetHeader() *ProposalHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *BeginDeploymentRequest) GetAttached() bool {
+	if x != nil {
+		return x.Attached
+	}
+	return false
+}
+
+type BeginDeploymentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // that the tree has
+	DeadlineNs    int64                  `protobuf:"varint,3,opt,name=deadline_ns,json=deadlineNs,proto3" json:"deadline_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginDeploymentResponse) Reset() {
+	*x = BeginDeploymentResponse{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginDeploymentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginDeploymentResponse) ProtoMessage() {}
+
+func (x *BeginDeploymentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginDeploymentResponse.ProtoReflect.Descriptor instead.
+func (*BeginDeploymentResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *BeginDeploymentResponse) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *BeginDeploymentResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *BeginDeploymentResponse) GetDeadlineNs() int64 {
+	if x != nil {
+		return x.DeadlineNs
+	}
+	return 0
+}
+
+type CommitDeploymentRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *ProposalHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"` // without message or author, those of the beginning count
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`         // empty: the open deployment, unless it is attached
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommitDeploymentRequest) Reset() {
+	*x = CommitDeploymentRequest{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommitDeploymentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommitDeploymentRequest) ProtoMessage() {}
+
+func (x *CommitDeploymentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommitDeploymentRequest.ProtoReflect.Descriptor instead.
+func (*CommitDeploymentRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *CommitDeploymentRequest) GetHeader() *ProposalHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *CommitDeploymentRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type CommitDeploymentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // 0: nothing differs
+	Rollout       bool                   `protobuf:"varint,2,opt,name=rollout,proto3" json:"rollout,omitempty"`   // the nodes take it one group after the other
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommitDeploymentResponse) Reset() {
+	*x = CommitDeploymentResponse{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommitDeploymentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommitDeploymentResponse) ProtoMessage() {}
+
+func (x *CommitDeploymentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommitDeploymentResponse.ProtoReflect.Descriptor instead.
+func (*CommitDeploymentResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *CommitDeploymentResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *CommitDeploymentResponse) GetRollout() bool {
+	if x != nil {
+		return x.Rollout
+	}
+	return false
+}
+
+type AbortDeploymentRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tree          string                 `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`   // empty: the open deployment
+	Why           string                 `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"` // for people
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbortDeploymentRequest) Reset() {
+	*x = AbortDeploymentRequest{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbortDeploymentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbortDeploymentRequest) ProtoMessage() {}
+
+func (x *AbortDeploymentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbortDeploymentRequest.ProtoReflect.Descriptor instead.
+func (*AbortDeploymentRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *AbortDeploymentRequest) GetTree() string {
+	if x != nil {
+		return x.Tree
+	}
+	return ""
+}
+
+func (x *AbortDeploymentRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AbortDeploymentRequest) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+type AbortDeploymentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PutBack       uint64                 `protobuf:"varint,1,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"` // how many paths were put back
+	None          string                 `protobuf:"bytes,2,opt,name=none,proto3" json:"none,omitempty"`                       // set if there was nothing to abort; for people
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbortDeploymentResponse) Reset() {
+	*x = AbortDeploymentResponse{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbortDeploymentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbortDeploymentResponse) ProtoMessage() {}
+
+func (x *AbortDeploymentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbortDeploymentResponse.ProtoReflect.Descriptor instead.
+func (*AbortDeploymentResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *AbortDeploymentResponse) GetPutBack() uint64 {
+	if x != nil {
+		return x.PutBack
+	}
+	return 0
+}
+
+func (x *AbortDeploymentResponse) GetNone() string {
+	if x != nil {
+		return x.None
+	}
+	return ""
+}
+
 type DrainRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ForNs         int64                  `protobuf:"varint,1,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // the time between the first 503 and the end of the daemon
@@ -4080,7 +4408,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	mi := &file_gatesync_v1_local_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4092,7 +4420,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	mi := &file_gatesync_v1_local_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4105,7 +4433,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{66}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DrainRequest) GetForNs() int64 {
@@ -4137,7 +4465,7 @@ type DrainResponse struct {
 
 func (x *DrainResponse) Reset() {
 	*x = DrainResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	mi := &file_gatesync_v1_local_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4149,7 +4477,7 @@ func (x *DrainResponse) String() string {
 func (*DrainResponse) ProtoMessage() {}
 
 func (x *DrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	mi := &file_gatesync_v1_local_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4162,7 +4490,7 @@ func (x *DrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainResponse.ProtoReflect.Descriptor instead.
 func (*DrainResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{67}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{73}
 }
 
 var File_gatesync_v1_local_proto protoreflect.FileDescriptor
@@ -4435,12 +4763,33 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\bR\x03end\".\n" +
 	"\x10HoldTreeResponse\x12\x1a\n" +
-	"\brevision\x18\x01 \x01(\x04R\brevision\"M\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\"i\n" +
+	"\x16BeginDeploymentRequest\x123\n" +
+	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.ProposalHeaderR\x06header\x12\x1a\n" +
+	"\battached\x18\x02 \x01(\bR\battached\"f\n" +
+	"\x17BeginDeploymentResponse\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1f\n" +
+	"\vdeadline_ns\x18\x03 \x01(\x03R\n" +
+	"deadlineNs\"^\n" +
+	"\x17CommitDeploymentRequest\x123\n" +
+	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.ProposalHeaderR\x06header\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"P\n" +
+	"\x18CommitDeploymentResponse\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
+	"\arollout\x18\x02 \x01(\bR\arollout\"N\n" +
+	"\x16AbortDeploymentRequest\x12\x12\n" +
+	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
+	"\x03why\x18\x03 \x01(\tR\x03why\"H\n" +
+	"\x17AbortDeploymentResponse\x12\x19\n" +
+	"\bput_back\x18\x01 \x01(\x04R\aputBack\x12\x12\n" +
+	"\x04none\x18\x02 \x01(\tR\x04none\"M\n" +
 	"\fDrainRequest\x12\x15\n" +
 	"\x06for_ns\x18\x01 \x01(\x03R\x05forNs\x12\x12\n" +
 	"\x04stay\x18\x02 \x01(\bR\x04stay\x12\x12\n" +
 	"\x04undo\x18\x03 \x01(\bR\x04undo\"\x0f\n" +
-	"\rDrainResponse2\xc2\x10\n" +
+	"\rDrainResponse2\xdf\x12\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -4471,7 +4820,10 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x06Locate\x12\x1a.gatesync.v1.LocateRequest\x1a\x1b.gatesync.v1.LocateResponse\x12S\n" +
 	"\fFetchContent\x12 .gatesync.v1.FetchContentRequest\x1a!.gatesync.v1.FetchContentResponse\x12G\n" +
 	"\bSettings\x12\x1c.gatesync.v1.SettingsRequest\x1a\x1d.gatesync.v1.SettingsResponse\x12S\n" +
-	"\fSteerRollout\x12 .gatesync.v1.SteerRolloutRequest\x1a!.gatesync.v1.SteerRolloutResponseB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
+	"\fSteerRollout\x12 .gatesync.v1.SteerRolloutRequest\x1a!.gatesync.v1.SteerRolloutResponse\x12\\\n" +
+	"\x0fBeginDeployment\x12#.gatesync.v1.BeginDeploymentRequest\x1a$.gatesync.v1.BeginDeploymentResponse\x12_\n" +
+	"\x10CommitDeployment\x12$.gatesync.v1.CommitDeploymentRequest\x1a%.gatesync.v1.CommitDeploymentResponse\x12\\\n" +
+	"\x0fAbortDeployment\x12#.gatesync.v1.AbortDeploymentRequest\x1a$.gatesync.v1.AbortDeploymentResponseB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (
 	file_gatesync_v1_local_proto_rawDescOnce sync.Once
@@ -4485,7 +4837,7 @@ func file_gatesync_v1_local_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_local_proto_rawDescData
 }
 
-var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_gatesync_v1_local_proto_goTypes = []any{
 	(*StatusRequest)(nil),            // 0: gatesync.v1.StatusRequest
 	(*StatusResponse)(nil),           // 1: gatesync.v1.StatusResponse
@@ -4553,23 +4905,29 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*SettingsResponse)(nil),         // 63: gatesync.v1.SettingsResponse
 	(*HoldTreeRequest)(nil),          // 64: gatesync.v1.HoldTreeRequest
 	(*HoldTreeResponse)(nil),         // 65: gatesync.v1.HoldTreeResponse
-	(*DrainRequest)(nil),             // 66: gatesync.v1.DrainRequest
-	(*DrainResponse)(nil),            // 67: gatesync.v1.DrainResponse
-	(*HookRun)(nil),                  // 68: gatesync.v1.HookRun
-	(*BlobInfo)(nil),                 // 69: gatesync.v1.BlobInfo
-	(*Entry)(nil),                    // 70: gatesync.v1.Entry
-	(*RolloutRules)(nil),             // 71: gatesync.v1.RolloutRules
-	(*Change)(nil),                   // 72: gatesync.v1.Change
-	(*Result)(nil),                   // 73: gatesync.v1.Result
-	(*Node)(nil),                     // 74: gatesync.v1.Node
-	(*PutTarget)(nil),                // 75: gatesync.v1.PutTarget
-	(*WhyRequest)(nil),               // 76: gatesync.v1.WhyRequest
-	(*Commit)(nil),                   // 77: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 78: gatesync.v1.WhyResponse
+	(*BeginDeploymentRequest)(nil),   // 66: gatesync.v1.BeginDeploymentRequest
+	(*BeginDeploymentResponse)(nil),  // 67: gatesync.v1.BeginDeploymentResponse
+	(*CommitDeploymentRequest)(nil),  // 68: gatesync.v1.CommitDeploymentRequest
+	(*CommitDeploymentResponse)(nil), // 69: gatesync.v1.CommitDeploymentResponse
+	(*AbortDeploymentRequest)(nil),   // 70: gatesync.v1.AbortDeploymentRequest
+	(*AbortDeploymentResponse)(nil),  // 71: gatesync.v1.AbortDeploymentResponse
+	(*DrainRequest)(nil),             // 72: gatesync.v1.DrainRequest
+	(*DrainResponse)(nil),            // 73: gatesync.v1.DrainResponse
+	(*HookRun)(nil),                  // 74: gatesync.v1.HookRun
+	(*BlobInfo)(nil),                 // 75: gatesync.v1.BlobInfo
+	(*Entry)(nil),                    // 76: gatesync.v1.Entry
+	(*RolloutRules)(nil),             // 77: gatesync.v1.RolloutRules
+	(*Change)(nil),                   // 78: gatesync.v1.Change
+	(*Result)(nil),                   // 79: gatesync.v1.Result
+	(*Node)(nil),                     // 80: gatesync.v1.Node
+	(*PutTarget)(nil),                // 81: gatesync.v1.PutTarget
+	(*WhyRequest)(nil),               // 82: gatesync.v1.WhyRequest
+	(*Commit)(nil),                   // 83: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 84: gatesync.v1.WhyResponse
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
 	4,  // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
-	68, // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
+	74, // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
 	9,  // 2: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
 	14, // 3: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
 	15, // 4: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
@@ -4577,87 +4935,95 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	14, // 6: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
 	15, // 7: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
 	16, // 8: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
-	69, // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
-	70, // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
+	75, // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
+	76, // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
 	24, // 11: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
 	27, // 12: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
 	15, // 13: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
 	45, // 14: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
 	48, // 15: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
 	49, // 16: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	71, // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	72, // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	73, // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	77, // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	78, // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	79, // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
 	53, // 20: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	74, // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	80, // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
 	56, // 22: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
 	57, // 23: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
 	53, // 24: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	70, // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	75, // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
-	0,  // 27: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
-	2,  // 28: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
-	5,  // 29: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
-	7,  // 30: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
-	10, // 31: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	12, // 32: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
-	17, // 33: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
-	19, // 34: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
-	25, // 35: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
-	28, // 36: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
-	30, // 37: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
-	32, // 38: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	34, // 39: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	36, // 40: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	38, // 41: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	40, // 42: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	42, // 43: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	44, // 44: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	51, // 45: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	54, // 46: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	58, // 47: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	60, // 48: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	76, // 49: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	64, // 50: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	66, // 51: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	20, // 52: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	22, // 53: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	62, // 54: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	46, // 55: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	1,  // 56: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,  // 57: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,  // 58: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,  // 59: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11, // 60: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	13, // 61: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18, // 62: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	77, // 63: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26, // 64: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29, // 65: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31, // 66: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33, // 67: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35, // 68: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37, // 69: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39, // 70: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41, // 71: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43, // 72: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50, // 73: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52, // 74: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55, // 75: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59, // 76: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61, // 77: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	78, // 78: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	65, // 79: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	67, // 80: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	21, // 81: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23, // 82: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63, // 83: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	47, // 84: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	56, // [56:85] is the sub-list for method output_type
-	27, // [27:56] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	76, // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	81, // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	45, // 27: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	45, // 28: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	0,  // 29: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
+	2,  // 30: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
+	5,  // 31: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
+	7,  // 32: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
+	10, // 33: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
+	12, // 34: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
+	17, // 35: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
+	19, // 36: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
+	25, // 37: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
+	28, // 38: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
+	30, // 39: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
+	32, // 40: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	34, // 41: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	36, // 42: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	38, // 43: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	40, // 44: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	42, // 45: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	44, // 46: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	51, // 47: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	54, // 48: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	58, // 49: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	60, // 50: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	82, // 51: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	64, // 52: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	72, // 53: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	20, // 54: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	22, // 55: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	62, // 56: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	46, // 57: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	66, // 58: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	68, // 59: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	70, // 60: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	1,  // 61: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	3,  // 62: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	6,  // 63: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	8,  // 64: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	11, // 65: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	13, // 66: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	18, // 67: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	83, // 68: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	26, // 69: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	29, // 70: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	31, // 71: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	33, // 72: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	35, // 73: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	37, // 74: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	39, // 75: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	41, // 76: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	43, // 77: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	50, // 78: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	52, // 79: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	55, // 80: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	59, // 81: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	61, // 82: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	84, // 83: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	65, // 84: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	73, // 85: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	21, // 86: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	23, // 87: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	63, // 88: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	47, // 89: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	67, // 90: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	69, // 91: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	71, // 92: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	61, // [61:93] is the sub-list for method output_type
+	29, // [29:61] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_local_proto_init() }
@@ -4698,7 +5064,7 @@ func file_gatesync_v1_local_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_local_proto_rawDesc), len(file_gatesync_v1_local_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   68,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

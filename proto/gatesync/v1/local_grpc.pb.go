@@ -48,6 +48,9 @@ const (
 	Local_FetchContent_FullMethodName     = "/gatesync.v1.Local/FetchContent"
 	Local_Settings_FullMethodName         = "/gatesync.v1.Local/Settings"
 	Local_SteerRollout_FullMethodName     = "/gatesync.v1.Local/SteerRollout"
+	Local_BeginDeployment_FullMethodName  = "/gatesync.v1.Local/BeginDeployment"
+	Local_CommitDeployment_FullMethodName = "/gatesync.v1.Local/CommitDeployment"
+	Local_AbortDeployment_FullMethodName  = "/gatesync.v1.Local/AbortDeployment"
 )
 
 // LocalClient is the client API for Local service.
@@ -101,6 +104,12 @@ type LocalClient interface {
 	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsResponse, error)
 	// SteerRollout pauses, resumes, finishes or aborts the rollout of a tree.
 	SteerRollout(ctx context.Context, in *SteerRolloutRequest, opts ...grpc.CallOption) (*SteerRolloutResponse, error)
+	// BeginDeployment keeps everything that is written into a tree on this node, until
+	// CommitDeployment makes one revision of it, or AbortDeployment puts the tree back.
+	BeginDeployment(ctx context.Context, in *BeginDeploymentRequest, opts ...grpc.CallOption) (*BeginDeploymentResponse, error)
+	// CommitDeployment puts the tree back if it fails.
+	CommitDeployment(ctx context.Context, in *CommitDeploymentRequest, opts ...grpc.CallOption) (*CommitDeploymentResponse, error)
+	AbortDeployment(ctx context.Context, in *AbortDeploymentRequest, opts ...grpc.CallOption) (*AbortDeploymentResponse, error)
 }
 
 type localClient struct {
@@ -467,6 +476,36 @@ func (c *localClient) SteerRollout(ctx context.Context, in *SteerRolloutRequest,
 	return out, nil
 }
 
+func (c *localClient) BeginDeployment(ctx context.Context, in *BeginDeploymentRequest, opts ...grpc.CallOption) (*BeginDeploymentResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BeginDeploymentResponse)
+	err := c.cc.Invoke(ctx, Local_BeginDeployment_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) CommitDeployment(ctx context.Context, in *CommitDeploymentRequest, opts ...grpc.CallOption) (*CommitDeploymentResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CommitDeploymentResponse)
+	err := c.cc.Invoke(ctx, Local_CommitDeployment_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) AbortDeployment(ctx context.Context, in *AbortDeploymentRequest, opts ...grpc.CallOption) (*AbortDeploymentResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AbortDeploymentResponse)
+	err := c.cc.Invoke(ctx, Local_AbortDeployment_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // LocalServer is the server API for Local service.
 // All implementations must embed UnimplementedLocalServer
 // for forward compatibility.
@@ -518,6 +557,12 @@ type LocalServer interface {
 	Settings(context.Context, *SettingsRequest) (*SettingsResponse, error)
 	// SteerRollout pauses, resumes, finishes or aborts the rollout of a tree.
 	SteerRollout(context.Context, *SteerRolloutRequest) (*SteerRolloutResponse, error)
+	// BeginDeployment keeps everything that is written into a tree on this node, until
+	// CommitDeployment makes one revision of it, or AbortDeployment puts the tree back.
+	BeginDeployment(context.Context, *BeginDeploymentRequest) (*BeginDeploymentResponse, error)
+	// CommitDeployment puts the tree back if it fails.
+	CommitDeployment(context.Context, *CommitDeploymentRequest) (*CommitDeploymentResponse, error)
+	AbortDeployment(context.Context, *AbortDeploymentRequest) (*AbortDeploymentResponse, error)
 	mustEmbedUnimplementedLocalServer()
 }
 
@@ -614,6 +659,15 @@ func (UnimplementedLocalServer) Settings(context.Context, *SettingsRequest) (*Se
 }
 func (UnimplementedLocalServer) SteerRollout(context.Context, *SteerRolloutRequest) (*SteerRolloutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SteerRollout not implemented")
+}
+func (UnimplementedLocalServer) BeginDeployment(context.Context, *BeginDeploymentRequest) (*BeginDeploymentResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method BeginDeployment not implemented")
+}
+func (UnimplementedLocalServer) CommitDeployment(context.Context, *CommitDeploymentRequest) (*CommitDeploymentResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CommitDeployment not implemented")
+}
+func (UnimplementedLocalServer) AbortDeployment(context.Context, *AbortDeploymentRequest) (*AbortDeploymentResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AbortDeployment not implemented")
 }
 func (UnimplementedLocalServer) mustEmbedUnimplementedLocalServer() {}
 func (UnimplementedLocalServer) testEmbeddedByValue()               {}
@@ -1098,6 +1152,60 @@ func _Local_SteerRollout_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Local_BeginDeployment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BeginDeploymentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).BeginDeployment(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_BeginDeployment_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).BeginDeployment(ctx, req.(*BeginDeploymentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_CommitDeployment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CommitDeploymentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).CommitDeployment(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_CommitDeployment_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).CommitDeployment(ctx, req.(*CommitDeploymentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_AbortDeployment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AbortDeploymentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).AbortDeployment(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_AbortDeployment_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).AbortDeployment(ctx, req.(*AbortDeploymentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Local_ServiceDesc is the grpc.ServiceDesc for Local service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1188,6 +1296,18 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SteerRollout",
 			Handler:    _Local_SteerRollout_Handler,
+		},
+		{
+			MethodName: "BeginDeployment",
+			Handler:    _Local_BeginDeployment_Handler,
+		},
+		{
+			MethodName: "CommitDeployment",
+			Handler:    _Local_CommitDeployment_Handler,
+		},
+		{
+			MethodName: "AbortDeployment",
+			Handler:    _Local_AbortDeployment_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -1,0 +1,237 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/text"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// deployTimeout is the default time limit of a deployment.
+const deployTimeout = 10 * time.Minute
+
+// deployFlags are the flags of deploy and its subcommands.
+type deployFlags struct {
+	commitFlags
+	tree, id, rollout string
+}
+
+func newDeployFlags(cmd *cobra.Command) *deployFlags {
+	f := &deployFlags{}
+	f.Wait, f.Timeout = "live", deployTimeout
+	cmd.Flags().StringVar(&f.tree, "tree", "", "the tree (needed if there are several)")
+	return f
+}
+
+func (f *deployFlags) forLog(cmd *cobra.Command, timeoutUsage string) {
+	fl := cmd.Flags()
+	fl.StringVarP(&f.Message, "message", "m", "", "message to record in the log")
+	fl.StringVar(&f.Author, "author", "", "author to record in the log (default: the login name)")
+	durationVar(fl, &f.Timeout, "timeout", timeoutUsage)
+}
+
+func (f *deployFlags) forCommit(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.Wait, "wait", "live", "which nodes to wait for: live, all (including offline nodes), none")
+	cmd.Flags().StringVar(&f.rollout, "rollout", "",
+		"rollout rules, like canary=1,step=25%,health_for=30s, or off for all nodes at once (default: the tree's setting)")
+}
+
+func (f *deployFlags) forID(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.id, "id", "", "only the deployment with this id, as printed by deploy begin")
+}
+
+// withDeploy checks the flags, and calls fn with the daemon.
+func (a *app) withDeploy(cmd *cobra.Command, f *deployFlags, fn func(context.Context, client.Client, client.DeployOptions) error) error {
+	if err := f.check(cmd); err != nil {
+		return err
+	}
+	rollout, err := parseRollout(f.rollout)
+	if err != nil {
+		return usage(cmd, err)
+	}
+	return a.withLocal(cmd.Context(), func(conn pb.LocalClient) error {
+		c := a.client(conn)
+		tree, err := c.DeployTree(cmd.Context(), f.tree)
+		if err != nil {
+			return err
+		}
+		return fn(cmd.Context(), c, client.DeployOptions{CommitOptions: f.CommitOptions, Tree: tree, ID: f.id, Rollout: rollout})
+	})
+}
+
+func (a *app) deployCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "deploy [flags] -- COMMAND [ARG…]",
+		Short: "Run a command, and commit what it changes in a tree as one revision",
+		Long: `Run a command that writes into a tree, and commit everything that it has changed as
+one revision. While the command runs, nothing leaves this node, changes of other
+nodes wait, and the apply hook does not run. The deletion guard does not hold a
+deployment. The check hook and the rollout apply, and the result is reported as
+publish reports it.
+
+Nothing is committed if the command fails, is interrupted or runs longer than
+--timeout, if the check refuses the files, or if another node has changed one of
+them meanwhile. The tree is then put back, and the changed content is saved as
+conflicts. With --json, the command's output goes to standard error.
+
+For several steps, as in Ansible, use deploy begin and deploy commit.`,
+		Example: `  gatesync deploy -m "release 12" -- rsync -a --delete build/ /etc/nginx/
+  gatesync deploy --tree server -- git -C /opt/gateway/server pull`,
+		Args: commandAfterDash,
+	}
+	f := newDeployFlags(cmd)
+	f.forLog(cmd, "time limit for the command, and again for the commit and for the wait")
+	f.forCommit(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		command := client.Command{Args: args, Environ: a.Environ, Stdin: a.Stdin, Stdout: unescaped(a.Stdout), Stderr: unescaped(a.Stderr)}
+		if a.json {
+			command.Stdout = command.Stderr
+		}
+		return a.withDeploy(cmd, f, func(ctx context.Context, c client.Client, o client.DeployOptions) error {
+			o.Author = cmp.Or(o.Author, a.person())
+			res, err := c.Deploy(ctx, a.dataDir, command, o)
+			return a.reportDeploy(ctx, c, o, res, err)
+		})
+	}
+	cmd.AddCommand(a.deployBeginCmd(), a.deployCommitCmd(), a.deployAbortCmd())
+	return a.jsonFlag(cmd)
+}
+
+// commandAfterDash checks that all arguments follow --, so that a mistyped subcommand is not run as a program.
+func commandAfterDash(cmd *cobra.Command, args []string) error {
+	switch {
+	case len(args) > 0 && cmd.ArgsLenAtDash() == 0:
+		return nil
+	case len(args) == 0:
+		return usage(cmd, errors.New("name the command after --, or use deploy begin, deploy commit or deploy abort"))
+	}
+	return usage(cmd, fmt.Errorf("%q is not begin, commit or abort: put -- before a command that is to be run", args[0]))
+}
+
+// jsonDeployFailure is what `deploy` and `deploy commit` print with --json if they fail before the wait for the nodes.
+type jsonDeployFailure struct {
+	jsonEdit
+	Error       string `json:"error"`
+	CommandExit *int   `json:"command_exit,omitempty"` // if the command has failed
+}
+
+// reportDeploy prints the result of a commit, and waits for the nodes as publish does.
+func (a *app) reportDeploy(ctx context.Context, c client.Client, o client.DeployOptions, res client.Result, err error) error {
+	e := editCommand{app: a, daemon: c, how: o.CommitOptions, differs: "differs from what the tree has"}
+	e.edit = client.Edit{Tree: o.Tree, Summary: "deployed"}
+	if err == nil {
+		return e.report(ctx, res)
+	}
+	if !a.json {
+		return err
+	}
+	j := jsonDeployFailure{jsonEdit: e.toJSON(res.Revision, nil, client.Replication{}), Error: err.Error()}
+	if failed := (*client.CommandError)(nil); errors.As(err, &failed) {
+		j.CommandExit = &failed.ExitCode
+	}
+	return errors.Join(err, a.printJSON(j))
+}
+
+func (a *app) deployBeginCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "begin",
+		Short: "Begin a deployment: changes stay on this node until deploy commit",
+		Long: `Begin a deployment. Earlier edits are committed first, and the tree is brought up to
+date. From then on nothing leaves this node, and changes of other nodes wait.
+
+End it with deploy commit or deploy abort. After --timeout the daemon aborts it, and
+later writes are ordinary edits. A deployment survives a restart of the daemon.`,
+		Example: `  gatesync deploy begin -m "release 12" --timeout 30m`,
+		Args:    noArgs,
+	}
+	f := newDeployFlags(cmd)
+	f.forLog(cmd, "abort the deployment if it is not committed within this time")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withDeploy(cmd, f, func(ctx context.Context, c client.Client, o client.DeployOptions) error {
+			o.Author = cmp.Or(o.Author, a.person())
+			d, err := c.BeginDeploy(ctx, o)
+			switch {
+			case err != nil:
+				return err
+			case a.json:
+				return a.printJSON(d)
+			}
+			fmt.Fprintf(a.Stdout, "deployment %s has begun in tree %s at revision %s\n", d.ID, d.Tree, text.Count(uint64(d.Revision)))
+			fmt.Fprintf(a.Stderr, "end it before %s with: gatesync deploy commit --tree %s%s\n",
+				stamp(d.Deadline.UnixNano()), d.Tree, a.pastedDataDir())
+			return nil
+		})
+	}
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) deployCommitCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "commit",
+		Short: "Commit everything that has changed since deploy begin, as one revision",
+		Long: `Commit everything that has changed in the tree since deploy begin as one revision, and
+wait for the nodes as publish does. If that is not possible, the tree is put back,
+and the changed content is saved as conflicts. The command fails if the deployment
+has timed out or was aborted.`,
+		Example: `  gatesync deploy commit --wait all`,
+		Args:    noArgs,
+	}
+	f := newDeployFlags(cmd)
+	f.forLog(cmd, "time limit for the commit, and again for the wait")
+	cmd.Flags().Lookup("author").Usage = "author to record in the log (default: that of deploy begin)"
+	f.forCommit(cmd)
+	f.forID(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withDeploy(cmd, f, func(ctx context.Context, c client.Client, o client.DeployOptions) error {
+			res, err := c.CommitDeploy(ctx, o)
+			return a.reportDeploy(ctx, c, o, res, err)
+		})
+	}
+	return a.jsonFlag(cmd)
+}
+
+// jsonAbort is what `deploy abort` prints with --json.
+type jsonAbort struct {
+	Tree    string `json:"tree"`
+	Aborted bool   `json:"aborted"` // false if no deployment was open
+	PutBack int    `json:"put_back"`
+}
+
+func (a *app) deployAbortCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "abort",
+		Short: "End a deployment and put the tree back",
+		Long: `End a deployment without a commit. The tree is put back, and the changed content is
+saved as conflicts. A command that runs under gatesync deploy is stopped first.
+It is no error if no deployment is open.`,
+		Example: `  gatesync deploy abort`,
+		Args:    noArgs,
+	}
+	f := newDeployFlags(cmd)
+	f.forID(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withDeploy(cmd, f, func(ctx context.Context, c client.Client, o client.DeployOptions) error {
+			putBack, none, err := c.AbortDeploy(ctx, o, cmp.Or(a.person(), "a user")+" ran `gatesync deploy abort`")
+			switch {
+			case err != nil:
+				return err
+			case a.json:
+				return a.printJSON(jsonAbort{Tree: o.Tree, Aborted: none == "", PutBack: putBack})
+			case none != "":
+				fmt.Fprintln(a.Stdout, none)
+			default:
+				fmt.Fprintf(a.Stdout, "the deployment is aborted; %s\n", deploy.Aftermath(putBack, nil))
+			}
+			return nil
+		})
+	}
+	return a.jsonFlag(cmd)
+}

@@ -1,0 +1,403 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// Gate decides which revisions a tree takes. *release.Gate implements it.
+type Gate interface {
+	// BeginDeployment holds the tree at the revision that it returns, and suspends its hooks.
+	BeginDeployment(context.Context, Record) (manifest.Revision, error)
+	// Deployment returns the saved record, or nil.
+	Deployment() *Record
+	// SaveDeployment replaces the record. nil ends the hold.
+	SaveDeployment(*Record) error
+	// DeploymentViews returns the tree as the hold has it, and the newest one. It reports false until the log has them.
+	DeploymentViews() (base, newest manifest.View, ok bool)
+	CaughtUp() bool
+}
+
+// Tree is the directory of a deployment. *syncer.Syncer implements it.
+type Tree interface {
+	// Deployable returns why the tree cannot have a deployment, or nil. unread lists its busy and unreadable paths.
+	Deployable(context.Context) (unread []manifest.Path, err error)
+	WaitPlaced(context.Context, manifest.Revision) error
+	// Pause stops the loop from reading and writing the directory. It does not block.
+	Pause()
+	// Sees reports whether the loop has been given a revision.
+	Sees(context.Context, manifest.Revision) bool
+	// Resume ends the pause, and waits until the loop has compared the disk with the log.
+	Resume(context.Context) error
+	// PutBack ends the pause, and waits until the paths have their committed entries. Their content is saved as conflicts.
+	PutBack(ctx context.Context, changed []manifest.Path) error
+	// RequireRoot returns an error if the root is lost. With adopt, another directory at its path becomes
+	// the root. With create, a missing one is made.
+	RequireRoot(ctx context.Context, adopt, create bool) error
+	// Edits lists where the disk differs from base. It copies the content into the blob store.
+	Edits(ctx context.Context, base manifest.View) ([]Edit, error)
+}
+
+// Config holds the settings and dependencies of a Deployer.
+type Config struct {
+	Name, Path string // of the tree
+	LockFile   string
+	Gate       Gate
+	Tree       Tree
+	Logger     *slog.Logger
+}
+
+// Deployer runs the deployments of one tree, one at a time.
+type Deployer struct {
+	cfg   Config
+	turn  chan struct{} // has a token while no goroutine changes the deployment
+	wake  wait.Signal
+	ended wait.Broadcast
+
+	// These belong to the goroutine that has the turn.
+	attachBy time.Time // until then the command line may not have taken the lock yet
+	putBack  map[manifest.Path]bool
+
+	mu       sync.Mutex
+	last     ending
+	obstacle error // why the deployment has not ended yet
+}
+
+// ending is how the last deployment of this run has ended.
+type ending struct {
+	Record
+	putBack int
+}
+
+// New returns a Deployer. If a deployment was saved, it pauses the tree, which must not run yet.
+func New(cfg Config) *Deployer {
+	d := &Deployer{cfg: cfg, turn: make(chan struct{}, 1), wake: wait.NewSignal(), putBack: map[manifest.Path]bool{}}
+	d.turn <- struct{}{}
+	if cfg.Gate.Deployment() != nil {
+		cfg.Tree.Pause()
+	}
+	return d
+}
+
+// ErrNone means that the tree has no deployment that is open.
+var ErrNone = errors.New("no deployment is open")
+
+// takeTurn waits until no other goroutine changes the deployment.
+func (d *Deployer) takeTurn(ctx context.Context) (done func(), err error) {
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-d.turn:
+		return func() { d.turn <- struct{}{} }, nil
+	}
+}
+
+// Options describe a new deployment.
+type Options struct {
+	Message, Author string
+	Timeout         time.Duration
+	Attached        bool
+}
+
+// Begin opens a deployment, and returns it with the revision that the tree has. It calls catchUp
+// first, which commits earlier edits and brings the tree up to date.
+func (d *Deployer) Begin(ctx context.Context, o Options, catchUp func(context.Context) error) (Record, manifest.Revision, error) {
+	if r := d.cfg.Gate.Deployment(); r != nil && r.Phase != Open { // it ends by itself
+		ending, cancel := context.WithTimeout(ctx, writerTimeout)
+		_, _ = d.awaitEnd(ending, r.ID) // otherwise mayBegin reports it
+		cancel()
+	}
+	if _, err := d.mayBegin(ctx); err != nil {
+		return Record{}, 0, err
+	}
+	done, err := d.takeTurn(ctx)
+	if err != nil {
+		return Record{}, 0, err
+	}
+	defer done()
+	if _, err := d.mayBegin(ctx); err != nil {
+		return Record{}, 0, err
+	}
+	if err := catchUp(ctx); err != nil {
+		return Record{}, 0, err
+	}
+	r := Record{ID: "d-" + strings.ToLower(rand.Text()[:10]), Phase: Open, Message: o.Message, Author: o.Author, Attached: o.Attached}
+	if r.Unread, err = d.mayBegin(ctx); err != nil {
+		return Record{}, 0, err
+	}
+	if r.Device, err = deviceOf(d.cfg.Path); err != nil {
+		return Record{}, 0, fmt.Errorf("look at %s: %w", d.cfg.Path, err)
+	}
+	r.Deadline = time.Now().Add(o.Timeout)
+	base, err := d.open(ctx, r)
+	return r, base, err
+}
+
+// mayBegin returns why no deployment can begin, or the paths that cannot be read.
+func (d *Deployer) mayBegin(ctx context.Context) (unread []manifest.Path, err error) {
+	if r := d.cfg.Gate.Deployment(); r != nil {
+		return nil, fmt.Errorf("%s (%s, by %s, until %s): wait for it, or end it with `gatesync deploy abort`",
+			r.Describe(), r.ID, cmp.Or(r.Author, "an unknown user"), r.Deadline.Local().Format(time.DateTime))
+	}
+	return d.cfg.Tree.Deployable(ctx)
+}
+
+// open holds and pauses the tree.
+func (d *Deployer) open(ctx context.Context, r Record) (manifest.Revision, error) {
+	if r.Attached {
+		if err := createLock(d.cfg.LockFile); err != nil {
+			return 0, err
+		}
+	}
+	base, err := d.cfg.Gate.BeginDeployment(ctx, r)
+	if err == nil {
+		err = d.cfg.Tree.WaitPlaced(ctx, base)
+	}
+	if err != nil {
+		return 0, errors.Join(err, d.cfg.Gate.SaveDeployment(nil), removeLock(d.cfg.LockFile))
+	}
+	d.cfg.Tree.Pause()
+	d.attachBy = time.Now().Add(attachTimeout)
+	d.wake.Send()
+	d.cfg.Logger.Info("a deployment has begun", "tree", d.cfg.Name, "id", r.ID, "author", r.Author, "revision", base)
+	return base, nil
+}
+
+// Proposer commits changes as one revision. After cluster.ErrNotCommitted nothing was committed.
+type Proposer func(context.Context, Record, []manifest.Change) (manifest.Result, error)
+
+// AbortedError means that a deployment was not committed as far as this node knows.
+type AbortedError struct {
+	Cause   error
+	PutBack int   // how many paths were put back
+	Pending error // why the tree is not put back yet, or nil
+}
+
+func (e *AbortedError) Error() string {
+	return fmt.Sprintf("%v\n%s", e.Cause, Aftermath(e.PutBack, e.Pending))
+}
+
+func (e *AbortedError) Unwrap() error { return e.Cause }
+
+// Commit proposes the changes of the open deployment, and waits until the tree continues. If id is not empty, it must be
+// that of the deployment. If the changes are not committed, the tree is put back, and the error is an *AbortedError.
+func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (manifest.Result, error) {
+	done, err := d.takeTurn(ctx)
+	if err != nil {
+		return manifest.Result{}, err
+	}
+	r, err := d.committable(id)
+	if err != nil {
+		done()
+		return manifest.Result{}, err
+	}
+	res, err := d.commit(ctx, r, propose)
+	if err != nil {
+		if saveErr := d.startAbort(r, err.Error()); saveErr != nil {
+			err = errors.Join(err, saveErr)
+		}
+	}
+	done()
+	d.wake.Send()
+	if err == nil {
+		if _, err := d.awaitEnd(ctx, r.ID); err != nil {
+			d.cfg.Logger.Warn("a deployment is committed, and the tree does not continue yet", "tree", d.cfg.Name, "err", err)
+		}
+		return res, nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout) // the time for the commit may be over
+	defer cancel()
+	end, pending := d.awaitEnd(ctx, r.ID)
+	return manifest.Result{}, &AbortedError{Cause: err, PutBack: end.putBack, Pending: pending}
+}
+
+// committable returns the deployment that a caller may commit.
+func (d *Deployer) committable(id string) (Record, error) {
+	r := d.cfg.Gate.Deployment()
+	switch {
+	case r == nil || id != "" && id != r.ID:
+		return Record{}, d.none(id)
+	case r.Phase == Aborting:
+		return Record{}, fmt.Errorf("%w: %s was aborted: %s", ErrNone, r.ID, r.Why)
+	case r.Phase != Open:
+		return Record{}, fmt.Errorf("%w: %s", ErrNone, r.Describe())
+	case time.Now().After(r.Deadline):
+		return Record{}, fmt.Errorf("%w: %s was aborted: %s", ErrNone, r.ID, whyTimeout)
+	case r.Attached && id == "":
+		return Record{}, fmt.Errorf("deployment %s belongs to a running `gatesync deploy -- COMMAND`, which commits it", r.ID)
+	}
+	return *r, nil
+}
+
+// none returns ErrNone with what is known about the last deployment.
+func (d *Deployer) none(id string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch last := d.last; {
+	case last.ID == "" || id != "" && id != last.ID:
+		if id != "" {
+			return fmt.Errorf("%w with the id %q: it may have timed out", ErrNone, id)
+		}
+		return fmt.Errorf("%w: it may have timed out; `gatesync deploy begin` opens one", ErrNone)
+	case last.Phase == Aborting:
+		return fmt.Errorf("%w: %s was aborted: %s", ErrNone, last.ID, last.Why)
+	default:
+		return fmt.Errorf("%w: %s is committed already", ErrNone, last.ID)
+	}
+}
+
+// commit takes an open deployment to the phase Committed.
+func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res manifest.Result, err error) {
+	changes, upTo, err := d.changes(ctx, r)
+	if err != nil {
+		return res, fmt.Errorf("nothing was committed: %w", err)
+	}
+	if len(changes) > 0 {
+		r.Phase = Committing
+		if err := d.cfg.Gate.SaveDeployment(&r); err != nil {
+			return res, fmt.Errorf("nothing was committed: %w", err)
+		}
+		switch res, err = propose(ctx, r, changes); {
+		case errors.Is(err, cluster.ErrNotCommitted):
+			return res, err
+		case err != nil:
+			return res, fmt.Errorf("it is not known whether this was committed; check with `gatesync log --limit 1`: %w", err)
+		case len(res.Refused) > 0:
+			return res, fmt.Errorf("nothing was committed: %w", refusal(res.Refused))
+		}
+	}
+	r.Phase, r.Revision = Committed, max(upTo, res.Revision, res.AsOf)
+	if err := d.cfg.Gate.SaveDeployment(&r); err != nil && len(changes) == 0 { // otherwise Run finds the changes in the log
+		return res, err
+	}
+	return res, nil
+}
+
+// changes returns what the log lacks of the deployment. The log has the rest as of upTo.
+func (d *Deployer) changes(ctx context.Context, r Record) (changes []manifest.Change, upTo manifest.Revision, err error) {
+	if err := d.requireRoot(ctx, r, false); err != nil {
+		return nil, 0, err
+	}
+	for giveUp := time.Now().Add(writerTimeout); ; {
+		base, _, err := d.views(ctx)
+		if err != nil {
+			return nil, 0, err
+		}
+		all, err := d.cfg.Tree.Edits(ctx, base)
+		if err != nil {
+			return nil, 0, err
+		}
+		edits := withNeeded(ownEdits(all, r.Unread), all, base.Manifest)
+		if !slices.ContainsFunc(edits, func(e Edit) bool { return e.Busy }) || time.Now().After(giveUp) {
+			_, newest, err := d.views(ctx)
+			if err != nil || len(edits) == 0 {
+				return nil, 0, err
+			}
+			changes, err = plan(edits, base.Manifest, newest.Manifest)
+			return changes, newest.Revision, err
+		}
+		if err := wait.For(ctx, retryInterval); err != nil {
+			return nil, 0, err
+		}
+	}
+}
+
+// views waits until the log has the revision at which the deployment began.
+func (d *Deployer) views(ctx context.Context) (base, newest manifest.View, err error) {
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
+	for {
+		base, newest, ok := d.cfg.Gate.DeploymentViews()
+		if ok {
+			return base, newest, nil
+		}
+		if wait.For(ctx, pollInterval) != nil {
+			return base, newest, errors.New("this node's log does not have the revision at which the deployment began")
+		}
+	}
+}
+
+// requireRoot accepts a directory that the deployment has put in the place of the root, if it is on the same file system.
+func (d *Deployer) requireRoot(ctx context.Context, r Record, create bool) error {
+	device, err := deviceOf(d.cfg.Path)
+	same := err == nil && device == r.Device
+	return d.cfg.Tree.RequireRoot(ctx, same, same && create)
+}
+
+// Abort puts the tree back, and returns the number of paths that it has changed for that. If id is
+// not empty, it must be that of the deployment.
+func (d *Deployer) Abort(ctx context.Context, id, why string) (putBack int, err error) {
+	r := d.cfg.Gate.Deployment()
+	if r != nil && r.Phase != Aborting { // Run has the turn for most of that phase
+		done, err := d.takeTurn(ctx)
+		if err != nil {
+			return 0, err
+		}
+		if r = d.cfg.Gate.Deployment(); r != nil && r.Phase == Open && (id == "" || id == r.ID) {
+			err = d.startAbort(*r, why)
+			r = d.cfg.Gate.Deployment()
+		}
+		done()
+		if err != nil {
+			return 0, err
+		}
+	}
+	switch {
+	case r == nil || id != "" && id != r.ID:
+		if end := d.lastEnding(); id != "" && end.ID == id && end.Phase == Aborting {
+			return end.putBack, nil
+		}
+		return 0, d.none(id)
+	case r.Phase != Aborting:
+		return 0, fmt.Errorf("it is too late to abort, because %s", r.Describe())
+	}
+	ctx, cancel := context.WithTimeout(ctx, abortTimeout)
+	defer cancel()
+	end, err := d.awaitEnd(ctx, r.ID)
+	if err != nil {
+		return 0, errors.New(Aftermath(0, err))
+	}
+	return end.putBack, nil
+}
+
+func (d *Deployer) startAbort(r Record, why string) error {
+	r.Phase, r.Why = Aborting, why
+	d.cfg.Logger.Warn("a deployment is aborted, so the tree is put back", "tree", d.cfg.Name, "id", r.ID, "why", why)
+	defer d.wake.Send()
+	return d.cfg.Gate.SaveDeployment(&r)
+}
+
+func (d *Deployer) lastEnding() ending {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.last
+}
+
+// awaitEnd waits for the end of a deployment. If ctx ends first, the error says what is in the way.
+func (d *Deployer) awaitEnd(ctx context.Context, id string) (ending, error) {
+	for {
+		next := d.ended.Next()
+		if end := d.lastEnding(); end.ID == id {
+			return end, nil
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			return ending{}, cmp.Or(d.obstacle, ctx.Err())
+		}
+	}
+}

@@ -1,0 +1,218 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// pollInterval is how often the deadline and the lock of a deployment are checked.
+	pollInterval = 100 * time.Millisecond
+	// retryInterval is the pause before the tree is compared again. It grows to maxRetryInterval.
+	retryInterval    = 250 * time.Millisecond
+	maxRetryInterval = 5 * time.Second
+	// attachTimeout is how long the command line has to take the lock.
+	attachTimeout = 5 * time.Second
+	// StopTimeout is how long a command has to end after SIGTERM.
+	StopTimeout = 5 * time.Second
+	// writerTimeout is how long a commit waits for open files, and an abort for the programs of the deployment.
+	writerTimeout = StopTimeout + 2*time.Second
+	// logTimeout is how long a daemon that has just started may need to read its log.
+	logTimeout = 15 * time.Second
+	// settleTimeout bounds one wait for the loop, and abortTimeout the wait of a caller for an abort.
+	settleTimeout = 30 * time.Second
+	abortTimeout  = time.Minute
+)
+
+const (
+	whyTimeout   = "its timeout has passed"
+	whyAbandoned = "`gatesync deploy` ended without a commit"
+	whyStopped   = "the daemon stopped during the commit"
+)
+
+// Aftermath says what has happened to the tree of an aborted deployment.
+func Aftermath(putBack int, pending error) string {
+	switch {
+	case pending != nil:
+		return fmt.Sprintf("the tree is not put back yet; the daemon keeps trying, and replicates nothing meanwhile: %v", pending)
+	case putBack == 0:
+		return "the tree is unchanged"
+	}
+	return fmt.Sprintf("the tree was put back (%s); `gatesync conflicts` lists the changed content", text.Plural(putBack, "path"))
+}
+
+// Run ends deployments that are committed, aborted, abandoned or over their time, until ctx ends.
+func (d *Deployer) Run(ctx context.Context) {
+	for failures := 0; ; {
+		done, err := d.takeTurn(ctx)
+		if err != nil {
+			return
+		}
+		if r := d.cfg.Gate.Deployment(); r != nil {
+			err = d.advance(ctx, *r)
+		}
+		done()
+		d.noteObstacle(ctx, err)
+		var again <-chan time.Time
+		switch {
+		case err != nil:
+			again = time.After(backoff.Delay(retryInterval, maxRetryInterval, failures))
+			failures++
+		case d.cfg.Gate.Deployment() != nil:
+			again, failures = time.After(pollInterval), 0
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-d.wake:
+		case <-again:
+		}
+	}
+}
+
+func (d *Deployer) noteObstacle(ctx context.Context, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil && ctx.Err() == nil && (d.obstacle == nil || d.obstacle.Error() != err.Error()) {
+		d.cfg.Logger.Warn("a deployment cannot end yet", "tree", d.cfg.Name, "err", err)
+	}
+	d.obstacle = err
+}
+
+// advance takes the next step of a deployment, if one is due.
+func (d *Deployer) advance(ctx context.Context, r Record) error {
+	switch r.Phase {
+	case Open:
+		return d.watch(r)
+	case Committing:
+		return d.findOutcome(ctx, r)
+	case Committed:
+		return d.finishCommit(ctx, r)
+	}
+	return d.finishAbort(ctx, r)
+}
+
+// watch aborts a deployment whose time is over, or whose programs have all ended.
+func (d *Deployer) watch(r Record) error {
+	switch now := time.Now(); {
+	case now.After(r.Deadline):
+		return d.startAbort(r, whyTimeout)
+	case !r.Attached:
+	case inUse(d.cfg.LockFile):
+		d.attachBy = time.Time{}
+	case now.After(d.attachBy):
+		return d.startAbort(r, whyAbandoned)
+	}
+	return nil
+}
+
+// findOutcome continues a commit that was interrupted. It has succeeded if the log has all its changes.
+func (d *Deployer) findOutcome(ctx context.Context, r Record) error {
+	if !d.cfg.Gate.CaughtUp() {
+		return nil
+	}
+	changes, upTo, err := d.changes(ctx, r)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil || len(changes) > 0:
+		return d.startAbort(r, whyStopped)
+	}
+	r.Phase, r.Revision = Committed, upTo
+	return d.cfg.Gate.SaveDeployment(&r)
+}
+
+// finishCommit lets the loop continue once it has the revision. Before that, it would take the deployed files for edits.
+func (d *Deployer) finishCommit(ctx context.Context, r Record) error {
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	if !d.cfg.Tree.Sees(ctx, r.Revision) {
+		return nil
+	}
+	return d.end(ctx, r)
+}
+
+// finishAbort puts the tree back. The hold stays until a comparison finds no change of the deployment.
+func (d *Deployer) finishAbort(ctx context.Context, r Record) error {
+	if err := d.stopWriters(ctx); err != nil {
+		return err
+	}
+	if err := d.requireRoot(ctx, r, true); err != nil {
+		return err
+	}
+	for first := true; ; first = false {
+		base, _, err := d.views(ctx)
+		if err != nil {
+			return err
+		}
+		all, err := d.cfg.Tree.Edits(ctx, base)
+		if err != nil {
+			return err
+		}
+		edits := ownEdits(all, r.Unread)
+		switch {
+		case len(edits) == 0:
+			return d.end(ctx, r)
+		case !first:
+			return stillDiffers(edits[0])
+		}
+		for _, e := range edits {
+			d.putBack[e.Path] = true
+		}
+		settling, cancel := context.WithTimeout(ctx, settleTimeout)
+		_ = d.cfg.Tree.PutBack(settling, pathsOf(edits)) // the next comparison shows what is left
+		cancel()
+	}
+}
+
+func stillDiffers(e Edit) error {
+	if e.Problem != "" {
+		return fmt.Errorf("%s: %s", text.Path(string(e.Path)), e.Problem)
+	}
+	return fmt.Errorf("%s still differs: `gatesync why %s` says why", text.Path(string(e.Path)), text.Quote(string(e.Path)))
+}
+
+// stopWriters removes the lock file, which makes the command line stop its command, and waits for that.
+func (d *Deployer) stopWriters(ctx context.Context) error {
+	lock, err := os.Open(d.cfg.LockFile)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := removeLock(d.cfg.LockFile); err != nil {
+		return err
+	}
+	for giveUp := time.Now().Add(writerTimeout); locked(lock) && time.Now().Before(giveUp); {
+		if err := wait.For(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// end releases the hold and lets the loop continue.
+func (d *Deployer) end(ctx context.Context, r Record) error {
+	if err := errors.Join(removeLock(d.cfg.LockFile), d.cfg.Gate.SaveDeployment(nil)); d.cfg.Gate.Deployment() != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	_ = d.cfg.Tree.Resume(ctx) // the loop continues without this wait, too
+	d.cfg.Logger.Info("a deployment has ended", "tree", d.cfg.Name, "id", r.ID, "committed", r.Phase == Committed)
+	d.mu.Lock()
+	d.last = ending{r, len(d.putBack)}
+	d.mu.Unlock()
+	clear(d.putBack)
+	d.ended.Send()
+	return nil
+}
