@@ -1,10 +1,16 @@
-// Package xmlmeaning compares XML documents by what they mean.
+// Package xmlmeaning compares XML documents as an XML parser reads them.
 //
 // Gateways print the artifacts that they run anew, so the bytes differ and the meaning does
-// not. Of returns the same text for such documents. It holds the names of elements and
-// attributes with their name spaces, the attributes in any order, and the text. It leaves out
-// comments, processing instructions, prefixes, and white space around text and between
-// elements.
+// not. The meaning of a document consists of:
+//
+//   - the names of elements and attributes, with their namespaces
+//   - the attributes in any order, with line breaks and tabs in their values read as spaces
+//   - the text
+//   - the namespace of each prefix that a value or a text uses, as an XPath expression does
+//   - the other namespaces that the document declares
+//
+// The encoding, a byte-order mark, comments, processing instructions, the prefixes of names, and
+// white space around text and between elements make no difference.
 //
 // Package syncer/worktree calls it. It is pure, and any number of goroutines may use it.
 package xmlmeaning

@@ -1,6 +1,7 @@
 package xmlmeaning
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/xml"
 	"errors"
@@ -8,57 +9,135 @@ import (
 	"io"
 	"slices"
 	"strings"
-
-	"golang.org/x/text/encoding/htmlindex"
 )
+
+// Document is the meaning of an XML document.
+type Document struct {
+	content string
+	unused  []string // declared namespaces that nothing uses, sorted
+}
+
+// Equal reports whether two documents mean the same.
+func (d Document) Equal(o Document) bool {
+	return d.content == o.content && slices.Equal(d.unused, o.unused)
+}
+
+// IsReprintOf reports whether a program that has read o may print it as d. Such a program may leave
+// out declarations that nothing uses.
+func (d Document) IsReprintOf(o Document) bool {
+	return d.content == o.content && !slices.ContainsFunc(d.unused, func(space string) bool {
+		_, found := slices.BinarySearch(o.unused, space)
+		return !found
+	})
+}
 
 // Of reads a document to its end and returns its meaning. Equal texts mean equal documents.
 func Of(r io.Reader) (string, error) {
-	d := xml.NewDecoder(r)
-	d.CharsetReader = func(label string, in io.Reader) (io.Reader, error) {
-		e, err := htmlindex.Get(label)
-		if err != nil {
-			return nil, err
-		}
-		return e.NewDecoder().Reader(in), nil
+	d, err := Parse(r)
+	if len(d.unused) > 0 {
+		return fmt.Sprintf("%s%q", d.content, d.unused), err
 	}
-	var out, text strings.Builder
-	endText := func() {
-		if s := strings.TrimSpace(text.String()); s != "" {
-			fmt.Fprintf(&out, "%q", s)
-		}
-		text.Reset()
+	return d.content, err
+}
+
+// Parse reads a document to its end.
+func Parse(r io.Reader) (Document, error) {
+	d, err := parse(r)
+	if err != nil {
+		return Document{}, fmt.Errorf("read an XML document: %w", err)
 	}
+	return d, nil
+}
+
+func parse(r io.Reader) (Document, error) {
+	doc, err := io.ReadAll(r)
+	if err != nil {
+		return Document{}, err
+	}
+	if doc, err = toUTF8(doc); err != nil {
+		return Document{}, err
+	}
+	d := xml.NewDecoder(bytes.NewReader(doc))
+	d.CharsetReader = func(_ string, converted io.Reader) (io.Reader, error) { return converted, nil }
+	p := printer{spaces: newNamespaces()}
 	for {
+		from := d.InputOffset()
 		token, err := d.Token()
 		if errors.Is(err, io.EOF) {
-			return out.String(), nil
+			return Document{content: p.out.String(), unused: p.spaces.unused()}, nil
 		}
 		if err != nil {
-			return "", fmt.Errorf("read an XML document: %w", err)
+			return Document{}, err
 		}
 		switch t := token.(type) {
 		case xml.StartElement:
-			endText()
-			writeStart(&out, t)
+			if err := normalizeValues(t.Attr, doc[from:d.InputOffset()]); err != nil {
+				return Document{}, err
+			}
+			p.start(t)
 		case xml.EndElement:
-			endText()
-			out.WriteByte('>')
+			p.end()
 		case xml.CharData:
-			text.Write(t)
+			p.text.Write(t)
 		}
 	}
 }
 
-func writeStart(out *strings.Builder, e xml.StartElement) {
-	fmt.Fprintf(out, "<%q%q", e.Name.Space, e.Name.Local)
-	attributes := slices.DeleteFunc(slices.Clone(e.Attr), func(a xml.Attr) bool {
-		return a.Name.Space == "xmlns" || a.Name.Space == "" && a.Name.Local == "xmlns"
-	})
+// normalizeValues turns line breaks and tabs in the attributes of a start tag into spaces (XML 1.0,
+// 3.3.3), which encoding/xml does not do. It reads the tag again, because a character reference such
+// as &#10; stays a line break.
+func normalizeValues(attributes []xml.Attr, tag []byte) error {
+	if !slices.ContainsFunc(attributes, func(a xml.Attr) bool { return strings.ContainsAny(a.Value, "\t\n") }) {
+		return nil
+	}
+	flat := strings.NewReplacer("\r\n", " ", "\r", " ", "\n", " ", "\t", " ").Replace(string(tag))
+	token, err := xml.NewDecoder(strings.NewReader(flat)).RawToken()
+	if err != nil {
+		return err
+	}
+	again, _ := token.(xml.StartElement)
+	for i, a := range again.Attr {
+		attributes[i].Value = a.Value
+	}
+	return nil
+}
+
+// printer writes the canonical form of a document.
+type printer struct {
+	out    strings.Builder
+	text   strings.Builder // since the last tag
+	spaces *namespaces
+}
+
+func (p *printer) start(e xml.StartElement) {
+	p.endText()
+	attributes := p.spaces.enter(e.Attr)
 	slices.SortFunc(attributes, func(a, b xml.Attr) int {
 		return cmp.Or(cmp.Compare(a.Name.Space, b.Name.Space), cmp.Compare(a.Name.Local, b.Name.Local))
 	})
+	p.name("<", e.Name)
 	for _, a := range attributes {
-		fmt.Fprintf(out, " %q%q=%q", a.Name.Space, a.Name.Local, a.Value)
+		p.name(" ", a.Name)
+		p.value(a.Value)
 	}
 }
+
+func (p *printer) end() {
+	p.endText()
+	p.spaces.leave()
+	p.out.WriteByte('>')
+}
+
+func (p *printer) endText() {
+	if s := strings.Trim(p.text.String(), " \t\r\n"); s != "" {
+		p.value(s)
+	}
+	p.text.Reset()
+}
+
+func (p *printer) name(before string, n xml.Name) {
+	p.spaces.used[n.Space] = true
+	fmt.Fprintf(&p.out, "%s%q%q", before, n.Space, n.Local)
+}
+
+func (p *printer) value(s string) { fmt.Fprintf(&p.out, "=%q%q", s, p.spaces.resolve(s)) }
