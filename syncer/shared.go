@@ -36,6 +36,9 @@ func (s *Syncer) keepAside(e loop.Keep) {
 			s.logger.Error("cannot save content as a conflict", "path", e.Path, "err", err)
 			return
 		}
+		if c.ID == "" {
+			return
+		}
 		s.logger.Warn("another change replaced a file of the shared tree; its content is saved as a conflict",
 			"path", e.Path, "conflict", c.ID, "why", e.Aside.Why)
 	})

@@ -34,8 +34,7 @@ func (n *node) applyNow(e loop.Apply) {
 	for _, s := range steps {
 		if s.Aside != nil {
 			n.rules.checkConflict(n, s)
-			n.store.flush()
-			n.saved.conflicts = append(n.saved.conflicts, conflict{s.Path, s.Aside.Lost})
+			n.saveConflict(s.Path, s.Aside.Lost)
 		}
 	}
 	a := &applyRun{n: n, steps: steps}
@@ -58,12 +57,12 @@ func (a *applyRun) next() {
 		default:
 			if d := a.n.stallDelay(); d > 0 {
 				a.n.w.after(d, a.n.whileRunning(func() {
-					res.Outcome = a.n.lateStep(s)
+					res.Outcome = a.n.mergingStep(s, a.n.lateStep)
 					a.recordResult(s, res)
 				}))
 				return
 			}
-			res.Outcome = a.n.step(s)
+			res.Outcome = a.n.mergingStep(s, a.n.step)
 		}
 		a.recordResult(s, res)
 	})
@@ -97,12 +96,12 @@ func (a *applyRun) finish() {
 }
 
 func (n *node) ancestor(s loop.Step) *loop.Ancestor {
-	a := &loop.Ancestor{Entry: s.New.Entry, Revision: s.New.Revision, Author: s.New.Author}
+	var stamp loop.Stamp
 	if i := n.disk.at[s.Path]; i != nil {
-		a.Stamp = i.seen()
-		a.Stamp.Racy = s.Op == loop.SetMode && n.racy(i)
+		stamp = i.seen()
+		stamp.Racy = s.Op == loop.SetMode && n.racy(i)
 	}
-	return a
+	return new(s.Ancestor(stamp))
 }
 
 // step executes one step as the real executor does.

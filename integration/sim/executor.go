@@ -46,8 +46,7 @@ func (n *node) do(e loop.Effect) {
 	case loop.Follow:
 		n.persist(job{followed: e.Revision, looked: true})
 	case loop.Keep:
-		n.store.flush()
-		n.saved.conflicts = append(n.saved.conflicts, conflict{e.Path, e.Aside.Lost})
+		n.saveConflict(e.Path, e.Aside.Lost)
 	case loop.Opened:
 		w.trace("node %d: holds the edits from the time when its tree was read-only", n.index)
 		n.persist(job{opened: true})

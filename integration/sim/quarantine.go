@@ -43,8 +43,7 @@ func (n *node) checkQuarantine() {
 			rest = append(rest, d)
 		case !d.inode.entry().SameContent(d.expect):
 			n.store.put(d.inode.text)
-			n.store.flush()
-			n.saved.conflicts = append(n.saved.conflicts, conflict{d.path, d.inode.entry()})
+			n.saveConflict(d.path, d.inode.entry())
 		}
 	}
 	n.saved.displaced = rest

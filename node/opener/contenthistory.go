@@ -7,12 +7,11 @@ import (
 )
 
 // contentHistory remembers which content each path has held, as a hash of 8 bytes. A lookup collides
-// once in 2^64 times. Then an edit is saved as a conflict although the cluster knows its
-// content.
+// once in 2^64 times.
 type contentHistory struct {
 	seed maphash.Seed
-	held map[uint64]struct{}
-	upTo manifest.Revision // that it was told of
+	held map[uint64]manifest.Revision // the last revision that added or replaced the content
+	upTo manifest.Revision            // that it was told of
 }
 
 // heldContent identifies a file or a symlink at a path.
@@ -25,7 +24,7 @@ type heldContent struct {
 }
 
 func newFormers() *contentHistory {
-	return &contentHistory{seed: maphash.MakeSeed(), held: map[uint64]struct{}{}}
+	return &contentHistory{seed: maphash.MakeSeed(), held: map[uint64]manifest.Revision{}}
 }
 
 // add takes the commits after upTo. now is the newest revision.
@@ -34,7 +33,7 @@ func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 		for _, ch := range c.Changes {
 			for _, e := range []manifest.Entry{ch.Old.Entry, ch.New} {
 				if e.IsLeaf() {
-					f.held[f.key(ch.Path, e)] = struct{}{}
+					f.held[f.key(ch.Path, e)] = c.Revision
 				}
 			}
 		}
@@ -46,6 +45,12 @@ func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 func (f *contentHistory) has(p manifest.Path, e manifest.Entry) bool {
 	_, ok := f.held[f.key(p, e)]
 	return ok
+}
+
+// keeps reports whether a history that begins at oldest has this file or symlink at the path.
+func (f *contentHistory) keeps(p manifest.Path, e manifest.Entry, oldest manifest.Revision) bool {
+	last, ok := f.held[f.key(p, e)]
+	return ok && last >= oldest
 }
 
 func (f *contentHistory) key(p manifest.Path, e manifest.Entry) uint64 {

@@ -22,6 +22,9 @@ func TestFormersKnowWhatAPathHasHeld(t *testing.T) {
 	if f.upTo != 9 {
 		t.Errorf("told up to %d", f.upTo)
 	}
+	if !f.keeps("a", content("1"), 4) || f.keeps("a", content("trimmed"), 4) || f.keeps("b", content("1"), 0) {
+		t.Error("a history that begins at revision 4 has the content that revision 4 replaced, and no older one")
+	}
 	other := content("1")
 	other.Mode = 0o600
 	for _, c := range []struct {

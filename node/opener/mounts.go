@@ -51,13 +51,25 @@ func (t *treeMounts) Say(ctx context.Context, g cluster.MountReport) error {
 func (t *treeMounts) Former(p manifest.Path, e manifest.Entry) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return t.history().has(p, e)
+}
+
+// InHistory reports whether a revision that the log still keeps has some content at a path.
+func (t *treeMounts) InHistory(p manifest.Path, e manifest.Entry) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.history().keeps(p, e, t.log.Oldest())
+}
+
+// history reads the revisions that are new since the last call. The caller holds mu.
+func (t *treeMounts) history() *contentHistory {
 	if t.formers == nil {
 		t.formers = newFormers()
 	}
 	now := t.log.Revision()
 	commits, _ := t.log.Since(t.tree, max(t.formers.upTo, t.log.Oldest()-1))
 	t.formers.add(commits, now)
-	return t.formers.has(p, e)
+	return t.formers
 }
 
 // Stands reports whether the log refers to a blob. It reads the whole log, because this is

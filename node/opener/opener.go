@@ -113,7 +113,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 	if manifest.Refuses(t.Preset) {
 		earlier = (&versionHistory{tree: t.Name, log: o.Log}).Earlier
 	}
-	self := string(o.File.Node)
+	self, mounts := string(o.File.Node), &treeMounts{tree: t.Name, log: o.Log}
 	released, err := o.release(t)
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 			},
 			Records: datadir.Dir(o.Config.DataDir).Records(t.Name), Ahead: o.Ahead[t.Name], Blobs: o.Blobs,
 			Ignore: o.Ignores[t.Name], ModeMask: mask, Reserve: int64(o.Config.FreeReserve),
-			Earlier: earlier, BootID: o.BootID, Logger: o.Logger,
+			Earlier: earlier, InHistory: mounts.InHistory, BootID: o.BootID, Logger: o.Logger,
 		},
 		Self: self, Carrier: o.Carrier, Log: released, Check: checkOf(released),
 		MakeRoot: func() error { return makeRoot(t.Path) },
@@ -136,7 +136,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 			Order:     manifest.OrderOf(t.Preset),
 			MaxDelete: manifest.DeleteLimit{Count: o.Config.Guard.MaxDelete.Count, Percent: o.Config.Guard.MaxDelete.Percent},
 		},
-		Mounts: &treeMounts{tree: t.Name, log: o.Log}, Storage: t.Storage, Nudge: t.Nudge,
+		Mounts: mounts, Storage: t.Storage, Nudge: t.Nudge,
 		ScanInterval: o.Config.Scan.Std(),
 	})
 	if err != nil {

@@ -187,12 +187,14 @@ func (l *Loop) stepEnded(w *work, r StepResult) {
 		}
 		l.forget(w.path)
 		w.trouble.tries, w.trouble.setbacks, w.trouble.why, w.dirToMake, w.afterPowerLoss, w.whileClosed = 0, 0, "", false, false, false
-		w.lookHandled()
+		if w.step.Merged == nil {
+			w.lookHandled()
+		}
 		w.trouble.fails, w.trouble.failing, w.trouble.noRoom = 0, "", false
 		l.enter(w, known)
 		w.obs = &unseen
 		delete(l.rulings, w.path)
-		if w.again {
+		if w.again || w.step.Merged != nil {
 			l.lookNow(w)
 		} else {
 			l.ready.add(w.path)

@@ -54,7 +54,15 @@ func (l *Loop) decide(w *work) {
 	if l.skipCovered(w, &f) || l.applyGuards(beforeComparison, w, &f) {
 		return
 	}
-	verdict := w.reconcile(f.sides)
+	verdict := manifest.Reconcile(w.views(f.sides))
+	if merged, ok := f.merge(w); ok {
+		verdict = manifest.Offer
+		if !merged.Same(f.disk) { // the disk gets the merged file, which is then an ordinary edit
+			f.merged = &merged
+			l.follow(w, f.sides, "")
+			return
+		}
+	}
 	if l.location.shared() && l.handleSharedDifference(w, verdict, f.sides) {
 		return
 	}
@@ -102,13 +110,16 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 	if l.applyGuards(onConflict, w, f) {
 		return
 	}
-	switch {
+	switch delay := f.conflictDelay(w, l.now, l.cfg.Settle); {
 	case f.note.Guard == GuardRecords && f.ruling == Approve:
 		l.offer(w, f)
 	case l.isEarlierRevision(w, f.sides):
 		l.follow(w, f.sides, "")
 	case l.awaitsRestore(w, f.ancestor):
 		l.follow(w, f.sides, l.conflictReason(w, f.disk, whyNotRestored))
+	case delay > 0 && !l.location.shared():
+		w.trouble.setbacks++
+		l.lookLater(w, delay)
 	default:
 		l.follow(w, f.sides, l.conflictReason(w, f.disk, "another node's change was committed first"))
 	}

@@ -83,6 +83,8 @@ const (
 	Reprinted
 	// BackedUp means that the gateway has renamed the refused version.
 	BackedUp
+	// WrittenBack means that the file is an earlier version, on a node whose gateway renames nothing.
+	WrittenBack
 )
 
 // ---- Events say what happened. An executor creates them, and Loop.Handle takes them.
@@ -406,6 +408,9 @@ type Step struct {
 	// Aside is set if the disk's content lost a conflict. The blob store has that
 	// content, and the conflict is recorded before the step.
 	Aside *Aside
+	// Merged is set if the path gets this file instead of New, because it also has the disk's change of
+	// the mode or of the content. New becomes the ancestor all the same.
+	Merged *manifest.Entry
 }
 
 // Volume is a directory with a file system of its own.

@@ -144,7 +144,8 @@ func (l *Loop) step(w *work, s sides, why string) Step {
 	} else if !s.disk.Absent() {
 		step.Expect = Ancestor{Entry: s.disk, Stamp: w.obs.Stamp}
 	}
-	if step.Op = OpFor(s.disk, s.committed.Entry); step.Op == Remove {
+	step.Merged = s.merged
+	if step.Op = OpFor(s.disk, step.Placed()); step.Op == Remove {
 		step.New.Revision = l.view.Revision
 	}
 	if why != "" && s.disk.IsLeaf() {

@@ -135,7 +135,7 @@ func isRejectedByGateway(f pathFacts) bool {
 	if f.look.Refusal == SetBack {
 		return !f.ownAncestor // the author of a version may have reverted it
 	}
-	return f.look.Refusal == BackedUp || f.look.Refusal == Reprinted
+	return f.look.Refusal != 0
 }
 
 func rejectedNote(f pathFacts) Note {

@@ -8,6 +8,7 @@ type sides struct {
 	disk      manifest.Entry // from the last look; without one, that of the ancestor
 	stamp     Stamp          // of disk
 	committed manifest.Node
+	merged    *manifest.Entry // see Step.Merged
 }
 
 // sides returns the versions of w's path, as far as the loop knows them.

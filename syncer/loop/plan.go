@@ -11,13 +11,15 @@ type plan struct {
 	Expect          *Ancestor
 	Volume          *Volume // nil: none
 	Aside           *Aside
+	Merged          *manifest.Entry
 }
 
 // nothing is what a plan for a new file expects. It never changes.
 var nothing Ancestor
 
 func (l *Loop) plan(s Step) *plan {
-	p := &plan{Op: s.Op, Ordered: s.Ordered, Repair: s.Repair, New: l.view.Manifest.Node(s.Path), Expect: &nothing, Aside: s.Aside}
+	p := &plan{Op: s.Op, Ordered: s.Ordered, Repair: s.Repair, Expect: &nothing, Aside: s.Aside, Merged: s.Merged}
+	p.New = l.view.Manifest.Node(s.Path)
 	if p.New == nil || *p.New != s.New {
 		own := s.New
 		p.New = &own
@@ -35,7 +37,7 @@ func (l *Loop) plan(s Step) *plan {
 
 // full returns the Step at a path.
 func (p *plan) full(at manifest.Path) Step {
-	s := Step{Path: at, Op: p.Op, Ordered: p.Ordered, Repair: p.Repair, New: *p.New, Expect: *p.Expect, Aside: p.Aside}
+	s := Step{Path: at, Op: p.Op, Ordered: p.Ordered, Repair: p.Repair, New: *p.New, Expect: *p.Expect, Aside: p.Aside, Merged: p.Merged}
 	if p.Volume != nil {
 		s.Volume = *p.Volume
 	}

@@ -353,6 +353,7 @@ func (p *player) observe(path manifest.Path, text string) Observation {
 		return Observation{Path: path, Result: Busy, Why: "it has to rest", Rest: d}
 	}
 	text, mounted := strings.CutSuffix(text, "@mounted") // a single file is mounted there
+	text, young := strings.CutSuffix(text, "@young")     // it was written just now
 	text, how, _ := strings.Cut(text, "@")               // TEXT@REFUSAL
 	refusal := map[string]Refusal{"set-back": SetBack, "reprinted": Reprinted, "backed-up": BackedUp}[how]
 	e := p.entry(text)
@@ -360,6 +361,9 @@ func (p *player) observe(path manifest.Path, text string) Observation {
 		return Observation{Path: path, Result: Gone, Refusal: refusal}
 	}
 	stamp := p.stamp(e)
+	if young {
+		stamp.CTime = p.now.UnixNano()
+	}
 	if mounted {
 		stamp.Volume = UnknownVolume
 	}
@@ -408,7 +412,7 @@ func (p *player) stepEnded(how string, paths []manifest.Path) Event {
 			r.Err = errors.New(how)
 		}
 		if r.Outcome == StepDone && s.Op != Remove {
-			r.Ancestor = &Ancestor{Entry: s.New.Entry, Revision: s.New.Revision, Author: s.New.Author, Stamp: p.stamp(s.New.Entry)}
+			r.Ancestor = new(s.Ancestor(p.stamp(s.New.Entry)))
 		}
 		ev.Results = append(ev.Results, r)
 	}
@@ -464,7 +468,7 @@ func (p *player) show(e Effect) (out []string) {
 		for _, s := range e.Steps {
 			p.steps[s.Path] = s
 			op := map[Op]string{PutFile: "put", PutDir: "mkdir", PutSymlink: "link", SetMode: "chmod", Remove: "remove"}[s.Op]
-			line := fmt.Sprintf("%s %s: %s -> %s", op, s.Path, p.text(s.Expect.Entry), p.text(s.New.Entry))
+			line := fmt.Sprintf("%s %s: %s -> %s", op, s.Path, p.text(s.Expect.Entry), p.text(s.Placed()))
 			if s.Volume.Dir != "" {
 				line += fmt.Sprintf(", on volume %d at %s", s.Volume.Stamp.Volume, s.Volume.Dir)
 			}

@@ -107,12 +107,12 @@ type pathRevision struct {
 	back     manifest.Revision // the first revision that a rollout took back with it; 0: none
 }
 
-// reconcile compares the three sides of the path.
-func (w *work) reconcile(s sides) manifest.Verdict {
-	return manifest.Reconcile(manifest.Views{
+// views returns the three sides of the path and the revisions between them.
+func (w *work) views(s sides) manifest.Views {
+	return manifest.Views{
 		Ancestor: s.ancestor.Node(), Disk: s.disk, Committed: s.committed,
 		Since: w.loggedEntries(), Own: w.own(s.ancestor, s.committed) || w.ownOnMount(s.committed), Undone: w.undone(s.ancestor),
-	})
+	}
 }
 
 // treatUnfitLinkAsSeen lets a restore replace a link that cannot be replicated. Other such files stay,

@@ -43,6 +43,11 @@ func newConflict(p manifest.Path, lost manifest.Entry, winner manifest.Revision,
 	}
 }
 
+// inHistory reports whether content that leaves the tree needs no conflict, because a revision has it at that path.
+func (t *Tree) inHistory(p manifest.Path, lost manifest.Entry) bool {
+	return t.cfg.InHistory != nil && t.cfg.InHistory(p, lost)
+}
+
 // Conflicts lists the saved conflicts, oldest first.
 func (t *Tree) Conflicts() ([]Conflict, error) {
 	var out []Conflict
@@ -178,8 +183,12 @@ func (t *Tree) settledLook(ctx context.Context, root vfs.FS, p manifest.Path) (l
 	}
 }
 
-// KeepAside records content that is saved as a conflict without a step.
+// KeepAside records content that is saved as a conflict without a step. It returns the zero Conflict
+// if the history has that content.
 func (t *Tree) KeepAside(e loop.Keep) (Conflict, error) {
+	if t.inHistory(e.Path, e.Aside.Lost) {
+		return Conflict{}, nil
+	}
 	c := newConflict(e.Path, e.Aside.Lost, e.Aside.Winner, e.Aside.Why, t.cfg.Now())
 	if err := t.cfg.Blobs.Flush(); err != nil {
 		return c, err

@@ -34,10 +34,11 @@ func GroupLen(steps []loop.Step) int {
 
 // stepJob is one running step.
 type stepJob struct {
-	step        loop.Step
-	name        string // in the staging directory, "" if nothing is staged
-	ino         uint64 // inode of the staged file; any other inode came out of the tree
-	mtime       int64  // mtime of the staged file
+	step        loop.Step  // its New is what the path gets
+	merge       *loop.Step // the original step, if that has a merged file
+	name        string     // in the staging directory, "" if nothing is staged
+	ino         uint64     // inode of the staged file; any other inode came out of the tree
+	mtime       int64      // mtime of the staged file
 	outcome     loop.StepOutcome
 	err         error
 	ancestor    *loop.Ancestor
@@ -87,6 +88,9 @@ func (t *Tree) prepare(ctx context.Context, steps []loop.Step, reached manifest.
 	a := &applier{t: t, ctx: ctx, arrived: arrived, jobs: make([]*stepJob, len(steps)), reached: reached, marker: t.root.Name()}
 	for i, st := range steps {
 		a.jobs[i] = &stepJob{step: st}
+		if st.Merged != nil {
+			a.jobs[i].merge, a.jobs[i].step.New.Entry = &steps[i], st.Placed()
+		}
 		if err := fit(st); err != nil {
 			a.jobs[i].end(loop.StepFailed, err)
 		}
@@ -300,7 +304,7 @@ func (a *applier) plan() (rec Job) {
 				name: j.name, path: j.step.Path, ino: j.ino, expect: j.step.Expect, winner: j.step.New.Revision,
 			})
 		}
-		if as := j.step.Aside; as != nil {
+		if as := j.step.Aside; as != nil && !a.t.inHistory(j.step.Path, as.Lost) {
 			c := newConflict(j.step.Path, as.Lost, as.Winner, as.Why, a.t.cfg.Now())
 			j.conflict = c.ID
 			rec.conflicts = append(rec.conflicts, c)

@@ -129,7 +129,7 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 		case <-time.After(minQuarantineDelay):
 		}
 	}
-	if lost.SameContent(j.step.Expect.Entry) {
+	if lost.SameContent(j.step.Expect.Entry) || a.t.inHistory(j.step.Path, lost) {
 		return
 	}
 	why := "was edited while another node's change replaced it"

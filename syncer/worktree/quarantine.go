@@ -147,7 +147,7 @@ func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displacedFile) error 
 		return err
 	}
 	rec := Job{}
-	if !lost.SameContent(d.expect) {
+	if !lost.SameContent(d.expect) && !t.inHistory(d.path, lost) {
 		if err := t.cfg.Blobs.Flush(); err != nil {
 			return err
 		}

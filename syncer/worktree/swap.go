@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -111,8 +112,7 @@ func grainOf(mtime int64) time.Duration {
 }
 
 func (a *applier) done(j *stepJob, stamp loop.Stamp) {
-	n := j.step.New
-	j.ancestor = &loop.Ancestor{Entry: n.Entry, Revision: n.Revision, Author: n.Author, Stamp: stamp}
+	j.ancestor = new(cmp.Or(j.merge, &j.step).Ancestor(stamp))
 	j.end(loop.StepDone, nil)
 }
 

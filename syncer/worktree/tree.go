@@ -59,7 +59,11 @@ type Config struct {
 	// Earlier returns the earlier versions of an artifact, newest first. It is set if the
 	// gateway changes artifacts that it refuses, and nil otherwise.
 	Earlier func(manifest.Path) []manifest.Entry
-	BootID  string // id of this boot of the machine, "" if unknown
+	// Evidence says what shows that this gateway has refused an artifact.
+	Evidence Evidence
+	// InHistory reports whether a revision that is still kept has this content at the path. It may be nil.
+	InHistory func(manifest.Path, manifest.Entry) bool
+	BootID    string // id of this boot of the machine, "" if unknown
 
 	Logger *slog.Logger     // nil: silent
 	Now    func() time.Time // nil: time.Now
