@@ -18,7 +18,7 @@ import (
 func words(key string) []string {
 	return map[string][]string{
 		"storage": {"auto", "local", "direct"}, "preset": manifest.Presets(),
-		"write": {"any", "never"}, "edits": {"repair", "report"},
+		"write": {"any", "never"}, "edits": {"repair", "report"}, "gateway_role": {WSO2Manager, WSO2Worker},
 		"ready.without_quorum": {WithoutQuorumServe, WithoutQuorumAlways, WithoutQuorumDrain},
 		"log.level":            {"debug", "info", "warn", "error"}, "log.format": {"text", "json"},
 	}[key]
@@ -42,6 +42,7 @@ func (c *Config) Complete() error {
 		c.Seeds[i] = completeAddress(s, portOnly(d.Listen))
 	}
 	c.WritePolicy, c.Edits = word("write", c.WritePolicy), word("edits", c.Edits)
+	c.GatewayRole = word("gateway_role", c.GatewayRole)
 	if strings.EqualFold(Typed(c.Log.Level), "warning") {
 		c.Log.Level = "warn"
 	}

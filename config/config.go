@@ -18,6 +18,8 @@ type Config struct {
 	HTTPUnset bool `yaml:"-"`
 	// OmitSSHTargets makes Text write an empty ssh_targets as a comment. See SSHTargetsFormat.
 	OmitSSHTargets bool `yaml:"-"`
+	// OmitGatewayRole makes Text write gateway_role as a comment. See GatewayRoleFormat.
+	OmitGatewayRole bool `yaml:"-"`
 
 	Name      string `yaml:"name"`
 	Listen    string `yaml:"listen"`
@@ -46,6 +48,9 @@ type Config struct {
 	// report). A tree's own settings override both.
 	WritePolicy string `yaml:"write"`
 	Edits       string `yaml:"edits"`
+	// GatewayRole says how the gateway of trees with the preset wso2 shows a refusal: manager or worker.
+	// If it is empty, the role with which the node was made counts.
+	GatewayRole string `yaml:"gateway_role"`
 
 	Guard  Guard    `yaml:"guard"`
 	Scan   Duration `yaml:"scan_interval"`

@@ -147,6 +147,9 @@ func (c Config) checkDirection(f *valueErrors) {
 		}
 	}
 	known("", c.WritePolicy, c.Edits)
+	if c.GatewayRole != "" {
+		f.word("gateway_role", c.GatewayRole)
+	}
 	for i, t := range c.Trees {
 		key := fmt.Sprintf("trees[%d].", i)
 		known(key, t.Write, t.Edits)

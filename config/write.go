@@ -73,6 +73,11 @@ listen: {{q .Listen}}
 {{if .WritePolicy}}write: {{.WritePolicy}}{{else}}# write: any{{end}}
 {{if .Edits}}edits: {{.Edits}}{{else}}# edits: repair{{end}}
 
+# For the preset wso2: manager, or worker if the gateway runs with -DworkerNode. On a worker,
+# a return to an earlier version of an artifact counts as a refusal and is not replicated.
+# Without this key, the node has the role with which it was made.
+{{if or .OmitGatewayRole (not .GatewayRole)}}# {{end}}gateway_role: {{or .GatewayRole "manager"}}
+
 # Deletions are held until an operator approves them if, within a minute, they are
 # more than this many entries and more than this many percent of the tree.
 guard:

@@ -18,6 +18,7 @@ type Facts struct {
 	// Ports are the addresses on which the daemon would listen. They are tried only
 	// when it does not run.
 	Ports []Port `json:"ports,omitempty"`
+	WSO2  *WSO2  `json:"wso2,omitempty"` // nil: no tree has that preset
 }
 
 // Port is an address on which this machine listens, or cannot.

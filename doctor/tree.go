@@ -13,6 +13,9 @@ func checkTrees(s *checkBuilder, f Facts) {
 	for _, t := range f.Trees {
 		checkTree(s, f, t)
 	}
+	if f.WSO2 != nil {
+		checkRole(s, *f.WSO2)
+	}
 }
 
 func checkTree(s *checkBuilder, f Facts, t Tree) {

@@ -8,6 +8,7 @@ import (
 // preset holds the rules for one kind of gateway.
 type preset struct {
 	ignores []string // patterns as NewIgnore takes them
+	renders []string // files that each node writes for itself; only new trees ignore them
 	unpacks bool     // the gateway unpacks archives into directories beside them
 	order   Order
 	refuses bool // the gateway renames artifacts that it refuses, and writes back what it still runs
@@ -15,7 +16,7 @@ type preset struct {
 
 // presets returns the presets by name. The patterns of "plain" and "wso2" must not change,
 // because trees of earlier versions have these presets. The settings of new trees list the
-// patterns that Missing returns.
+// patterns that Additions returns.
 func presets() map[string]preset {
 	files := slices.Concat(EditorFiles(), packageFiles())
 	return map[string]preset{
@@ -28,6 +29,12 @@ func presets() map[string]preset {
 			ignores: []string{
 				"*.back", "*.bk", "~*", "*~", ".svn/", ".nfs*", "*.swp", "*.swx",
 				"/webapps/", "/jaggeryapps/", "/repository/database/",
+			},
+			// API Manager 3 renders these from the node's own deployment.toml at each start. The
+			// patterns have no directory, because a tree may begin at any level above them.
+			renders: []string{
+				"SecureWebSocketInboundEndpoint.xml", "HTTP-recommendationEventPublisher.xml",
+				"jmsEventPublisher2.xml", "jmsEventPublisher_1.10.0_2.xml", "tokenRevokeEventJMSPublisher_2.xml",
 			},
 			order: Order{synapseRank, synapseClashes}, refuses: true,
 		},
@@ -57,6 +64,13 @@ func Missing(preset string, patterns []string) (missing []string) {
 		}
 	}
 	return missing
+}
+
+// Additions returns the patterns that a new tree with this preset gets and that patterns lacks: those
+// of Missing, and the files that each gateway writes for itself.
+func Additions(preset string, patterns []string) []string {
+	rendered := slices.DeleteFunc(presets()[preset].renders, func(p string) bool { return slices.Contains(patterns, p) })
+	return slices.Concat(Missing(preset, patterns), rendered)
 }
 
 // packageFiles returns patterns for what Debian's and Red Hat's package managers leave

@@ -46,6 +46,8 @@ type NodeFile struct {
 	// AbandonedLast is the highest index of any abandoned log. The other members remember it, and
 	// would take a shorter log for an old copy of the data directory.
 	AbandonedLast uint64 `json:"abandoned_last,omitempty"`
+	// GatewayRole counts unless the settings have gateway_role. It is absent if an older version made the node.
+	GatewayRole string `json:"gateway_role,omitempty"`
 }
 
 // TreeFile holds the values that the marker of a tree's root must have.

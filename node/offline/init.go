@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,6 +131,7 @@ func finish(d datadir.Dir, cfg config.Config, missing []string, file datadir.Nod
 	if err := writeSettings(cfg); err != nil {
 		return err
 	}
+	file.GatewayRole = cmp.Or(cfg.GatewayRole, config.WSO2Manager)
 	return d.WriteNode(file)
 }
 

@@ -96,12 +96,15 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 	}
 	made = Made{Cluster: res.GetClusterId(), Name: cfg.Name, Node: j.Node, Address: addr, Guessed: guessed, Created: missing, Follower: res.GetFollower(), Found: found}
 	if o.Again {
+		old, _ := d.ReadNode() // if it is damaged, `gatesync doctor` asks for the role
+		cfg.GatewayRole = old.GatewayRole
 		if err := d.Retire(now()); err != nil {
 			return made, err
 		}
 	} else {
-		cfg, made.Rules = takeRules(cfg, res.GetRules())
-		if cfg.OmitSSHTargets = mayGoBack(res, j.Node); cfg.OmitSSHTargets {
+		cfg, made.Rules = takeRules(withNewTreeRules(cfg, res), res.GetRules())
+		cfg.OmitGatewayRole = mayGoBack(res, j.Node, config.GatewayRoleFormat)
+		if cfg.OmitSSHTargets = mayGoBack(res, j.Node, config.SSHTargetsFormat); cfg.OmitSSHTargets {
 			if err := d.WriteSSHTargets(nil); err != nil {
 				return made, err
 			}
@@ -110,12 +113,12 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 	return made, completeJoin(d, cfg, res, j, made, o)
 }
 
-// mayGoBack reports whether the cluster may have members of a release that refuses ssh_targets
-// in the settings. The joiner can then go back to that release, too. Older members do not tell
-// the formats, which counts as the first one.
-func mayGoBack(res *pb.JoinResponse, self cluster.NodeID) bool {
+// mayGoBack reports whether the cluster may have members of a release from before a format, which
+// refuses newer settings. The joiner can then go back to that release, too. Older members do not
+// tell the formats, which counts as the first one.
+func mayGoBack(res *pb.JoinResponse, self cluster.NodeID, format uint32) bool {
 	return slices.ContainsFunc(res.GetMembers(), func(m *pb.Member) bool {
-		return m.GetId() != string(self) && m.GetFormat() < config.SSHTargetsFormat
+		return m.GetId() != string(self) && m.GetFormat() < format
 	})
 }
 
@@ -221,6 +224,7 @@ func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j data
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.GetName(), ID: t.GetId(), Generation: t.GetGeneration()})
 	}
 	if o.Again { // the settings exist already, and a person may have edited them
+		file.GatewayRole = cfg.GatewayRole
 		if err := datadir.MakeRoots(made.Created); err != nil {
 			return err
 		}

@@ -16,6 +16,25 @@ type TreeRules struct {
 	Ignore []string `json:"ignore,omitempty"`
 }
 
+// withNewTreeRules gives the wso2 trees that a joiner adds to the cluster the patterns that init
+// gives them. It does not change cfg.
+func withNewTreeRules(cfg config.Config, res *pb.JoinResponse) config.Config {
+	known := map[string]bool{}
+	for _, t := range res.GetTrees() {
+		known[t.GetName()] = true
+	}
+	for _, r := range res.GetRules() {
+		known[r.GetTree()] = true
+	}
+	cfg.Trees = slices.Clone(cfg.Trees)
+	for i, t := range cfg.Trees {
+		if !known[t.Name] && manifest.Refuses(t.Preset) {
+			cfg.Trees[i].Ignore = slices.Concat(manifest.Additions(t.Preset, t.Ignore), t.Ignore)
+		}
+	}
+	return cfg
+}
+
 // takeRules gives trees without a preset, or with the cluster's, the rules of the cluster.
 // Patterns of the tree's own settings are added. It does not change cfg. Rules that this
 // version does not know are left out.

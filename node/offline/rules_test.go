@@ -34,3 +34,11 @@ func TestAJoinerTakesTheRulesOver(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANewTreeIgnoresRenderedFiles(t *testing.T) {
+	cfg := config.Config{Trees: []config.Tree{{Name: "old", Preset: "wso2"}, {Name: "new", Preset: "wso2"}}}
+	got := withNewTreeRules(cfg, &pb.JoinResponse{Rules: []*pb.TreeRules{{Tree: "old", Preset: "wso2"}}}).Trees
+	if len(got[0].Ignore) > 0 || !slices.Contains(got[1].Ignore, "SecureWebSocketInboundEndpoint.xml") {
+		t.Errorf("the old tree ignores %q, and the new one %q", got[0].Ignore, got[1].Ignore)
+	}
+}

@@ -1,6 +1,7 @@
 package opener
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,7 +128,8 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 			},
 			Records: datadir.Dir(o.Config.DataDir).Records(t.Name), Ahead: o.Ahead[t.Name], Blobs: o.Blobs,
 			Ignore: o.Ignores[t.Name], ModeMask: mask, Reserve: int64(o.Config.FreeReserve),
-			Earlier: earlier, InHistory: mounts.InHistory, BootID: o.BootID, Logger: o.Logger,
+			Earlier: earlier, Evidence: evidenceOf(cmp.Or(o.Config.GatewayRole, o.File.GatewayRole), edits),
+			InHistory: mounts.InHistory, BootID: o.BootID, Logger: o.Logger,
 		},
 		Self: self, Carrier: o.Carrier, Log: released, Check: checkOf(released),
 		MakeRoot: func() error { return makeRoot(t.Path) },

@@ -91,7 +91,7 @@ func (a *app) gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Fact
 	f.Data = machine.Data(cfg.DataDir, s.KeyFile, int64(cfg.FreeReserve))
 	f.Data.Damaged, f.Data.DaemonPID, f.Data.DaemonHung, f.Data.DaemonStopped = s.Damaged, s.DaemonPID, s.DaemonHung, s.DaemonStopped
 	f.Data.DaemonUID = machine.Owner(s.DaemonPID)
-	f.Limits = machine.Limits(s.DaemonPID)
+	f.Limits, f.WSO2 = machine.Limits(s.DaemonPID), wso2Facts(cfg)
 	if s.DaemonPID == 0 {
 		f.Ports = append(f.Ports, machine.Port(ctx, "listen", cfg.Listen))
 		if cfg.HTTP != "" {

@@ -48,7 +48,7 @@ func (a *app) init(cmd *cobra.Command, f *nodeFlags) (offline.Made, error) {
 	if err != nil {
 		return offline.Made{}, err
 	}
-	return offline.Init(cmd.Context(), ignoreEditors(cfg))
+	return offline.Init(cmd.Context(), withNewestRules(cfg))
 }
 
 func (a *app) printCreated(made offline.Made) {

@@ -24,7 +24,7 @@ type nodeFlags struct {
 	trees                         []string
 	share                         string
 	ca, cert, key                 string
-	write, edits                  string
+	write, edits, gatewayRole     string
 	treeless                      bool // the trees may be missing: a witness, or a joiner that finds them
 	startsNow                     bool // the daemon follows at once, so its port must be free
 	named                         bool // an operator has chosen the name; set by config
@@ -40,6 +40,7 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 	fl.StringArrayVar(&f.trees, "tree", nil, "NAME=PATH[,preset=P][,ignore=GLOB][,storage=auto|local|direct][,write=any|never][,edits=repair|report][,nudge=true]: a directory to keep in sync (repeatable)")
 	fl.StringVar(&f.write, "write", "", "whether local edits are replicated: any (default) or never")
 	fl.StringVar(&f.edits, "edits", "", "what happens to edits with --write never: repair (default) or report")
+	fl.StringVar(&f.gatewayRole, "gateway-role", "", "role of a WSO2 gateway: manager (default), or worker if it runs with -DworkerNode")
 	pathVar(fl, &f.share, "share", "directory on a shared mount for exchanging content with other members")
 	pathVar(fl, &f.ca, "tls-ca", "CA certificates of your own PKI")
 	pathVar(fl, &f.cert, "tls-cert", "this node's certificate of your own PKI")
@@ -51,7 +52,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	cfg := config.Default()
 	cfg.DataDir, cfg.Name, cfg.Listen, cfg.Advertise = a.dataDir, f.name, f.listen, f.advertise
 	cfg.HTTP, cfg.Share = f.http, f.share
-	cfg.WritePolicy, cfg.Edits = f.write, f.edits
+	cfg.WritePolicy, cfg.Edits, cfg.GatewayRole = f.write, f.edits, f.gatewayRole
 	if cfg.Share != "" {
 		abs, err := filepath.Abs(cfg.Share)
 		if err != nil {
@@ -151,11 +152,11 @@ func (a *app) freeListen(usual string) string {
 	return usual
 }
 
-// ignoreEditors adds the patterns for editors' temporary files to each tree whose preset lacks them.
+// withNewestRules adds the patterns that a new tree has beyond those of its preset.
 // They come before the operator's own patterns, which may except some of them.
-func ignoreEditors(cfg config.Config) config.Config {
+func withNewestRules(cfg config.Config) config.Config {
 	for i, t := range cfg.Trees {
-		cfg.Trees[i].Ignore = slices.Concat(manifest.Missing(t.Preset, t.Ignore), t.Ignore)
+		cfg.Trees[i].Ignore = slices.Concat(manifest.Additions(t.Preset, t.Ignore), t.Ignore)
 	}
 	return cfg
 }

@@ -101,7 +101,7 @@ func newPresetSwitch(t config.Tree, to string) (presetSwitch, error) {
 	if from == "" {
 		from = "plain"
 	}
-	s := presetSwitch{Tree: t.Name, From: from, To: to, Patterns: manifest.Missing(to, t.Ignore), Ignored: []jsonPath{}, Kept: []jsonPath{}}
+	s := presetSwitch{Tree: t.Name, From: from, To: to, Patterns: manifest.Additions(to, t.Ignore), Ignored: []jsonPath{}, Kept: []jsonPath{}}
 	before, err := rulesOnDisk(t.Path, from, t.Ignore)
 	if err != nil {
 		return s, err

@@ -71,6 +71,7 @@ node advertises the address that the list gives for it.`,
 		if err := a.makeNode(cmd, &f); err != nil {
 			return err
 		}
+		a.proposeWorkerRole()
 		if f.service {
 			return a.startService(cmd)
 		}
