@@ -21,6 +21,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/certificates"
@@ -102,6 +103,7 @@ type Node struct {
 	feeding      *observer.Feeder
 	following    *observer.Receiver
 	trees        *trees.Set
+	deletions    *samedeletion.Watcher
 	opener       *opener.Opener
 	ahead        opener.Ahead
 	apart        *datadir.OverlapGuard
@@ -344,6 +346,7 @@ func (n *Node) wire() {
 		Logger:   n.logger,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack, DemotedToObserver: n.ownRole.DemotedElsewhere,
 	})
+	n.deletions = &samedeletion.Watcher{Self: n.file.Node, Trees: n.trees, Peers: n.peers, Log: n.log, Dial: n.server, Logger: n.logger}
 	n.divergence = n.newDivergence()
 	n.counted = opener.NewCountedLog(n.log)
 	n.useShare()
@@ -385,7 +388,7 @@ func (n *Node) fillReport() {
 		Seen: n.seen, History: n.history, Role: &n.ownRole, Feeder: n.feeding, Receiver: n.following,
 		Trees: n.trees, Proposals: n.counted.Totals, Blobs: n.blobs, Keeper: n.keeper, Repair: n.repair, Scrubber: n.scrubber,
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
-		Gateways: n.gateways(), Divergence: n.divergence,
+		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
 	}
 }
 

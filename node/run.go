@@ -145,6 +145,7 @@ func (n *Node) start(s *stages) {
 		return
 	}
 	s.run("states of the trees", time.Second, n.trees.Observe)
+	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)
 	s.run("readiness", 1500*time.Millisecond, n.report.AnnounceReadiness)
@@ -204,7 +205,7 @@ func (n *Node) registerCluster() {
 	pb.RegisterClusterServer(n.server.GRPC(), api.NewCluster(api.ClusterConfig{
 		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, Trees: n.cfg.Trees,
 		WaitApplied: n.report.WaitApplied, Standings: n.voterControl.Fresh, Signer: n.signer(), Now: time.Now,
-		Explain: n.explainer(), TreeStates: n.trees.FreshStates,
+		Explain: n.explainer(), TreeStates: n.trees.FreshStates, Deletions: n.deletions,
 	}))
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
 	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(api.JoinConfig{

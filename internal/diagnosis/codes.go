@@ -2,17 +2,18 @@ package diagnosis
 
 // Codes of findings about this node.
 const (
-	Removed         Code = "removed"
-	RecoveryClaimed Code = "recovery-claimed"
-	DataDisk        Code = "data-disk"
-	Stuck           Code = "stuck"
-	LowMemory       Code = "low-memory"
-	ReadingLog      Code = "reading-log"
-	NotReady        Code = "not-ready"
-	ContentLost     Code = "content-lost"
-	ContentDamaged  Code = "content-damaged"
-	HistoryDropped  Code = "history-dropped"
-	ShareUnusable   Code = "share-unusable"
+	Removed          Code = "removed"
+	RecoveryClaimed  Code = "recovery-claimed"
+	DataDisk         Code = "data-disk"
+	Stuck            Code = "stuck"
+	LowMemory        Code = "low-memory"
+	ReadingLog       Code = "reading-log"
+	NotReady         Code = "not-ready"
+	ReadyDespiteHold Code = "ready-despite-hold"
+	ContentLost      Code = "content-lost"
+	ContentDamaged   Code = "content-damaged"
+	HistoryDropped   Code = "history-dropped"
+	ShareUnusable    Code = "share-unusable"
 )
 
 // Codes of findings about the cluster.
@@ -31,19 +32,20 @@ const (
 
 // Codes of findings about another member.
 const (
-	MemberDown         Code = "member-down"
-	MemberReplaced     Code = "member-replaced"
-	MemberOneWay       Code = "member-one-way"
-	MemberNoLeader     Code = "member-no-leader"
-	MemberNotReady     Code = "member-not-ready"
-	MemberStuck        Code = "member-stuck"
-	MemberTree         Code = "member-tree"
-	MemberHeld         Code = "member-held"
-	MemberConflicts    Code = "member-conflicts"
-	MemberShare        Code = "member-share"
-	ContentUnavailable Code = "content-unavailable"
-	ContentFetching    Code = "content-fetching"
-	ClockSkew          Code = "clock-skew"
+	MemberDown             Code = "member-down"
+	MemberReplaced         Code = "member-replaced"
+	MemberOneWay           Code = "member-one-way"
+	MemberNoLeader         Code = "member-no-leader"
+	MemberNotReady         Code = "member-not-ready"
+	MemberReadyDespiteHold Code = "member-ready-despite-hold"
+	MemberStuck            Code = "member-stuck"
+	MemberTree             Code = "member-tree"
+	MemberHeld             Code = "member-held"
+	MemberConflicts        Code = "member-conflicts"
+	MemberShare            Code = "member-share"
+	ContentUnavailable     Code = "content-unavailable"
+	ContentFetching        Code = "content-fetching"
+	ClockSkew              Code = "clock-skew"
 )
 
 // Codes of findings about a tree of this node.

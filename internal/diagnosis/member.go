@@ -67,6 +67,9 @@ func (d *diagnoser) reportsOf(m status.MemberStatus) {
 	if m.Unready != "" {
 		add(MemberNotReady, Warning, showStatus, "is not ready, so its /readyz answers 503", m.Unready)
 	}
+	if m.ReadyLacking > 0 {
+		add(MemberReadyDespiteHold, Warning, showHeld, staysReady, "It lacks "+text.Plural(m.ReadyLacking, "path")+" of the cluster.")
+	}
 	if len(m.Trees) > 0 {
 		add(MemberTree, Warning, showStatus, "has a tree that needs attention", m.Trees...)
 	}

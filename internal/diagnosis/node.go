@@ -80,7 +80,15 @@ func (d *diagnoser) readiness() {
 			Code: NotReady, Severity: Warning, Title: "this node is not ready, so /readyz answers 503", Detail: strings.Join(why, "\n"),
 		})
 	}
+	if holds := d.status.ReadyDespite; len(holds) > 0 {
+		d.add(Finding{
+			Code: ReadyDespiteHold, Severity: Warning, Title: "this node " + staysReady, Command: showHeld,
+			Detail: lines(strings.Join(holds, "\n"), "A hold never takes the last gateway out of the load balancer."),
+		})
+	}
 }
+
+const staysReady = "stays ready although it lacks files, because no gateway that lacks less is known to be ready"
 
 // content judges the blobs on this node's disk.
 func (d *diagnoser) content() {

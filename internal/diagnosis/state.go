@@ -23,6 +23,8 @@ func label(c Code) string {
 	switch c {
 	case NotReady, MemberNotReady:
 		return "not ready"
+	case ReadyDespiteHold, MemberReadyDespiteHold:
+		return "serves, lacks files"
 	case Diverged, MemberDiverged:
 		return "diverged"
 	case Removed:

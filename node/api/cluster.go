@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/leader"
@@ -60,6 +61,7 @@ type ClusterConfig struct {
 	Signer    certificates.Signer
 	Now       func() time.Time
 	Explain   *Explainer
+	Deletions *samedeletion.Watcher // may be nil
 }
 
 // clusterService answers the other members. The transport has checked their
@@ -95,6 +97,17 @@ func (s *clusterService) Hello(ctx context.Context, req *pb.HelloRequest) (*pb.H
 	return &pb.HelloResponse{
 		Members: peers.ToMessages(known), State: s.cfg.Peers.State(ctx), Below: s.cfg.Peers.RelayTo(caller, req.GetAll()),
 	}, nil
+}
+
+// HeldDeletions sends the deletions that this node announces.
+func (s *clusterService) HeldDeletions(req *pb.HeldDeletionsRequest, stream grpc.ServerStreamingServer[pb.HeldDeletionsResponse]) error {
+	if _, err := s.caller(stream.Context()); err != nil {
+		return err
+	}
+	if s.cfg.Deletions == nil {
+		return s.UnimplementedClusterServer.HeldDeletions(req, stream)
+	}
+	return s.cfg.Deletions.Serve(req, stream)
 }
 
 func (s *clusterService) caller(ctx context.Context) (cluster.NodeID, error) {

@@ -41,6 +41,7 @@ type Heartbeats struct {
 	mu    sync.Mutex
 	heard map[cluster.NodeID]*Heard
 	below map[cluster.NodeID]relayedState // states that other members pass on, see relay.go
+	all   allStates
 }
 
 // Config holds the dependencies of Heartbeats. Without a Topology the cluster has no observers.
@@ -92,7 +93,7 @@ type Heard struct {
 func (p *Heartbeats) Run(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	periodic.Every(ctx, helloInterval, func() { p.round(ctx, &calls, false) })
+	periodic.Every(ctx, helloInterval, func() { p.round(ctx, &calls, p.asksForAll()) })
 	return nil
 }
 
@@ -227,6 +228,7 @@ func clean(s *pb.NodeState) {
 			h.Failed = cluster.PlainText(h.GetFailed(), maxLackText)
 		}
 		t.Stays, t.Failed = cluster.PlainText(t.GetStays(), maxVerdict), cluster.PlainText(t.GetFailed(), maxVerdict)
+		t.Deletions = t.GetDeletions()[:min(len(t.GetDeletions()), maxDigest)]
 		cleanRules(t.GetRules())
 		cleanHooks(t)
 	}

@@ -19,6 +19,10 @@ const (
 	relayedStateTTL = 8 * time.Second
 	// maxRelayedBytes bounds the relayed states in one hello.
 	maxRelayedBytes = 384 << 10
+	// An observer that wants all states skips one hello for every membersPerSkip members. With
+	// maxSkips it still asks before the states expire.
+	membersPerSkip = 25
+	maxSkips       = 3
 )
 
 // relayedState is the state of a member as relayed by another member.
@@ -71,6 +75,7 @@ func brief(s *pb.NodeState, age time.Duration) *pb.NodeState {
 		Id: s.GetId(), Version: s.GetVersion(), Format: s.GetFormat(), Store: s.GetStore(), Revision: s.GetRevision(), Applied: s.GetApplied(),
 		Content: s.GetContent(), Missing: s.GetMissing(), Looked: s.GetLooked(), Lacks: s.GetLacks(), Trusts: s.GetTrusts(), Issuer: s.GetIssuer(),
 		Leader: s.GetLeader(), NoQuorum: s.GetNoQuorum(), Stuck: s.GetStuck(), Check: s.GetCheck(), Unready: s.GetUnready(),
+		Shortfall: s.GetShortfall(), Visit: s.GetVisit(),
 		Raft: s.GetRaft(), Trees: s.GetTrees(), Targets: s.GetTargets(), AgeMs: uint64(max(0, age.Milliseconds())),
 	}
 }
@@ -152,6 +157,33 @@ func (p *Heartbeats) RelayTo(caller cluster.NodeID, all bool) []*pb.NodeState {
 	return p.passOn(func(about, via cluster.NodeID) bool {
 		return about != caller && via != caller && (all || !p.cfg.Topology.IsObserver(about))
 	})
+}
+
+// HearAll makes an observer ask for the states of all members in one of its next hellos. It
+// otherwise hears nothing about most other observers. HearAll does not wait.
+func (p *Heartbeats) HearAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all.wanted = true
+}
+
+// allStates limits how often an observer asks for the states of all members.
+type allStates struct {
+	wanted bool
+	skip   int // hellos to go until it may ask again
+}
+
+// asksForAll reports whether the next hello asks for all states. In a large cluster it does so less
+// often, because the answers grow with the number of members.
+func (p *Heartbeats) asksForAll() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.all.skip > 0 || !p.all.wanted {
+		p.all.skip = max(0, p.all.skip-1)
+		return false
+	}
+	p.all = allStates{skip: min(len(p.below)/membersPerSkip, maxSkips)}
+	return true
 }
 
 // lastBelow is Last for a member that does not speak to this node directly. The caller

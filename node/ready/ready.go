@@ -33,6 +33,8 @@ type Facts struct {
 type Tree struct {
 	Name string
 	Lost string // why the root cannot be used; "" if it can
+	// LostEntries is set if Lost is a hold of the root. It counts the committed entries, and is at least 1.
+	LostEntries int
 	// Missing counts the committed entries that do not exist here because a guard holds
 	// their deletion.
 	Missing int
@@ -111,6 +113,11 @@ func (f Facts) alone() string {
 		return fmt.Sprintf("no leader has been heard for %s, and other nodes have one", silence)
 	}
 	return fmt.Sprintf("no leader has been heard for %s, and a majority may be working without this node", silence)
+}
+
+// mayBeCutOff reports whether this node hears so few others that it cannot tell which gateways are ready.
+func (f Facts) mayBeCutOff() bool {
+	return f.Others == MajorityPossible && f.Policy != config.WithoutQuorumAlways
 }
 
 // reason says why a tree should not be served from. It returns "" if it should.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -19,15 +20,18 @@ const (
 )
 
 // announcedReadiness is what a hello says about /readyz. A hello must not wait for the trees.
-type announcedReadiness struct{ reason atomic.Pointer[string] }
+type announcedReadiness struct{ last atomic.Pointer[verdict] }
 
 // AnnounceReadiness keeps the readiness in this node's hellos current until ctx ends.
 func (r *Report) AnnounceReadiness(ctx context.Context) error {
 	for {
 		pulse.Busy(ctx, pulse.Short)
-		reason, interval := firstReason(r.Unready()), readyInterval
-		r.announced.reason.Store(&reason)
-		if reason != "" && time.Since(r.Started) < time.Minute {
+		v, interval := r.readiness(), readyInterval
+		r.announced.last.Store(&v)
+		if v.lacks > 0 {
+			r.Peers.HearAll()
+		}
+		if len(v.unready) > 0 && time.Since(r.Started) < time.Minute {
 			interval = unreadyInterval
 		}
 		pulse.Idle(ctx)
@@ -39,15 +43,16 @@ func (r *Report) AnnounceReadiness(ctx context.Context) error {
 	}
 }
 
-// announcedUnready returns why this node was last found not ready, or "" if it was ready.
-func (r *Report) announcedUnready() string {
-	switch reason := r.announced.reason.Load(); {
-	case reason != nil:
-		return *reason
+// lastReadiness returns why this node was last found not ready, or "" if it was ready, and what
+// its gateway lacked then.
+func (r *Report) lastReadiness() (unready string, lacks *pb.Shortfall) {
+	switch v := r.announced.last.Load(); {
+	case v != nil:
+		return firstReason(v.unready), &pb.Shortfall{Entries: uint64(v.lacks), AgeMs: uint64(time.Since(v.at).Milliseconds())}
 	case r.Visit: // it has no /readyz
-		return ""
+		return "", nil
 	}
-	return "its daemon is starting"
+	return "its daemon is starting", nil
 }
 
 func firstReason(reasons []string) string {

@@ -56,10 +56,12 @@ func (r *Report) leaderRevision() (revision manifest.Revision, at time.Time, ok 
 }
 
 // Unready implements web.Source.
-func (r *Report) Unready() []string {
+func (r *Report) Unready() []string { return r.readiness().unready }
+
+func (r *Report) readiness() verdict {
 	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
-	return r.readyFacts(r.askTrees(ctx)).Reasons()
+	return r.judge(r.askTrees(ctx))
 }
 
 // treeAnswer is the status of an open tree, or the reason why it does not answer.
@@ -111,6 +113,12 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 			continue
 		}
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
+		if is.RootLost != "" {
+			rt.LostEntries = 1
+			if view, known := r.Log.View(name); known {
+				rt.LostEntries = max(1, view.Manifest.Len())
+			}
+		}
 		f.Trees = append(f.Trees, r.History.Tree(rt, is.Applied, newest, now))
 	}
 	return f

@@ -7,6 +7,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
@@ -51,6 +52,7 @@ type Report struct {
 	Receiver   *observer.Receiver
 
 	Trees         *trees.Set
+	Deletions     *samedeletion.Watcher
 	Proposals     func() map[string]uint64 // results of the trees' changesets, counted
 	Blobs         *content.Store
 	Keeper        *content.Keeper
@@ -65,5 +67,6 @@ type Report struct {
 	Drained       func() bool // reports whether an operator wants no traffic here
 	Gateways      leader.Gateways
 
-	announced announcedReadiness
+	announced  announcedReadiness
+	lastResort lastResort
 }

@@ -21,19 +21,21 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 	}
 	issuer, _ := r.Identity.Issuer()
 	term, through, last := r.Log.Extent()
+	unready, shortfall := r.lastReadiness()
 	return &pb.NodeState{
 		LogTerm: term, LogApplied: through, LogLast: last, Trusts: r.Identity.Trusted(), Issuer: issuer,
 		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: machine.MaxFormat,
 		Store: r.Blobs.ID(), Revision: uint64(r.Log.Revision()), Applied: uint64(applied), ClockNs: time.Now().UnixNano(),
 		Leader: string(leader), Raft: !r.Role.SavedAsObserver(), Visit: r.Visit,
-		Trees:   r.Trees.States(),
+		Trees:   r.Deletions.Announce(r.Trees.States()),
 		Content: uint64(r.Keeper.CompleteTo()), Missing: r.Keeper.LacksBlobs(), Looked: r.Keeper.LookedUpTo(),
 		ShareNonce: r.shareNonce(),
 		Lacks:      r.Keeper.Lacking(),
 		Targets:    r.PushedTo(),
 		NoQuorum:   r.noMajority(),
 		Stuck:      r.standstills(),
-		Unready:    r.announcedUnready(),
+		Unready:    unready,
+		Shortfall:  shortfall,
 		Upstream:   r.upstream(),
 		Check:      r.Divergence.State(),
 		Work:       reportedWork(r.longWork()),

@@ -54,7 +54,8 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	s.MemoryTrouble = r.MemoryTrouble()
 	s.Blobs.Dropped, s.Blobs.DroppedBytes = r.Blobs.Dropped.Count()
 	answers := r.askTrees(ctx)
-	s.Unready = r.readyFacts(answers).Reasons()
+	readiness := r.judge(answers)
+	s.Unready, s.ReadyDespite = readiness.unready, readiness.despite
 	s.Ready = len(s.Unready) == 0
 	s.Stuck = r.Stuck()
 	s.Diverged = divergenceStatus(r.Divergence.State())
@@ -92,7 +93,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	for _, m := range members {
 		ms := r.memberStatus(ctx, m)
 		if m.ID == r.File.Node {
-			ms.Unready = firstReason(s.Unready)
+			ms.Unready, ms.ReadyLacking = firstReason(s.Unready), readyLacking(s.Ready, uint64(readiness.lacks))
 		}
 		s.Members = append(s.Members, ms)
 	}
@@ -197,6 +198,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 	}
 	if alive {
 		st.Unready = h.State.GetUnready()
+		st.ReadyLacking = readyLacking(st.Unready == "", h.State.GetShortfall().GetEntries())
 	}
 	if err := r.Peers.OneWay(m.ID); err != nil {
 		st.OneWay = err.Error()

@@ -26,6 +26,9 @@ type Status struct {
 	// the reasons why it should not.
 	Ready   bool     `json:"ready"`
 	Unready []string `json:"unready,omitempty"`
+	// ReadyDespite has the holds despite which the node is ready, because no gateway that lacks
+	// less is known to be ready.
+	ReadyDespite []string `json:"ready_despite,omitempty"`
 	// Diverged is set while this node's state is not the cluster's.
 	Diverged *Divergence `json:"diverged,omitempty"`
 	// Stuck names the background tasks of the daemon that are stuck.
@@ -128,6 +131,8 @@ type MemberStatus struct {
 	Leader string   `json:"leader,omitempty"` // id of the leader that it follows, as it last reported
 	// Unready is the first reason why its /readyz answers 503. Older versions do not report it.
 	Unready string `json:"unready,omitempty"`
+	// ReadyLacking counts the entries that it lacks because of holds, if it is ready despite them.
+	ReadyLacking uint64 `json:"ready_lacking,omitempty"`
 	// Loading is set while its hooks have no result for the files on its disk.
 	Loading bool `json:"loading,omitempty"`
 	// AnsweredBy is the id of another node that answers at the address of this silent member.

@@ -75,7 +75,8 @@ var level = map[string]int{
 	"internal/gateway":    3,
 	"internal/deploy":     3,
 
-	"internal/daemontest": 1,
+	"internal/daemontest":   1,
+	"internal/samedeletion": 7,
 }
 
 // layerBreaches reports each import that does not point strictly down. Packages of one

@@ -183,6 +183,8 @@ func readyLine(s status.Status, findings []status.Finding) string {
 	switch {
 	case len(s.Trees) == 0:
 		return ""
+	case len(s.ReadyDespite) > 0:
+		return "yes (/readyz), because no gateway that lacks less is known to be ready; " + s.ReadyDespite[0]
 	case s.Ready:
 		for _, t := range s.Trees {
 			if state := diagnosis.TreeState(s, findings, t); state.Label != diagnosis.Current {

@@ -1,0 +1,94 @@
+package ready
+
+import (
+	"slices"
+	"time"
+)
+
+// handoverDelay is how long a better gateway must have been ready before one that was needed
+// leaves the balancer. It exceeds the age of a heartbeat, and gives the balancer time to notice.
+const handoverDelay = 5 * time.Second
+
+// Shortfall is what a gateway lacks because of held paths and roots.
+type Shortfall struct {
+	Entries int      // committed entries, in all trees
+	Trees   []string // the trees that lack them
+	// Only is set if nothing else makes the node unready.
+	Only bool
+}
+
+// Shortfall returns what this node's gateway lacks.
+func (f Facts) Shortfall() (s Shortfall) {
+	rest := f
+	rest.Trees = nil
+	for _, t := range f.Trees {
+		lacks := max(t.Missing, t.LostEntries)
+		if lacks > 0 {
+			s.Entries, s.Trees = s.Entries+lacks, append(s.Trees, t.Name)
+		}
+		if t.LostEntries == 0 { // a tree without a root is behind for that reason alone
+			t.Missing = 0
+			rest.Trees = append(rest.Trees, t)
+		}
+	}
+	s.Only = len(rest.Reasons()) == 0
+	return s
+}
+
+// Gateway is another node that answers, and whose /readyz answers 200.
+type Gateway struct {
+	Trees []string
+	Lacks int       // its Shortfall.Entries
+	At    time.Time // when it found that, by this node's clock
+}
+
+// LastResort decides whether a node stays ready despite a hold, because no better gateway is
+// ready. The zero value is the state of a daemon that has just started.
+//
+// A node gives way only to a gateway that is ready and lacks less, so the one that lacks the
+// least never does. Heartbeats are late, so a node that serves also waits for a report that is
+// newer than its own hold. Otherwise nodes that are held at the same moment would all give way.
+type LastResort struct {
+	serving     bool
+	needed      bool // there was no better gateway at some time since the node began to serve with a hold
+	lacks       int
+	heldSince   time.Time
+	betterSince time.Time // since when there is a better gateway; zero if there is none
+}
+
+// Next returns the state after these facts. gateways are the other nodes that are ready.
+func (l LastResort) Next(now time.Time, f Facts, gateways []Gateway) LastResort {
+	own := f.Shortfall()
+	if own.Entries == 0 {
+		return LastResort{serving: own.Only}
+	}
+	if !own.Only || f.mayBeCutOff() {
+		return LastResort{}
+	}
+	grown := own.Entries > l.lacks
+	if l.lacks == 0 {
+		l.heldSince = now
+	}
+	l.lacks = own.Entries
+	better, whole, confirmed := false, false, false
+	for _, g := range gateways {
+		if g.Lacks < own.Entries && !slices.ContainsFunc(own.Trees, func(t string) bool { return !slices.Contains(g.Trees, t) }) {
+			better, whole = true, whole || g.Lacks == 0
+			confirmed = confirmed || g.Lacks == 0 && g.At.After(l.heldSince)
+		}
+	}
+	if !better {
+		l.serving, l.needed, l.betterSince = true, true, time.Time{}
+		return l
+	}
+	if l.betterSince.IsZero() || grown && !whole { // the other node may have lost as much meanwhile
+		l.betterSince = now
+	}
+	if confirmed && !l.needed || now.Sub(l.betterSince) >= handoverDelay {
+		l.serving, l.needed = false, false
+	}
+	return l
+}
+
+// Keeps reports whether the node is ready although it has a hold.
+func (l LastResort) Keeps() bool { return l.serving && l.lacks > 0 }
