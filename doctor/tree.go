@@ -44,7 +44,7 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	treeMarker(s, f, t)
 	treeUser(s, f.Data, t)
 	if !t.Beside {
-		s.note(t.Name, "new files are staged inside the root (.gatesync/staging), because the daemon cannot write beside it; the gateway must not deploy names that begin with a dot")
+		s.note(t.Name, "new files are staged inside the root for a moment (.gatesync/staging), because the daemon cannot write beside it; the gateway must not deploy names that begin with a dot")
 	}
 }
 
@@ -69,7 +69,7 @@ func treeMarker(s *checkBuilder, f Facts, t Tree) {
 		s.problem(t.Name, "`gatesync up --service` gives the service access to all trees; or remount it writable", "the daemon may not write to %s", t.Path)
 	case !t.Marker.There && f.Cluster.Running:
 		s.problem(t.Name, "mount what belongs there; or `gatesync restore --tree "+t.Name+"` to fill it again, or `gatesync approve --tree "+t.Name+"` to take it as it is",
-			"its root has no marker (.gatesync/marker.json), so it was emptied or nothing is mounted there")
+			"its root has no marker, so it was emptied or replaced, or nothing is mounted there")
 	case !t.Marker.There:
 		s.note(t.Name, "its root has no marker yet, because the daemon has not run with it, or it is another directory now")
 	case !t.Marker.Ours:

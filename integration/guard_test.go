@@ -68,8 +68,16 @@ func TestPromise_NoSurpriseDelete_Tree15(t *testing.T) {
 	t.Run("EmptiedRoot", func(t *testing.T) {
 		surprise(t, c, want, func(root string) { atOnce(t, c.nodes[2], top(t, root)...) })
 	})
-	t.Run("EmptiedWithMarker", func(t *testing.T) {
-		surprise(t, c, want, func(root string) { atOnce(t, c.nodes[2], append(top(t, root), ".gatesync")...) })
+	t.Run("ReplacedWhileDown", func(t *testing.T) {
+		n := c.nodes[2]
+		surprise(t, c, want, func(root string) {
+			n.kill()
+			if err := os.Rename(root, root+".old"); err != nil {
+				t.Fatal(err)
+			}
+			write(t, root, "lost+found/note", "another file system\n")
+			n.start()
+		})
 	})
 }
 

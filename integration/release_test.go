@@ -126,6 +126,9 @@ func upgradeFrom(t *testing.T, r release) {
 	l.settle(c)
 	restoresWithTheRelease(t, leader, released)
 	for _, n := range []*node{leader, joiner} {
+		if !hasMarkerDir(n.tree) {
+			t.Errorf("%s has no marker, which the release needs", n.name)
+		}
 		goesBack(t, c, n, released)
 		upgraded(n)
 	}
@@ -135,6 +138,7 @@ func upgradeFrom(t *testing.T, r release) {
 	}
 	for _, n := range c.nodes {
 		n.waitFormat(5, 5)
+		waitUnmarked(t, n.tree)
 	}
 	target.tls.stop()
 	target.tls = target.listenOn(target.tls.addr, "--tree", "server="+target.dst)

@@ -22,6 +22,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/testkit/output"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // gateway is one node of a test, with its settings and its logger. While it runs, stop stops it.
@@ -331,7 +332,7 @@ func TestInitRefusesWhatIsThere(t *testing.T) {
 	again := newGateway(t, "gw2")
 	again.cfg.Trees = g.cfg.Trees
 	eventually(t, func() error {
-		_, err := os.Stat(filepath.Join(g.cfg.Trees[0].Path, ".gatesync", "marker.json"))
+		_, err := vfs.MarkerOf(g.cfg.Trees[0].Path)
 		return err
 	})
 	if _, err := offline.Init(t.Context(), again.cfg); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {

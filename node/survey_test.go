@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/node/offline"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // A survey reports whether the other members see a directory under .gatesync, how far their clocks
@@ -28,9 +29,9 @@ func TestSurvey(t *testing.T) {
 	}
 	b.run()
 	marked := filepath.Join(b.cfg.Trees[0].Path, ".gatesync")
-	eventually(t, func() error { _, err := os.Stat(filepath.Join(marked, "marker.json")); return err })
+	eventually(t, func() error { _, err := vfs.MarkerOf(b.cfg.Trees[0].Path); return err })
 	const here, nowhere = "doctor-0123456789abcdef", "doctor-ffffffffffffffff"
-	if err := os.Mkdir(filepath.Join(marked, here), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(marked, here), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	ask := func(nonce string) (*offline.Surveyed, doctor.Cluster) {
@@ -58,7 +59,7 @@ func TestSurvey(t *testing.T) {
 		if _, c := ask(nowhere); c.Members[0].Sights[0].Sees {
 			t.Error("sees what is not there")
 		}
-		marker, err := os.ReadFile(filepath.Join(marked, "marker.json"))
+		marker, err := vfs.MarkerOf(b.cfg.Trees[0].Path)
 		if err != nil || s.JudgeMarker("server", marker) != nil {
 			t.Errorf("the marker is the tree's: %v, %v", err, s.JudgeMarker("server", marker))
 		}

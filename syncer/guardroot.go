@@ -4,20 +4,26 @@ import (
 	"context"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
+// minRootRetry is the first pause before a lost root is looked for again. It is short, because the
+// root is missing for a moment while a deployment swaps directories.
+const minRootRetry = 10 * time.Millisecond
+
 // guardRoot looks for a lost root until it is back, and checks a usable one now
 // and then.
 func (s *Syncer) guardRoot(ctx context.Context) {
-	said := ""
+	said, tries := "", 0
 	timer, beat := time.NewTimer(worktree.RootRetry), time.NewTicker(worktree.RootBeat)
 	defer timer.Stop()
 	defer beat.Stop()
 	for {
 		if lost, _ := s.tree.Root().State(); lost == "" {
+			s.newMarkerAllowed.Store(false) // a decision about a lost root ends when the root is back
 			pulse.Idle(ctx)
 			select {
 			case <-ctx.Done():
@@ -26,6 +32,9 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 			case <-beat.C:
 				pulse.Busy(ctx, pulse.Short)
 				s.tree.Root().Beat()
+				if g := s.tree.Root().Tend(s.mounts.alone); g != nil {
+					s.mounts.restoreNonce(g)
+				}
 			}
 			continue
 		}
@@ -33,7 +42,7 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 		s.rootLooks.begin()
 		found, err := s.tree.FindRoot(ctx, s.newMarkerAllowed.Load())
 		if err == nil {
-			said = ""
+			said, tries = "", 0
 			s.newMarkerAllowed.Store(false)
 			s.logger.Info("root is back", "reopened", found.Reopened, "new_marker", found.Fresh)
 			if found.Reopened {
@@ -59,7 +68,8 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 			s.inbox.post(loop.RootLost{Why: lost})
 		}
 		s.rootLooks.end()
-		timer.Reset(worktree.RootRetry)
+		timer.Reset(backoff.Delay(minRootRetry, worktree.RootRetry, tries))
+		tries++
 		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():

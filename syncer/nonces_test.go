@@ -4,8 +4,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // A program that empties the directory also deletes the nonces. The nodes that
@@ -19,13 +17,12 @@ func TestNoncesThatWereRemoved(t *testing.T) {
 		if err := os.RemoveAll(m.a.root + "/.gatesync"); err != nil {
 			t.Fatal(err)
 		}
-		m.a.until("both have noticed", func() bool {
-			m.a.s.scanner.request("")
-			m.b.s.scanner.request("")
-			return m.a.lost() && m.b.lost()
-		})
-		m.a.s.Rule(ctxOf(t), loop.Restore)
-		m.a.until("both have found it", func() bool { return !m.a.lost() && !m.b.lost() })
+		m.a.write("g", "y")
+		m.follow(2)
+		m.a.beat()
+		if !m.a.marked() || m.a.lost() || m.b.lost() {
+			t.Fatalf("marked: %v, lost: %v, %v", m.a.marked(), m.a.lost(), m.b.lost())
+		}
 		m.b.halt()
 		m.b.start()
 		m.a.until("the two know of each other", func() bool { return m.a.s.onMount() && m.b.s.onMount() })

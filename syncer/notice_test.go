@@ -9,8 +9,8 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// The root is a link that was just switched to another directory. No file event tells
-// that. The operator's command comes before anything else has looked at the root.
+// The root is a link that was just switched to an empty directory.
+// The operator's command comes before anything else has looked at the root.
 func TestNoticeFindsAReplacedRoot(t *testing.T) {
 	t.Parallel()
 	h := newHub()
@@ -27,12 +27,11 @@ func TestNoticeFindsAReplacedRoot(t *testing.T) {
 	h.committed(t, "f", "old")
 	b.settle()
 	link("v2")
-	b.write("f", "new")
 	must(t, b.s.Notice(ctxOf(t)))
-	if n, err := b.s.Rule(ctxOf(t), loop.Approve); n != 1 || err != nil {
-		t.Fatalf("approved %d, %v", n, err)
+	if n, err := b.s.Rule(ctxOf(t), loop.Restore); n != 1 || err != nil {
+		t.Fatalf("restored %d, %v", n, err)
 	}
-	h.committed(t, "f", "new")
+	b.has("f", "old")
 	must(t, b.s.Notice(ctxOf(t))) // also of a root that is there
 }
 

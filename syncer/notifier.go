@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -67,6 +68,12 @@ func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
 		overflow: wait.NewSignal(), drained: make(chan struct{}),
 	}
 	go n.drainErrors()
+	if gate == nil {
+		if info, err := os.Lstat(base); err == nil && info.Mode()&os.ModeSymlink != 0 {
+			// Only the parent reports that the link was switched. Without this watch, the next check of the root finds it.
+			_ = w.Add(filepath.Dir(base))
+		}
+	}
 	return n, nil
 }
 

@@ -61,7 +61,9 @@ func TestPromise_NoSurpriseDelete_NewMarkerThenAFailure(t *testing.T) {
 			}
 			b.settle()
 			must(t, os.RemoveAll(b.path(manifest.MarkerDir)))
-			must(t, os.Remove(b.path("f0")))
+			for _, f := range []string{"f0", "f1", "f2"} {
+				must(t, os.Remove(b.path(f)))
+			}
 			b.until("the root is lost", func() bool { _ = b.s.Rescan(ctxOf(t)); return b.lost() })
 			arm.Store(true)
 			b.s.Rule(ctxOf(t), loop.Restore)
@@ -199,35 +201,25 @@ func (b *box) copyRoot(change func(root string)) {
 	must(b.t, os.Rename(made, b.root))
 }
 
-// Old and missing files in a copy of the root count as neither edited nor
-// deleted, whether the daemon was off or running.
+// Old and missing files in a copy of the root that is found at the start count as neither
+// edited nor deleted.
 func TestPromise_NoSurpriseDelete_CopiedRoot(t *testing.T) {
 	t.Parallel()
-	for _, off := range []bool{true, false} {
-		t.Run(map[bool]string{true: "while it is off", false: "while it runs"}[off], func(t *testing.T) {
-			h, b := committedFile(t, nil, "f", "new")
-			b.write("g", "v")
-			h.committed(t, "g", "v")
-			b.settle()
-			if off {
-				b.halt()
-			}
-			b.copyRoot(func(root string) {
-				must(t, os.WriteFile(filepath.Join(root, "f"), []byte("old"), 0o644))
-				must(t, os.Remove(filepath.Join(root, "g")))
-			})
-			if off {
-				b.start()
-			} else {
-				_ = b.s.Rescan(ctxOf(t))
-			}
-			b.has("g", "v")
-			b.has("f", "new")
-			oneConflict(t, b, "f", "old") // the file was kept aside
-			b.settle()
-			noDeletions(t, h)
-		})
-	}
+	h, b := committedFile(t, nil, "f", "new")
+	b.write("g", "v")
+	h.committed(t, "g", "v")
+	b.settle()
+	b.halt()
+	b.copyRoot(func(root string) {
+		must(t, os.WriteFile(filepath.Join(root, "f"), []byte("old"), 0o644))
+		must(t, os.Remove(filepath.Join(root, "g")))
+	})
+	b.start()
+	b.has("g", "v")
+	b.has("f", "new")
+	oneConflict(t, b, "f", "old") // the file was kept aside
+	b.settle()
+	noDeletions(t, h)
 }
 
 // A marker of an older version does not name its directory. The next start adds

@@ -53,8 +53,7 @@ func TestRootReplacedByAnEmptyDirectory(t *testing.T) {
 	must(t, os.Rename(b.root, b.root+".away"))
 	must(t, os.Mkdir(b.root, 0o755)) // a missing mount leaves an empty directory
 	b.until("the root is lost", b.lost)
-	// A copy of the old root with its marker is accepted as another directory.
-	// After a complete look it is a root like any other.
+	// A copy of the old root has files, so it is accepted as a deployment.
 	must(t, os.Rename(b.root, b.root+".empty")) // not removed, because the daemon may be opening it at this moment
 	must(t, exec.Command("cp", "-a", b.root+".away", b.root+".copy").Run())
 	must(t, os.Rename(b.root+".copy", b.root)) // complete before the daemon accepts it
@@ -78,7 +77,7 @@ func TestEmptiedRootIsHeldUntilApproved(t *testing.T) {
 	noDeletions(t, h)
 }
 
-// The root is a new directory without a marker, with an edited, a new and a
+// At the start, the root is a new directory without a marker, with an edited, a new and a
 // missing file. An operator approves it, so the other nodes follow.
 func TestApprovedRootIsFollowed(t *testing.T) {
 	t.Parallel()
@@ -96,9 +95,11 @@ func TestApprovedRootIsFollowed(t *testing.T) {
 	for f, text := range map[string]string{"edited": "new", "same": "old", "added": "new"} {
 		must(t, os.WriteFile(filepath.Join(next, f), []byte(text), 0o644))
 	}
+	b.halt()
 	must(t, os.Rename(b.root, b.root+".old"))
 	must(t, os.Rename(next, b.root))
-	b.until("the root has no marker", func() bool { _, bare := b.s.tree.Root().State(); return bare })
+	b.start()
+	b.until("the root is held", b.lost)
 	if n, err := b.s.Rule(ctxOf(t), loop.Approve); n != 1 || err != nil {
 		t.Errorf("approved %d, %v", n, err)
 	}

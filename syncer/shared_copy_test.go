@@ -78,7 +78,11 @@ func copyShared(t *testing.T, off []int) {
 				return false
 			}
 		}
-		return m.b.s.tree.Root().Name() != made && m.a.s.tree.Root().Name() == m.b.s.tree.Root().Name() && one
+		renamed := m.b.s.tree.Root().Name() != made // a node that sees the swap keeps the name
+		if len(off) != 1 && renamed != (len(off) == 2) {
+			return false
+		}
+		return m.a.s.tree.Root().Name() == m.b.s.tree.Root().Name() && one
 	})
 	m.b.write("n", "new")
 	m.c.until("a write passes", func() bool {

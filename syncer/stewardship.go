@@ -131,7 +131,7 @@ func (s *Syncer) checkNote(root vfs.Shared, at Location, begin bool) error {
 		switch {
 		case noted.Generation > mine.Generation, noted.Generation == mine.Generation && noted.Mount == at.Mount && noted.Epoch >= at.Epoch:
 			return fmt.Errorf("%w: epoch %d of node %s is noted beside the tree, this node has epoch %d", worktree.ErrNotSteward, noted.Epoch, noted.Node, at.Epoch)
-		case !begin:
+		case !begin && noted != stewardRecord{}: // a deployment may remove the note
 			return fmt.Errorf("%w: the note beside the tree does not name this node any more", worktree.ErrNotSteward)
 		}
 		b, err := json.Marshal(mine)

@@ -222,7 +222,7 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 // takeRoot handles an event about the root itself. Events about other directories
 // come from their parents.
 func (w *watcher) takeRoot(ev fileEvent) {
-	if !ev.op.Has(fsnotify.Remove) && !ev.op.Has(fsnotify.Rename) {
+	if !ev.op.Has(fsnotify.Remove | fsnotify.Rename | fsnotify.Create) {
 		return
 	}
 	if g, done, err := w.s.tree.Root().Borrow(); err == nil {

@@ -13,7 +13,7 @@ var (
 	ErrRootMissing = errors.New("the tree's directory is missing. Nothing is deleted elsewhere. If it is a mount, mount it; if it was deleted, `gatesync restore` makes it anew")
 	// ErrRootReplaced reports that the path of the root leads to another directory than
 	// the one that was opened.
-	ErrRootReplaced = errors.New("another directory has taken the place of the tree's root (unmounted, or replaced); put the old one back, or restart to use the new one")
+	ErrRootReplaced = errors.New("another directory has taken the place of the tree's root (unmounted, or replaced)")
 	// ErrNotRegular reports that the path is no regular file.
 	ErrNotRegular = errors.New("not a regular file")
 	// ErrNotDir reports that the path is no directory.

@@ -112,7 +112,7 @@ func (f *file) Close() error {
 // writing there, which know nothing of holes.
 type wfile struct {
 	file  *os.File
-	stage dir
+	stage *stagingArea
 	name  string
 	ino   uint64
 	size  int64 // what was written, holes included

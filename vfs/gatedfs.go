@@ -239,6 +239,15 @@ func (f *gatedFS) MarkerIdentity() (DirIdentity, error) {
 	return ask(f, "stat marker", "", f.FS.MarkerIdentity, nil)
 }
 
+func (f *gatedFS) Identity() (RootIdentity, error) {
+	return ask(f, "stat", "", LabelerOf(f.FS).Identity, nil)
+}
+
+// A root behind a gate is not local, so it has no label.
+func (f *gatedFS) ReadLabel() (Label, error) { return noLabels{}.ReadLabel() }
+func (f *gatedFS) WriteLabel(l Label) error  { return noLabels{}.WriteLabel(l) }
+func (f *gatedFS) RemoveMarker() error       { return noLabels{}.RemoveMarker() }
+
 func (f *gatedFS) WriteMarker(content []byte) error {
 	return f.long("write marker", "", func() error { return f.FS.WriteMarker(content) })
 }

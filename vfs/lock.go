@@ -16,11 +16,11 @@ var ErrLocked = errors.New("another process works in this directory at this mome
 // Lock locks the tree against other processes on this machine that also call Lock. They get
 // ErrLocked until this Root is closed. The kernel releases the lock when the process ends.
 func (r *Root) Lock() error {
-	if _, err := r.root.mkdir(manifest.MarkerDir, markerDirMode); err != nil {
+	if err := makeMarkerDir(r.root); err != nil {
 		return err
 	}
 	return r.inMarkerDir("lock", "lock", func(dirfd int) error {
-		fd, err := openat(dirfd, "lock", unix.O_RDWR|unix.O_CREAT|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o600)
+		fd, err := openat(dirfd, "lock", unix.O_RDWR|unix.O_CREAT|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
 		if err != nil {
 			return err
 		}
@@ -28,6 +28,7 @@ func (r *Root) Lock() error {
 		if st, err := fstat(fd); err != nil || st.Kind != manifest.File {
 			return errors.Join(ErrNotRegular, err, f.Close())
 		}
+		_ = unix.Fchmod(fd, 0o644) // other users copy the tree with this file
 		for {
 			err = unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB)
 			if !errors.Is(err, unix.EINTR) {

@@ -12,9 +12,6 @@ import (
 const (
 	markerName = "marker.json"
 	maxMarker  = 64 << 10
-	// markerDirMode keeps the .gatesync directory from other users. The tree may be
-	// the document root of a web server, which would hand its files out.
-	markerDirMode = 0o700
 )
 
 // inMarkerDir calls fn with the .gatesync directory of the root.
@@ -56,86 +53,53 @@ func (r *Root) WriteMarker(content []byte) error {
 	return r.SyncDir("") // the directory may be new
 }
 
-// DirIdentity distinguishes a directory from a copy of it. Unknown fields are 0.
-type DirIdentity struct {
-	// Ino is the inode. Some file systems assign new numbers at each mount.
-	Ino uint64 `json:"ino,omitempty"`
-	// Born is the time at which it was made, in Unix nanoseconds. No program can set it.
-	Born int64 `json:"born,omitempty"`
-}
-
-// DiffersFrom reports whether q is certainly another directory than p.
-func (p DirIdentity) DiffersFrom(q DirIdentity) bool {
-	if p.Born != 0 && q.Born != 0 {
-		return p.Born != q.Born
-	}
-	return p.Ino != 0 && q.Ino != 0 && p.Ino != q.Ino
-}
-
 // MarkerIdentity implements Marker.
-func (r *Root) MarkerIdentity() (at DirIdentity, err error) {
-	if err := r.makeMarkerDir(); err != nil {
-		return at, err
+func (r *Root) MarkerIdentity() (DirIdentity, error) {
+	if err := makeMarkerDir(r.root); err != nil {
+		return DirIdentity{}, err
 	}
-	err = r.inMarkerDir("stat", "", func(dirfd int) error {
-		var st unix.Statx_t
-		if err := unix.Statx(dirfd, "", unix.AT_EMPTY_PATH, unix.STATX_INO|unix.STATX_BTIME, &st); errors.Is(err, unix.ENOSYS) {
-			old, err := fstat(dirfd) // before Linux 4.11
+	var id RootIdentity
+	err := r.inMarkerDir("stat", "", func(dirfd int) (err error) { id, err = identityOf(dirfd); return err })
+	return id.DirIdentity, err
+}
+
+// makeMarkerDir makes the .gatesync directory if there is none. It gives the directory the owner
+// and the mode of the root, as far as this process may. So a user who can copy or empty the root
+// can do the same with .gatesync.
+func makeMarkerDir(root dir) error {
+	if _, err := root.mkdir(manifest.MarkerDir, 0o700); err != nil {
+		return err
+	}
+	inner, err := root.child(manifest.MarkerDir, manifest.MarkerDir)
+	if err != nil {
+		return err
+	}
+	defer inner.close()
+	return root.do(func(rootfd int) error {
+		return inner.do(func(fd int) error {
+			want, err := fstat(rootfd)
 			if err != nil {
 				return err
 			}
-			st.Ino = old.Ino
-		} else if err != nil {
-			return err
-		}
-		var fs unix.Statfs_t
-		if err := unix.Fstatfs(dirfd, &fs); err != nil {
-			return err
-		}
-		if st.Mask&unix.STATX_BTIME != 0 {
-			at.Born = st.Btime.Sec*1e9 + int64(st.Btime.Nsec)
-		}
-		if fs.Type != unix.FUSE_SUPER_MAGIC && fs.Type != unix.OVERLAYFS_SUPER_MAGIC {
-			at.Ino = st.Ino
-		}
-		return nil
-	})
-	return at, err
-}
-
-// makeMarkerDir makes the .gatesync directory, or closes the one that exists to other
-// users. Earlier versions have left it open.
-func (r *Root) makeMarkerDir() error {
-	made, err := r.root.mkdir(manifest.MarkerDir, markerDirMode)
-	if err != nil || made {
-		return err
-	}
-	return r.inMarkerDir("close", "", func(dirfd int) error {
-		st, err := fstat(dirfd)
-		if err != nil {
-			return err
-		}
-		mode := st.Mode &^ 0o007
-		if mode&0o020 == 0 { // otherwise an operator has let a group of daemons in
-			mode &^= 0o070
-		}
-		if mode == st.Mode {
-			return nil
-		}
-		if st.UID != uint32(os.Geteuid()) {
-			// NFS gives root's files to another user. Any other owner decides alone.
-			if fresh, err := statNewFile(dirfd); err != nil || fresh.UID != st.UID {
-				return nil
+			is, err := fstat(fd)
+			if err != nil {
+				return err
 			}
-		}
-		_ = unix.Fchmod(dirfd, mode) // some file systems keep no modes
-		return nil
+			// Errors are ignored, because some file systems keep no owners or modes.
+			if (is.UID != want.UID || is.GID != want.GID) && unix.Fchown(fd, int(want.UID), int(want.GID)) != nil {
+				_ = unix.Fchown(fd, -1, int(want.GID))
+			}
+			if mode := want.Mode | 0o700 | is.Mode&0o070; mode != is.Mode { // an operator may have let a group of daemons in
+				_ = unix.Fchmod(fd, mode)
+			}
+			return nil
+		})
 	})
 }
 
 // writeInside replaces a file in the .gatesync directory. It makes the directory if needed.
 func (r *Root) writeInside(file string, content []byte, flush bool) error {
-	if err := r.makeMarkerDir(); err != nil {
+	if err := makeMarkerDir(r.root); err != nil {
 		return err
 	}
 	return r.inMarkerDir("write", file, func(dirfd int) error {
@@ -144,6 +108,7 @@ func (r *Root) writeInside(file string, content []byte, flush bool) error {
 		if err != nil {
 			return err
 		}
+		_ = unix.Fchmod(fd, 0o644) // regardless of the umask
 		f := os.NewFile(uintptr(fd), tmp)
 		_, err = f.Write(content)
 		if flush {

@@ -54,17 +54,18 @@ func TestPlaceCopied(t *testing.T) {
 	}
 }
 
-// A web server whose document root is the tree must not hand out what gatesync keeps
-// in it. An operator may let a group of daemons in.
-func TestMarkerDirIsClosedToOtherUsers(t *testing.T) {
-	for _, c := range []struct{ before, want os.FileMode }{
-		{0, 0o700}, // it does not exist yet
-		{0o755, 0o700},
-		{0o750, 0o700},
-		{0o775, 0o770},
-		{0o770, 0o770},
+// A user who may copy or empty the root may do the same with .gatesync. An operator may let a
+// group of daemons in.
+func TestMarkerDirHasTheModeOfTheRoot(t *testing.T) {
+	for _, c := range []struct{ root, before, want os.FileMode }{
+		{0o755, 0, 0o755}, // it does not exist yet
+		{0o755, 0o700, 0o755},
+		{0o750, 0o755, 0o750},
+		{0o775, 0, 0o775},
+		{0o700, 0o770, 0o770},
 	} {
 		dir := t.TempDir()
+		ok(t, os.Chmod(dir, c.root))
 		inner := dir + "/" + manifest.MarkerDir
 		if c.before != 0 {
 			ok(t, os.Mkdir(inner, 0o700))
@@ -77,7 +78,7 @@ func TestMarkerDirIsClosedToOtherUsers(t *testing.T) {
 		fi, err := os.Stat(inner)
 		ok(t, err)
 		if fi.Mode().Perm() != c.want {
-			t.Errorf("mode %04o became %04o, want %04o", c.before, fi.Mode().Perm(), c.want)
+			t.Errorf("in a root with mode %04o, mode %04o became %04o, want %04o", c.root, c.before, fi.Mode().Perm(), c.want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ func (r *Root) both(op string, p manifest.Path, name string, fn func(stage, dirf
 		return pathError(op, name, err)
 	}
 	return r.in(op, p, func(dirfd int, base string) error {
-		return r.stage.do(func(stage int) error { return fn(stage, dirfd, base) })
+		return r.stage.move(func(stage int) error { return fn(stage, dirfd, base) })
 	})
 }
 

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// probeMove moves a file from stage into the .gatesync directory of the root and removes it.
-// Comparing device numbers is not enough, because bind mounts, subvolumes and project quotas
-// refuse renames, too.
-func probeMove(rootfd, stage int) error {
+// probeMove checks that files can move from stage into the root. Comparing device numbers is
+// not enough, because bind mounts, project quotas and encryption refuse renames, too. If only a
+// real move can show it, probeMove moves a file into the .gatesync directory and removes it.
+func probeMove(rootfd, stage int, local bool) error {
 	a, err := fstat(rootfd)
 	if err != nil {
 		return err
@@ -26,7 +26,14 @@ func probeMove(rootfd, stage int) error {
 	if a.Dev != b.Dev {
 		return unix.EXDEV
 	}
-	err = unix.Mkdirat(rootfd, manifest.MarkerDir, markerDirMode)
+	if local && !restrictsMoves(rootfd) && !restrictsMoves(stage) {
+		// The kernel compares the mounts before it looks for the file.
+		if err := unix.Renameat(stage, probeName(), rootfd, probeName()); !errors.Is(err, unix.ENOENT) {
+			return err
+		}
+		return nil
+	}
+	err = unix.Mkdirat(rootfd, manifest.MarkerDir, 0o700)
 	if err == nil {
 		// It was made for the probe alone. It stays if another node has put its marker
 		// into it by then.
@@ -52,6 +59,13 @@ func probeMove(rootfd, stage int) error {
 	return unix.Unlinkat(inner, name, 0)
 }
 
+// restrictsMoves reports whether a directory has a project quota or is encrypted.
+func restrictsMoves(dirfd int) bool {
+	const encrypted, projectInherit = 0x800, 0x20000000 // see ioctl_iflags(2)
+	flags, err := unix.IoctlGetUint32(dirfd, unix.FS_IOC_GETFLAGS)
+	return err == nil && flags&(encrypted|projectInherit) != 0
+}
+
 // probeName returns a random name, because several nodes can probe a shared mount at once.
 func probeName() string {
 	b := make([]byte, 8)
@@ -62,8 +76,8 @@ func probeName() string {
 // probe finds out what works. It uses files of its own in the staging directory.
 func (r *Root) probe() (c Capabilities, err error) {
 	r.caps.Leases = true // to be tried
-	c.Leases = r.leasable() && r.probeLease()
-	err = r.stage.do(func(dirfd int) error {
+	err = r.stage.move(func(dirfd int) error {
+		c.Leases = r.leasable() && r.probeLease()
 		a, b := probeName(), probeName()
 		defer func() { _ = unix.Unlinkat(dirfd, a, 0); _ = unix.Unlinkat(dirfd, b, 0) }()
 		from, err := openat(dirfd, a, unix.O_RDWR|unix.O_CREAT|unix.O_EXCL, 0o600)

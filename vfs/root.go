@@ -34,7 +34,9 @@ type Options struct {
 type Root struct {
 	path    string // as people call it: absolute, symlinks in it not resolved
 	root    dir
-	stage   dir
+	real    string // path without symlinks, when the root was opened
+	mount   Mount  // zero if it is not known
+	stage   *stagingArea
 	node    string                                               // the node that owns stage; "" if stage is the whole staging directory
 	beneath func(dirfd int, path string, flags int) (int, error) // beneath or walkBeneath
 	leases  *leaseKeeper
@@ -69,7 +71,12 @@ func OpenRoot(path string, o Options) (*Root, error) {
 		_ = r.root.close()
 		return nil, pathError("open root", abs, err)
 	}
-	if r.stage, err = chooseStaging(r.root, abs, o); err != nil {
+	if r.real, err = filepath.EvalSymlinks(abs); err != nil {
+		_ = r.root.close()
+		return nil, pathError("open root", abs, err)
+	}
+	r.mount, _ = MountOf(r.real) // an unknown mount counts as a shared one
+	if r.stage, err = chooseStaging(r.root, r.real, r.mount.Local(), o); err != nil {
 		_ = r.root.close()
 		return nil, err
 	}
@@ -117,6 +124,7 @@ func (r *Root) Leases() bool { return r.caps.Leases }
 // system. They end when the file system answers. Later calls return fs.ErrClosed.
 func (r *Root) Close() error {
 	r.leases.close()
+	r.removeUnusedStaging()
 	err := errors.Join(r.stage.close(), r.root.close())
 	if r.lock != nil {
 		err = errors.Join(err, r.lock.Close())
@@ -137,22 +145,32 @@ func (r *Root) Check() error {
 	if !statOf(&st).SameFile(opened) {
 		return fmt.Errorf("%s: %w", r.path, ErrRootReplaced)
 	}
-	if r.unstaged() {
+	if r.stage.lost() {
 		return fmt.Errorf("%s: %w: its staging directory %s was removed", r.path, ErrRootReplaced, r.Staging())
 	}
 	return nil
 }
 
-// unstaged reports whether the staging directory was removed. Nothing can be made in it after
-// that. Opening the root again makes a new one.
-func (r *Root) unstaged() (gone bool) {
-	_ = r.stage.do(func(fd int) error {
-		var st unix.Stat_t
-		err := unix.Fstat(fd, &st)
-		gone = err == nil && st.Nlink == 0 || errors.Is(err, unix.ESTALE)
-		return nil
-	})
-	return gone
+// removeUnusedStaging removes the empty staging directory beside a root to which the path does not
+// lead any more. Otherwise each release behind a switched link would leave one.
+func (r *Root) removeUnusedStaging() {
+	if !r.mount.Local() || r.real == r.path || r.stage.name != filepath.Join(stagingBeside(r.real), r.node) {
+		return
+	}
+	if now, err := filepath.EvalSymlinks(r.path); err != nil || now == r.real {
+		return
+	}
+	parent, err := openDir(filepath.Dir(r.real))
+	if err != nil {
+		return
+	}
+	defer parent.close()
+	name := filepath.Base(stagingBeside(r.real))
+	if parts, err := parent.child(name, name); err == nil {
+		parts.rmdir(r.node)
+		_ = parts.close()
+	}
+	parent.rmdir(name)
 }
 
 // Free implements FS.

@@ -3,6 +3,7 @@ package vfs
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -32,7 +33,12 @@ func (r *Root) ReadNote(name string) ([]byte, error) {
 	if err := stagedName(name); err != nil {
 		return nil, pathError("read", name, err)
 	}
-	return r.readInside(name)
+	if !r.notesInAttributes() {
+		return r.readInside(name)
+	}
+	var content []byte
+	err := r.root.do(func(fd int) (err error) { content, err = getAttribute(fd, noteAttribute+name); return err })
+	return content, pathError("read", name, err)
 }
 
 // WriteNote implements Shared.
@@ -40,25 +46,24 @@ func (r *Root) WriteNote(name string, content []byte) error {
 	if err := stagedName(name); err != nil {
 		return pathError("write", name, err)
 	}
-	return r.writeInside(name, content, false)
+	if !r.notesInAttributes() {
+		return r.writeInside(name, content, false)
+	}
+	return pathError("write", name, r.root.do(func(fd int) error { return unix.Fsetxattr(fd, noteAttribute+name, content, 0) }))
 }
 
 // ListNotes implements Shared.
 func (r *Root) ListNotes(prefix string) (list []string, err error) {
-	err = r.inMarkerDir("list", prefix, func(dirfd int) error {
-		all, err := names(dirfd)
-		for _, name := range all {
-			// A note that is being written has a temporary name with a dot.
-			if strings.HasPrefix(name, prefix) && !strings.Contains(name, ".") {
-				list = append(list, name)
-			}
-		}
-		return err
-	})
+	if r.notesInAttributes() {
+		err = pathError("list", prefix, r.root.do(func(fd int) (err error) { list, err = noteAttributes(fd); return err }))
+	} else {
+		err = r.inMarkerDir("list", prefix, func(dirfd int) (err error) { list, err = names(dirfd); return err })
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return list, err
+	// A note that is being written has a temporary name with a dot.
+	return slices.DeleteFunc(list, func(name string) bool { return !strings.HasPrefix(name, prefix) || strings.Contains(name, ".") }), err
 }
 
 // Nudge implements Shared. Opening for writing and closing is an event for programs that wait
@@ -95,8 +100,13 @@ func (r *Root) RemoveNote(name string) error {
 	if err := stagedName(name); err != nil {
 		return pathError("remove", name, err)
 	}
-	err := r.inMarkerDir("remove", name, func(dirfd int) error { return unix.Unlinkat(dirfd, name, 0) })
-	if errors.Is(err, fs.ErrNotExist) {
+	var err error
+	if r.notesInAttributes() {
+		err = pathError("remove", name, r.root.do(func(fd int) error { return unix.Fremovexattr(fd, noteAttribute+name) }))
+	} else {
+		err = r.inMarkerDir("remove", name, func(dirfd int) error { return unix.Unlinkat(dirfd, name, 0) })
+	}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODATA) {
 		return nil
 	}
 	return err

@@ -10,16 +10,21 @@ import (
 
 // staged validates the name and calls fn with the staging directory.
 func (r *Root) staged(op, name string, fn func(fd int) error) error {
+	return withStagedName(r.stage.do, op, name, fn)
+}
+
+// withStagedName validates the name and passes fn to a method of the stagingArea.
+func withStagedName(use func(func(fd int) error) error, op, name string, fn func(fd int) error) error {
 	if err := stagedName(name); err != nil {
 		return pathError(op, name, err)
 	}
-	return pathError(op, name, r.stage.do(fn))
+	return pathError(op, name, use(fn))
 }
 
 // Create implements Stager.
 func (r *Root) Create(name string, mode uint32) (WFile, error) {
 	var w *wfile
-	err := r.staged("create", name, func(dirfd int) error {
+	err := withStagedName(r.stage.add, "create", name, func(dirfd int) error {
 		fd, err := openat(dirfd, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW, mode&0o777)
 		if err != nil {
 			return err
@@ -52,7 +57,7 @@ func (r *Root) Adopt(name string, mode uint32, file string) (WFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	err = r.staged("link", name, func(dirfd int) error {
+	err = withStagedName(r.stage.add, "link", name, func(dirfd int) error {
 		return control(f, func(fd int) error {
 			// An access list comes from the other directory, and does not belong into the tree.
 			if mode&0o400 == 0 || xattr(fd, xattrACL) != nil || unix.Fchmod(fd, mode&0o7777) != nil {
@@ -73,7 +78,7 @@ func (r *Root) Adopt(name string, mode uint32, file string) (WFile, error) {
 
 // StageLink implements Stager.
 func (r *Root) StageLink(name, target string) error {
-	return r.staged("symlink", name, func(dirfd int) error { return unix.Symlinkat(target, dirfd, name) })
+	return withStagedName(r.stage.add, "symlink", name, func(dirfd int) error { return unix.Symlinkat(target, dirfd, name) })
 }
 
 // StatStaged implements Stager.
@@ -110,7 +115,7 @@ func (r *Root) ReadlinkStaged(name string) (target string, err error) {
 
 // RemoveStaged implements Stager.
 func (r *Root) RemoveStaged(name string) error {
-	return r.staged("remove", name, func(dirfd int) error {
+	return withStagedName(r.stage.remove, "remove", name, func(dirfd int) error {
 		err := unix.Unlinkat(dirfd, name, 0)
 		if errors.Is(err, unix.EISDIR) {
 			return unix.Unlinkat(dirfd, name, unix.AT_REMOVEDIR)
@@ -130,10 +135,13 @@ func (r *Root) ListStaged() (list []string, err error) {
 		list, err = names(fd)
 		return err
 	})
+	if r.stage.inside != nil && errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
 	return list, pathError("readdir", r.stage.name, err)
 }
 
 // SyncStaging implements Stager.
 func (r *Root) SyncStaging() error {
-	return pathError("sync", r.stage.name, r.stage.do(fsync))
+	return pathError("sync", r.stage.name, r.stage.sync())
 }

@@ -15,6 +15,16 @@ func (r *Root) beside(op, name string, fn func(parts int) error) error {
 	if r.node == "" {
 		return pathError(op, name, unix.ENOENT)
 	}
+	if r.stage.inside != nil { // this node's own part may not exist now
+		return r.inMarkerDir(op, stagingName, func(dirfd int) error {
+			parts, err := openat(dirfd, stagingName, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
+			if err != nil {
+				return err
+			}
+			defer unix.Close(parts)
+			return fn(parts)
+		})
+	}
 	return pathError(op, name, r.stage.do(func(fd int) error {
 		parts, err := openat(fd, "..", unix.O_RDONLY|unix.O_DIRECTORY, 0)
 		if err != nil {
@@ -54,7 +64,7 @@ func (r *Root) TakeOver(node, name, as string) error {
 		return pathError("take over", name, err)
 	}
 	return r.partOf("take over", node, name, func(part int) error {
-		return r.stage.do(func(stage int) error { return moveNew(part, name, stage, as) })
+		return r.stage.add(func(stage int) error { return moveNew(part, name, stage, as) })
 	})
 }
 

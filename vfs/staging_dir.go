@@ -28,51 +28,60 @@ func (e *ForeignStagingError) Error() string {
 // of the one beside the root and the one in .gatesync. The directory above the tree
 // may belong to the gateway's user, who can plant links there and swap directories.
 // So each name is opened from the descriptor of its parent, without following links.
-func chooseStaging(root dir, path string, o Options) (dir, error) {
+func chooseStaging(root dir, real string, local bool, o Options) (*stagingArea, error) {
+	probe := func(rootfd, stage int) error { return probeMove(rootfd, stage, local) }
 	if o.Staging != "" {
 		parent, err := openDir(filepath.Dir(o.Staging))
 		if err != nil {
-			return dir{}, err
+			return nil, err
 		}
 		defer parent.close()
-		return openStaging(root, parent, o.Staging, o.pause)
-	}
-	real, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return dir{}, pathError("open root", path, err)
+		d, err := openStaging(root, parent, o.Staging, o.pause, probe)
+		if err != nil {
+			return nil, err
+		}
+		return stagingAt(d), nil
 	}
 	first := ErrNotDir // nothing lies beside "/"
 	if real != "/" {
 		var d dir
-		d, first = openPart(root, "..", filepath.Join(filepath.Dir(real), manifest.MarkerDir+"-"+filepath.Base(real)), o)
-		if foreign := (*ForeignStagingError)(nil); first == nil || errors.As(first, &foreign) {
-			return d, first
+		d, first = openPart(root, "..", stagingBeside(real), o, probe)
+		if first == nil {
+			return stagingAt(d), nil
+		}
+		if foreign := (*ForeignStagingError)(nil); errors.As(first, &foreign) {
+			return nil, first
 		}
 	}
-	_, err = root.mkdir(manifest.MarkerDir, markerDirMode)
-	var d dir
-	if err == nil {
-		d, err = openPart(root, manifest.MarkerDir, filepath.Join(real, manifest.MarkerDir, "staging"), o)
-	}
+	s, err := stagingInside(root, real, o)
 	switch {
 	case errors.Is(err, unix.EROFS):
-		return dir{}, fmt.Errorf("%s is a %w for the daemon: `gatesync up --service` gives the service access to all trees; otherwise remount it writable", real, unix.EROFS)
+		return nil, fmt.Errorf("%s is a %w for the daemon: `gatesync up --service` gives the service access to all trees; "+
+			"otherwise remount it writable", real, unix.EROFS)
 	case err != nil:
-		return dir{}, errors.Join(first, err)
+		return nil, errors.Join(first, err)
 	}
-	return d, nil
+	return s, nil
 }
+
+// stagingBeside returns the path of the staging directory beside a root.
+func stagingBeside(real string) string {
+	return filepath.Join(filepath.Dir(real), manifest.MarkerDir+"-"+filepath.Base(real))
+}
+
+// moveProbe checks that files can move between a root and a staging directory.
+type moveProbe func(rootfd, stage int) error
 
 // openPart opens a node's part of a staging directory, or all of it. from leads from
 // the root to the directory that holds path.
-func openPart(root dir, from, path string, o Options) (dir, error) {
+func openPart(root dir, from, path string, o Options, probe moveProbe) (dir, error) {
 	parent, err := root.child(from, filepath.Dir(path))
 	if err != nil {
 		return dir{}, err
 	}
 	defer parent.close()
 	if o.Node == "" {
-		return openStaging(root, parent, path, o.pause)
+		return openStaging(root, parent, path, o.pause, probe)
 	}
 	// All nodes that share the tree have their parts in here. Any of them may have
 	// made it, so its owner and mode stay as they are.
@@ -83,7 +92,7 @@ func openPart(root dir, from, path string, o Options) (dir, error) {
 	var d dir
 	parts, err := parent.child(filepath.Base(path), path)
 	if err == nil {
-		d, err = openStaging(root, parts, filepath.Join(path, o.Node), o.pause)
+		d, err = openStaging(root, parts, filepath.Join(path, o.Node), o.pause, probe)
 		_ = parts.close()
 	}
 	if err != nil && made {
@@ -92,9 +101,9 @@ func openPart(root dir, from, path string, o Options) (dir, error) {
 	return d, err
 }
 
-// openStaging makes and opens path, whose last name is in parent, and checks that
-// files move between it and the root. If that fails it removes what it has made.
-func openStaging(root, parent dir, path string, pause func()) (d dir, err error) {
+// openStaging makes and opens path, whose last name is in parent, and runs the probe
+// if there is one. If that fails it removes what it has made.
+func openStaging(root, parent dir, path string, pause func(), probe moveProbe) (d dir, err error) {
 	name := filepath.Base(path)
 	made := false
 	defer func() {
@@ -131,8 +140,11 @@ func openStaging(root, parent dir, path string, pause func()) (d dir, err error)
 	if err != nil {
 		return dir{}, err
 	}
+	if probe == nil {
+		return d, nil
+	}
 	err = d.do(func(stage int) error {
-		return root.do(func(rootfd int) error { return probeMove(rootfd, stage) })
+		return root.do(func(rootfd int) error { return probe(rootfd, stage) })
 	})
 	if err != nil {
 		_ = d.close()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // Visit is the examination of one tree's directory. The files that it has created
@@ -144,7 +145,7 @@ func (l *listing) of(root string) error {
 }
 
 func readMarker(root string) ([]byte, error) {
-	b, err := os.ReadFile(filepath.Join(root, manifest.MarkerDir, "marker.json"))
+	b, err := vfs.MarkerOf(root)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -48,6 +48,7 @@ func listTree[E any](ctx context.Context, list func(dir manifest.Path) (entries 
 // directory returns that listing. It is for one goroutine until everything was read.
 type listedRoot struct {
 	vfs.FS
+	vfs.Labeler
 	mu   sync.Mutex
 	dirs map[manifest.Path]listing[vfs.Entry]
 	foot footprint
@@ -55,7 +56,7 @@ type listedRoot struct {
 
 // listRoot lists an open root. Only paths that are not ignored count for its footprint.
 func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask uint32) *listedRoot {
-	r := &listedRoot{FS: root}
+	r := &listedRoot{FS: root, Labeler: vfs.LabelerOf(root)}
 	r.dirs = listTree(ctx, func(dir manifest.Path) ([]vfs.Entry, []manifest.Path, error) {
 		var foot footprint
 		var below []manifest.Path

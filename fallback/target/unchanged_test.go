@@ -160,7 +160,7 @@ func TestPushAfterPushesOfNothing(t *testing.T) {
 	}
 }
 
-// A root that has lost its marker is not taken for the one of the last push.
+// A marker that a program has removed is written again, unless the root was emptied, too.
 func TestPushOfNothingWithoutMarker(t *testing.T) {
 	b := newCachingFixture(t)
 	write(t, b.src, someFiles(5))
@@ -169,7 +169,18 @@ func TestPushOfNothingWithoutMarker(t *testing.T) {
 	if err := os.Remove(filepath.Join(b.dst, ".gatesync", "marker.json")); err != nil {
 		t.Fatal(err)
 	}
-	_, err := b.push()
+	b.mustPush()
+	if _, err := os.Stat(filepath.Join(b.dst, ".gatesync", "marker.json")); err != nil {
+		t.Fatal(err)
+	}
+	all, err := os.ReadDir(b.dst)
+	for _, e := range all {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(b.dst, e.Name())))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = b.push()
 	if no := (*target.RefusedError)(nil); !errors.As(err, &no) || no.Code != target.CodeRootBare {
 		t.Fatal(err)
 	}

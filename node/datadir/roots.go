@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
@@ -68,7 +67,7 @@ func CheckRoots(cfg config.Config) (missing, clusters []string, err error) {
 
 // markedFor reads which cluster a directory belongs to, "" if none.
 func markedFor(root string) (string, error) {
-	b, err := os.ReadFile(filepath.Join(root, manifest.MarkerDir, "marker.json"))
+	b, err := vfs.MarkerOf(root)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}

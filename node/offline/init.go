@@ -54,7 +54,8 @@ func Init(_ context.Context, cfg config.Config) (made Made, err error) {
 		return made, err
 	}
 	if len(clusters) > 0 {
-		return made, fmt.Errorf("a tree's directory belongs to cluster %s already: to add this node to it use `gatesync join`; to begin a new cluster remove the .gatesync directory in it", clusters[0])
+		return made, fmt.Errorf("a tree's directory belongs to cluster %s already: to add this node to it use `gatesync join`; "+
+			"to begin a new cluster delete the data directory of its old node, and the .gatesync directory in the tree if there is one", clusters[0])
 	}
 	if err := prepareShare(cfg, places); err != nil {
 		return made, err

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -123,6 +124,7 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 		Config: worktree.Config{
 			Tree: t.Name, ClusterID: o.File.Cluster, TreeID: f.ID,
 			Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits,
+			Unmarked: func() bool { return o.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
 			OpenRoot: func() (vfs.FS, error) {
 				return o.Guard.OpenRoot(t.Name, gate, t.Path, vfs.Options{Node: self, Owner: vfs.Owner{UID: uid, GID: gid}})
 			},
@@ -183,6 +185,9 @@ func (o *Opener) agree(ctx context.Context, name string) (datadir.TreeFile, erro
 			if t.Name != name || mine.Returned && !o.Members.LogRead() {
 				continue
 			}
+			if err := o.awaitFormat(ctx); err != nil {
+				return mine, err
+			}
 			agreed := datadir.TreeFile{
 				Name: name, ID: t.ID, Generation: t.Generation,
 				Made: t.ID == mine.ID && !mine.Returned, Returned: mine.Returned,
@@ -209,6 +214,29 @@ func (o *Opener) agree(ctx context.Context, name string) (datadir.TreeFile, erro
 		}
 	}
 }
+
+// awaitFormat waits while the leader is about to raise the log to the format in which trees need no
+// marker file. Otherwise the first tree of a new cluster would have one for a moment.
+func (o *Opener) awaitFormat(ctx context.Context) error {
+	changed, stop := o.Log.Watch()
+	defer stop()
+	older := func(m cluster.Member) bool { return m.Format < machine.UnattendedFormat }
+	timeout := time.NewTimer(formatTimeout)
+	defer timeout.Stop()
+	for o.Log.Format() < machine.UnattendedFormat && !slices.ContainsFunc(o.Log.Members(), older) {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-timeout.C:
+			return nil
+		case <-changed:
+		}
+	}
+	return nil
+}
+
+// formatTimeout bounds awaitFormat. A tree that gets a marker file after that loses it later.
+const formatTimeout = 10 * time.Second
 
 // agreePause returns the pause before the next attempt to propose a tree. It is longer
 // after a refusal, because each refused command still takes room in the log.

@@ -8,8 +8,8 @@
 //   - Apply moves content into place whole. It checks each file that it displaces,
 //     and keeps it if it is not the expected one.
 //   - After a crash or a power cut, Open completes or undoes what was begun.
-//   - Nothing changes in a root that is missing, emptied or replaced. Root checks
-//     the marker of the directory before and after each piece of work.
+//   - Nothing changes in a root that is missing or unknown. Root checks
+//     the directory before and after each piece of work.
 //
 // The package decides nothing. Package syncer carries out the decisions of its
 // loop with a Tree. Package fallback/target brings a directory to the state of a
@@ -18,7 +18,8 @@
 //
 // # On disk
 //
-// The marker is in .gatesync/ inside the root. New files are staged on the file
+// The records name the root's directory. A local root has its marker in an extended
+// attribute, and any other root in .gatesync/. New files are staged on the file
 // system of the root, beside the root where possible (see package vfs). The
 // records are one file in the data directory, with the buckets that record.go
 // names.
@@ -28,7 +29,8 @@
 // look.go looks at a path, and lookshared.go does so on a shared mount.
 // materialize.go carries out a group of steps with stage.go, fill.go, swap.go and
 // remove.go. plan.go recovers after a crash. quarantine.go judges displaced files,
-// and conflicts.go keeps their content. root.go knows the root and its marker.
+// and conflicts.go keeps their content. root.go lends out the root, findroot.go
+// recognizes it, marker.go reads and writes its marker, and beat.go repairs that.
 // record.go, persist.go and codec.go save the records, and ahead.go reads them early.
 // target.go is for pushes, lister.go lists the tree for them, and arrived.go
 // takes in their large files.

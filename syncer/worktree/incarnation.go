@@ -2,6 +2,7 @@ package worktree
 
 import (
 	"encoding/binary"
+	"encoding/json"
 
 	"github.com/gatesync/gatesync/sealed"
 )
@@ -44,7 +45,11 @@ func joinerMeta(aside bool) map[string][]byte {
 // tree, and the configuration says what that means. If the first root already has
 // another marker, the records were lost.
 func (t *Tree) rooted(found *Found) error {
-	meta := map[string][]byte{metaRooted: {1}}
+	place, err := json.Marshal(found.place)
+	if err != nil {
+		return err
+	}
+	meta := map[string][]byte{metaRooted: {1}, metaPlace: place}
 	if found.Marker != "" {
 		meta[metaMarker] = []byte(found.Marker)
 	}
@@ -56,7 +61,7 @@ func (t *Tree) rooted(found *Found) error {
 			meta[metaAside] = []byte{1}
 		}
 	}
-	err := t.records.db.Update(func(tx *sealed.Tx) error {
+	err = t.records.db.Update(func(tx *sealed.Tx) error {
 		if found.Fresh && !first {
 			if err := forgetAll(tx, aside); err != nil {
 				return err

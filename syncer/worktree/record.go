@@ -3,6 +3,7 @@ package worktree
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -27,6 +28,7 @@ const (
 	metaJoiner     = "joiner"     // present: the cluster does not know what is on disk
 	metaRooted     = "rooted"     // present: the root has been given its marker
 	metaMarker     = "marker"     // name of the root's marker that the records belong to
+	metaPlace      = "place"      // the directory that the records describe: a rootPlace, as JSON
 	metaUnplanned  = "unplanned"  // present: staged files may belong to the plan of an earlier record file
 	metaAside      = "aside"      // present, with joiner: files that the log does not have are saved as conflicts
 	metaGeneration = "generation" // of the marker that the records belong to
@@ -65,7 +67,8 @@ type Database interface {
 type recordState struct {
 	state  loop.State
 	rooted bool
-	marker string // name of the marker that the records belong to, "" if unknown
+	marker string    // name of the marker that the records belong to, "" if unknown
+	place  rootPlace // zero if unknown
 	// generation of the marker that the records belong to, 0 if unknown.
 	generation uint64
 	rules      []byte // see followRules, nil: not known
@@ -125,6 +128,8 @@ func (r *records) load(bootID string) (out recordState, err error) {
 				out.rooted = true
 			case metaMarker:
 				out.marker = string(v)
+			case metaPlace:
+				return json.Unmarshal(v, &out.place)
 			case metaJoiner:
 				out.state.Joiner = true
 			case metaAside:
@@ -208,6 +213,24 @@ func (r *records) setMeta(values map[string][]byte) error {
 	return r.db.Update(func(tx *sealed.Tx) error {
 		return putAll(tx.Bucket(bucketMeta), values)
 	})
+}
+
+// savePlace saves which directory the records describe.
+func (r *records) savePlace(place rootPlace) error {
+	b, err := json.Marshal(place)
+	if err != nil {
+		return err
+	}
+	return r.setMeta(map[string][]byte{metaPlace: b})
+}
+
+// hasAncestors reports whether disk and log have agreed on any path. It also reports true if that cannot be read.
+func (r *records) hasAncestors() (has bool) {
+	err := r.db.View(func(tx *sealed.Tx) error {
+		has = tx.Bucket(bucketAncestor).First() != nil
+		return nil
+	})
+	return has || err != nil
 }
 
 func putAll(b *sealed.Bucket, values map[string][]byte) error {

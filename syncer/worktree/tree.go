@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -45,6 +46,12 @@ type Config struct {
 	Joiner bool
 	// Edits says what happens to edits in this tree.
 	Edits manifest.Edits
+
+	// Unmarked reports whether a local root may do without a .gatesync directory. Older versions
+	// cannot open such a root. nil means not yet.
+	Unmarked func() bool
+	// KeepMarker gives the root a marker file in any case, because other machines mount it.
+	KeepMarker bool
 
 	// OpenRoot opens the root. The Tree calls it again when another directory has
 	// replaced the root (a remount), and closes what it has opened.
@@ -162,6 +169,10 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 		cfg: cfg, hooks: hooks, logger: cfg.Logger.With("tree", cfg.Tree),
 		quarantine: newQuarantine(), rests: newQuietTracker(), runPrefix: fmt.Sprintf("%x", cfg.Now().UnixNano()),
 	}
+	recordsPath, err := filepath.Abs(cfg.Records)
+	if err != nil {
+		return nil, Opened{}, fmt.Errorf("tree %s: %w", cfg.Tree, err)
+	}
 	read, err := t.readRecords()
 	if err != nil {
 		return nil, Opened{}, fmt.Errorf("tree %s: %w", cfg.Tree, err)
@@ -173,6 +184,8 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	t.cfg.Ignore = cfg.Ignore.Unpacked((&unpackedDirs{root: t.root, seen: map[manifest.Path]bool{}}).has)
 	t.root.since = cfg.Since
 	t.root.onLost = hooks.RootLost
+	t.root.labels = labelPolicy{allowed: cfg.Unmarked, never: cfg.KeepMarker, records: recordsPath}
+	t.root.onPlace, t.root.hadFiles = t.records.savePlace, t.records.hasAncestors
 	t.persister = newPersister(t.records, t.root, t.logger)
 	opened, err := t.resume(read.known)
 	if err != nil {
@@ -198,7 +211,7 @@ func (t *Tree) resume(known recordState) (out Opened, err error) {
 		}
 	}
 	t.neverMarked.Store(!known.rooted)
-	t.root.markerName = known.marker
+	t.root.markerName, t.root.place = known.marker, known.place
 	t.root.onMake = func(made string) error {
 		return t.records.setMeta(map[string][]byte{metaMarker: []byte(made)})
 	}

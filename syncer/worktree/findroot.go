@@ -1,0 +1,201 @@
+package worktree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// rootPlace is the directory that the records describe.
+type rootPlace struct {
+	vfs.RootIdentity
+	// Marker is the name of the directory's marker. An older version may have given the tree
+	// another directory since, with another marker.
+	Marker string `json:"marker"`
+	// Labeled is set if the directory has a label instead of a marker file.
+	Labeled bool `json:"labeled,omitempty"`
+}
+
+func (k *rootKeeper) savedPlace() rootPlace {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.place
+}
+
+// Found describes a root that was found and may be used.
+type Found struct {
+	Root     *OpenedRoot
+	Reopened bool   // it is another directory, or another opening, than before
+	Marker   string // name of its marker
+	Find     uint64 // number of this finding
+	Fresh    bool   // the records belong to another marker or to none, and say nothing about this root
+	Older    bool   // its marker was of an older generation
+
+	place rootPlace
+}
+
+// find looks for the root. If the root is usable, find prepares it (recovers what
+// an unfinished plan left) and lends it out again. first is true if the root
+// never had a marker of this node. remake is true if an operator wants it to have
+// a new one.
+func (k *rootKeeper) find(
+	ctx context.Context, first, remake bool, prepare func(ctx context.Context, root vfs.FS, other bool) error,
+) (Found, error) {
+	k.mu.Lock()
+	g, done := k.current, func() {}
+	if g != nil {
+		_, done, _ = k.lendLocked(g)
+	}
+	k.mu.Unlock()
+	defer func() { done() }()
+
+	found, err := k.reopen(g)
+	if err != nil {
+		return Found{}, k.stayLost(err)
+	}
+	watched := g != nil && (!found.Reopened || found.Root.identity.SameMount(g.identity))
+	err = k.recognize(&found, first, remake, watched)
+	if err == nil {
+		found.place, err = k.locate(found.Root.FS, found.Marker)
+	}
+	news := k.judge(&found, first)
+	if err == nil && prepare != nil {
+		err = prepare(ctx, found.Root.FS, found.Fresh || found.Reopened && g != nil)
+	}
+	if err == nil && news {
+		if err = k.onFound(&found); err != nil {
+			err = fmt.Errorf("cannot write the tree's records: %w", err)
+		}
+	}
+	if err != nil {
+		if found.Reopened {
+			_ = found.Root.FS.Close()
+		}
+		return Found{}, k.stayLost(err)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.current, k.lost, k.markerless, k.place = found.Root, "", false, found.place
+	k.findings++
+	found.Find = k.findings
+	if found.Marker != "" {
+		k.markerName = found.Marker
+	}
+	if found.Fresh {
+		k.markerChecks = maxMarkerChecks // another node may be taking the root into use just now
+	}
+	if found.Reopened && g != nil {
+		g.replaced = true // its last user closes it
+	}
+	return found, nil
+}
+
+// reopen opens the root, unless the opening g still works. An opening can become useless for good
+// while the path is fine. Its directory was replaced, its handle is stale, or its mount was removed by force.
+func (k *rootKeeper) reopen(g *OpenedRoot) (Found, error) {
+	var trouble error
+	if g != nil {
+		if trouble = g.FS.Check(); trouble == nil {
+			return Found{Root: g}, nil
+		}
+	}
+	root, err := k.open()
+	if err != nil && errors.Is(trouble, vfs.ErrRootMissing) {
+		err = trouble // this error says what to do
+	}
+	if err != nil {
+		return Found{}, err
+	}
+	identity, err := vfs.LabelerOf(root).Identity()
+	if err != nil {
+		_ = root.Close()
+		return Found{}, err
+	}
+	return Found{Root: &OpenedRoot{FS: root, identity: identity}, Reopened: true}, nil
+}
+
+// recognize decides whether a directory may be the root, and leaves it with a valid marker.
+// watched is true if it is the last root of this run, or has taken the place of that root on the
+// same mount. Such a swap is a deployment, so the records go on to describe the new directory.
+func (k *rootKeeper) recognize(found *Found, first, remake, watched bool) error {
+	root, saved := found.Root.FS, k.savedPlace()
+	m, err := k.inspect(root)
+	if err == nil || errors.Is(err, errOurs) {
+		// Some file systems number their inodes anew at each mount, but none that has labels.
+		other := saved.DiffersFrom(found.Root.identity.DirIdentity) || m.label != nil && saved.Other(found.Root.identity)
+		moved := !watched && saved.Marker == m.Made && other
+		err = k.checkPlace(root, m, err != nil, watched, moved)
+		found.Fresh = err == nil && moved // another node of the mount has seen a swap
+	}
+	found.Marker, found.Older = m.Made, m.Older
+	switch {
+	case errors.Is(err, errCopy):
+		k.logger.Warn("the root is a copy of another directory, so its files are compared again and all differences are held")
+		found.Marker, err = k.newMarker(root, false, false)
+	case errors.Is(err, errOlder), (first || remake) && errors.Is(err, ErrNoMarker):
+		found.Older = errors.Is(err, errOlder)
+		found.Marker, err = k.newMarker(root, first && !found.Older, found.Older)
+	case (watched || saved.Marker == k.Name() && saved.Same(found.Root.identity)) && k.repairable(root, err):
+		found.Marker, found.Older = k.Name(), false
+		err = k.writeMarker(root, found.Marker, false)
+	}
+	return err
+}
+
+// checkPlace checks that a marker of this tree counts in the directory that has it. The error is
+// ErrNoMarker if it does not, and errCopy for a copy of a root. A marker that is outdated, or that
+// names no directory (of an older version), is written again. moved is true if the records have this
+// marker in another directory.
+func (k *rootKeeper) checkPlace(root vfs.FS, m storedMarker, outdated, watched, moved bool) error {
+	if m.label != nil {
+		k.mu.Lock()
+		earlier := k.isForeign(m.Made) && m.Made != k.lastMade && m.label.Records == k.labels.records
+		k.mu.Unlock()
+		if moved || watched && earlier { // the directory was the root before a swap
+			return ErrNoMarker
+		}
+		outdated = outdated || k.labels.never || m.label.Abandoned() // the data directory may have moved
+	} else {
+		here, err := root.MarkerIdentity()
+		switch {
+		case err != nil:
+			return fmt.Errorf("cannot look at the root's marker: %w", err)
+		case m.DiffersFrom(here) && watched:
+			return ErrNoMarker
+		case m.DiffersFrom(here):
+			return errCopy
+		}
+		outdated = outdated || m.DirIdentity == vfs.DirIdentity{} && here != vfs.DirIdentity{}
+	}
+	if outdated {
+		return k.writeMarker(root, m.Made, m.Older)
+	}
+	return nil
+}
+
+// locate describes a root that has a valid marker.
+func (k *rootKeeper) locate(root vfs.FS, marker string) (rootPlace, error) {
+	identity, err := vfs.LabelerOf(root).Identity()
+	if err != nil {
+		return rootPlace{}, err
+	}
+	m, _, err := k.readMarker(root)
+	if err != nil {
+		return rootPlace{}, fmt.Errorf("cannot read the root's marker: %w", err)
+	}
+	durable := vfs.RootIdentity{DirIdentity: identity.DirIdentity, FileSystem: identity.FileSystem, Handle: identity.Handle}
+	return rootPlace{RootIdentity: durable, Marker: marker, Labeled: m.label != nil}, nil
+}
+
+// judge finds out whether the records say anything about a usable root. It
+// reports whether there is news to save about the root.
+func (k *rootKeeper) judge(found *Found, first bool) (news bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	named := found.Marker != "" && found.Marker != k.markerName
+	found.Fresh = found.Fresh || k.isForeign(found.Marker) || first && (found.Marker == "" || named)
+	found.Older = found.Older && found.Fresh
+	return first || named || found.place != k.place
+}
