@@ -29,8 +29,6 @@ type work struct {
 	shared   *sharedWork   // where other nodes have the same directory; nil: nothing
 	evidence localEvidence // what this machine's file events prove
 
-	delayed      bool // waiting: it has a temporary name (temporary.go)
-	urgent       bool // a command waits for it, so a temporary name does not delay it
 	gathers      bool // fetching: staged steps wait for its content
 	liveNews     bool // the log has changed it while this run followed the log
 	dirToPropose bool // a path below it is to be proposed, and needs it as a directory
@@ -48,6 +46,10 @@ type work struct {
 	counted count // what it has added
 	touched bool  // it may have changed since
 	dropped bool
+
+	// Of temporary names (temporary.go).
+	delayed bool // waiting: it has such a name
+	urgent  bool // a command waits for it, so its name does not delay it
 }
 
 // unseen is the observation of a path that was not looked at. It never changes. Works
