@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -98,6 +101,21 @@ func (c Client) explainCommit(ctx context.Context, err error) error {
 		return fmt.Errorf("%s: %w", unknown, err)
 	}
 	return err
+}
+
+// StillHeld returns an error that wraps ErrHeld if a guard holds changes in a tree of this node. They are no
+// part of a deployment, so the other nodes differ from this one. Paths that can never be replicated do not count.
+func (c Client) StillHeld(ctx context.Context, tree string) error {
+	res, err := c.Held(ctx, &pb.HeldRequest{})
+	held := slices.DeleteFunc(res.GetItems(), func(item *pb.HeldItem) bool {
+		guard := loop.Guard(item.GetGuard())
+		return item.GetTree() != tree || guard == loop.GuardUnfit || guard == loop.GuardLeft
+	})
+	if err != nil || len(held) == 0 {
+		return err
+	}
+	return fmt.Errorf("the deployment does not include %s %w: `gatesync held` lists them, and `gatesync approve` replicates them",
+		text.Plural(len(held), "path"), ErrHeld)
 }
 
 // AbortDeploy puts the tree back, and returns the number of changed paths. If no deployment is open, none says so.

@@ -212,6 +212,8 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (man
 	done()
 	d.wake.Send()
 	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, settleTimeout) // a check or a rollout may keep the revision from the tree
+		defer cancel()
 		if _, err := d.awaitEnd(ctx, r.ID); err != nil {
 			d.cfg.Logger.Warn("a deployment is committed, and the tree does not continue yet", "tree", d.cfg.Name, "err", err)
 		}

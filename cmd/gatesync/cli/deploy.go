@@ -128,7 +128,10 @@ func (a *app) reportDeploy(ctx context.Context, c client.Client, o client.Deploy
 	e := editCommand{app: a, daemon: c, how: o.CommitOptions, differs: "differs from what the tree has"}
 	e.edit = client.Edit{Tree: o.Tree, Summary: "deployed"}
 	if err == nil {
-		return e.report(ctx, res)
+		if err := e.report(ctx, res); err != nil {
+			return err
+		}
+		return c.StillHeld(ctx, o.Tree)
 	}
 	if !a.json {
 		return err
