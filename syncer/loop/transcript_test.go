@@ -297,6 +297,10 @@ func (p *player) parse(f []string) Event {
 		return PeerBack{}
 	case "done", "surprise", "busy", "left", "noroom", "failed":
 		return p.stepEnded(f[0], paths)
+	case "pause":
+		return Paused{}
+	case "resume":
+		return Resumed{Restore: paths}
 	case "lose-root":
 		return RootLost{Why: strings.Join(f[1:], " ")}
 	case "find-root":
