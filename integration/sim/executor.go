@@ -11,6 +11,7 @@ import (
 // post passes an event to the loop and executes the effects that it returns.
 func (n *node) post(ev loop.Event) {
 	for _, e := range n.loop.Handle(n.w.now, ev) {
+		n.checkPause(e)
 		n.do(e)
 	}
 	n.wakeHooks()

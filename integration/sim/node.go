@@ -60,6 +60,8 @@ type node struct {
 	excuses excuses
 	hooks   hookRunner
 	steers  leaderState
+
+	pausedLife int // the run of the daemon whose loop is paused for a deployment, or 0
 }
 
 // savedState is the part of the executor's state that survives a restart.

@@ -27,6 +27,7 @@ type Options struct {
 	Rulings  int     // commands of operators about held paths
 	Refusals float64 // probability that a gateway refuses a file that its daemon has placed
 	Sweeps   int     // deletions, moves or replacements of a large part of a tree
+	Pauses   int     // of a loop, as during `gatesync deploy`
 	Stagings int     // deployments that write files under temporary names and rename them
 
 	ReadOnly float64 // share of nodes whose trees accept no edits, at least for some time
@@ -90,6 +91,9 @@ func DefaultOptions(seed uint64) Options {
 	}
 	if rng.IntN(3) == 0 {
 		o.Stagings = 1 + upTo(4)
+	}
+	if rng.IntN(4) == 0 {
+		o.Pauses = 1 + upTo(3)
 	}
 	return o
 }

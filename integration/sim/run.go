@@ -133,6 +133,9 @@ func (w *world) scheduleFaults() {
 	for range w.opt.Holds {
 		w.during(func() { w.someNode().holdTree() })
 	}
+	for range w.opt.Pauses {
+		w.during(func() { w.someNode().pauseForDeployment() })
+	}
 	for range w.opt.Stagings {
 		w.during(func() { w.someNode().deployStaged() })
 	}
