@@ -10,6 +10,11 @@ type DeleteLimit struct {
 // DefaultDeleteLimit is the guard.max_delete that a new node gets.
 func DefaultDeleteLimit() DeleteLimit { return DeleteLimit{Count: 20, Percent: 30} }
 
+// Exceeded reports whether the loss of some files of a tree with size files is above both limits.
+func (l DeleteLimit) Exceeded(lost, size int) bool {
+	return lost > l.Count && lost*100 > size*l.Percent
+}
+
 // Deletions counts the entries that a node is about to delete. Moved files do not count, and neither
 // do directories.
 type Deletions struct {
@@ -27,6 +32,5 @@ func MassDeletion(l DeleteLimit, d Deletions) bool {
 	if d.Present-d.Pending <= 0 {
 		return true
 	}
-	gone, before := d.Pending+d.Recent, d.Present+d.Recent
-	return gone > l.Count && gone*100 > before*l.Percent
+	return l.Exceeded(d.Pending+d.Recent, d.Present+d.Recent)
 }

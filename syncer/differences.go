@@ -60,9 +60,11 @@ func (s *Syncer) snapshot(ctx context.Context) (loop.Status, *loop.AncestorMap, 
 	get := func(l *loop.Loop) both { return both{l.Status(), l.Ancestor()} }
 	if !s.running.Load() {
 		b := get(s.loop)
+		b.status.Notes = b.status.CurrentNotes()
 		return b.status, b.anc, nil
 	}
 	b, err := ask(ctx, s, get)
+	b.status.Notes = b.status.CurrentNotes()
 	return b.status, b.anc, err
 }
 

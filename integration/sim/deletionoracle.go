@@ -2,24 +2,46 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// deletionOracle checks the promise of the mass-deletion guard in the log, independently of what
-// the loops count. Without an operator's command, no node removes all files of the tree,
-// or more files within a minute than the limit allows. Moved files do not count, and
-// neither do those that new files of the same name replace in other directories.
+// deletionOracle checks the promise of the deletion guard in the log, independently of what the loops count.
+// Without an operator's command, no node empties a tree of several files, and no node loses more files within
+// a minute than the limit allows. A removed file is no loss in these cases:
+//
+//   - It has a temporary name.
+//   - It is a copy of a file that remains.
+//   - A new file has its content, and is at most a minute older than the deletions.
+//   - A new file replaces it. That file is not older than the removed one, and no pause lies between it and the deletions.
+//
+// Each new file stands for one removed file.
 type deletionOracle struct {
-	sizes  []treeSize            // of the tree, after each commit of the last two minutes
-	flows  map[string][]fileFlow // files that each node added or removed in the last minute
-	offers map[string][]newFile  // new files that each node has offered; they count as present
-	made   map[string][]newFile  // files that each node's gateway has made
+	sizes []treeSize              // of the tree, after each commit of the last two minutes
+	disks map[string]*diskHistory // by node
 
 	approved  map[changeID]exception // proposed changes that an operator has approved; they do not count
 	proposals map[manifest.ChangesetID]proposal
+}
+
+// diskHistory is what a node's disk has added to the tree and removed from it.
+type diskHistory struct {
+	removed []removedFile // committed in the last minute
+	added   []newFile     // committed
+	offers  []newFile     // offered; they count as present
+	made    []newFile     // by the gateway
+
+	born   map[manifest.Path]time.Time // when each new file was first offered
+	copies map[manifest.Path]bool      // the file was a copy when its deletion was offered
+
+	differs   bool      // disk and log did not have the same files at the last event
+	active    time.Time // the last event at which they differed, or had differed until then
+	runStart  time.Time // when they began to differ after the last pause
+	lastWhole time.Time // the last event at which the disk lacked no committed file
 }
 
 // proposal is what a node knew when it proposed some changes.
@@ -33,18 +55,14 @@ type treeSize struct {
 	files int
 }
 
-// fileFlow is a file that was added (+1) or removed (-1). A removed file was deleted, or a
-// directory has replaced it.
-type fileFlow struct {
-	at      time.Time
-	name    string
-	what    content
-	files   int
-	deleted bool
-
-	// These are set for a removed file.
-	path      manifest.Path
+// removedFile was deleted, or a directory has replaced it.
+type removedFile struct {
+	newFile
 	commit    manifest.Commit
+	born      time.Time // zero: this node has not added it
+	runStart  time.Time // of the disk, at the commit
+	lastWhole time.Time
+	copy      bool
 	forgotten bool // the node could not find the commit after a restart
 }
 
@@ -54,93 +72,160 @@ type newFile struct {
 	what content
 }
 
-const deletionWindow = time.Minute
+const (
+	deletionWindow  = time.Minute
+	deploymentPause = 2 * time.Second
+	backupSuffix    = ".bak"
+)
 
 func newDeletionOracle() deletionOracle {
 	return deletionOracle{
-		flows: map[string][]fileFlow{}, offers: map[string][]newFile{}, made: map[string][]newFile{},
-		approved: map[changeID]exception{}, proposals: map[manifest.ChangesetID]proposal{},
+		disks: map[string]*diskHistory{}, approved: map[changeID]exception{}, proposals: map[manifest.ChangesetID]proposal{},
 	}
 }
 
-// wrote records what a node's gateway has left at a path.
-func (b *deletionOracle) wrote(now time.Time, id string, p manifest.Path, e manifest.Entry) {
+func (b *deletionOracle) disk(id string) *diskHistory {
+	if b.disks[id] == nil {
+		b.disks[id] = &diskHistory{born: map[manifest.Path]time.Time{}, copies: map[manifest.Path]bool{}}
+	}
+	return b.disks[id]
+}
+
+// compare records whether a node's disk has the same files as the log that the node knows, and as the newest log.
+func (h *diskHistory) compare(n *node) {
+	now, lacks, extra := n.w.now, false, false
+	logs := []*manifest.Manifest{n.w.oracle.view().Manifest}
+	if n.machine != nil {
+		v, _ := n.machine.View(treeName)
+		logs = append(logs, v.Manifest)
+	}
+	for _, log := range logs {
+		if log == nil {
+			continue
+		}
+		log.All(func(p manifest.Path, c manifest.Node) bool {
+			lacks = lacks || c.Entry.IsLeaf() && (n.disk.at[p] == nil || n.disk.at[p].kind == manifest.Dir)
+			return !lacks
+		})
+		for p, i := range n.disk.at {
+			extra = extra || i.kind != manifest.Dir && !log.Entry(p).IsLeaf()
+		}
+	}
+	if !h.differs && now.Sub(h.active) > deploymentPause {
+		h.runStart = now
+	}
+	if h.differs || lacks || extra {
+		h.active = now
+	}
+	if h.differs = lacks || extra; !lacks {
+		h.lastWhole = now
+	}
+}
+
+// wrote records what a gateway has left at a path of a node's disk.
+func (b *deletionOracle) wrote(n *node, p manifest.Path, e manifest.Entry) {
+	h := b.disk(n.id)
+	h.compare(n)
 	if e.IsLeaf() {
-		b.made[id] = append(b.made[id], newFile{now, p, contentOf(e)})
+		h.made = append(h.made, newFile{n.w.now, p, contentOf(e)})
 	}
 }
 
 // agreed counts a committed file for the other nodes whose gateways had made the same
-// one. They agree with the commit and offer nothing, and it may be the end of a move.
-func (b *deletionOracle) agreed(now time.Time, author string, p manifest.Path, what content) {
-	for id, made := range b.made {
-		same := func(m newFile) bool { return m.path == p && m.what == what && now.Sub(m.at) < deletionWindow }
-		if id != author && slices.ContainsFunc(made, same) {
-			b.flows[id] = append(b.flows[id], fileFlow{at: now, name: p.Base(), what: what, files: 1})
+// one. They agree with the commit and offer nothing.
+func (b *deletionOracle) agreed(author string, f newFile) {
+	for id, h := range b.disks {
+		same := func(m newFile) bool { return m.path == f.path && m.what == f.what && f.at.Sub(m.at) < deletionWindow }
+		if id != author && slices.ContainsFunc(h.made, same) {
+			h.added = append(h.added, f)
 		}
 	}
 }
 
-// offered records the new files that a node offers.
-func (b *deletionOracle) offered(now time.Time, id string, changes []manifest.Change) {
+// offered records the changes that a node offers, for one of the nodes that have its disk.
+func (b *deletionOracle) offered(n *node, id string, changes []manifest.Change) {
+	h := b.disk(id)
+	v, _ := n.machine.View(treeName)
 	for _, c := range changes {
-		if c.New.IsLeaf() {
-			b.offers[id] = append(b.offers[id], newFile{now, c.Path, contentOf(c.New)})
+		was := v.Manifest.Entry(c.Path)
+		switch {
+		case !c.New.IsLeaf():
+			h.copies[c.Path] = was.IsLeaf() && isCopy(v.Manifest, c.Path, contentOf(was), !h.born[c.Path].IsZero())
+		case !was.IsLeaf():
+			h.offers = append(h.offers, newFile{n.w.now, c.Path, contentOf(c.New)})
+			if h.born[c.Path].IsZero() {
+				h.born[c.Path] = n.w.now
+			}
 		}
 	}
+}
+
+// isCopy reports whether a tree has the original of a file. A file that is not named like a backup
+// must be new, and must have the name and content of the original.
+func isCopy(tree *manifest.Manifest, p manifest.Path, what content, isNew bool) (found bool) {
+	if original, ok := strings.CutSuffix(string(p), backupSuffix); ok && tree.Entry(manifest.Path(original)).IsLeaf() {
+		return true
+	}
+	tree.All(func(q manifest.Path, c manifest.Node) bool {
+		found = isNew && q != p && q.Base() == p.Base() && contentOf(c.Entry) == what
+		return !found
+	})
+	return found
 }
 
 // take checks a commit whose changes were seen on a node's disk.
 func (b *deletionOracle) take(w *world, c manifest.Commit) {
-	before := 0
+	after := 0
 	if len(b.sizes) > 0 {
-		before = b.sizes[len(b.sizes)-1].files
+		after = b.sizes[len(b.sizes)-1].files
 	}
-	after := before
-	var deleted []content
-	n := w.node(c.ID.Node)
+	n, deleted := w.node(c.ID.Node), 0
+	h := b.disk(n.id)
 	for _, ch := range c.Changes {
 		was, is := ch.Old.Entry.IsLeaf(), ch.New.IsLeaf()
 		switch {
 		case is && !was:
 			after++
-			b.flows[n.id] = append(b.flows[n.id], fileFlow{at: w.now, name: ch.Path.Base(), what: contentOf(ch.New), files: 1})
-			b.agreed(w.now, n.id, ch.Path, contentOf(ch.New))
+			f := newFile{w.now, ch.Path, contentOf(ch.New)}
+			h.added = append(h.added, f)
+			b.agreed(n.id, f)
 		case was && !is:
 			after--
+			born := h.born[ch.Path]
+			for _, other := range b.disks {
+				delete(other.born, ch.Path)
+			}
 			if b.approved[changeID{c.ID, ch.Path}] != "" {
 				w.use(b.approved[changeID{c.ID, ch.Path}])
 				continue
 			}
-			b.flows[n.id] = append(b.flows[n.id], fileFlow{
-				at: w.now, name: ch.Path.Base(), what: contentOf(ch.Old.Entry), files: -1, deleted: ch.New.Absent(),
-				path: ch.Path, commit: c,
+			h.removed = append(h.removed, removedFile{
+				newFile: newFile{w.now, ch.Path, contentOf(ch.Old.Entry)}, commit: c,
+				born: born, runStart: h.runStart, lastWhole: h.lastWhole, copy: h.copies[ch.Path],
 			})
 			if ch.New.Absent() {
-				deleted = append(deleted, contentOf(ch.Old.Entry))
+				deleted++
 			}
 		}
 	}
 	b.sizes = append(b.sizes, treeSize{w.now, after})
-	if len(deleted) > 0 {
-		b.check(w, n, b.proposals[c.ID].Propose, deleted, after)
+	if deleted > 0 {
+		b.check(n, c, deleted, after)
 	}
-}
-
-// counted reports whether the log already counts an offered file. If two nodes made the
-// same move, the commit of the other node counts for both.
-func (b *deletionOracle) counted(w *world, n *node, o newFile) bool {
-	c, _ := w.oracle.view().Manifest.Get(o.path)
-	return c.Entry.IsLeaf() && (c.Author == n.id || contentOf(c.Entry) != o.what)
+	for _, o := range w.nodes {
+		b.disk(o.id).compare(o)
+	}
+	h.active = w.now
 }
 
 // restarted marks the deletions that a node cannot count after a restart, because their commits were
 // trimmed or its clock has moved out of their minute. All its other deletions still count.
 func (b *deletionOracle) restarted(n *node) {
-	for k, f := range b.flows[n.id] {
+	h := b.disk(n.id)
+	for k, f := range h.removed {
 		outOfWindow := time.Duration(n.wall()-f.commit.Time).Abs() > deletionWindow
-		if f.files < 0 && (f.commit.Revision < n.machine.Oldest() || outOfWindow && b.proposals[f.commit.ID].skew != n.skew) {
-			b.flows[n.id][k].forgotten = true
+		if f.commit.Revision < n.machine.Oldest() || outOfWindow && b.proposals[f.commit.ID].skew != n.skew {
+			h.removed[k].forgotten = true
 		}
 	}
 }
@@ -148,12 +233,11 @@ func (b *deletionOracle) restarted(n *node) {
 // lostRace reports whether another node has removed a file that a proposal would have left, in a
 // revision that the proposer did not know.
 func (b *deletionOracle) lostRace(n *node, e loop.Propose) bool {
-	unknown := func(f fileFlow) bool {
-		return f.files < 0 && f.commit.Revision > e.AsOf &&
-			!slices.ContainsFunc(e.Changes, func(c manifest.Change) bool { return c.Path == f.path })
+	unknown := func(f removedFile) bool {
+		return f.commit.Revision > e.AsOf && !slices.ContainsFunc(e.Changes, func(c manifest.Change) bool { return c.Path == f.path })
 	}
-	for id, flows := range b.flows {
-		if id != n.id && slices.ContainsFunc(flows, unknown) {
+	for id, h := range b.disks {
+		if id != n.id && slices.ContainsFunc(h.removed, unknown) {
 			return true
 		}
 	}
@@ -161,85 +245,106 @@ func (b *deletionOracle) lostRace(n *node, e loop.Propose) bool {
 }
 
 // check checks the minute before a commit that deleted files.
-func (b *deletionOracle) check(w *world, n *node, e loop.Propose, deleted []content, after int) {
+func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
+	w, h := n.w, b.disk(n.id)
 	b.sizes = slices.DeleteFunc(b.sizes, func(s treeSize) bool { return w.now.Sub(s.at) > 2*deletionWindow })
-	b.flows[n.id] = slices.DeleteFunc(b.flows[n.id], func(f fileFlow) bool { return w.now.Sub(f.at) >= deletionWindow })
-	remembered := slices.DeleteFunc(slices.Clone(b.flows[n.id]), func(f fileFlow) bool { return f.forgotten })
-	all := b.count(n, b.flows[n.id], deleted, after)
-	if all.tooMany {
-		if c := b.count(n, remembered, deleted, after); c.tooMany {
-			w.fail("NoSurpriseDelete: node %d deletes %d of %d files within a minute", n.index, c.gone, c.before)
-			return
-		}
-		w.use(windowReset)
-	}
-	switch {
-	case all.emptied && b.lostRace(n, e):
-		w.use(concurrentDeletions)
-	case all.emptied:
-		w.fail("NoSurpriseDelete: node %d leaves the tree empty", n.index)
-	}
-}
-
-// deletionCount says how many files a node has removed, and which limits that breaks.
-type deletionCount struct {
-	gone, before     int
-	tooMany, emptied bool
-}
-
-// count compares some flows of a node with the limits. The guard does not hold files that only
-// moved or became a directory.
-func (b *deletionOracle) count(n *node, flows []fileFlow, deleted []content, after int) deletionCount {
-	w := n.w
-	net, gone := map[content]int{}, 0
-	// unmoved counts the deleted files that no new file replaces, by content. A new file
-	// cannot belong to a deletion that was judged before it came and to this one.
-	unmoved := map[content]int{}
-	arrive := func(what content) { unmoved[what] = min(unmoved[what], 0) - 1 }
-	came, went := map[string]int{}, map[string]int{} // by name
-	for _, f := range flows {
-		net[f.what] -= f.files
-		if f.files > 0 {
-			came[f.name]++
-		} else {
-			went[f.name]++
-		}
-		switch {
-		case f.files > 0:
-			arrive(f.what)
-		case f.deleted:
-			unmoved[f.what]++
-		}
+	h.removed = slices.DeleteFunc(h.removed, func(f removedFile) bool { return w.now.Sub(f.at) >= deletionWindow })
+	offered := h.uncommitted(n)
+	added := slices.Concat(h.added, offered)
+	if h.onlyMoves(c, added) {
+		return
 	}
 	most := 0
 	for _, s := range b.sizes {
 		most = max(most, s.files)
 	}
-	offered := map[manifest.Path]bool{}
-	for _, o := range b.offers[n.id] {
-		if w.now.Sub(o.at) < deletionWindow && !b.counted(w, n, o) {
-			if !offered[o.path] {
-				net[o.what]-- // the new path of a moved file
-				arrive(o.what)
-				came[o.path.Base()]++
-			}
-			offered[o.path] = true
+	tooMany := func(removed []removedFile) (lost, before int, exceeded bool) {
+		lost = countLost(w.oracle.view().Manifest, removed, added)
+		before = max(most, after+lost) + len(offered)
+		return lost, before, lost > w.opt.Limit.Count && lost*100 > before*w.opt.Limit.Percent
+	}
+	if _, _, exceeded := tooMany(h.removed); exceeded {
+		remembered := slices.DeleteFunc(slices.Clone(h.removed), func(f removedFile) bool { return f.forgotten })
+		if lost, before, exceeded := tooMany(remembered); exceeded {
+			w.fail("NoSurpriseDelete: node %d loses %d of %d files within a minute", n.index, lost, before)
+			return
+		}
+		w.use(windowReset)
+	}
+	switch {
+	case after > 0 || deleted == 1 || len(offered) > 0:
+	case b.lostRace(n, b.proposals[c.ID].Propose):
+		w.use(concurrentDeletions)
+	default:
+		w.fail("NoSurpriseDelete: node %d leaves the tree empty", n.index)
+	}
+}
+
+// uncommitted returns the new files that a node has offered in the last minute, and that the log does not count yet.
+// If two nodes made the same move, the commit of the other node counts for both.
+func (h *diskHistory) uncommitted(n *node) (files []newFile) {
+	for _, o := range slices.Backward(h.offers) {
+		c, _ := n.w.oracle.view().Manifest.Get(o.path)
+		counted := c.Entry.IsLeaf() && contentOf(c.Entry) != o.what ||
+			slices.ContainsFunc(h.added, func(f newFile) bool { return f.path == o.path && !f.at.Before(o.at) })
+		if n.w.now.Sub(o.at) < deletionWindow && !counted && !slices.ContainsFunc(files, func(f newFile) bool { return f.path == o.path }) {
+			files = append(files, newFile{n.w.now, o.path, o.what})
 		}
 	}
-	for _, files := range net {
-		gone += max(0, files)
+	return files
+}
+
+// onlyMoves reports whether each file that a commit deletes was moved. Moves pass while the limit is exceeded.
+func (h *diskHistory) onlyMoves(c manifest.Commit, added []newFile) bool {
+	deleted := slices.DeleteFunc(slices.Clone(h.removed), func(f removedFile) bool {
+		return f.commit.Revision != c.Revision ||
+			!slices.ContainsFunc(c.Changes, func(ch manifest.Committed) bool { return ch.Path == f.path && ch.New.Absent() })
+	})
+	return unmatched(deleted, added, removedFile.movedTo) == 0
+}
+
+// mayPrecede reports whether a new file can stand for r at all. No file stands for itself.
+func (r removedFile) mayPrecede(f newFile) bool {
+	return !tempname.Is(f.path) && (f.path != r.path || f.at.After(r.at))
+}
+
+func (r removedFile) movedTo(f newFile) bool {
+	return r.mayPrecede(f) && f.what == r.what && r.lastWhole.Sub(f.at) <= deletionWindow
+}
+
+func (r removedFile) replacedBy(f newFile) bool {
+	return r.mayPrecede(f) && !f.at.Before(r.runStart) && !f.at.Before(r.born)
+}
+
+// countLost counts the removed files that are a loss.
+func countLost(tree *manifest.Manifest, removed []removedFile, added []newFile) int {
+	removed = slices.DeleteFunc(slices.Clone(removed), func(r removedFile) bool {
+		return tempname.Is(r.path) || r.copy || isCopy(tree, r.path, r.what, !r.born.IsZero())
+	})
+	return unmatched(removed, added, func(r removedFile, f newFile) bool { return r.movedTo(f) || r.replacedBy(f) })
+}
+
+// unmatched returns how many removed files are left over in the best assignment of new files to them.
+func unmatched(removed []removedFile, added []newFile, fits func(removedFile, newFile) bool) (left int) {
+	owner := map[int]int{}
+	var assign func(r int, tried map[int]bool) bool
+	assign = func(r int, tried map[int]bool) bool {
+		for k, f := range added {
+			if tried[k] || !fits(removed[r], f) {
+				continue
+			}
+			tried[k] = true
+			if other, taken := owner[k]; !taken || assign(other, tried) {
+				owner[k] = r
+				return true
+			}
+		}
+		return false
 	}
-	replaced := 0
-	for name, files := range went {
-		replaced += min(files, came[name])
+	for r := range removed {
+		if !assign(r, map[int]bool{}) {
+			left++
+		}
 	}
-	if !slices.ContainsFunc(deleted, func(what content) bool { return unmoved[what] > 0 }) {
-		return deletionCount{}
-	}
-	limit, before := w.opt.Limit, max(most, after+gone)+len(offered)
-	return deletionCount{
-		gone: gone, before: before,
-		tooMany: gone-replaced > limit.Count && (gone-replaced)*100 > before*limit.Percent,
-		emptied: after == 0 && len(offered) == 0,
-	}
+	return left
 }

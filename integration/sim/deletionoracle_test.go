@@ -17,14 +17,45 @@ func deletionWorld(files int) *world {
 	return w
 }
 
-// commitDeletion shows the oracle the next revision, in which a node that knew revision asOf deletes a file.
-func (n *node) commitDeletion(p manifest.Path, asOf manifest.Revision) {
+// commitFiles shows the oracle the next revision of a node that knew revision asOf. It adds the paths that
+// begin with "+", and deletes the others.
+func (n *node) commitFiles(asOf manifest.Revision, paths ...manifest.Path) {
 	o := &n.w.oracle
 	o.last++
-	id := manifest.ChangesetID{Node: n.id, Seq: uint64(o.last)}
-	old := manifest.Node{Entry: manifest.Entry{Kind: manifest.File, Digest: manifest.DigestOf([]byte(p))}}
-	o.deletions.proposals[id] = proposal{loop.Propose{AsOf: asOf, Changes: []manifest.Change{{Path: p}}}, n.skew}
-	o.deletions.take(n.w, manifest.Commit{Revision: o.last, ID: id, Time: n.wall(), Changes: []manifest.Committed{{Path: p, Old: old}}})
+	c := manifest.Commit{Revision: o.last, ID: manifest.ChangesetID{Node: n.id, Seq: uint64(o.last)}, Time: n.wall()}
+	sent := loop.Propose{AsOf: asOf}
+	for _, p := range paths {
+		file := manifest.Entry{Kind: manifest.File, Digest: manifest.DigestOf([]byte(p))}
+		ch := manifest.Committed{Path: p, Old: manifest.Node{Entry: file}}
+		if p[0] == '+' {
+			ch = manifest.Committed{Path: p[1:], New: file}
+		}
+		c.Changes, sent.Changes = append(c.Changes, ch), append(sent.Changes, manifest.Change{Path: ch.Path})
+	}
+	o.deletions.proposals[c.ID] = proposal{sent, n.skew}
+	o.deletions.take(n.w, c)
+}
+
+func (n *node) commitDeletion(p manifest.Path, asOf manifest.Revision) { n.commitFiles(asOf, p) }
+
+func TestOnlyNewFilesOfTheSameDeploymentReplaceOthers(t *testing.T) {
+	for pause, allowed := range map[time.Duration]bool{time.Second: true, 10 * time.Second: false} {
+		w := deletionWorld(10)
+		n := w.nodes[0]
+		n.commitFiles(0, "+x", "+y", "+z")
+		w.now = w.now.Add(pause)
+		w.oracle.deletions.wrote(n, "a", manifest.Entry{})
+		if n.commitFiles(0, "a", "b", "c"); (w.fault == nil) != allowed {
+			t.Errorf("after a pause of %v: fault %v, want allowed %v", pause, w.fault, allowed)
+		}
+	}
+}
+
+func TestTheOnlyFileMayBeDeleted(t *testing.T) {
+	w := deletionWorld(1)
+	if w.nodes[0].commitDeletion("a", 0); w.fault != nil {
+		t.Error(w.fault)
+	}
 }
 
 func TestRestartExcusesOnlyTheDeletionsThatItHides(t *testing.T) {
@@ -50,9 +81,9 @@ func TestRestartExcusesOnlyTheDeletionsThatItHides(t *testing.T) {
 
 func TestEmptyTreeIsExcusedOnlyByAnUnknownDeletion(t *testing.T) {
 	for asOf, excused := range []bool{true, false} {
-		w := deletionWorld(2)
+		w := deletionWorld(3)
 		w.nodes[0].commitDeletion("a", 0)
-		w.nodes[1].commitDeletion("b", manifest.Revision(asOf))
+		w.nodes[1].commitFiles(manifest.Revision(asOf), "b", "c")
 		if (w.fault == nil) != excused {
 			t.Errorf("the second node knew revision %d: fault %v, want excused %v", asOf, w.fault, excused)
 		}

@@ -99,7 +99,7 @@ func (n *node) reportChange(paths ...manifest.Path) {
 	for _, p := range hints {
 		n.rules.wrote(p, n.disk.at[p].entry())
 		for _, o := range n.diskUsers() {
-			n.w.oracle.deletions.wrote(n.w.now, o.id, p, n.disk.at[p].entry())
+			n.w.oracle.deletions.wrote(o, p, n.disk.at[p].entry())
 		}
 		n.rules.recordReadOnly(n, p)
 		n.markOwnChange(p)

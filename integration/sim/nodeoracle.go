@@ -130,7 +130,7 @@ func (r *nodeOracle) looked(n *node, obs loop.Observation) {
 // looks, a settle time apart, have found the path missing.
 func (r *nodeOracle) offer(n *node, e loop.Propose) {
 	for _, o := range n.diskUsers() {
-		n.w.oracle.deletions.offered(n.w.now, o.id, e.Changes)
+		n.w.oracle.deletions.offered(n, o.id, e.Changes)
 	}
 	var deleted []manifest.Path
 	added := false

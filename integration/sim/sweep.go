@@ -36,7 +36,7 @@ func (n *node) sweeps() {
 	files = files[:len(files)*(1+w.rng.IntN(4))/4]
 	pace := []time.Duration{0, time.Millisecond, 200 * time.Millisecond, 3 * time.Second}[w.rng.IntN(4)]
 	into := manifest.Path(fmt.Sprintf("m%d", w.rng.IntN(3)))
-	what := w.rng.IntN(5)
+	what := w.rng.IntN(7)
 	for k, p := range files {
 		w.after(time.Duration(k)*pace, func() {
 			i := n.disk.at[p]
@@ -53,6 +53,18 @@ func (n *node) sweeps() {
 				if i.kind == manifest.File && i.writers == 0 {
 					n.replace(to, i.text)
 					w.after(w.some(2*time.Second), func() { n.removeAll(p) })
+				}
+			case what == 5: // a release that deletes first, and brings other files over a slow line
+				n.removeAll(p)
+				w.after(time.Duration(k+1)*w.some(4*time.Second), func() {
+					if !n.root.away && !n.gone {
+						n.replace(to, w.text())
+					}
+				})
+			case what == 6: // a backup that is removed later
+				if i.kind == manifest.File && i.writers == 0 {
+					n.replace(p+backupSuffix, i.text)
+					w.after(4*time.Second+w.some(time.Second), func() { n.removeAll(p + backupSuffix) })
 				}
 			case what == 4: // a directory replaces the file, sometimes only for a while
 				n.removeAll(p)

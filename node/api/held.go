@@ -39,8 +39,9 @@ func (s *localService) Held(ctx context.Context, req *pb.HeldRequest) (*pb.HeldR
 		if _, noted := st.Loop.Notes[""]; st.Loop.RootLost != "" && !noted {
 			res.Items = append(res.Items, &pb.HeldItem{Tree: t.Config.Name, Guard: string(loop.GuardRoot), Why: st.Loop.RootLost})
 		}
-		for _, p := range sortedPaths(st.Loop.Notes) {
-			n := st.Loop.Notes[p]
+		notes := st.Loop.CurrentNotes()
+		for _, p := range sortedPaths(notes) {
+			n := notes[p]
 			item := &pb.HeldItem{Tree: t.Config.Name, Path: []byte(p), Guard: string(n.Guard), Why: n.Why, TimeNs: n.Time}
 			if p != "" {
 				item.Change = heldChange(n)

@@ -1,6 +1,9 @@
 package loop
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // changeOverhead is the size of a change in the log without its path and target.
 const changeOverhead = 80
@@ -208,7 +211,7 @@ func (bb *batchBuilder) awaitsNewName(p manifest.Path) bool {
 	if moved && bb.l.rulings[p] == Approve && bb.l.notes.at(to.path).Guard == GuardCheck {
 		return false
 	}
-	return moved && contentOf(bb.l.view.Manifest.Entry(to.path)) != to.what
+	return moved && loss.ContentOf(bb.l.view.Manifest.Entry(to.path)) != to.what
 }
 
 // emptied reports whether b deletes everything that is committed below dir.

@@ -4,58 +4,48 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// The deletion guard holds deletions that are too many within a minute, or that leave
-// the tree empty, until an operator decides (manifest.MassDeletion).
+// The deletion guard holds deletions by which the gateways would lose too many files. Package loss has
+// the rule, and neteffect.go gives it the facts. A hold ends when an operator decides, or when enough files
+// have arrived (helddeletions.go).
 //
 // A confirmed missing file is a candidate. Candidates are collected until no look is
 // left, and then judged together. Each deletion by this disk counts once. It is
 // pending while the file is still committed: as a candidate, held, or proposed. It is
 // recent once the log has it. Only the log makes a deletion recent, so lost answers
 // and restarts hide none.
-//
-// A file with a successor (moves.go) does not count as deleted.
 type deletionGuard struct {
 	candidates pathSet
 	first      time.Time // first missing file of the current series
 	last       time.Time // last one
-	recent     []contentEvent
-	arrivals   map[manifest.Path]contentEvent // where content has appeared within the window
-	moves      moves
-	uncounted  []manifest.Commit // commits that wait until the nodes with this disk are known
-	swept      time.Time         // when old arrivals were last dropped
-	sweepAt    time.Time         // for which a timer is set to do that again
-	came       bool              // there was an arrival since held deletions were last compared
-	released   time.Time         // when they were compared
-	unsent     unsentDeletions
-	above      pathSet // directories above the candidates that were looked at for this series
+	above      pathSet   // directories above the candidates that were looked at for this series
+
+	recent    []recentDeletion
+	uncounted []manifest.Commit // commits that wait until the nodes with this disk are known
+
+	arrivals map[manifest.Path]arrival // the new files of the window
+	swept    time.Time                 // when old ones were last dropped
+	sweepAt  time.Time                 // for which a timer is set to do that again
+
+	moves  moves
+	holds  heldDeletions
+	unsent unsentDeletions
 }
 
-// contentEvent is a file or link that appeared or went.
-type contentEvent struct {
-	at   time.Time
-	what content
-	used bool // it has succeeded a file
+// recentDeletion is a committed deletion without a successor.
+type recentDeletion struct {
+	loss.Missing
+	at time.Time // when this node learned of the commit
 }
-
-// content is what stays the same in a move. The digest of a link is that of its target.
-type content struct {
-	kind   manifest.Kind
-	digest manifest.Digest
-}
-
-func contentOf(e manifest.Entry) content { return content{e.Kind, e.Digest} }
 
 func newDeletionGuard() deletionGuard {
-	return deletionGuard{
-		candidates: pathSet{}, above: pathSet{}, arrivals: map[manifest.Path]contentEvent{}, moves: newMoves(),
-	}
+	return deletionGuard{candidates: pathSet{}, above: pathSet{}, arrivals: map[manifest.Path]arrival{}, moves: newMoves()}
 }
 
 // saw records that a file was first found missing.
@@ -85,35 +75,10 @@ func (g *deletionGuard) void() {
 	g.first, g.last = time.Time{}, time.Time{}
 }
 
-// arrived records that a file or link has appeared at p.
-func (g *deletionGuard) arrived(p manifest.Path, e manifest.Entry, now time.Time) {
-	if !e.IsLeaf() {
-		return
-	}
-	was := g.arrivals[p]
-	g.arrivals[p] = contentEvent{at: now, what: contentOf(e), used: was.used && was.what == contentOf(e)}
-	g.came = true
-}
-
-// expire drops everything older than the window.
-func (g *deletionGuard) expire(now time.Time, window time.Duration) {
-	old := func(s contentEvent) bool { return s.at.Add(window).Before(now) }
-	g.recent = slices.DeleteFunc(g.recent, old)
-	left := map[manifest.Path]contentEvent{} // a new one, because a map keeps its memory when paths are deleted
-	for p, s := range g.arrivals {
-		if !old(s) {
-			left[p] = s
-		}
-	}
-	g.arrivals, g.swept = left, now
-}
-
-// use records that a committed move ended at this path.
-func (g *deletionGuard) use(place manifest.Path) {
-	if s, ok := g.arrivals[place]; ok {
-		s.used = true
-		g.arrivals[place] = s
-	}
+// missing describes a file that had the entry e and has disappeared.
+func (g *deletionGuard) missing(p manifest.Path, e manifest.Entry, went time.Time) loss.Missing {
+	a := g.arrivals[p]
+	return loss.Missing{File: loss.File{Path: p, Content: loss.ContentOf(e), Since: a.since}, Accepted: a.accepted, Went: went}
 }
 
 // countCommits counts commits as soon as it is known which nodes have this disk.
@@ -134,34 +99,37 @@ func (l *Loop) countCommit(c manifest.Commit) {
 		return
 	}
 	g := &l.deletions
-	var went []manifest.Committed
+	age := min(max(l.now.Sub(time.Unix(0, c.Time)), 0), l.cfg.Window) // the leader's clock may be wrong
+	at := l.now.Add(-age)
 	var came []manifest.Path
 	for _, ch := range c.Changes {
-		was, is := ch.Old.Entry.IsLeaf(), ch.New.IsLeaf()
-		if is && len(g.recent) > 0 {
+		if ch.New.IsLeaf() && len(g.recent) > 0 {
 			came = append(came, ch.Path)
 		}
-		switch {
-		case is && !was:
-			if s := g.arrivals[ch.Path]; s.what != contentOf(ch.New) {
-				g.arrived(ch.Path, ch.New, l.now)
-			}
-		case was && !is:
-			went = append(went, ch)
-			delete(g.arrivals, ch.Path)
+		if ch.New.IsLeaf() && !ch.Old.Entry.IsLeaf() {
+			g.accepted(ch.Path, at, l.now)
 		}
 	}
 	before := len(g.recent)
-	for _, ch := range went {
+	for _, ch := range c.Changes {
+		if !ch.Old.Entry.IsLeaf() || ch.New.IsLeaf() {
+			continue
+		}
 		to, moved := g.moves.to[ch.Path]
-		g.moves.drop(ch.Path)
 		switch {
 		case moved:
 			g.use(to.path)
 		case l.rulings[ch.Path] == Approve, l.root.takenOver: // an operator has said so
 		default:
-			g.recent = append(g.recent, contentEvent{at: l.now, what: contentOf(ch.Old.Entry)})
+			f := g.missing(ch.Path, ch.Old.Entry, netEffect{l}.went(ch.Path))
+			if f.Stage = loss.Done; f.Went.Equal(l.now) { // this node has not seen it go
+				f.Went = at
+			}
+			g.recent = append(g.recent, recentDeletion{f, l.now})
 		}
+		g.moves.drop(ch.Path)
+		delete(g.arrivals, ch.Path)
+		delete(g.holds.went, ch.Path)
 	}
 	if len(g.recent) > before {
 		g.findLateMoves(maps.Keys(g.arrivals), l.view.Manifest)
@@ -176,25 +144,35 @@ func (g *deletionGuard) findLateMoves(among iter.Seq[manifest.Path], committed *
 	if len(g.recent) == 0 || len(g.arrivals) == 0 {
 		return
 	}
-	missed := map[content]bool{}
-	for _, s := range g.recent {
-		missed[s.what] = true
+	var missing []loss.Missing
+	missed := map[loss.Content]bool{}
+	for _, d := range g.recent {
+		missing, missed[d.Content] = append(missing, d.Missing), true
 	}
-	unused := g.unused(among, func(what content) bool { return missed[what] })
-	free := byContent(slices.DeleteFunc(unused, func(to place) bool { return contentOf(committed.Entry(to.path)) != to.what }))
-	g.recent = slices.DeleteFunc(g.recent, func(s contentEvent) bool {
-		to, moved := free.take(s.what, anywhere)
-		if moved {
-			g.use(to.path)
+	var arrived []loss.New
+	for p, a := range g.unused(among) {
+		if what := loss.ContentOf(committed.Entry(p)); missed[what] {
+			arrived = append(arrived, loss.New{File: loss.File{Path: p, Content: what, Since: a.since}})
 		}
-		return moved
-	})
+	}
+	if len(arrived) == 0 {
+		return
+	}
+	moved, left := loss.Moves(missing, arrived), g.recent[:0]
+	for i, d := range g.recent {
+		if to, ok := moved[i]; ok {
+			g.use(arrived[to].Path)
+		} else {
+			left = append(left, d)
+		}
+	}
+	g.recent = left
 }
 
 // judgeDeletes lets a series of deletions pass or holds it, once it is complete. Moves
 // always pass.
 func (l *Loop) judgeDeletes() {
-	l.releaseMoves()
+	l.reviewHolds()
 	l.judgeUnsentAgain()
 	l.deletions.sweepArrivals(l.now, l.cfg.Window, l.timers)
 	g := &l.deletions
@@ -208,28 +186,14 @@ func (l *Loop) judgeDeletes() {
 	if l.lookAbove() {
 		return
 	}
-	g.expire(l.now, l.cfg.Window)
 	l.judgeAgain()
-	count := l.countDeletes()
-	limit := l.cfg.MaxDelete
-	if l.root.takenOver { // the operator wants them, unless nothing is left
-		limit.Count = math.MaxInt
-	}
-	mass := manifest.MassDeletion(limit, count)
-	if mass && count.Pending < count.Present { // something is left
-		replaced := l.moveFinder().replaced()
-		count.Pending -= len(replaced)
-		if mass = manifest.MassDeletion(limit, count); !mass {
-			for p, to := range replaced {
-				g.moves.add(p, to)
-			}
-		}
-		count.Pending += len(replaced)
-	}
-	why := describeDeletions(count.Pending+count.Recent, count.Present+count.Recent)
+	j := netEffect{l}.judge()
+	hold := g.record(j)
+	lost := len(j.change.Missing) - len(j.Moved)
+	why := fmt.Sprintf("%d of %d files disappeared within a minute", lost, j.Size+lost-j.Lost)
 	g.unsent.counted, g.unsent.sure = pathSet{}, true
 	for _, p := range g.candidates.sorted() {
-		if mass && !g.moves.has(p) {
+		if hold && !g.moves.has(p) {
 			l.holdBack(l.works.get(p), GuardMassDelete, why, manifest.Entry{})
 			continue
 		}
@@ -242,18 +206,27 @@ func (l *Loop) judgeDeletes() {
 	g.void()
 }
 
-// manyArrivals is the number from which their memory is worth waking a tree in which nothing happens.
-const manyArrivals = 1000
-
-// sweepArrivals drops old arrivals once in a window.
-func (g *deletionGuard) sweepArrivals(now time.Time, window time.Duration, timers *timerHeap) {
-	if len(g.arrivals) > 0 && now.Sub(g.swept) > window {
-		g.expire(now, window)
+// record notes the successors of the candidates, and reports whether any candidate is held. Replaced
+// files pass only if all do, because a part of a release must not go alone.
+func (g *deletionGuard) record(j judgement) (hold bool) {
+	for i, f := range j.change.Missing {
+		if f.Stage == loss.Done {
+			continue
+		}
+		isCandidate := j.pending[f.Path] == candidate
+		to, paired := j.Moved[i]
+		if !paired && !j.Hold && isCandidate {
+			to, paired = j.Replaced[i]
+		}
+		switch {
+		case paired && (isCandidate || j.becameDir.has(f.Path)):
+			g.moves.add(f.Path, j.successor(to))
+		case isCandidate && j.Hold:
+			g.holds.add(f, j.Verdict)
+			hold = true
+		}
 	}
-	if at := g.swept.Add(window + time.Second); len(g.arrivals) >= manyArrivals && !at.Equal(g.sweepAt) {
-		g.sweepAt = at
-		timers.add(at, "")
-	}
+	return hold
 }
 
 // judgeAt returns when the current series is judged: after the settle time without a
@@ -269,114 +242,4 @@ func (l *Loop) judgeAt() time.Time {
 		return deadline
 	}
 	return l.now
-}
-
-// countDeletes returns the numbers that the guard judges by, and marks the candidates
-// that are moves.
-func (l *Loop) countDeletes() manifest.Deletions {
-	pending := l.pendingDeletions()
-	for p := range l.deletions.moves.to {
-		if pending[p] != underWay {
-			l.deletions.moves.drop(p) // the deletion was cancelled
-		}
-	}
-	fresh := l.moveFinder().findMoves(pending)
-	leaving, counted, candidates := 0, 0, 0
-	for p, how := range pending {
-		leaving++
-		if l.deletions.moves.has(p) || l.rulings[p] == Approve {
-			continue
-		}
-		counted++
-		if how == candidate {
-			candidates++
-		}
-	}
-	if candidates == 0 {
-		return manifest.Deletions{}
-	}
-	left := countLeaves(l.view.Manifest) - leaving + l.incoming(fresh)
-	return manifest.Deletions{Pending: counted, Recent: len(l.deletions.recent), Present: left + counted}
-}
-
-// deletionStage is the progress of a local deletion that is not committed yet.
-type deletionStage uint8
-
-const (
-	candidate deletionStage = iota + 1
-	heldBack
-	underWay
-)
-
-// pendingDeletions lists the committed files and links that are missing on this disk or have
-// become directories.
-func (l *Loop) pendingDeletions() map[manifest.Path]deletionStage {
-	in := map[manifest.Path]deletionStage{}
-	add := func(p manifest.Path, stage deletionStage) {
-		if l.view.Manifest.Entry(p).IsLeaf() {
-			in[p] = stage
-		}
-	}
-	for p, n := range l.notes.byPath {
-		if n.Guard == GuardMassDelete && n.Entry.Absent() {
-			add(p, heldBack)
-		}
-	}
-	l.works.each(func(w *work) bool {
-		removes := w.proposal.entry != nil && !w.proposal.entry.IsLeaf()
-		sent := removes && w.state == proposed
-		open := removes && w.proposal.failed && (!w.missingSince.IsZero() || w.obs.Entry.IsDir()) // its result is unknown
-		queued := l.proposals.removals.has(w.path) || l.proposals.small.has(w.path) && w.obs.Entry.IsDir()
-		if sent || open || queued {
-			add(w.path, underWay)
-		}
-		return true
-	})
-	for p := range l.deletions.candidates {
-		add(p, candidate)
-	}
-	return in
-}
-
-// incoming counts new files that are about to be committed, including the new paths of
-// moves. The guard adds them to the files that remain, so that replacing files is not
-// taken for emptying the tree. Only recent looks count, because the event of a later
-// deletion may be lost. On a disk that other machines write to, proposed files do not
-// count, and the new path of a move counts only for a moment.
-func (l *Loop) incoming(fresh pathSet) (n int) {
-	lately := func(p manifest.Path) bool {
-		return l.now.Sub(l.deletions.arrivals[p].at) <= unseenSettleFactor*l.cfg.Settle
-	}
-	for p := range fresh {
-		if !l.view.Manifest.Entry(p).IsLeaf() && (!l.location.shared() || lately(p)) {
-			n++
-		}
-	}
-	l.works.each(func(w *work) bool {
-		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) ||
-			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.Target, l.now)
-		sent := !l.location.shared() && w.state == proposed
-		if (queued || sent) && lately(w.path) && !w.again && !fresh.has(w.path) &&
-			w.obs.Entry.IsLeaf() && !l.view.Manifest.Entry(w.path).IsLeaf() {
-			n++
-		}
-		return true
-	})
-	return n
-}
-
-// countLeaves counts the committed files and links.
-func countLeaves(committed *manifest.Manifest) (n int) {
-	committed.All(func(_ manifest.Path, node manifest.Node) bool {
-		if node.Entry.IsLeaf() {
-			n++
-		}
-		return true
-	})
-	return n
-}
-
-// describeDeletions returns the numbers as a text for operators.
-func describeDeletions(pending, present int) string {
-	return fmt.Sprintf("%d of %d files disappeared within a minute", pending, present)
 }

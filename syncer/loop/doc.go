@@ -66,7 +66,7 @@
 // A guard holds a difference until its cause ends or an operator decides (rule.go). The
 // guards for single paths are one ordered list of pure predicates (guard.go) over the
 // facts of a path (pathfacts.go). Two guards judge many paths at once: one for mass
-// deletions (deletions.go, moves.go), and the check of the settings (check.go). Each held
+// deletions (deletions.go), and the check of the settings (check.go). Each held
 // path has a Note (hold.go, notemap.go).
 //
 // # The way of an event

@@ -28,12 +28,12 @@ type Explanation struct {
 
 // Explain returns what is known about a path.
 func (l *Loop) Explain(p manifest.Path) Explanation {
-	e := Explanation{Settling: !l.mayAct(), RootLost: l.root.lostWhy, Note: l.notes.at(p)}
+	e := Explanation{Settling: !l.mayAct(), RootLost: l.root.lostWhy, Note: l.notes.current(p, l.view.Manifest)}
 	e.Ancestor, _ = l.anc.Get(p)
 	e.Committed, _ = l.view.Manifest.Get(p)
 	for dir := p.Dir(); dir != "" && e.Above == ""; dir = dir.Dir() {
-		if n, held := l.notes.get(dir); held {
-			e.Above, e.AboveNote = dir, n
+		if _, held := l.notes.get(dir); held {
+			e.Above, e.AboveNote = dir, l.notes.current(dir, l.view.Manifest)
 		}
 	}
 	for _, t := range l.root.unread {

@@ -72,6 +72,11 @@ func (l *Loop) forget(p manifest.Path) {
 	if !ok || l.notes.unreadDirs.has(p) {
 		return
 	}
+	if n.holdsDeletion() {
+		// On a mount, a file that comes back without an event of this machine may be another node's restore.
+		w := l.works.get(p)
+		l.deletions.holds.ended(l.rulings[p] != 0 || l.location.shared() && w != nil && w.obs.Entry.IsLeaf() && !w.evidence.here)
+	}
 	l.notes.drop(p)
 	l.refusals.noted(p, Note{})
 	l.emit(Remember{Path: p})

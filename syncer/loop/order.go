@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -158,14 +159,14 @@ func (a *arrangement) placeOldNames() {
 	if len(old) == 0 {
 		return
 	}
-	moved := map[content][]int{}          // new names by content
+	moved := map[loss.Content][]int{}     // new names by content
 	first := map[manifest.Path]stepRank{} // of the new names that could clash, by directory
 	for i, s := range a.steps {
 		p := a.places[i]
 		if p.stage != putsContent || !s.Expect.Entry.Absent() {
 			continue
 		}
-		what := contentOf(s.New.Entry)
+		what := loss.ContentOf(s.New.Entry)
 		moved[what] = append(moved[what], i)
 		dir := s.Path.Dir()
 		if f, met := first[dir]; a.order.Clashes(s.Path) && (!met || p.compare(f) < 0) {
@@ -176,8 +177,8 @@ func (a *arrangement) placeOldNames() {
 		s := a.steps[i]
 		successor, clash := first[s.Path.Dir()]
 		as := oldClash
-		if to := moved[contentOf(s.Expect.Entry)]; len(to) > 0 {
-			successor, as, moved[contentOf(s.Expect.Entry)] = a.places[to[0]], oldName, to[1:]
+		if to := moved[loss.ContentOf(s.Expect.Entry)]; len(to) > 0 {
+			successor, as, moved[loss.ContentOf(s.Expect.Entry)] = a.places[to[0]], oldName, to[1:]
 		} else if !clash || !a.order.Clashes(s.Path) {
 			continue
 		}
@@ -190,7 +191,7 @@ func (a *arrangement) placeOldNames() {
 // be done as one.
 func Renames(old, next Step) bool {
 	return old.Op == Remove && next.Op == PutFile && next.Expect.Entry.Absent() && old.Aside == nil &&
-		old.Expect.Entry.Kind == manifest.File && contentOf(old.Expect.Entry) == contentOf(next.New.Entry)
+		old.Expect.Entry.Kind == manifest.File && loss.ContentOf(old.Expect.Entry) == loss.ContentOf(next.New.Entry)
 }
 
 // Cut returns n, or one less if the first n steps would end between the two names of a file.

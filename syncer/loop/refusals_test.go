@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -55,7 +56,7 @@ func TestApprovedDeletionDoesNotWaitForARefusedNewName(t *testing.T) {
 	b, p := withFolder(2), folder("old", 2)[1]
 	moved := b.view.Manifest.Entry(p)
 	b.refuse("new", moved)
-	b.loop.deletions.moves.add(p, place{path: "new", what: contentOf(moved)})
+	b.loop.deletions.moves.add(p, place{path: "new", what: loss.ContentOf(moved)})
 	bb := batchBuilder{l: b.loop}
 	if !bb.awaitsNewName(p) {
 		t.Error("the old name is deleted without the new one")

@@ -36,6 +36,8 @@ type Status struct {
 	EditedAll int                       // the number of all of them
 	Repaired  uint64                    // edits that were undone in this run
 
+	committed *manifest.Manifest // for CurrentNotes
+
 	// LastMissing is when a file was last found missing. BeforeMissing is the newest revision before
 	// the first file of that series. Both are zero if no file went missing in this run.
 	LastMissing   time.Time
@@ -81,6 +83,9 @@ func (l *Loop) Status() Status {
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
 	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
+	if len(sum.byGuard[GuardMassDelete]) > 0 {
+		s.committed = l.view.Manifest
+	}
 	for p := range t.unsent.backwards() {
 		s.UnsentWhy = l.works.get(p).trouble.why
 		break

@@ -33,7 +33,7 @@ func (l *Loop) judgeUnsentAgain() {
 func (l *Loop) stillPasses(p manifest.Path) bool {
 	to, moved := l.deletions.moves.to[p]
 	switch {
-	case moved && l.moveFinder().hadContentAtLastLook(to.path, to.what), l.deletions.unsent.counted.has(p),
+	case moved && netEffect{l}.has(to), l.deletions.unsent.counted.has(p),
 		l.rulings[p] == Approve, !l.view.Manifest.Entry(p).IsLeaf():
 		return true
 	}

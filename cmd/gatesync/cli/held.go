@@ -67,9 +67,6 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 	if len(groups) < len(items) {
 		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
-	if line := massDeleteLine(items); line != "" {
-		fmt.Fprintln(a.Stderr, "\n"+line)
-	}
 	if others {
 		fmt.Fprintf(a.Stderr, "\n`gatesync restore [PATH…]` restores the cluster's files here, and saves the local ones as conflicts.\n"+
 			"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n")
@@ -78,22 +75,6 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 		fmt.Fprintln(a.Stderr, "\nunfit paths cannot be replicated: change or remove them, or add them to the tree's `ignore` in gatesync.yaml")
 	}
 	return nil
-}
-
-// massDeleteLine says how many deletions are held now, because the reason of each has the
-// count from the moment when it was held. It returns "" if no deletion is held.
-func massDeleteLine(items []*pb.HeldItem) string {
-	n := 0
-	for _, x := range items {
-		if x.GetGuard() == "mass-delete" {
-			n++
-		}
-	}
-	if n == 0 {
-		return ""
-	}
-	return "mass-delete now holds " + text.Plural(n, "path") + ". The numbers under WHY are from the moment when the guard stopped\n" +
-		"the deletions, so they can include files that have been replicated, approved or restored."
 }
 
 func (a *app) printHeldJSON(items []*pb.HeldItem) error {

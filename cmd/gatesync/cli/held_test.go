@@ -37,16 +37,6 @@ func TestHeldIsSummedUp(t *testing.T) {
 	}
 }
 
-func TestHeldCountsTheDeletionsThatRemain(t *testing.T) {
-	items := []*pb.HeldItem{{Guard: "unfit"}, {Guard: "mass-delete", Why: "82 of 82 files disappeared within a minute"}}
-	if line := massDeleteLine(items); !strings.HasPrefix(line, "mass-delete now holds 1 path.") {
-		t.Errorf("with one deletion: %q", line)
-	}
-	if line := massDeleteLine(items[:1]); line != "" {
-		t.Errorf("without deletions: %q", line)
-	}
-}
-
 func TestJoinLine(t *testing.T) {
 	s := status.Status{Node: status.NodeStatus{Address: "10.0.0.1:7946"}, Trees: []status.TreeStatus{{Name: "server", Path: "/opt/my gw", Preset: "wso2"}}}
 	want := "gatesync join 10.0.0.1:7946 --token gs1-x \\\n    --tree 'server=/opt/my gw,preset=wso2'"

@@ -1,0 +1,129 @@
+package loss
+
+import (
+	"iter"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Content is what stays the same when a file is moved. The digest of a link is that of its target.
+type Content struct {
+	Kind   manifest.Kind
+	Digest manifest.Digest
+}
+
+// ContentOf returns the content of an entry.
+func ContentOf(e manifest.Entry) Content { return Content{e.Kind, e.Digest} }
+
+// File is a file or a link. Directories do not count.
+type File struct {
+	Path    manifest.Path
+	Content Content
+	Since   time.Time // when it appeared; zero: long ago
+}
+
+// Missing is a file that has disappeared.
+type Missing struct {
+	File
+	Accepted time.Time // when its arrival was replicated; zero: long ago
+	Went     time.Time // when it was first found missing
+	Stage    Stage
+}
+
+// Stage says how far the deletion of a missing file has come.
+type Stage uint8
+
+// The stages of a deletion.
+const (
+	Pending Stage = iota // it is not replicated yet
+	Held                 // it is not replicated yet, and an earlier verdict has held it
+	Done                 // it was replicated a short time ago, and still counts
+)
+
+// New is a file that has appeared and is still there.
+type New struct {
+	File
+	Unsure bool // it may be gone again, so it shows that the tree is not empty only as the end of a move
+}
+
+// Change is the net effect of a deployment. If all times are zero, everything happened at once.
+type Change struct {
+	Missing []Missing
+	New     []New
+	Kept    int            // the number of files that remain, without New
+	Present iter.Seq[File] // the files that remain; it is read only if the loss is large, and may be nil
+	// MaxSize is the Verdict.Size of the verdict that first held the change, or 0. A tree that grows
+	// afterwards does not make the loss look smaller.
+	MaxSize int
+	// WasEmptied is true if the held files were all that the tree had.
+	WasEmptied bool
+}
+
+// Verdict is the result of Judge. Its maps lead from an index of Change.Missing to one of Change.New.
+type Verdict struct {
+	Hold     bool        // a person must approve the deletions, except for the moves
+	Emptied  bool        // the reason is that the tree is empty, or is still nearly so
+	Lost     int         // the number of files that the gateway loses; an upper bound for a small change that was never held
+	Size     int         // the number of files with which Lost is compared
+	Moved    map[int]int // files whose content has a new path
+	Replaced map[int]int // files that are no loss because of a new file; they must not be deleted before it is there
+}
+
+// Judge decides whether a change may be replicated. It must be held if it loses more files than the limit
+// allows, or if it empties a tree that has more than one file.
+func Judge(limit manifest.DeleteLimit, c Change) Verdict {
+	m := newMatcher(c.Missing, c.New)
+	v := Verdict{Moved: m.moves()}
+	left, held := c.left(v.Moved), c.count(Held)
+	exceeded := func() bool {
+		v.Lost, v.Size = len(m.open), left+len(m.open)
+		if c.MaxSize > 0 {
+			v.Size = min(v.Size, c.MaxSize)
+		}
+		return limit.Exceeded(v.Lost, v.Size)
+	}
+	// A few files that a gateway writes into an emptied tree do not fill it again.
+	v.Emptied = left == 0 && (c.count(Pending) > 1 || held > 0) || c.WasEmptied && held > 0 && 2*left <= held
+	if !v.Emptied {
+		m.excuse(func(f Missing) bool { return tempname.Is(f.Path) })
+	}
+	if v.Hold = exceeded() || v.Emptied; v.Emptied || !v.Hold && held == 0 {
+		return v
+	}
+	if c.Present != nil {
+		m.excuse(newOriginals(c.Present).has)
+	}
+	v.Replaced = m.replacements()
+	v.Hold = exceeded()
+	return v
+}
+
+// Moves returns only the Verdict.Moved of a change.
+func Moves(missing []Missing, arrived []New) map[int]int { return newMatcher(missing, arrived).moves() }
+
+// left counts the files that the tree has after the change.
+func (c Change) left(moved map[int]int) int {
+	n := c.Kept
+	for _, f := range c.New {
+		if !f.Unsure {
+			n++
+		}
+	}
+	for _, to := range moved {
+		if c.New[to].Unsure {
+			n++
+		}
+	}
+	return n
+}
+
+func (c Change) count(stage Stage) (n int) {
+	for _, f := range c.Missing {
+		if f.Stage == stage {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,130 @@
+package loop
+
+import (
+	"iter"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// This file keeps what the deletion guard knows about new files. Each of them can succeed one
+// missing file, as long as it is there.
+
+// arrival is a file or link that has appeared on this disk.
+type arrival struct {
+	since    time.Time // when it was first seen
+	at       time.Time // when it was last seen as new
+	accepted time.Time // when it was committed; zero: not yet
+	used     bool      // it has succeeded a file whose deletion is committed
+}
+
+// place is the path and content of the successor of a file.
+type place struct {
+	path manifest.Path
+	what loss.Content
+}
+
+// moves has the pending deletions that have a successor. A new file succeeds one at most.
+type moves struct {
+	to   map[manifest.Path]place         // by the old name
+	from map[manifest.Path]manifest.Path // the old name by the new one
+}
+
+func newMoves() moves {
+	return moves{map[manifest.Path]place{}, map[manifest.Path]manifest.Path{}}
+}
+
+func (m moves) add(from manifest.Path, to place) { m.to[from], m.from[to.path] = to, from }
+
+func (m moves) has(from manifest.Path) bool { _, moved := m.to[from]; return moved }
+
+func (m moves) drop(from manifest.Path) {
+	if to, moved := m.to[from]; moved {
+		delete(m.to, from)
+		delete(m.from, to.path)
+	}
+}
+
+// arrived records that a file or link has appeared at p.
+func (g *deletionGuard) arrived(p manifest.Path, e manifest.Entry, now time.Time) {
+	if !e.IsLeaf() {
+		return
+	}
+	a, known := g.arrivals[p]
+	if !known || !a.accepted.IsZero() { // a proposal that is retried keeps its time
+		a = arrival{since: now}
+	}
+	a.at = now
+	g.arrivals[p] = a
+	g.holds.changed = true
+}
+
+// accepted records that a new file is committed. The time of the commit counts for a file that
+// this node has not seen.
+func (g *deletionGuard) accepted(p manifest.Path, committed, now time.Time) {
+	a, known := g.arrivals[p]
+	if !known {
+		a = arrival{since: committed, at: now}
+	}
+	a.accepted = now
+	g.arrivals[p] = a
+	g.holds.changed = true
+}
+
+// use records that a committed move ended at this path.
+func (g *deletionGuard) use(p manifest.Path) {
+	if a, ok := g.arrivals[p]; ok {
+		a.used = true
+		g.arrivals[p] = a
+	}
+}
+
+// unused returns the arrivals at some paths that have succeeded no file.
+func (g *deletionGuard) unused(paths iter.Seq[manifest.Path]) iter.Seq2[manifest.Path, arrival] {
+	return func(yield func(manifest.Path, arrival) bool) {
+		for p := range paths {
+			a, arrived := g.arrivals[p]
+			if _, meant := g.moves.from[p]; arrived && !a.used && !meant && !yield(p, a) {
+				return
+			}
+		}
+	}
+}
+
+// expire drops the arrivals and committed deletions that are older than the window. Nothing is dropped while
+// held deletions wait for new files, because a deployment is judged as a whole, however long it takes.
+func (g *deletionGuard) expire(now time.Time, window time.Duration) {
+	g.swept = now
+	if len(g.holds.went) > 0 {
+		return
+	}
+	old := func(at time.Time) bool { return at.Add(window).Before(now) }
+	var recent []recentDeletion // new ones, because maps and slices keep their memory
+	for _, d := range g.recent {
+		if !old(d.at) {
+			recent = append(recent, d)
+		}
+	}
+	arrivals := map[manifest.Path]arrival{}
+	for p, a := range g.arrivals {
+		if !old(a.at) {
+			arrivals[p] = a
+		}
+	}
+	g.recent, g.arrivals = recent, arrivals
+}
+
+// manyArrivals is the number from which their memory is worth waking a tree in which nothing happens.
+const manyArrivals = 1000
+
+// sweepArrivals drops old arrivals once in a window.
+func (g *deletionGuard) sweepArrivals(now time.Time, window time.Duration, timers *timerHeap) {
+	if len(g.arrivals) > 0 && now.Sub(g.swept) > window {
+		g.expire(now, window)
+	}
+	if at := g.swept.Add(window + time.Second); len(g.arrivals) >= manyArrivals && !at.Equal(g.sweepAt) {
+		g.sweepAt = at
+		timers.add(at, "")
+	}
+}

@@ -1,0 +1,195 @@
+package loop
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// heldDeletions has the held deletions that may be the first half of a deployment. They are judged
+// again when files arrive or come back, and are released once the loss is within the limit.
+//
+// A hold that is not in here waits for an operator, and ends by itself only as a move. That applies to the
+// rest of a hold after an operator has decided a part, because that rest is small without any deployment.
+type heldDeletions struct {
+	went    map[manifest.Path]time.Time // when each was first found missing; it stays until the deletion is committed
+	size    int                         // of the tree when the first was held
+	emptied bool                        // nothing was left of it
+	resumed bool                        // the holds of an earlier run have been judged
+
+	changed  bool      // files have arrived or come back since the last review
+	reviewed time.Time // when that was
+
+	lost      int       // at the last judgement
+	shrank    time.Time // when that number last went down; zero: it has not
+	releaseAt time.Time // when the deployment counts as complete, unless the loss shrinks further
+	waiting   bool      // the loss is within the limit, so releaseAt needs a review
+}
+
+// holdsDeletion reports whether the deletion guard holds a missing file or directory with this note.
+func (n Note) holdsDeletion() bool { return n.Guard == GuardMassDelete && n.Entry.Absent() }
+
+// add records the hold of a file.
+func (h *heldDeletions) add(f loss.Missing, v loss.Verdict) {
+	if len(h.went) == 0 {
+		*h = heldDeletions{went: map[manifest.Path]time.Time{}, size: v.Size, resumed: h.resumed, changed: h.changed}
+	}
+	h.went[f.Path], h.lost, h.emptied = f.Went, v.Lost, h.emptied || v.Emptied
+}
+
+// keep drops the files that are not missing any more.
+func (h *heldDeletions) keep(pending map[manifest.Path]deletionStage) {
+	maps.DeleteFunc(h.went, func(p manifest.Path, _ time.Time) bool { return pending[p] == 0 })
+	if len(h.went) == 0 {
+		h.went, h.size, h.emptied = nil, 0, false
+	}
+}
+
+// ended records that the hold of a path has ended. byOperator is true if an operator may have ended it.
+func (h *heldDeletions) ended(byOperator bool) {
+	h.changed = true
+	if byOperator {
+		h.went = nil
+	}
+}
+
+// complete reports whether a deployment with this loss has ended. While its files still arrive, the
+// rest would be deleted on other nodes only to be created again. The slower they come, the longer it waits.
+func (h *heldDeletions) complete(lost int, now time.Time, cfg Config) bool {
+	const pauses = 3
+	if lost < h.lost {
+		pause := cfg.Settle
+		if !h.shrank.IsZero() {
+			pause = max(pause, now.Sub(h.shrank))
+		}
+		h.shrank, h.releaseAt = now, now.Add(min(pauses*pause, cfg.Burst))
+	}
+	h.lost = lost
+	return lost == 0 || !now.Before(h.releaseAt)
+}
+
+// reviewHolds judges the held deletions again if something has changed, and releases those that may pass.
+// A released file is looked at again, and is then judged like any other missing file.
+func (l *Loop) reviewHolds() {
+	h := &l.deletions.holds
+	if h.resumed && !h.changed && (!h.waiting || l.now.Before(h.releaseAt)) {
+		return
+	}
+	if len(h.went) == 0 && !l.notes.holdsDeletions() {
+		*h = heldDeletions{resumed: true}
+		return
+	}
+	pause := l.cfg.Settle // each review compares all files
+	if l.works.stillLooking() {
+		pause = l.cfg.Burst
+	}
+	if at := h.reviewed.Add(pause); l.now.Before(at) {
+		l.timers.add(at, "")
+		return
+	}
+	j := netEffect{l}.judge()
+	h.take(j, l.rulings)
+	h.resumed, h.changed, h.reviewed = true, false, l.now
+	complete := h.complete(j.Lost, l.now, l.cfg)
+	if h.waiting = !j.Hold && !complete && len(h.went) > 0; h.waiting {
+		l.timers.add(h.releaseAt, "")
+	}
+	for _, p := range h.releasable(j, !j.Hold && complete, l.rulings) {
+		l.forget(p)
+		l.hint(p)
+	}
+	if !j.Hold && complete {
+		for _, dir := range l.notes.emptyHeldDirs(l.view.Manifest) {
+			l.hint(dir)
+		}
+	}
+}
+
+// take decides which holds wait for files. The holds of an earlier run do if they are too many by
+// themselves, because the deletions with which they were counted are not known any more.
+func (h *heldDeletions) take(j judgement, rulings map[manifest.Path]Verb) {
+	for _, f := range j.change.Missing {
+		if !h.resumed && j.Hold && f.Stage == loss.Held {
+			h.add(f, j.Verdict)
+		}
+	}
+	for p := range rulings {
+		if _, waits := h.went[p]; waits {
+			h.ended(true)
+		}
+	}
+}
+
+// releasable returns the held files that were moved, in path order. If all is true, it also returns
+// those that have waited for files.
+func (h *heldDeletions) releasable(j judgement, all bool, rulings map[manifest.Path]Verb) (paths []manifest.Path) {
+	for i, f := range j.change.Missing {
+		_, moved := j.Moved[i]
+		_, waits := h.went[f.Path]
+		if f.Stage == loss.Held && j.pending[f.Path] == heldBack && rulings[f.Path] == 0 && (moved || all && waits) {
+			paths = append(paths, f.Path)
+		}
+	}
+	slices.SortFunc(paths, manifest.Compare)
+	return paths
+}
+
+// holdsDeletions reports whether the deletion guard holds a missing file or directory.
+func (m *noteMap) holdsDeletions() bool {
+	for _, n := range m.byPath {
+		if n.holdsDeletion() {
+			return true
+		}
+	}
+	return false
+}
+
+// emptyHeldDirs lists the missing directories that are held although no deletion in them is, in path order.
+func (m *noteMap) emptyHeldDirs(committed *manifest.Manifest) (dirs []manifest.Path) {
+	for p := range m.paths.all() {
+		if m.byPath[p].holdsDeletion() && committed.Entry(p).IsDir() && !m.hasHeldDeletion(p, committed) {
+			dirs = append(dirs, p)
+		}
+	}
+	return dirs
+}
+
+// CurrentNotes returns Notes, with the present numbers in the reasons of held deletions. A stored note has those of
+// the moment when it was made, because rewriting all notes after each change would take too long.
+func (s Status) CurrentNotes() map[manifest.Path]Note {
+	if s.committed == nil {
+		return s.Notes
+	}
+	notes, why := maps.Clone(s.Notes), heldDeletionReason(s.Notes, s.committed)
+	for p, n := range notes {
+		if n.holdsDeletion() {
+			n.Why = why
+			notes[p] = n
+		}
+	}
+	return notes
+}
+
+// current returns the note of p as CurrentNotes has it.
+func (m *noteMap) current(p manifest.Path, committed *manifest.Manifest) Note {
+	n := m.at(p)
+	if n.holdsDeletion() {
+		n.Why = heldDeletionReason(m.byPath, committed)
+	}
+	return n
+}
+
+// heldDeletionReason says how many of the committed files are missing here and held.
+func heldDeletionReason(notes map[manifest.Path]Note, committed *manifest.Manifest) string {
+	held := 0
+	for p, n := range notes {
+		if n.holdsDeletion() && committed.Entry(p).IsLeaf() {
+			held++
+		}
+	}
+	return fmt.Sprintf("%d of %d files disappeared; a release that runs under `gatesync deploy` is not held", held, countLeaves(committed))
+}

@@ -1,0 +1,218 @@
+package loop
+
+import (
+	"maps"
+	"math"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// netEffect reads from the loop which files this disk has lost and gained, for package loss to judge.
+// It is valid until the view changes.
+type netEffect struct {
+	l *Loop
+}
+
+// deletionStage is the progress of a local deletion that is not committed yet.
+type deletionStage uint8
+
+const (
+	candidate deletionStage = iota + 1
+	heldBack
+	released // it was held, and is looked at again
+	underWay
+)
+
+// judgement is a verdict together with what it is about.
+type judgement struct {
+	loss.Verdict
+	change    loss.Change
+	pending   map[manifest.Path]deletionStage
+	becameDir pathSet // the pending files that are directories now
+}
+
+// successor returns the new file that a verdict has paired with a missing one.
+func (j judgement) successor(to int) place {
+	return place{j.change.New[to].Path, j.change.New[to].Content}
+}
+
+// judge judges all deletions that count now.
+func (e netEffect) judge() judgement {
+	l, g := e.l, &e.l.deletions
+	pending := e.pending()
+	for p := range g.moves.to {
+		if pending[p] != underWay {
+			g.moves.drop(p) // the deletion was cancelled
+		}
+	}
+	g.holds.keep(pending)
+	g.expire(l.now, l.cfg.Window)
+
+	c := loss.Change{Kept: countLeaves(l.view.Manifest) - len(pending), MaxSize: g.holds.size, WasEmptied: g.holds.emptied}
+	var lastMissing time.Time
+	becameDir := pathSet{}
+	for p, stage := range pending {
+		if g.moves.has(p) || l.rulings[p] == Approve {
+			continue
+		}
+		f := g.missing(p, l.view.Manifest.Entry(p), e.went(p))
+		if _, waits := g.holds.went[p]; waits || stage == heldBack {
+			f.Stage = loss.Held
+		}
+		if stage == candidate && f.Went.After(lastMissing) {
+			lastMissing = f.Went
+		}
+		if w := l.works.get(p); stage == underWay && w.obs.Entry.IsDir() {
+			becameDir.add(p)
+		}
+		c.Missing = append(c.Missing, f)
+	}
+	for _, d := range g.recent {
+		c.Missing = append(c.Missing, d.Missing)
+	}
+	e.addNew(&c, lastMissing)
+	c.Present = func(yield func(loss.File) bool) {
+		l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
+			if !n.Entry.IsLeaf() || pending[p] != 0 || e.vanished(p) {
+				return true
+			}
+			return yield(loss.File{Path: p, Content: loss.ContentOf(n.Entry), Since: g.arrivals[p].since})
+		})
+	}
+	limit := l.cfg.MaxDelete
+	if l.root.takenOver { // the operator wants them, unless nothing is left
+		limit.Count = math.MaxInt
+	}
+	return judgement{loss.Judge(limit, c), c, pending, becameDir}
+}
+
+// pending lists the committed files and links that are missing on this disk or have become
+// directories.
+func (e netEffect) pending() map[manifest.Path]deletionStage {
+	l := e.l
+	in := map[manifest.Path]deletionStage{}
+	add := func(p manifest.Path, stage deletionStage) {
+		if l.view.Manifest.Entry(p).IsLeaf() {
+			in[p] = stage
+		}
+	}
+	for p, n := range l.notes.byPath {
+		if n.holdsDeletion() {
+			add(p, heldBack)
+		}
+	}
+	l.works.each(func(w *work) bool {
+		removes := w.proposal.entry != nil && !w.proposal.entry.IsLeaf()
+		sent := removes && w.state == proposed
+		open := removes && w.proposal.failed && (!w.missingSince.IsZero() || w.obs.Entry.IsDir()) // its result is unknown
+		queued := l.proposals.removals.has(w.path) || l.proposals.small.has(w.path) && w.obs.Entry.IsDir()
+		if sent || open || queued {
+			add(w.path, underWay)
+		} else if _, waits := l.deletions.holds.went[w.path]; waits && in[w.path] == 0 && w.obs.Result != Seen {
+			add(w.path, released)
+		}
+		return true
+	})
+	for p := range l.deletions.candidates {
+		add(p, candidate)
+	}
+	return in
+}
+
+// went returns when a file was first found missing.
+func (e netEffect) went(p manifest.Path) time.Time {
+	if at, waits := e.l.deletions.holds.went[p]; waits {
+		return at
+	}
+	if w := e.l.works.get(p); w != nil && !w.missingSince.IsZero() {
+		return w.missingSince
+	}
+	if n := e.l.notes.at(p); n.holdsDeletion() {
+		return time.Unix(0, n.Time)
+	}
+	return e.l.now
+}
+
+// addNew adds the new files to c, and counts those that are about to be committed as remaining.
+// On a shared disk no event reports changes after a look. So a file that is not agreed counts
+// there only for a moment, and only if it was seen when the others were already missing.
+func (e netEffect) addNew(c *loss.Change, lastMissing time.Time) {
+	l, g := e.l, &e.l.deletions
+	incoming := e.incoming()
+	c.Kept += len(incoming)
+	for p, a := range g.unused(maps.Keys(g.arrivals)) {
+		what, there := e.contentAtLastLook(p)
+		if w := l.works.get(p); !there || w != nil && w.again {
+			continue
+		}
+		if _, agreed := l.anc.Get(p); l.location.shared() && !agreed && (a.at.Before(lastMissing) || !e.seenLately(p)) {
+			continue
+		}
+		counted := incoming.has(p) || l.view.Manifest.Entry(p).IsLeaf()
+		if counted {
+			c.Kept--
+		}
+		c.New = append(c.New, loss.New{File: loss.File{Path: p, Content: what, Since: a.since}, Unsure: !counted})
+	}
+}
+
+// incoming lists the new files that are about to be committed. Only recent looks count, because the event
+// of a later deletion may be lost. On a disk that other machines write to, proposed files do not count.
+func (e netEffect) incoming() pathSet {
+	l, in := e.l, pathSet{}
+	l.works.each(func(w *work) bool {
+		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) ||
+			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.Target, l.now)
+		sent := !l.location.shared() && w.state == proposed
+		if (queued || sent) && e.seenLately(w.path) && !w.again && w.obs.Entry.IsLeaf() && !l.view.Manifest.Entry(w.path).IsLeaf() {
+			in.add(w.path)
+		}
+		return true
+	})
+	return in
+}
+
+func (e netEffect) seenLately(p manifest.Path) bool {
+	return e.l.now.Sub(e.l.deletions.arrivals[p].at) <= unseenSettleFactor*e.l.cfg.Settle
+}
+
+// vanished reports whether the last look has found p missing.
+func (e netEffect) vanished(p manifest.Path) bool {
+	if w := e.l.works.get(p); w != nil && w.obs.Result != 0 {
+		return !w.missingSince.IsZero() || w.obs.Result == Gone
+	}
+	n, held := e.l.notes.get(p)
+	return held && n.Entry.Absent()
+}
+
+// contentAtLastLook returns the content of a new file, as far as the loop knows. It reports false
+// if the file has gone again, if the log has deleted it since, or if it loses to another file.
+func (e netEffect) contentAtLastLook(p manifest.Path) (loss.Content, bool) {
+	a, _ := e.l.anc.Get(p)
+	disk := a.Entry
+	if w := e.l.works.get(p); w != nil && w.obs.Result == Seen {
+		disk = w.obs.Entry
+	}
+	what, committed := loss.ContentOf(disk), e.l.view.Manifest.Entry(p)
+	logged := loss.ContentOf(committed) == what || committed.Absent() && loss.ContentOf(a.Entry) != what
+	return what, disk.IsLeaf() && logged && !e.vanished(p)
+}
+
+// has reports whether the successor of a file still had its content at the last look.
+func (e netEffect) has(to place) bool {
+	what, there := e.contentAtLastLook(to.path)
+	return there && what == to.what
+}
+
+// countLeaves counts the committed files and links.
+func countLeaves(committed *manifest.Manifest) (n int) {
+	committed.All(func(_ manifest.Path, node manifest.Node) bool {
+		if node.Entry.IsLeaf() {
+			n++
+		}
+		return true
+	})
+	return n
+}
