@@ -7,9 +7,9 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// rejection records what a gateway has done to a version that it does not accept. It has
+// rejection records what a gateway has done to a version that it does not accept. A manager has
 // renamed the file to a name that the tree ignores, and may have written back the version
-// that it still runs.
+// that it still runs. A worker has only done the latter.
 type rejection struct {
 	ino  uint64 // of the renamed file
 	back *inode // the version that it has written back, or nil
@@ -46,6 +46,9 @@ func (n *node) mayRefuse(s loop.Step, placed *inode) {
 // edit.
 func (n *node) refusal(at loop.LookAt, i *inode) loop.Refusal {
 	if r, ok := n.refused[at.Path]; ok && at.Was.Entry.Kind == manifest.File && at.Was.Stamp.Ino == r.ino && r.matches(i) {
+		if r.back != nil && n.index%2 == 1 { // a worker, which leaves no backup
+			return loop.WrittenBack
+		}
 		return loop.BackedUp
 	}
 	return 0
