@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"slices"
+	"time"
+
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -43,4 +46,23 @@ func (n *node) mergingStep(s loop.Step, execute func(loop.Step) loop.StepOutcome
 		n.markOwnChange(s.Path)
 	}
 	return outcome
+}
+
+// raceModeAndContent changes the mode of a file on one node, and its content on another at about the same time.
+func (w *world) raceModeAndContent() {
+	n, other := w.someNode(), w.someNode()
+	files := slices.DeleteFunc(n.disk.below(""), func(p manifest.Path) bool {
+		return n.disk.at[p].kind != manifest.File || !w.oracle.view().Manifest.Entry(p).Same(n.disk.at[p].entry())
+	})
+	if len(files) == 0 || n.root.away || n.gone || other.root.away || other.gone {
+		return
+	}
+	p := files[w.rng.IntN(len(files))]
+	other.replace(p, w.text())
+	w.after(w.some(20*time.Millisecond), func() {
+		if i := n.disk.at[p]; i != nil && i.kind == manifest.File && !n.root.away && !n.gone {
+			n.disk.chmod(i, 0o600, n.wall())
+			n.reportChange(p)
+		}
+	})
 }

@@ -29,6 +29,7 @@ type Options struct {
 	Sweeps   int     // deletions, moves or replacements of a large part of a tree
 	Pauses   int     // of a loop, as during `gatesync deploy`
 	Stagings int     // deployments that write files under temporary names and rename them
+	Chmods   int     // of a file that another node edits at the same time
 
 	ReadOnly float64 // share of nodes whose trees accept no edits, at least for some time
 
@@ -94,6 +95,9 @@ func DefaultOptions(seed uint64) Options {
 	}
 	if rng.IntN(4) == 0 {
 		o.Pauses = 1 + upTo(3)
+	}
+	if rng.IntN(3) == 0 && o.Stagings == 0 {
+		o.Chmods = 2 + upTo(6)
 	}
 	return o
 }

@@ -139,6 +139,9 @@ func (w *world) scheduleFaults() {
 	for range w.opt.Stagings {
 		w.during(func() { w.someNode().deployStaged() })
 	}
+	for range w.opt.Chmods {
+		w.during(w.raceModeAndContent)
+	}
 	w.steer()
 }
 

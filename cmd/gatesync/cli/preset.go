@@ -101,7 +101,8 @@ func newPresetSwitch(t config.Tree, to string) (presetSwitch, error) {
 	if from == "" {
 		from = "plain"
 	}
-	s := presetSwitch{Tree: t.Name, From: from, To: to, Patterns: manifest.Additions(to, t.Ignore), Ignored: []jsonPath{}, Kept: []jsonPath{}}
+	s := presetSwitch{Tree: t.Name, From: from, To: to, Ignored: []jsonPath{}, Kept: []jsonPath{}}
+	s.Patterns = manifest.Additions(to, t.Ignore)
 	before, err := rulesOnDisk(t.Path, from, t.Ignore)
 	if err != nil {
 		return s, err
