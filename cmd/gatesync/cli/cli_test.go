@@ -143,7 +143,7 @@ func TestUsageErrors(t *testing.T) {
 		want string
 	}{
 		{[]string{"stauts"}, `did you mean "status"?`},
-		{[]string{"deploy", "--tree", "server", "a.xml"}, `unknown command "deploy"` + "\nrun `gatesync -h` for a list of commands"},
+		{[]string{"install", "--tree", "server", "a.xml"}, `unknown command "install"` + "\nrun `gatesync -h` for a list of commands"},
 		{[]string{"publish", "--tree", "server"}, "name the files, or . for all"},
 		{[]string{"publish", "--wait", "some", "a.xml"}, `--wait "some": use live, all or none`},
 		{[]string{"rollback", "now"}, "name an earlier revision or time"},
