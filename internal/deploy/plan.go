@@ -64,7 +64,8 @@ func plan(edits []Edit, base, newest *manifest.Manifest) ([]manifest.Change, err
 }
 
 func changedMeanwhile(p manifest.Path) error {
-	return fmt.Errorf("%s was changed in the cluster during the deployment (see `gatesync log %s`)", text.Path(string(p)), text.Quote(string(p)))
+	return fmt.Errorf("%s was changed in the cluster during the deployment (see `gatesync log %s`)",
+		text.Path(string(p)), text.Quote(string(p)))
 }
 
 // refusal explains why the log has refused the changes.
