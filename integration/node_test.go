@@ -265,7 +265,7 @@ type treeStatus struct {
 	RootDigest                string `json:"root_digest"`
 	Files                     int
 	Held, Conflicts, Rejected count
-	Busy, Watched             int
+	Busy, Pending, Watched    int
 	Overflows                 uint64
 	Root                      string
 	Notices                   []string

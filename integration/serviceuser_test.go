@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -12,33 +13,36 @@ import (
 // serviceCapabilities are those of dist/gatesync.service, as setpriv writes them.
 const serviceCapabilities = "+chown,+dac_override,+fowner,+lease"
 
+// runAsService gives the daemon of a new node a user of its own and the capabilities of the
+// systemd unit. It creates the trees for the gateway's user.
+func (c *cluster) runAsService(n *node, gateway int, trees ...string) {
+	c.t.Helper()
+	const daemon = 61001
+	n.enter = []string{
+		"setpriv", "--reuid", strconv.Itoa(daemon), "--regid", strconv.Itoa(daemon), "--clear-groups", "--no-new-privs", "--pdeathsig", "KILL",
+		"--bounding-set", "-all," + serviceCapabilities, "--inh-caps", serviceCapabilities, "--ambient-caps", serviceCapabilities,
+	}
+	own := func(dir string, user int) error {
+		return errors.Join(os.MkdirAll(filepath.Dir(dir), 0o755), os.Mkdir(dir, 0o700), os.Chown(dir, user, user))
+	}
+	// So far, only root may enter the first two directories.
+	err := errors.Join(os.Chmod(c.dir, 0o755), os.Chmod(filepath.Dir(gatesync), 0o755), own(n.data, daemon))
+	for _, tree := range trees {
+		err = errors.Join(err, own(tree, gateway))
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
 // A daemon with a user of its own and the capabilities of the systemd unit keeps the
 // files of a gateway that runs as another user. They stay the gateway's own.
 func TestDaemonWithAUserOfItsOwn(t *testing.T) {
 	t.Parallel()
 	needRoot(t, "util-linux:setpriv")
-	const daemon, gateway = 61001, 61002
+	const gateway = 61002
 	c := emptyCluster(t)
-	// So far, only root may enter these directories.
-	for _, dir := range []string{c.dir, filepath.Dir(gatesync)} {
-		if err := os.Chmod(dir, 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c.place = func(n *node) {
-		n.enter = []string{
-			"setpriv", "--reuid", strconv.Itoa(daemon), "--regid", strconv.Itoa(daemon), "--clear-groups", "--no-new-privs", "--pdeathsig", "KILL",
-			"--bounding-set", "-all," + serviceCapabilities, "--inh-caps", serviceCapabilities, "--ambient-caps", serviceCapabilities,
-		}
-		for dir, user := range map[string]int{n.data: daemon, n.tree: gateway} {
-			if err := os.MkdirAll(dir, 0o700); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Chown(dir, user, user); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
+	c.place = func(n *node) { c.runAsService(n, gateway, n.tree) }
 	c.boot(3)
 	from, to := c.nodes[0], c.nodes[1]
 	write := func(n *node, name, content string, mode os.FileMode) {
