@@ -132,6 +132,14 @@ func upgradeFrom(t *testing.T, r release) {
 		goesBack(t, c, n, released)
 		upgraded(n)
 	}
+	target.tls.stop()
+	target.tls = target.listenOn(target.tls.addr, "--tree", "server="+target.dst)
+	c.spreads(first, "to-a-new-target")
+	target.equal(first)
+	target.tls.stop() // the target goes back
+	target.tls = target.receive([]string{released}, target.tls.addr, "--tree", "server="+target.dst)
+	c.spreads(first, "to-an-old-target")
+	target.equal(first)
 	l = newLoad(t, c.nodes...)
 	for _, n := range old {
 		upgraded(n)
@@ -152,15 +160,10 @@ func upgradeFrom(t *testing.T, r release) {
 		})
 	}
 	l.settle(c)
+	c.spreads(first, "to-an-unmarked-target")
 	target.equal(first)
+	waitUnmarked(t, target.dst)
 
-	t.Run("the target goes back", func(t *testing.T) {
-		c.in(t)
-		target.tls.stop()
-		target.tls = target.receive([]string{released}, target.tls.addr, "--tree", "server="+target.dst)
-		c.spreads(first, "to-an-old-target")
-		target.equal(first)
-	})
 	t.Run("an old revision", func(t *testing.T) {
 		to := filepath.Join(tempDir(t), "before")
 		joiner.must("materialize", "--tree", "server", "--revision", fmt.Sprint(at.Revision), "--to", to)

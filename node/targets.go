@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // newUpkeep returns the part that pushes to the targets that the log assigns to this node.
@@ -19,6 +20,7 @@ func (n *Node) newUpkeep() *target.Upkeep {
 	return target.NewUpkeep(target.UpkeepConfig{
 		Self: n.file.Node, Cluster: n.file.Cluster, Version: n.opts.Version, Log: releasedLog{n.log},
 		Read:     func() bool { return n.members.LogRead() && n.sshTargets.SettledAt(n.log.Format(), n.log.Targets) },
+		Unmarked: func() bool { return n.log.Format() >= machine.UnattendedFormat },
 		AllowSSH: n.sshTargets.Allows,
 		Open:     n.openOrFetch, Old: func(d manifest.Digest) (io.ReadCloser, error) { return n.blobs.Open(d) },
 		SSH: strings.Fields(n.cfg.SSH), Limit: func() int64 { return int64(n.settings.current().Limit) }, Logger: n.logger,

@@ -122,6 +122,11 @@ func (r *Root) WriteLabel(l Label) error {
 		return errors.ErrUnsupported
 	}
 	return pathError("write the label", "", r.root.do(func(fd int) error {
+		if r.lock != nil { // the next process finds the label, and locks the root
+			if err := flock(fd); err != nil {
+				return err
+			}
+		}
 		// On overlayfs, the first change copies a directory to the upper layer. It gets a new birth time there.
 		for range 2 {
 			here, err := identityOf(fd)

@@ -15,7 +15,11 @@ var ErrLocked = errors.New("another process works in this directory at this mome
 
 // Lock locks the tree against other processes on this machine that also call Lock. They get
 // ErrLocked until this Root is closed. The kernel releases the lock when the process ends.
+// The lock is on the root itself if that has a label, and on a file in .gatesync otherwise.
 func (r *Root) Lock() error {
+	if _, err := r.ReadLabel(); err == nil {
+		return r.root.do(flock)
+	}
 	if err := makeMarkerDir(r.root); err != nil {
 		return err
 	}
@@ -29,20 +33,24 @@ func (r *Root) Lock() error {
 			return errors.Join(ErrNotRegular, err, f.Close())
 		}
 		_ = unix.Fchmod(fd, 0o644) // other users copy the tree with this file
-		for {
-			err = unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB)
-			if !errors.Is(err, unix.EINTR) {
-				break
-			}
-		}
-		if err != nil {
+		if err := flock(fd); err != nil {
 			_ = f.Close()
-			if errors.Is(err, unix.EWOULDBLOCK) {
-				return ErrLocked
-			}
-			return fmt.Errorf("lock the tree: %w", err)
+			return err
 		}
 		r.lock = f
 		return nil
 	})
+}
+
+func flock(fd int) error {
+	for {
+		switch err := unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB); {
+		case err == nil:
+			return nil
+		case errors.Is(err, unix.EWOULDBLOCK):
+			return ErrLocked
+		case !errors.Is(err, unix.EINTR):
+			return fmt.Errorf("lock the tree: %w", err)
+		}
+	}
 }

@@ -106,6 +106,7 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 		Protocol: protocol, Version: o.Version, Token: o.TokenID, Secret: o.Secret,
 		Cluster: o.Cluster, Incarnation: o.Incarnation, Epoch: o.Epoch, Revision: o.Revision, Target: o.Target, Targets: o.Targets,
 		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
+		Unmarked: o.Unmarked,
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe

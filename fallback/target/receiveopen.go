@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -29,7 +30,7 @@ func openRoot(tree config.Tree) (vfs.FS, error) {
 }
 
 // open opens a tree. listed is its open root, or nil.
-func (r *Receiver) open(tree config.Tree, listed *listedRoot, fresh bool) (_ *worktree.Target, err error) {
+func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHello) (_ *worktree.Target, err error) {
 	defer func() {
 		if listed != nil { // not used
 			err = errors.Join(err, listed.Close())
@@ -57,15 +58,16 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, fresh bool) (_ *wo
 			return openRoot(tree)
 		},
 		Records: records, Blobs: r.blobs, Ignore: ignore, ModeMask: modeMask(tree), Reserve: r.cfg.Reserve,
-		BootID: bootID(), Logger: r.cfg.Log,
-	}, manifest.OrderOf(tree.Preset), fresh)
+		Unmarked: hello.GetUnmarked, BootID: bootID(), Logger: r.cfg.Log,
+	}, manifest.OrderOf(tree.Preset), hello.GetFresh())
 	switch {
 	case err == nil:
 		return t, nil
 	case errors.Is(err, vfs.ErrLocked):
 		return nil, refused(CodeBusy, "another push to %s is running; try again when it has ended", tree.Path)
 	case errors.Is(err, worktree.ErrRootBare):
-		return nil, refused(CodeRootBare, "%s was pushed to before, and has lost its marker (.gatesync/marker.json). Either it was emptied, or a file system is not mounted there. "+
+		return nil, refused(CodeRootBare, "%s was pushed to before, and has lost its marker. "+
+			"Either it was emptied or replaced, or a file system is not mounted there. "+
 			"Nothing was changed. Restore it, or push with --fresh-root to fill this directory again", tree.Path)
 	case errors.Is(err, worktree.ErrRootLost):
 		return nil, refused(CodeRoot, "%v", strings.ReplaceAll(err.Error(), "this node", "this target"))

@@ -118,7 +118,7 @@ func (r *Receiver) receiveTree(
 		return x.sendReport()
 	}
 	if err := retryFor(ctx, timeout, func() (err error) {
-		x.t, err = r.open(tree, listed, hello.GetFresh())
+		x.t, err = r.open(tree, listed, hello)
 		listed = nil
 		return err
 	}, isBusy); err != nil {

@@ -70,9 +70,12 @@ func (x *treeReceiver) unchanged(ctx context.Context, m *pb.PushTree) (same bool
 // noteIdentity adds the marker and the rules of the tree to a footprint. It also adds the boot id,
 // because after a restart only the records know which files a loss of power may have damaged.
 func (x *treeReceiver) noteIdentity(f *footprint) error {
-	marker, err := os.ReadFile(filepath.Join(x.tree.Path, manifest.MarkerDir, "marker.json"))
+	marker, err := vfs.MarkerOf(x.tree.Path)
 	if err != nil {
 		return err
+	}
+	if x.hello.GetUnmarked() { // the first such push opens the tree, which removes the marker file
+		f.note([]byte("unmarked"))
 	}
 	f.note(fmt.Appendf(nil, "%q %q %q %q %o %q", marker, x.tree.Path, x.tree.Preset, x.tree.Ignore, modeMask(x.tree), bootID()))
 	return nil

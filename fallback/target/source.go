@@ -50,6 +50,8 @@ type Options struct {
 	DryRun bool
 	Fresh  bool  // fill the root even if it has lost its marker
 	Limit  int64 // bytes a second; 0: no limit
+	// Unmarked lets a local tree of the target do without a .gatesync directory. Older versions cannot open it then.
+	Unmarked bool
 	// Begin is called when the target has let the source in, before the source is read.
 	// It may wait. If it fails, the push ends. nil: start at once.
 	Begin func(ctx context.Context) error

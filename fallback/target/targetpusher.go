@@ -224,6 +224,7 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 	o := Options{
 		Version: k.u.cfg.Version, Cluster: k.u.cfg.Cluster, Incarnation: k.u.cfg.Log.Incarnation().Number(), Epoch: k.target.Epoch,
 		Revision: uint64(src.revision), Target: k.target.Name, Targets: k.u.names(), History: true, Trees: k.trees(), Delete: Policy(k.target.Delete), Limit: lowerLimit(k.target.Limit, k.u.cfg.Limit()),
+		Unmarked: k.u.cfg.Unmarked != nil && k.u.cfg.Unmarked(),
 	}
 	release := func() {}
 	defer func() { release() }()

@@ -54,6 +54,8 @@ type UpkeepConfig struct {
 	// Read reports whether this node has read the log up to its end at the start. Until
 	// then it shows an old state.
 	Read func() bool
+	// Unmarked returns the value of Options.Unmarked. nil: false.
+	Unmarked func() bool
 	// Open opens content of the cluster, and fetches it if necessary. Old opens content
 	// only if this node has it.
 	Open func(ctx context.Context, ref manifest.BlobRef) (io.ReadCloser, error)

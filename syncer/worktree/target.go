@@ -55,11 +55,27 @@ func OpenTarget(cfg Config, order manifest.Order, fresh bool) (*Target, error) {
 	if err != nil {
 		return nil, errors.Join(err, tree.Close())
 	}
+	tree.root.tendTarget()
 	t := &Target{tree: tree, order: order, ancestors: opened.State.Ancestors, revision: opened.State.Floor()}
 	ctx, end := context.WithCancel(context.Background())
 	t.stopRecords = end
 	t.background.Go(func() { tree.RunRecords(ctx) })
 	return t, nil
+}
+
+// tendTarget removes the .gatesync directory of a target that needs none. The lock of a push makes one
+// in a root that has no label yet.
+func (k *rootKeeper) tendTarget() {
+	k.mu.Lock()
+	k.markerChecks = 0 // the lock keeps other pushes out
+	k.mu.Unlock()
+	k.Tend(func(vfs.FS) bool { return true })
+	if g, done, err := k.Borrow(); err == nil {
+		defer done()
+		if k.savedPlace().Labeled {
+			_ = vfs.LabelerOf(g.FS).RemoveMarker() // the next opening tries again
+		}
+	}
 }
 
 // Close ends the work in the background, and closes root and records.

@@ -40,6 +40,7 @@ type PushHello struct {
 	Targets       []string               `protobuf:"bytes,14,rep,name=targets,proto3" json:"targets,omitempty"`          // names of all targets of the cluster
 	Archives      bool                   `protobuf:"varint,15,opt,name=archives,proto3" json:"archives,omitempty"`       // the pusher understands signatures of zips that are cut at their entries
 	Brief         bool                   `protobuf:"varint,16,opt,name=brief,proto3" json:"brief,omitempty"`             // the pusher understands signatures with short sums
+	Unmarked      bool                   `protobuf:"varint,17,opt,name=unmarked,proto3" json:"unmarked,omitempty"`       // the cluster's log has format 5, so a local tree needs no .gatesync directory
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -182,6 +183,13 @@ func (x *PushHello) GetArchives() bool {
 func (x *PushHello) GetBrief() bool {
 	if x != nil {
 		return x.Brief
+	}
+	return false
+}
+
+func (x *PushHello) GetUnmarked() bool {
+	if x != nil {
+		return x.Unmarked
 	}
 	return false
 }
@@ -1163,7 +1171,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xa2\x03\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xbe\x03\n" +
 	"\tPushHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x14\n" +
@@ -1181,7 +1189,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\x06target\x18\r \x01(\tR\x06target\x12\x18\n" +
 	"\atargets\x18\x0e \x03(\tR\atargets\x12\x1a\n" +
 	"\barchives\x18\x0f \x01(\bR\barchives\x12\x14\n" +
-	"\x05brief\x18\x10 \x01(\bR\x05brief\"\xd2\x01\n" +
+	"\x05brief\x18\x10 \x01(\bR\x05brief\x12\x1a\n" +
+	"\bunmarked\x18\x11 \x01(\bR\bunmarked\"\xd2\x01\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
