@@ -83,10 +83,7 @@ func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
 	}
 	release(".v2")
 	g.write("orders.xml", "new")
-	if n, err := g.resolve("approve"); n != 1 || err != nil {
-		t.Errorf("approved %d: %v", n, err)
-	}
-	waitForFile(t, "orders.xml", "new", g, other)
+	waitForFile(t, "orders.xml", "new", g, other) // a switched link is a deployment
 	g.locates(map[string]string{
 		root + "/orders.xml": "server orders.xml", root + ".v2/orders.xml": "server orders.xml", root: "server", ".": "server", root + ".v1/orders.xml": "",
 	})

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,7 +30,15 @@ func TestAJoinerFindsTreesAndAFreeName(t *testing.T) {
 	if _, err := offline.Init(t.Context(), first.cfg); err != nil {
 		t.Fatal(err)
 	}
+	first.write("nginx.conf", "x") // with a file in its tree, the first node does not move into an empty directory
 	first.run()
+	eventually(t, func() error {
+		st, err := first.status()
+		if err == nil && (st.Revision == 0 || len(st.Trees) == 0 || st.Trees[0].Applied < st.Revision) {
+			err = errors.New("the file is not committed")
+		}
+		return err
+	})
 	second.cfg.Trees = nil
 	o := offline.JoinOptions{Via: first.address(), Token: first.token(time.Minute, 1), Version: "test", FindTrees: true, FindName: true}
 
