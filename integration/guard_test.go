@@ -47,7 +47,9 @@ func TestPromise_NoSurpriseDelete_Tree200(t *testing.T) {
 			if err := os.Rename(root, root+".old"); err != nil {
 				t.Fatal(err)
 			}
-			write(t, root, "lost+found/note", "another file system\n")
+			if err := os.Mkdir(root, 0o755); err != nil {
+				t.Fatal(err)
+			}
 			t.Cleanup(func() { remove(t, root+".old", "") })
 		})
 	})
