@@ -55,7 +55,10 @@ func flagName(key string) string {
 // because container platforms make some themselves: GATESYNC_PORT and
 // GATESYNC_SERVICE_HOST exist wherever a service is called gatesync.
 func StrayVariables(environ []string) (warnings []string) {
-	known := []string{EnvPrefix + "DATA_DIR", EnvPrefix + "TOKEN", EnvPrefix + "TOKEN_FILE", EnvPrefix + "JOIN", EnvPrefix + "TREE"}
+	known := []string{
+		EnvPrefix + "DATA_DIR", EnvPrefix + "TOKEN", EnvPrefix + "TOKEN_FILE", EnvPrefix + "JOIN", EnvPrefix + "TREE",
+		EnvPrefix + "SECRET", EnvPrefix + "SECRET_FILE",
+	}
 	for _, l := range leaves(reflect.TypeFor[Config](), "", nil) {
 		known = append(known, variable(l.key))
 	}

@@ -213,6 +213,7 @@ func (n *Node) registerCluster() {
 		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax },
 		Rules: n.report.CommonRules,
 	}))
+	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), api.NewJoinSecret(n.log, n.identity, n.server.Refusals()))
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, Trees: n.cfg.Trees, Refusals: n.server.Refusals(),
 	}))

@@ -93,6 +93,11 @@ const (
 // Bootstrap writes the first entries itself, so that a cluster that exists always
 // has its identity. It uses only the fields Dir, ID and Tuning of cfg.
 func Bootstrap(cfg Config, init *pb.InitCluster, first cluster.Member) error {
+	return BootstrapWith(cfg, init, first, nil)
+}
+
+// BootstrapWith is Bootstrap with further commands, which follow that for the first member.
+func BootstrapWith(cfg Config, init *pb.InitCluster, first cluster.Member, more []*pb.Command) error {
 	cfg = cfg.withDefaults()
 	if entries, err := os.ReadDir(cfg.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("begin the log: %w", err)
@@ -106,7 +111,7 @@ func Bootstrap(cfg Config, init *pb.InitCluster, first cluster.Member) error {
 	if err := os.RemoveAll(made.Dir); err != nil {
 		return fmt.Errorf("begin the log: %w", err)
 	}
-	if err := writeFirst(made, init, first); err != nil {
+	if err := writeFirst(made, init, first, more); err != nil {
 		_ = os.RemoveAll(made.Dir)
 		return fmt.Errorf("begin the log: %w", err)
 	}
@@ -118,7 +123,7 @@ func Bootstrap(cfg Config, init *pb.InitCluster, first cluster.Member) error {
 
 // writeFirst writes the first entries of a log. They are committed when the only
 // voter elects itself.
-func writeFirst(cfg Config, init *pb.InitCluster, first cluster.Member) (err error) {
+func writeFirst(cfg Config, init *pb.InitCluster, first cluster.Member, more []*pb.Command) (err error) {
 	disk, err := openDisk(cfg.Dir)
 	if err != nil {
 		return err
@@ -140,7 +145,8 @@ func writeFirst(cfg Config, init *pb.InitCluster, first cluster.Member) (err err
 		{Format: machine.Format, TimeNs: now, Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: machine.FromMember(first)}}},
 	}
 	var entries []*raft.Log
-	for i, cmd := range commands {
+	for i, cmd := range append(commands, more...) {
+		stamp(cmd)
 		data, err := proto.Marshal(cmd)
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -60,6 +61,9 @@ func (s *Store) Tokens() []machine.Token { return s.machine.Tokens(time.Now().Un
 func (s *Store) CheckToken(id string, secretDigest []byte, node string) error {
 	return s.machine.CheckToken(id, secretDigest, node, time.Now().UnixNano())
 }
+
+// Secrets returns what the cluster knows of its join secrets. The caller must not change it.
+func (s *Store) Secrets() *pb.StoredSecrets { return s.machine.Secrets() }
 
 // RevocationKnown reports whether the format of the log has the revocation of
 // tokens.

@@ -49,8 +49,8 @@ func DialJoin(ctx context.Context, addr string, tok Token) (*grpc.ClientConn, er
 func dialJoin(ctx context.Context, addr string, tok Token) (*peerConn, error) {
 	conf := clientConfig(protoJoin)
 	conf.VerifyConnection = func(cs tls.ConnectionState) error {
-		if cs.NegotiatedProtocol != protoJoin {
-			return &NotGatesyncError{Addr: addr, Err: errors.New("it speaks TLS, but not our protocol")}
+		if err := checkJoinProtocol(addr, cs); err != nil {
+			return err
 		}
 		return verifyFingerprint(addr, cs.PeerCertificates, tok.Fingerprint)
 	}
@@ -63,6 +63,13 @@ func dialJoin(ctx context.Context, addr string, tok Token) (*peerConn, error) {
 		return nil, err
 	}
 	return &peerConn{Conn: c}, nil
+}
+
+func checkJoinProtocol(addr string, cs tls.ConnectionState) error {
+	if cs.NegotiatedProtocol != protoJoin {
+		return &NotGatesyncError{Addr: addr, Err: errors.New("it speaks TLS, but not our protocol")}
+	}
+	return nil
 }
 
 // verifyFingerprint checks that a presented certificate has the fingerprint

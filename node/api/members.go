@@ -24,7 +24,7 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 	}
 	asked, wasMember := false, !s.cfg.Peers.Disowned()
 	err = s.askLeader(ctx, func(ctx context.Context, c pb.ClusterClient) error {
-		_, err := c.RemoveMember(ctx, &pb.RemoveMemberRequest{Id: string(m.ID), Force: req.GetForce()})
+		_, err := c.RemoveMember(ctx, &pb.RemoveMemberRequest{Id: string(m.ID), Force: req.GetForce(), Untrusted: req.GetUntrusted()})
 		if asked && status.Code(err) == codes.NotFound {
 			return nil // an earlier attempt got through
 		}
@@ -37,7 +37,7 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 	case asked && wasMember && m.ID == s.cfg.Self && errors.Is(err, cluster.ErrNotMember):
 		err = nil // the removal cut the connection before the answer arrived
 	}
-	res := &pb.RemoveNodeResponse{Id: string(m.ID)}
+	res := &pb.RemoveNodeResponse{Id: string(m.ID), SecretRevoked: req.GetUntrusted() && len(s.cfg.Log.Secrets().GetSecrets()) > 0}
 	if !s.cfg.Log.RevocationKnown() {
 		res.OpenTokens = uint32(len(s.cfg.Log.Tokens()))
 	}

@@ -46,7 +46,7 @@ func (s *clusterService) RemoveMember(ctx context.Context, req *pb.RemoveMemberR
 			return nil, err
 		}
 	}
-	err := s.commit(ctx, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: req.GetId()}}})
+	err := s.commit(ctx, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: req.GetId(), Untrusted: req.GetUntrusted()}}})
 	return &pb.RemoveMemberResponse{}, err
 }
 

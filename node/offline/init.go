@@ -38,7 +38,13 @@ type Made struct {
 
 // Init makes a new cluster with its first node in cfg.DataDir. It writes node.json last. So
 // after an interruption, the next call starts from the beginning.
-func Init(_ context.Context, cfg config.Config) (made Made, err error) {
+func Init(ctx context.Context, cfg config.Config) (made Made, err error) {
+	return InitWithSecret(ctx, cfg, transport.Secret{})
+}
+
+// InitWithSecret is Init for a cluster that accepts a join secret from its first moment. The
+// secret may be the zero value.
+func InitWithSecret(_ context.Context, cfg config.Config, secret transport.Secret) (made Made, err error) {
 	d := datadir.Dir(cfg.DataDir)
 	lock, err := d.Claim(cfg, false)
 	if err != nil {
@@ -77,9 +83,14 @@ func Init(_ context.Context, cfg config.Config) (made Made, err error) {
 	if err := os.RemoveAll(d.Raft()); err != nil { // of an interrupted init
 		return made, err
 	}
-	err = raftstore.Bootstrap(raftstore.Config{Dir: d.Raft(), ID: made.Node},
+	more, err := secretCommands(secret, made.Cluster)
+	if err != nil {
+		return made, err
+	}
+	err = raftstore.BootstrapWith(raftstore.Config{Dir: d.Raft(), ID: made.Node},
 		&pb.InitCluster{ClusterId: made.Cluster, CaCertPem: caPEM, CaKeyPem: caKey},
-		cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter, Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.MaxFormat})
+		cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter, Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.MaxFormat},
+		more)
 	if err != nil {
 		return made, fmt.Errorf("begin the cluster's log: %w", err)
 	}

@@ -23,7 +23,9 @@ import (
 type JoinOptions struct {
 	Via   string // host:port of any member
 	Token string
-	Adopt bool // add files that exist only in this node's trees to the cluster
+	// Secret is the cluster's join secret, which takes the place of Token.
+	Secret transport.Secret
+	Adopt  bool // add files that exist only in this node's trees to the cluster
 	// Again replaces a node in the data directory that cannot continue. The new node has the
 	// same settings, trees and content.
 	Again bool
@@ -43,7 +45,7 @@ type JoinOptions struct {
 // Join makes a new node in cfg.DataDir a member of an existing cluster.
 func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err error) {
 	d := datadir.Dir(cfg.DataDir)
-	tok, err := transport.ParseToken(o.Token)
+	tok, err := joinToken(ctx, o)
 	if err != nil {
 		return made, err
 	}

@@ -49,6 +49,8 @@ const (
 	CodeMemberExists Code = 15
 	// CodeInitialized means that the log already belongs to another cluster.
 	CodeInitialized Code = 16
+	// CodeSecret means that a join secret is not the cluster's, or has ended.
+	CodeSecret Code = 230
 	// CodeAuthority means that the replacement of the CA has not reached this step, or is
 	// past it.
 	CodeAuthority Code = 40
@@ -98,6 +100,8 @@ func (c Code) String() string {
 		return "member exists"
 	case CodeInitialized:
 		return "already initialized"
+	case CodeSecret:
+		return "invalid join secret"
 	case CodeAuthority:
 		return "not this CA's turn"
 	case CodeMount:

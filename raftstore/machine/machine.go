@@ -30,6 +30,7 @@ type state struct {
 	removed  map[string]bool // ids of members that were removed
 	trees    map[string]*tree
 	tokens   map[string]*token
+	secrets  *pb.StoredSecrets // replaced as a whole; nil if the cluster has never had or revoked one
 	sessions map[string]*session
 	targets  targets
 	parts    []*partialChangeset
@@ -93,6 +94,10 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 		return m.useToken(do.UseToken, cmd.GetTimeNs())
 	case *pb.Command_RevokeToken:
 		return m.revokeToken(do.RevokeToken)
+	case *pb.Command_PutSecret:
+		return m.putSecret(do.PutSecret, cmd.GetTimeNs())
+	case *pb.Command_RevokeSecrets:
+		return m.revokeSecrets()
 	case *pb.Command_PutTree:
 		return m.putTree(do.PutTree)
 	case *pb.Command_InitCluster:

@@ -169,6 +169,9 @@ func (s *state) removeMember(r *pb.RemoveMember) *pb.Outcome {
 	if s.has(revocationFormat) {
 		s.tokens = make(map[string]*token) // the removed node may have kept one
 	}
+	if r.GetUntrusted() && s.has(secretsFormat) {
+		return s.revokeSecrets()
+	}
 	return accepted()
 }
 

@@ -81,6 +81,9 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 		}
 		r.also = also
 	}
+	if r.secrets = h.GetSecrets(); !validSecrets(r.secrets) {
+		return errors.New("a malformed join secret")
+	}
 	r.format = h.GetFormat()
 	if h.GetHistoryBelow() == 0 || h.GetHistoryBelow()-1 > h.GetRevision() {
 		return fmt.Errorf("history from %d up to revision %d", h.GetHistoryBelow(), h.GetRevision())

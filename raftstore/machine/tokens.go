@@ -76,6 +76,11 @@ func (s *state) putToken(p *pb.PutToken, now int64) *pb.Outcome {
 	if !validToken(p) {
 		return refuse(CodeMalformed, "a token needs an id, a digest of its secret and at least one use")
 	}
+	if len(p.GetJoinKey()) > 0 && s.has(secretsFormat) {
+		if o := secretOutcome(s.findSecret(p.GetJoinKey()), now); o.GetCode() != uint32(Done) {
+			return o
+		}
+	}
 	s.pruneTokens(now)
 	if _, ok := s.tokens[p.GetId()]; ok {
 		return accepted()

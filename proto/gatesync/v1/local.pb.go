@@ -2157,8 +2157,9 @@ func (x *ResolveResponse) GetNote() string {
 
 type RemoveNodeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`    // name or id
-	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"` // even if the quorum is lost
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`              // name or id
+	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`           // even if the quorum is lost
+	Untrusted     bool                   `protobuf:"varint,230,opt,name=untrusted,proto3" json:"untrusted,omitempty"` // also revoke the join secrets
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2207,9 +2208,17 @@ func (x *RemoveNodeRequest) GetForce() bool {
 	return false
 }
 
+func (x *RemoveNodeRequest) GetUntrusted() bool {
+	if x != nil {
+		return x.Untrusted
+	}
+	return false
+}
+
 type RemoveNodeResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SecretRevoked bool                   `protobuf:"varint,230,opt,name=secret_revoked,json=secretRevoked,proto3" json:"secret_revoked,omitempty"` // the cluster had a join secret, and has none now
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// open_tokens counts the join tokens that the removal could not revoke, because
 	// members of an older version do not know how.
 	OpenTokens    uint32 `protobuf:"varint,2,opt,name=open_tokens,json=openTokens,proto3" json:"open_tokens,omitempty"`
@@ -2245,6 +2254,13 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
 	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *RemoveNodeResponse) GetSecretRevoked() bool {
+	if x != nil {
+		return x.SecretRevoked
+	}
+	return false
 }
 
 func (x *RemoveNodeResponse) GetId() string {
@@ -4497,7 +4513,7 @@ var File_gatesync_v1_local_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\n" +
-	"\x17gatesync/v1/local.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\x1a\x17gatesync/v1/value.proto\x1a\x15gatesync/v1/log.proto\x1a\x16gatesync/v1/peer.proto\",\n" +
+	"\x17gatesync/v1/local.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\x1a\x17gatesync/v1/value.proto\x1a\x15gatesync/v1/log.proto\x1a\x16gatesync/v1/peer.proto\x1a\x18gatesync/v1/secret.proto\",\n" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
@@ -4652,11 +4668,13 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\bresolved\x18\x01 \x01(\x04R\bresolved\x12\x16\n" +
 	"\x06failed\x18\x02 \x03(\tR\x06failed\x12\x14\n" +
 	"\x05again\x18\x03 \x03(\tR\x05again\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\tR\x04note\"=\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\"\\\n" +
 	"\x11RemoveNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force\"E\n" +
-	"\x12RemoveNodeResponse\x12\x0e\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1d\n" +
+	"\tuntrusted\x18\xe6\x01 \x01(\bR\tuntrusted\"m\n" +
+	"\x12RemoveNodeResponse\x12&\n" +
+	"\x0esecret_revoked\x18\xe6\x01 \x01(\bR\rsecretRevoked\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1f\n" +
 	"\vopen_tokens\x18\x02 \x01(\rR\n" +
 	"openTokens\"D\n" +
@@ -4789,13 +4807,17 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x06for_ns\x18\x01 \x01(\x03R\x05forNs\x12\x12\n" +
 	"\x04stay\x18\x02 \x01(\bR\x04stay\x12\x12\n" +
 	"\x04undo\x18\x03 \x01(\bR\x04undo\"\x0f\n" +
-	"\rDrainResponse2\xdf\x12\n" +
+	"\rDrainResponse2\xa6\x15\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
 	"\x05Token\x12\x19.gatesync.v1.TokenRequest\x1a\x1a.gatesync.v1.TokenResponse\x12A\n" +
 	"\x06Tokens\x12\x1a.gatesync.v1.TokensRequest\x1a\x1b.gatesync.v1.TokensResponse\x12P\n" +
-	"\vRevokeToken\x12\x1f.gatesync.v1.RevokeTokenRequest\x1a .gatesync.v1.RevokeTokenResponse\x12@\n" +
+	"\vRevokeToken\x12\x1f.gatesync.v1.RevokeTokenRequest\x1a .gatesync.v1.RevokeTokenResponse\x12Y\n" +
+	"\x0eRenewFileToken\x12\".gatesync.v1.RenewFileTokenRequest\x1a#.gatesync.v1.RenewFileTokenResponse\x12S\n" +
+	"\fSecretStatus\x12 .gatesync.v1.SecretStatusRequest\x1a!.gatesync.v1.SecretStatusResponse\x12F\n" +
+	"\tSetSecret\x12\x16.gatesync.v1.PutSecret\x1a!.gatesync.v1.SecretStatusResponse\x12M\n" +
+	"\fRevokeSecret\x12\x1a.gatesync.v1.RevokeSecrets\x1a!.gatesync.v1.SecretStatusResponse\x12@\n" +
 	"\x06Resync\x12\x1a.gatesync.v1.ResyncRequest\x1a\x18.gatesync.v1.ResyncEvent0\x01\x12@\n" +
 	"\x06Verify\x12\x1a.gatesync.v1.VerifyRequest\x1a\x18.gatesync.v1.VerifyEvent0\x01\x125\n" +
 	"\x03Log\x12\x17.gatesync.v1.LogRequest\x1a\x13.gatesync.v1.Commit0\x01\x12J\n" +
@@ -4921,9 +4943,15 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*Result)(nil),                   // 79: gatesync.v1.Result
 	(*Node)(nil),                     // 80: gatesync.v1.Node
 	(*PutTarget)(nil),                // 81: gatesync.v1.PutTarget
-	(*WhyRequest)(nil),               // 82: gatesync.v1.WhyRequest
-	(*Commit)(nil),                   // 83: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 84: gatesync.v1.WhyResponse
+	(*RenewFileTokenRequest)(nil),    // 82: gatesync.v1.RenewFileTokenRequest
+	(*SecretStatusRequest)(nil),      // 83: gatesync.v1.SecretStatusRequest
+	(*PutSecret)(nil),                // 84: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),            // 85: gatesync.v1.RevokeSecrets
+	(*WhyRequest)(nil),               // 86: gatesync.v1.WhyRequest
+	(*RenewFileTokenResponse)(nil),   // 87: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 88: gatesync.v1.SecretStatusResponse
+	(*Commit)(nil),                   // 89: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 90: gatesync.v1.WhyResponse
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
 	4,  // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
@@ -4960,67 +4988,75 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	5,  // 31: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
 	7,  // 32: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
 	10, // 33: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	12, // 34: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
-	17, // 35: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
-	19, // 36: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
-	25, // 37: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
-	28, // 38: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
-	30, // 39: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
-	32, // 40: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	34, // 41: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	36, // 42: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	38, // 43: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	40, // 44: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	42, // 45: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	44, // 46: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	51, // 47: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	54, // 48: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	58, // 49: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	60, // 50: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	82, // 51: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	64, // 52: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	72, // 53: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	20, // 54: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	22, // 55: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	62, // 56: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	46, // 57: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	66, // 58: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	68, // 59: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	70, // 60: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	1,  // 61: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,  // 62: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,  // 63: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,  // 64: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11, // 65: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	13, // 66: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18, // 67: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	83, // 68: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26, // 69: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29, // 70: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31, // 71: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33, // 72: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35, // 73: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37, // 74: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39, // 75: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41, // 76: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43, // 77: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50, // 78: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52, // 79: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55, // 80: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59, // 81: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61, // 82: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	84, // 83: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	65, // 84: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	73, // 85: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	21, // 86: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23, // 87: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63, // 88: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	47, // 89: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	67, // 90: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	69, // 91: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	71, // 92: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	61, // [61:93] is the sub-list for method output_type
-	29, // [29:61] is the sub-list for method input_type
+	82, // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	83, // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	84, // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	85, // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	12, // 38: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
+	17, // 39: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
+	19, // 40: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
+	25, // 41: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
+	28, // 42: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
+	30, // 43: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
+	32, // 44: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	34, // 45: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	36, // 46: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	38, // 47: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	40, // 48: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	42, // 49: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	44, // 50: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	51, // 51: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	54, // 52: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	58, // 53: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	60, // 54: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	86, // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	64, // 56: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	72, // 57: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	20, // 58: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	22, // 59: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	62, // 60: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	46, // 61: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	66, // 62: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	68, // 63: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	70, // 64: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	1,  // 65: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	3,  // 66: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	6,  // 67: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	8,  // 68: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	11, // 69: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	87, // 70: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	88, // 71: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	88, // 72: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	88, // 73: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	13, // 74: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	18, // 75: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	89, // 76: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	26, // 77: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	29, // 78: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	31, // 79: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	33, // 80: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	35, // 81: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	37, // 82: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	39, // 83: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	41, // 84: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	43, // 85: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	50, // 86: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	52, // 87: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	55, // 88: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	59, // 89: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	61, // 90: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	90, // 91: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	65, // 92: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	73, // 93: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	21, // 94: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	23, // 95: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	63, // 96: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	47, // 97: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	67, // 98: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	69, // 99: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	71, // 100: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	65, // [65:101] is the sub-list for method output_type
+	29, // [29:65] is the sub-list for method input_type
 	29, // [29:29] is the sub-list for extension type_name
 	29, // [29:29] is the sub-list for extension extendee
 	0,  // [0:29] is the sub-list for field type_name
@@ -5035,6 +5071,7 @@ func file_gatesync_v1_local_proto_init() {
 	file_gatesync_v1_value_proto_init()
 	file_gatesync_v1_log_proto_init()
 	file_gatesync_v1_peer_proto_init()
+	file_gatesync_v1_secret_proto_init()
 	file_gatesync_v1_local_proto_msgTypes[13].OneofWrappers = []any{
 		(*ResyncEvent_Difference)(nil),
 		(*ResyncEvent_Progress)(nil),

@@ -24,6 +24,10 @@ const (
 	Local_Token_FullMethodName            = "/gatesync.v1.Local/Token"
 	Local_Tokens_FullMethodName           = "/gatesync.v1.Local/Tokens"
 	Local_RevokeToken_FullMethodName      = "/gatesync.v1.Local/RevokeToken"
+	Local_RenewFileToken_FullMethodName   = "/gatesync.v1.Local/RenewFileToken"
+	Local_SecretStatus_FullMethodName     = "/gatesync.v1.Local/SecretStatus"
+	Local_SetSecret_FullMethodName        = "/gatesync.v1.Local/SetSecret"
+	Local_RevokeSecret_FullMethodName     = "/gatesync.v1.Local/RevokeSecret"
 	Local_Resync_FullMethodName           = "/gatesync.v1.Local/Resync"
 	Local_Verify_FullMethodName           = "/gatesync.v1.Local/Verify"
 	Local_Log_FullMethodName              = "/gatesync.v1.Local/Log"
@@ -65,6 +69,11 @@ type LocalClient interface {
 	Token(ctx context.Context, in *TokenRequest, opts ...grpc.CallOption) (*TokenResponse, error)
 	Tokens(ctx context.Context, in *TokensRequest, opts ...grpc.CallOption) (*TokensResponse, error)
 	RevokeToken(ctx context.Context, in *RevokeTokenRequest, opts ...grpc.CallOption) (*RevokeTokenResponse, error)
+	// RenewFileToken returns a new token if the one in a token file is due to be replaced.
+	RenewFileToken(ctx context.Context, in *RenewFileTokenRequest, opts ...grpc.CallOption) (*RenewFileTokenResponse, error)
+	SecretStatus(ctx context.Context, in *SecretStatusRequest, opts ...grpc.CallOption) (*SecretStatusResponse, error)
+	SetSecret(ctx context.Context, in *PutSecret, opts ...grpc.CallOption) (*SecretStatusResponse, error)
+	RevokeSecret(ctx context.Context, in *RevokeSecrets, opts ...grpc.CallOption) (*SecretStatusResponse, error)
 	Resync(ctx context.Context, in *ResyncRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ResyncEvent], error)
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyEvent], error)
 	Log(ctx context.Context, in *LogRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Commit], error)
@@ -164,6 +173,46 @@ func (c *localClient) RevokeToken(ctx context.Context, in *RevokeTokenRequest, o
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevokeTokenResponse)
 	err := c.cc.Invoke(ctx, Local_RevokeToken_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) RenewFileToken(ctx context.Context, in *RenewFileTokenRequest, opts ...grpc.CallOption) (*RenewFileTokenResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RenewFileTokenResponse)
+	err := c.cc.Invoke(ctx, Local_RenewFileToken_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) SecretStatus(ctx context.Context, in *SecretStatusRequest, opts ...grpc.CallOption) (*SecretStatusResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SecretStatusResponse)
+	err := c.cc.Invoke(ctx, Local_SecretStatus_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) SetSecret(ctx context.Context, in *PutSecret, opts ...grpc.CallOption) (*SecretStatusResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SecretStatusResponse)
+	err := c.cc.Invoke(ctx, Local_SetSecret_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) RevokeSecret(ctx context.Context, in *RevokeSecrets, opts ...grpc.CallOption) (*SecretStatusResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SecretStatusResponse)
+	err := c.cc.Invoke(ctx, Local_RevokeSecret_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -518,6 +567,11 @@ type LocalServer interface {
 	Token(context.Context, *TokenRequest) (*TokenResponse, error)
 	Tokens(context.Context, *TokensRequest) (*TokensResponse, error)
 	RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error)
+	// RenewFileToken returns a new token if the one in a token file is due to be replaced.
+	RenewFileToken(context.Context, *RenewFileTokenRequest) (*RenewFileTokenResponse, error)
+	SecretStatus(context.Context, *SecretStatusRequest) (*SecretStatusResponse, error)
+	SetSecret(context.Context, *PutSecret) (*SecretStatusResponse, error)
+	RevokeSecret(context.Context, *RevokeSecrets) (*SecretStatusResponse, error)
 	Resync(*ResyncRequest, grpc.ServerStreamingServer[ResyncEvent]) error
 	Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyEvent]) error
 	Log(*LogRequest, grpc.ServerStreamingServer[Commit]) error
@@ -587,6 +641,18 @@ func (UnimplementedLocalServer) Tokens(context.Context, *TokensRequest) (*Tokens
 }
 func (UnimplementedLocalServer) RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevokeToken not implemented")
+}
+func (UnimplementedLocalServer) RenewFileToken(context.Context, *RenewFileTokenRequest) (*RenewFileTokenResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RenewFileToken not implemented")
+}
+func (UnimplementedLocalServer) SecretStatus(context.Context, *SecretStatusRequest) (*SecretStatusResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SecretStatus not implemented")
+}
+func (UnimplementedLocalServer) SetSecret(context.Context, *PutSecret) (*SecretStatusResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetSecret not implemented")
+}
+func (UnimplementedLocalServer) RevokeSecret(context.Context, *RevokeSecrets) (*SecretStatusResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokeSecret not implemented")
 }
 func (UnimplementedLocalServer) Resync(*ResyncRequest, grpc.ServerStreamingServer[ResyncEvent]) error {
 	return status.Error(codes.Unimplemented, "method Resync not implemented")
@@ -776,6 +842,78 @@ func _Local_RevokeToken_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(LocalServer).RevokeToken(ctx, req.(*RevokeTokenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_RenewFileToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewFileTokenRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).RenewFileToken(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_RenewFileToken_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).RenewFileToken(ctx, req.(*RenewFileTokenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_SecretStatus_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SecretStatusRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).SecretStatus(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_SecretStatus_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).SecretStatus(ctx, req.(*SecretStatusRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_SetSecret_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutSecret)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).SetSecret(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_SetSecret_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).SetSecret(ctx, req.(*PutSecret))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_RevokeSecret_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokeSecrets)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).RevokeSecret(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_RevokeSecret_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).RevokeSecret(ctx, req.(*RevokeSecrets))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1232,6 +1370,22 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RevokeToken",
 			Handler:    _Local_RevokeToken_Handler,
+		},
+		{
+			MethodName: "RenewFileToken",
+			Handler:    _Local_RenewFileToken_Handler,
+		},
+		{
+			MethodName: "SecretStatus",
+			Handler:    _Local_SecretStatus_Handler,
+		},
+		{
+			MethodName: "SetSecret",
+			Handler:    _Local_SetSecret_Handler,
+		},
+		{
+			MethodName: "RevokeSecret",
+			Handler:    _Local_RevokeSecret_Handler,
 		},
 		{
 			MethodName: "Conflicts",

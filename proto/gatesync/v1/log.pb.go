@@ -39,6 +39,8 @@ type Command struct {
 	//	*Command_Noop
 	//	*Command_SetRole
 	//	*Command_RevokeToken
+	//	*Command_PutSecret
+	//	*Command_RevokeSecrets
 	//	*Command_SetFormat
 	//	*Command_PutAuthority
 	//	*Command_UseAuthority
@@ -205,6 +207,24 @@ func (x *Command) GetRevokeToken() *RevokeToken {
 	return nil
 }
 
+func (x *Command) GetPutSecret() *PutSecret {
+	if x != nil {
+		if x, ok := x.Do.(*Command_PutSecret); ok {
+			return x.PutSecret
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRevokeSecrets() *RevokeSecrets {
+	if x != nil {
+		if x, ok := x.Do.(*Command_RevokeSecrets); ok {
+			return x.RevokeSecrets
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetSetFormat() *SetFormat {
 	if x != nil {
 		if x, ok := x.Do.(*Command_SetFormat); ok {
@@ -352,6 +372,14 @@ type Command_RevokeToken struct {
 	RevokeToken *RevokeToken `protobuf:"bytes,20,opt,name=revoke_token,json=revokeToken,proto3,oneof"`
 }
 
+type Command_PutSecret struct {
+	PutSecret *PutSecret `protobuf:"bytes,230,opt,name=put_secret,json=putSecret,proto3,oneof"`
+}
+
+type Command_RevokeSecrets struct {
+	RevokeSecrets *RevokeSecrets `protobuf:"bytes,231,opt,name=revoke_secrets,json=revokeSecrets,proto3,oneof"`
+}
+
 type Command_SetFormat struct {
 	SetFormat *SetFormat `protobuf:"bytes,40,opt,name=set_format,json=setFormat,proto3,oneof"`
 }
@@ -417,6 +445,10 @@ func (*Command_Noop) isCommand_Do() {}
 func (*Command_SetRole) isCommand_Do() {}
 
 func (*Command_RevokeToken) isCommand_Do() {}
+
+func (*Command_PutSecret) isCommand_Do() {}
+
+func (*Command_RevokeSecrets) isCommand_Do() {}
 
 func (*Command_SetFormat) isCommand_Do() {}
 
@@ -835,6 +867,7 @@ func (x *PutMember) GetMember() *Member {
 type RemoveMember struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Untrusted     bool                   `protobuf:"varint,230,opt,name=untrusted,proto3" json:"untrusted,omitempty"` // the same step revokes the join secrets, so that the node cannot return; since format 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -876,12 +909,20 @@ func (x *RemoveMember) GetId() string {
 	return ""
 }
 
+func (x *RemoveMember) GetUntrusted() bool {
+	if x != nil {
+		return x.Untrusted
+	}
+	return false
+}
+
 type PutToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	SecretDigest  []byte                 `protobuf:"bytes,2,opt,name=secret_digest,json=secretDigest,proto3" json:"secret_digest,omitempty"` // BLAKE3 of the secret, which itself is not in the log
 	ExpiresNs     int64                  `protobuf:"varint,3,opt,name=expires_ns,json=expiresNs,proto3" json:"expires_ns,omitempty"`
 	Uses          uint32                 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"`
+	JoinKey       []byte                 `protobuf:"bytes,230,opt,name=join_key,json=joinKey,proto3" json:"join_key,omitempty"` // of the join secret for which the token is given, which must be valid; since format 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -942,6 +983,13 @@ func (x *PutToken) GetUses() uint32 {
 		return x.Uses
 	}
 	return 0
+}
+
+func (x *PutToken) GetJoinKey() []byte {
+	if x != nil {
+		return x.JoinKey
+	}
+	return nil
 }
 
 // RevokeToken ends a token. Nodes that have joined with it stay members.
@@ -1483,7 +1531,8 @@ type SnapshotHeader struct {
 	Cluster       *InitCluster           `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	Voters        []string               `protobuf:"bytes,4,rep,name=voters,proto3" json:"voters,omitempty"`
 	HistoryBelow  uint64                 `protobuf:"varint,5,opt,name=history_below,json=historyBelow,proto3" json:"history_below,omitempty"`
-	Removed       []string               `protobuf:"bytes,6,rep,name=removed,proto3" json:"removed,omitempty"`                                 // ids of removed members, which cannot return under them
+	Removed       []string               `protobuf:"bytes,6,rep,name=removed,proto3" json:"removed,omitempty"` // ids of removed members, which cannot return under them
+	Secrets       *StoredSecrets         `protobuf:"bytes,230,opt,name=secrets,proto3" json:"secrets,omitempty"`
 	AlsoTrusted   *Authority             `protobuf:"bytes,40,opt,name=also_trusted,json=alsoTrusted,proto3" json:"also_trusted,omitempty"`     // the second CA during a replacement
 	Incarnation   uint64                 `protobuf:"varint,20,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                       // 0: the first
 	TargetEpochs  uint64                 `protobuf:"varint,80,opt,name=target_epochs,json=targetEpochs,proto3" json:"target_epochs,omitempty"` // the highest epoch of a pusher so far
@@ -1559,6 +1608,13 @@ func (x *SnapshotHeader) GetHistoryBelow() uint64 {
 func (x *SnapshotHeader) GetRemoved() []string {
 	if x != nil {
 		return x.Removed
+	}
+	return nil
+}
+
+func (x *SnapshotHeader) GetSecrets() *StoredSecrets {
+	if x != nil {
+		return x.Secrets
 	}
 	return nil
 }
@@ -2848,8 +2904,7 @@ var File_gatesync_v1_log_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xf1\n" +
-	"\n" +
+	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xf1\v\n" +
 	"\aCommand\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ns\x18\x02 \x01(\x03R\x06timeNs\x122\n" +
@@ -2865,7 +2920,10 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\ftrim_history\x18\x11 \x01(\v2\x18.gatesync.v1.TrimHistoryH\x00R\vtrimHistory\x12'\n" +
 	"\x04noop\x18\x12 \x01(\v2\x11.gatesync.v1.NoopH\x00R\x04noop\x121\n" +
 	"\bset_role\x18\x13 \x01(\v2\x14.gatesync.v1.SetRoleH\x00R\asetRole\x12=\n" +
-	"\frevoke_token\x18\x14 \x01(\v2\x18.gatesync.v1.RevokeTokenH\x00R\vrevokeToken\x127\n" +
+	"\frevoke_token\x18\x14 \x01(\v2\x18.gatesync.v1.RevokeTokenH\x00R\vrevokeToken\x128\n" +
+	"\n" +
+	"put_secret\x18\xe6\x01 \x01(\v2\x16.gatesync.v1.PutSecretH\x00R\tputSecret\x12D\n" +
+	"\x0erevoke_secrets\x18\xe7\x01 \x01(\v2\x1a.gatesync.v1.RevokeSecretsH\x00R\rrevokeSecrets\x127\n" +
 	"\n" +
 	"set_format\x18( \x01(\v2\x16.gatesync.v1.SetFormatH\x00R\tsetFormat\x12@\n" +
 	"\rput_authority\x18) \x01(\v2\x19.gatesync.v1.PutAuthorityH\x00R\fputAuthority\x12@\n" +
@@ -2903,15 +2961,17 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\rDropAuthority\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\"8\n" +
 	"\tPutMember\x12+\n" +
-	"\x06member\x18\x01 \x01(\v2\x13.gatesync.v1.MemberR\x06member\"\x1e\n" +
+	"\x06member\x18\x01 \x01(\v2\x13.gatesync.v1.MemberR\x06member\"=\n" +
 	"\fRemoveMember\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"r\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
+	"\tuntrusted\x18\xe6\x01 \x01(\bR\tuntrusted\"\x8e\x01\n" +
 	"\bPutToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12#\n" +
 	"\rsecret_digest\x18\x02 \x01(\fR\fsecretDigest\x12\x1d\n" +
 	"\n" +
 	"expires_ns\x18\x03 \x01(\x03R\texpiresNs\x12\x12\n" +
-	"\x04uses\x18\x04 \x01(\rR\x04uses\"\x1d\n" +
+	"\x04uses\x18\x04 \x01(\rR\x04uses\x12\x1a\n" +
+	"\bjoin_key\x18\xe6\x01 \x01(\fR\ajoinKey\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"l\n" +
 	"\bUseToken\x12\x0e\n" +
@@ -2944,14 +3004,15 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05mount\x183 \x01(\v2\x1a.gatesync.v1.SnapshotMountH\x00R\x05mount\x125\n" +
 	"\x06target\x18P \x01(\v2\x1b.gatesync.v1.SnapshotTargetH\x00R\x06target\x128\n" +
 	"\arollout\x18x \x01(\v2\x1c.gatesync.v1.SnapshotRolloutH\x00R\arolloutB\x04\n" +
-	"\x02of\"\xd1\x02\n" +
+	"\x02of\"\x88\x03\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
 	"\acluster\x18\x03 \x01(\v2\x18.gatesync.v1.InitClusterR\acluster\x12\x16\n" +
 	"\x06voters\x18\x04 \x03(\tR\x06voters\x12#\n" +
 	"\rhistory_below\x18\x05 \x01(\x04R\fhistoryBelow\x12\x18\n" +
-	"\aremoved\x18\x06 \x03(\tR\aremoved\x129\n" +
+	"\aremoved\x18\x06 \x03(\tR\aremoved\x125\n" +
+	"\asecrets\x18\xe6\x01 \x01(\v2\x1a.gatesync.v1.StoredSecretsR\asecrets\x129\n" +
 	"\falso_trusted\x18( \x01(\v2\x16.gatesync.v1.AuthorityR\valsoTrusted\x12 \n" +
 	"\vincarnation\x18\x14 \x01(\x04R\vincarnation\x12#\n" +
 	"\rtarget_epochs\x18P \x01(\x04R\ftargetEpochs\"w\n" +
@@ -3102,12 +3163,15 @@ var file_gatesync_v1_log_proto_goTypes = []any{
 	(*SnapshotRollout)(nil),  // 34: gatesync.v1.SnapshotRollout
 	(*ReleasedNode)(nil),     // 35: gatesync.v1.ReleasedNode
 	(*Changeset)(nil),        // 36: gatesync.v1.Changeset
-	(*Member)(nil),           // 37: gatesync.v1.Member
-	(*Result)(nil),           // 38: gatesync.v1.Result
-	(*Commit)(nil),           // 39: gatesync.v1.Commit
-	(*Node)(nil),             // 40: gatesync.v1.Node
-	(*Receipt)(nil),          // 41: gatesync.v1.Receipt
-	(*RolloutRules)(nil),     // 42: gatesync.v1.RolloutRules
+	(*PutSecret)(nil),        // 37: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),    // 38: gatesync.v1.RevokeSecrets
+	(*Member)(nil),           // 39: gatesync.v1.Member
+	(*Result)(nil),           // 40: gatesync.v1.Result
+	(*Commit)(nil),           // 41: gatesync.v1.Commit
+	(*StoredSecrets)(nil),    // 42: gatesync.v1.StoredSecrets
+	(*Node)(nil),             // 43: gatesync.v1.Node
+	(*Receipt)(nil),          // 44: gatesync.v1.Receipt
+	(*RolloutRules)(nil),     // 45: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
 	36, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
@@ -3121,52 +3185,55 @@ var file_gatesync_v1_log_proto_depIdxs = []int32{
 	1,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
 	24, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
 	11, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
-	3,  // 11: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
-	5,  // 12: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
-	6,  // 13: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
-	7,  // 14: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
-	23, // 15: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
-	25, // 16: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
-	27, // 17: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
-	29, // 18: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
-	30, // 19: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
-	31, // 20: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
-	33, // 21: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
-	4,  // 22: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	37, // 23: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	37, // 24: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	38, // 25: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	17, // 26: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
-	18, // 27: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
-	19, // 28: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	39, // 29: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	37, // 30: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
-	20, // 31: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
-	21, // 32: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
-	22, // 33: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	36, // 34: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
-	25, // 35: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
-	28, // 36: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
-	32, // 37: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	34, // 38: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
-	2,  // 39: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	4,  // 40: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	13, // 41: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	40, // 42: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
-	10, // 43: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
-	15, // 44: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	37, // 45: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
-	26, // 46: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
-	26, // 47: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
-	29, // 48: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	41, // 49: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	42, // 50: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	35, // 51: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	37, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
+	38, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
+	3,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
+	5,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
+	6,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
+	7,  // 16: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
+	23, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
+	25, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
+	27, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
+	29, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
+	30, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
+	31, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
+	33, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
+	4,  // 24: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
+	39, // 25: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	39, // 26: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	40, // 27: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	17, // 28: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
+	18, // 29: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
+	19, // 30: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
+	41, // 31: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	39, // 32: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	20, // 33: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
+	21, // 34: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
+	22, // 35: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
+	36, // 36: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	25, // 37: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
+	28, // 38: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
+	32, // 39: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
+	34, // 40: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	2,  // 41: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
+	42, // 42: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	4,  // 43: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
+	13, // 44: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
+	43, // 45: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	10, // 46: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
+	15, // 47: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
+	39, // 48: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	26, // 49: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
+	26, // 50: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
+	29, // 51: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
+	44, // 52: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	45, // 53: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	35, // 54: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	55, // [55:55] is the sub-list for method output_type
+	55, // [55:55] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -3174,6 +3241,7 @@ func file_gatesync_v1_log_proto_init() {
 	if File_gatesync_v1_log_proto != nil {
 		return
 	}
+	file_gatesync_v1_secret_proto_init()
 	file_gatesync_v1_value_proto_init()
 	file_gatesync_v1_log_proto_msgTypes[0].OneofWrappers = []any{
 		(*Command_Propose)(nil),
@@ -3187,6 +3255,8 @@ func file_gatesync_v1_log_proto_init() {
 		(*Command_Noop)(nil),
 		(*Command_SetRole)(nil),
 		(*Command_RevokeToken)(nil),
+		(*Command_PutSecret)(nil),
+		(*Command_RevokeSecrets)(nil),
 		(*Command_SetFormat)(nil),
 		(*Command_PutAuthority)(nil),
 		(*Command_UseAuthority)(nil),

@@ -1919,7 +1919,8 @@ func (x *ManifestNode) GetNode() *Node {
 type RemoveMemberRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"` // even if the quorum is lost
+	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`           // even if the quorum is lost
+	Untrusted     bool                   `protobuf:"varint,230,opt,name=untrusted,proto3" json:"untrusted,omitempty"` // as in RemoveMember
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1964,6 +1965,13 @@ func (x *RemoveMemberRequest) GetId() string {
 func (x *RemoveMemberRequest) GetForce() bool {
 	if x != nil {
 		return x.Force
+	}
+	return false
+}
+
+func (x *RemoveMemberRequest) GetUntrusted() bool {
+	if x != nil {
+		return x.Untrusted
 	}
 	return false
 }
@@ -3329,10 +3337,11 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x04tree\x18\x03 \x01(\v2\x14.gatesync.v1.PutTreeR\x04tree\"I\n" +
 	"\fManifestNode\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12%\n" +
-	"\x04node\x18\x02 \x01(\v2\x11.gatesync.v1.NodeR\x04node\";\n" +
+	"\x04node\x18\x02 \x01(\v2\x11.gatesync.v1.NodeR\x04node\"Z\n" +
 	"\x13RemoveMemberRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force\"\x16\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1d\n" +
+	"\tuntrusted\x18\xe6\x01 \x01(\bR\tuntrusted\"\x16\n" +
 	"\x14RemoveMemberResponse\"\xda\x02\n" +
 	"\vJoinRequest\x12\x19\n" +
 	"\btoken_id\x18\x01 \x01(\tR\atokenId\x12\x16\n" +
