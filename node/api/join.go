@@ -56,6 +56,11 @@ type JoinConfig struct {
 	MembersMax func() int
 	// Rules returns the rules of the trees that most nodes have.
 	Rules func() []*pb.TreeRules
+	// Peers, Dial and Leader find out whether a member with a joiner's name or address answers.
+	// Without Peers, no joiner takes a member's place.
+	Peers  *peers.Heartbeats
+	Dial   dialer
+	Leader func() (cluster.NodeID, bool)
 }
 
 // joinServer admits nodes. A caller has no certificate yet, so everything that it says
@@ -91,7 +96,11 @@ func (s *joinServer) Join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 		s.cfg.Refusals.Note(remoteHost(ctx), "join", fmt.Errorf("%q at %q: %w", cluster.Excerpt(req.GetName()), cluster.Excerpt(req.GetAddress()), err))
 		return nil, err
 	}
-	s.cfg.Logger.Info("a node has joined", "name", req.GetName(), "address", req.GetAddress(), "id", req.GetNodeId())
+	logger := s.cfg.Logger
+	if res.GetPredecessor() != "" {
+		logger = logger.With("replaces", res.GetPredecessor())
+	}
+	logger.Info("a node has joined", "name", res.GetName(), "address", req.GetAddress(), "id", req.GetNodeId())
 	return res, nil
 }
 
@@ -106,25 +115,27 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 	if err := s.fits(req, clusterID); err != nil {
 		return nil, err
 	}
+	predecessor, err := s.predecessor(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	member, replaced := s.newMember(req, predecessor), ""
+	if predecessor != nil {
+		replaced = string(predecessor.ID)
+	}
 	caPEM := s.cfg.TrustedCAs()
 	var certPEM []byte
 	switch {
 	case len(caKey) > 0 && len(req.GetCsrDer()) > 0:
-		var err error
-		certPEM, caPEM, err = s.cfg.Signer.Admit(cluster.NodeID(req.GetNodeId()), req.GetName(), req.GetCsrDer())
+		certPEM, caPEM, err = s.cfg.Signer.Admit(cluster.NodeID(req.GetNodeId()), member.GetName(), req.GetCsrDer())
 		if err != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the joiner's key cannot be signed: %v", err)
 		}
 	case len(caKey) == 0 && len(req.GetCsrDer()) > 0:
 		return nil, status.Error(codes.FailedPrecondition, "this cluster uses certificates of its own PKI: bring this node's with --tls-ca, --tls-cert and --tls-key")
 	}
-	member := &pb.Member{
-		Id: req.GetNodeId(), Name: req.GetName(), Address: req.GetAddress(), Store: req.GetStore(),
-		JoinedNs: s.cfg.Now().UnixNano(), AddressEpoch: 1, Format: req.GetFormat(), Witness: len(req.GetTrees()) == 0,
-		Follower: s.follower(req),
-	}
 	out, err := s.cfg.Log.Do(ctx, &pb.Command{Do: &pb.Command_UseToken{UseToken: &pb.UseToken{
-		Id: req.GetTokenId(), SecretDigest: transport.SecretDigest(req.GetSecret()), Member: member,
+		Id: req.GetTokenId(), SecretDigest: transport.SecretDigest(req.GetSecret()), Member: member, Predecessor: replaced,
 	}}})
 	if err != nil {
 		return nil, err
@@ -133,16 +144,18 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 	case isCode(err, machine.CodeRemoved):
 		return nil, cluster.ErrNotMember // of a join that was interrupted, see Join
 	case isCode(err, machine.CodeMemberExists):
-		if member.Follower, err = s.admittedBefore(ctx, req); err != nil {
+		if member.Follower, err = s.admittedBefore(ctx, req, member.GetName()); err != nil {
 			return nil, err
 		}
+	case isCode(err, machine.CodePlaceTaken):
+		return nil, status.Error(codes.Unavailable, err.Error())
 	case err != nil:
 		return nil, status.Error(codes.PermissionDenied, tokenAdvice(err))
 	}
 	res := &pb.JoinResponse{
 		Incarnation: uint64(s.cfg.Log.Incarnation()),
 		ClusterId:   clusterID, CertPem: certPEM, CaPem: caPEM, ClockNs: s.cfg.Now().UnixNano(),
-		Members: s.knownMembers(), Follower: member.GetFollower(), Rules: s.cfg.Rules(),
+		Members: s.knownMembers(), Follower: member.GetFollower(), Rules: s.cfg.Rules(), Name: member.GetName(), Predecessor: replaced,
 	}
 	for _, t := range s.cfg.Log.Trees() {
 		res.Trees = append(res.Trees, &pb.PutTree{Name: t.Name, Id: t.ID, Generation: t.Generation})
@@ -153,7 +166,7 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 // admittedBefore checks a joiner that is a member already: the answer to its join was lost, and
 // it comes with another token. It needs the member's key and name, and a token that is still good.
 // The result says whether that member is an observer.
-func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest) (follower bool, err error) {
+func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest, name string) (follower bool, err error) {
 	if err := s.cfg.Log.Barrier(ctx); err != nil {
 		return false, err
 	}
@@ -164,7 +177,7 @@ func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest) (f
 		if string(m.ID) != req.GetNodeId() {
 			continue
 		}
-		if len(req.GetCsrDer()) == 0 || m.Name != req.GetName() { // plausible has compared the key with the id
+		if len(req.GetCsrDer()) == 0 || m.Name != name { // plausible has compared the key with the id
 			return false, status.Errorf(codes.PermissionDenied,
 				"an earlier join has made this node the member %s: run `gatesync remove %[1]s` on a member, then join with a new token", m.Name)
 		}

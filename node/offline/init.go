@@ -34,6 +34,8 @@ type Made struct {
 	Rules []TreeRules `json:"rules,omitempty"`
 	// Found are the trees that the settings of a joiner did not name.
 	Found []FoundTree `json:"found_trees,omitempty"`
+	// Replaced is the silent member whose place a joiner has taken.
+	Replaced cluster.NodeID `json:"replaced,omitempty"`
 }
 
 // Init makes a new cluster with its first node in cfg.DataDir. It writes node.json last. So

@@ -29,12 +29,18 @@ type JoinOptions struct {
 	// Again replaces a node in the data directory that cannot continue. The new node has the
 	// same settings, trees and content.
 	Again bool
+	// KeepMember, with Again, refuses the join while the cluster lists the present node. Without
+	// it, the new node takes the present node's place if that does not answer.
+	KeepMember bool
+	// Unattended, with Again, means that no person has chosen the cluster, so it must be the
+	// present node's.
+	Unattended bool
 	// Follower makes the new node an observer, even if the cluster lacks voters.
 	Follower bool
 	// FindTrees adds the trees that the settings lack, with the paths that they have on the member.
 	FindTrees bool
-	// FindName marks the name in the settings as a default. If a member has that name, a free
-	// one is chosen.
+	// FindName marks the name in the settings as a default. If a member that answers has that name,
+	// a free one is chosen. A node that takes a member's place gets that member's name.
 	FindName bool
 	// Witness means that the new node has no tree, and must not share a machine with another member.
 	Witness bool
@@ -54,6 +60,7 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 		return made, err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	givenName := cfg.Name
 	cfg, found, err := findSettings(ctx, cfg, tok, o)
 	if err != nil {
 		return made, err
@@ -87,6 +94,13 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 	if err != nil {
 		return made, err
 	}
+	if req.Store, err = storeID(cfg); err != nil {
+		return made, err
+	}
+	if o.FindName && !o.Again && !cfg.TLS.Own() { // a certificate of an own PKI has the name
+		req.DefaultName = givenName
+	}
+	describeFormer(req, d, o)
 	res, err := askToJoin(ctx, o.Via, tok, req)
 	if errors.Is(err, cluster.ErrNotMember) {
 		err = fmt.Errorf("this join was begun earlier as %s, and that node was removed meanwhile. That attempt was discarded: "+
@@ -96,7 +110,13 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 	if err != nil {
 		return made, err
 	}
+	if req.GetDefaultName() != "" && cluster.IsName(res.GetName()) {
+		cfg.Name = res.GetName()
+	}
 	made = Made{Cluster: res.GetClusterId(), Name: cfg.Name, Node: j.Node, Address: addr, Guessed: guessed, Created: missing, Follower: res.GetFollower(), Found: found}
+	if cluster.IsNodeID(res.GetPredecessor()) {
+		made.Replaced = cluster.NodeID(res.GetPredecessor())
+	}
 	if o.Again {
 		old, _ := d.ReadNode() // if it is damaged, `gatesync doctor` asks for the role
 		cfg.GatewayRole = old.GatewayRole
@@ -163,12 +183,8 @@ func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, addr
 	if o.Now != nil {
 		now = o.Now
 	}
-	store, err := storeID(cfg)
-	if err != nil {
-		return nil, err
-	}
 	req := &pb.JoinRequest{
-		TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), Name: cfg.Name, Address: addr, Store: store,
+		TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), Name: cfg.Name, Address: addr,
 		ClockNs: now().UnixNano(), Version: o.Version, Format: machine.MaxFormat, RootClusters: clusters, Follower: o.Follower,
 	}
 	for _, t := range cfg.Trees {
@@ -184,6 +200,7 @@ func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, addr
 		}
 		return req, nil
 	}
+	var err error
 	req.CsrDer, err = transport.NewCSR(j.Key)
 	return req, err
 }

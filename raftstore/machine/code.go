@@ -62,6 +62,8 @@ const (
 	CodeTarget Code = 80
 	// CodeRollout means that the tree has no rollout, or it has gone on since the decision.
 	CodeRollout Code = 120
+	// CodePlaceTaken means that the member whose place a joiner wants is no member any more.
+	CodePlaceTaken Code = 220
 )
 
 func (c Code) String() string {
@@ -108,6 +110,8 @@ func (c Code) String() string {
 		return "not this mount's state"
 	case CodeTarget:
 		return "not this target's state"
+	case CodePlaceTaken:
+		return "place taken"
 	case CodeRollout:
 		return "not this rollout's state"
 	}

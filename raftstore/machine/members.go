@@ -40,7 +40,7 @@ func (m *Machine) Members() []cluster.Member {
 		members = append(members, cluster.Member{
 			ID: cluster.NodeID(p.GetId()), Name: p.GetName(), Address: p.GetAddress(), Store: p.GetStore(),
 			Joined: p.GetJoinedNs(), Epoch: p.GetAddressEpoch(), Format: p.GetFormat(), Wish: cluster.Role(p.GetWish()), Witness: p.GetWitness(),
-			Role: roleIn(p),
+			Role: roleIn(p), SucceedsVoter: p.GetSucceedsVoter(),
 		})
 	}
 	slices.SortFunc(members, func(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) })
@@ -120,6 +120,7 @@ func (s *state) setMember(m *pb.Member, now int64) {
 	s.members[m.GetId()] = &pb.Member{
 		Id: m.GetId(), Name: m.GetName(), Address: m.GetAddress(), Store: m.GetStore(),
 		JoinedNs: joined, AddressEpoch: m.GetAddressEpoch(), Format: m.GetFormat(), Wish: wish, Witness: m.GetWitness(), Follower: follower,
+		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(),
 	}
 }
 

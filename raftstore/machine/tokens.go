@@ -117,10 +117,9 @@ func (s *state) useToken(u *pb.UseToken, now int64) *pb.Outcome {
 	if o := t.spent(now); o != nil {
 		return o
 	}
-	if o := s.admissible(u.GetMember()); o != nil {
+	if o := s.admit(u.GetMember(), u.GetPredecessor(), now); o != nil {
 		return o
 	}
-	s.setMember(u.GetMember(), now)
 	t.usedBy = append(t.usedBy, id)
 	return accepted()
 }

@@ -147,6 +147,9 @@ func (a *app) printJoined(made offline.Made) {
 		as = ", an observer"
 	}
 	fmt.Fprintf(a.Stdout, "joined cluster %s as %s (%s)%s\n", made.Cluster, made.Name, made.Node, as)
+	if made.Replaced != "" {
+		fmt.Fprintf(a.Stdout, "it takes the place of %s, which does not answer\n", made.Replaced)
+	}
 	a.printAddress(made)
 	for _, t := range made.Found {
 		fmt.Fprintf(a.Stdout, "tree %s is in %s, as on that member\n", t.Name, t.Path)

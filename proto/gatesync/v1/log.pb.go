@@ -1043,6 +1043,7 @@ type UseToken struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	SecretDigest  []byte                 `protobuf:"bytes,2,opt,name=secret_digest,json=secretDigest,proto3" json:"secret_digest,omitempty"`
 	Member        *Member                `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
+	Predecessor   string                 `protobuf:"bytes,220,opt,name=predecessor,proto3" json:"predecessor,omitempty"` // id of the member whose place the joiner takes (since format 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1096,6 +1097,13 @@ func (x *UseToken) GetMember() *Member {
 		return x.Member
 	}
 	return nil
+}
+
+func (x *UseToken) GetPredecessor() string {
+	if x != nil {
+		return x.Predecessor
+	}
+	return ""
 }
 
 type PutTree struct {
@@ -2973,11 +2981,12 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x04uses\x18\x04 \x01(\rR\x04uses\x12\x1a\n" +
 	"\bjoin_key\x18\xe6\x01 \x01(\fR\ajoinKey\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"l\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x8f\x01\n" +
 	"\bUseToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12#\n" +
 	"\rsecret_digest\x18\x02 \x01(\fR\fsecretDigest\x12+\n" +
-	"\x06member\x18\x03 \x01(\v2\x13.gatesync.v1.MemberR\x06member\"M\n" +
+	"\x06member\x18\x03 \x01(\v2\x13.gatesync.v1.MemberR\x06member\x12!\n" +
+	"\vpredecessor\x18\xdc\x01 \x01(\tR\vpredecessor\"M\n" +
 	"\aPutTree\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1e\n" +

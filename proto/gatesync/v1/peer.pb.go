@@ -2013,20 +2013,24 @@ func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
 }
 
 type JoinRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TokenId       string                 `protobuf:"bytes,1,opt,name=token_id,json=tokenId,proto3" json:"token_id,omitempty"`
-	Secret        []byte                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
-	NodeId        string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	Address       string                 `protobuf:"bytes,5,opt,name=address,proto3" json:"address,omitempty"`
-	Store         string                 `protobuf:"bytes,6,opt,name=store,proto3" json:"store,omitempty"`
-	CsrDer        []byte                 `protobuf:"bytes,7,opt,name=csr_der,json=csrDer,proto3" json:"csr_der,omitempty"`
-	ClockNs       int64                  `protobuf:"varint,8,opt,name=clock_ns,json=clockNs,proto3" json:"clock_ns,omitempty"`
-	Trees         []string               `protobuf:"bytes,9,rep,name=trees,proto3" json:"trees,omitempty"`
-	Version       string                 `protobuf:"bytes,10,opt,name=version,proto3" json:"version,omitempty"`
-	Format        uint32                 `protobuf:"varint,11,opt,name=format,proto3" json:"format,omitempty"`
-	RootClusters  []string               `protobuf:"bytes,12,rep,name=root_clusters,json=rootClusters,proto3" json:"root_clusters,omitempty"` // the clusters that the root markers of the joiner name
-	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                            // join as an observer
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	TokenId      string                 `protobuf:"bytes,1,opt,name=token_id,json=tokenId,proto3" json:"token_id,omitempty"`
+	Secret       []byte                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	NodeId       string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Name         string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Address      string                 `protobuf:"bytes,5,opt,name=address,proto3" json:"address,omitempty"`
+	Store        string                 `protobuf:"bytes,6,opt,name=store,proto3" json:"store,omitempty"`
+	CsrDer       []byte                 `protobuf:"bytes,7,opt,name=csr_der,json=csrDer,proto3" json:"csr_der,omitempty"`
+	ClockNs      int64                  `protobuf:"varint,8,opt,name=clock_ns,json=clockNs,proto3" json:"clock_ns,omitempty"`
+	Trees        []string               `protobuf:"bytes,9,rep,name=trees,proto3" json:"trees,omitempty"`
+	Version      string                 `protobuf:"bytes,10,opt,name=version,proto3" json:"version,omitempty"`
+	Format       uint32                 `protobuf:"varint,11,opt,name=format,proto3" json:"format,omitempty"`
+	RootClusters []string               `protobuf:"bytes,12,rep,name=root_clusters,json=rootClusters,proto3" json:"root_clusters,omitempty"` // the clusters that the root markers of the joiner name
+	Follower     bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                            // join as an observer
+	// Set if no person chose the name: the name that the joiner has by default. It may then get
+	// the name of the member whose place it takes.
+	DefaultName   string      `protobuf:"bytes,220,opt,name=default_name,json=defaultName,proto3" json:"default_name,omitempty"`
+	Former        *FormerNode `protobuf:"bytes,221,opt,name=former,proto3" json:"former,omitempty"` // set if the joiner's data directory has had a node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2152,6 +2156,20 @@ func (x *JoinRequest) GetFollower() bool {
 	return false
 }
 
+func (x *JoinRequest) GetDefaultName() string {
+	if x != nil {
+		return x.DefaultName
+	}
+	return ""
+}
+
+func (x *JoinRequest) GetFormer() *FormerNode {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
 type JoinResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -2163,6 +2181,8 @@ type JoinResponse struct {
 	Incarnation   uint64                 `protobuf:"varint,30,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // of the cluster; 0 is the first
 	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`       // the joiner becomes an observer
 	Rules         []*TreeRules           `protobuf:"bytes,70,rep,name=rules,proto3" json:"rules,omitempty"`              // the rules that most nodes have; missing from older versions
+	Name          string                 `protobuf:"bytes,220,opt,name=name,proto3" json:"name,omitempty"`               // of the new member; missing from older versions
+	Predecessor   string                 `protobuf:"bytes,221,opt,name=predecessor,proto3" json:"predecessor,omitempty"` // id of the member whose place it has taken
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2258,6 +2278,20 @@ func (x *JoinResponse) GetRules() []*TreeRules {
 		return x.Rules
 	}
 	return nil
+}
+
+func (x *JoinResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JoinResponse) GetPredecessor() string {
+	if x != nil {
+		return x.Predecessor
+	}
+	return ""
 }
 
 type ChangeRoleRequest struct {
@@ -3175,6 +3209,171 @@ func (x *FollowSnapshot) GetSize() uint64 {
 	return 0
 }
 
+// FormerNode is the node that a joiner's data directory had before.
+type FormerNode struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // empty if node.json is lost
+	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Usable        bool                   `protobuf:"varint,3,opt,name=usable,proto3" json:"usable,omitempty"` // it can continue if it is still a member, so the join must then be refused
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerNode) Reset() {
+	*x = FormerNode{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerNode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerNode) ProtoMessage() {}
+
+func (x *FormerNode) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerNode.ProtoReflect.Descriptor instead.
+func (*FormerNode) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *FormerNode) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FormerNode) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *FormerNode) GetUsable() bool {
+	if x != nil {
+		return x.Usable
+	}
+	return false
+}
+
+type CheckSilentRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	MinSilenceNs  int64                  `protobuf:"varint,2,opt,name=min_silence_ns,json=minSilenceNs,proto3" json:"min_silence_ns,omitempty"` // how long the member must have been silent already
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckSilentRequest) Reset() {
+	*x = CheckSilentRequest{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckSilentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckSilentRequest) ProtoMessage() {}
+
+func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckSilentRequest.ProtoReflect.Descriptor instead.
+func (*CheckSilentRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *CheckSilentRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *CheckSilentRequest) GetMinSilenceNs() int64 {
+	if x != nil {
+		return x.MinSilenceNs
+	}
+	return 0
+}
+
+type CheckSilentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Answers       bool                   `protobuf:"varint,1,opt,name=answers,proto3" json:"answers,omitempty"`
+	Silent        bool                   `protobuf:"varint,2,opt,name=silent,proto3" json:"silent,omitempty"` // neither is set if it is too early to say
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckSilentResponse) Reset() {
+	*x = CheckSilentResponse{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckSilentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckSilentResponse) ProtoMessage() {}
+
+func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckSilentResponse.ProtoReflect.Descriptor instead.
+func (*CheckSilentResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *CheckSilentResponse) GetAnswers() bool {
+	if x != nil {
+		return x.Answers
+	}
+	return false
+}
+
+func (x *CheckSilentResponse) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
+}
+
 var File_gatesync_v1_peer_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_peer_proto_rawDesc = "" +
@@ -3342,7 +3541,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1d\n" +
 	"\tuntrusted\x18\xe6\x01 \x01(\bR\tuntrusted\"\x16\n" +
-	"\x14RemoveMemberResponse\"\xda\x02\n" +
+	"\x14RemoveMemberResponse\"\xb0\x03\n" +
 	"\vJoinRequest\x12\x19\n" +
 	"\btoken_id\x18\x01 \x01(\tR\atokenId\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x17\n" +
@@ -3357,7 +3556,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	" \x01(\tR\aversion\x12\x16\n" +
 	"\x06format\x18\v \x01(\rR\x06format\x12#\n" +
 	"\rroot_clusters\x18\f \x03(\tR\frootClusters\x12\x1a\n" +
-	"\bfollower\x18< \x01(\bR\bfollower\"\xc1\x02\n" +
+	"\bfollower\x18< \x01(\bR\bfollower\x12\"\n" +
+	"\fdefault_name\x18\xdc\x01 \x01(\tR\vdefaultName\x120\n" +
+	"\x06former\x18\xdd\x01 \x01(\v2\x17.gatesync.v1.FormerNodeR\x06former\"\xf9\x02\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x19\n" +
@@ -3368,7 +3569,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\bclock_ns\x18\x06 \x01(\x03R\aclockNs\x12 \n" +
 	"\vincarnation\x18\x1e \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bfollower\x18< \x01(\bR\bfollower\x12,\n" +
-	"\x05rules\x18F \x03(\v2\x16.gatesync.v1.TreeRulesR\x05rules\"M\n" +
+	"\x05rules\x18F \x03(\v2\x16.gatesync.v1.TreeRulesR\x05rules\x12\x13\n" +
+	"\x04name\x18\xdc\x01 \x01(\tR\x04name\x12!\n" +
+	"\vpredecessor\x18\xdd\x01 \x01(\tR\vpredecessor\"M\n" +
 	"\x11ChangeRoleRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -3443,7 +3646,18 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x13configuration_index\x18\x03 \x01(\x04R\x12configurationIndex\x12$\n" +
 	"\rconfiguration\x18\x04 \x01(\fR\rconfiguration\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\rR\aversion\x12\x12\n" +
-	"\x04size\x18\x06 \x01(\x04R\x04size2\x9e\x06\n" +
+	"\x04size\x18\x06 \x01(\x04R\x04size\"V\n" +
+	"\n" +
+	"FormerNode\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x16\n" +
+	"\x06usable\x18\x03 \x01(\bR\x06usable\"J\n" +
+	"\x12CheckSilentRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
+	"\x0emin_silence_ns\x18\x02 \x01(\x03R\fminSilenceNs\"G\n" +
+	"\x13CheckSilentResponse\x12\x18\n" +
+	"\aanswers\x18\x01 \x01(\bR\aanswers\x12\x16\n" +
+	"\x06silent\x18\x02 \x01(\bR\x06silent2\xf0\x06\n" +
 	"\aCluster\x12>\n" +
 	"\x05Hello\x12\x19.gatesync.v1.HelloRequest\x1a\x1a.gatesync.v1.HelloResponse\x12D\n" +
 	"\aPropose\x12\x1b.gatesync.v1.ProposeRequest\x1a\x1c.gatesync.v1.ProposeResponse\x12D\n" +
@@ -3456,7 +3670,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\bTransfer\x12\x1c.gatesync.v1.TransferRequest\x1a\x1d.gatesync.v1.TransferResponse\x12;\n" +
 	"\x04Sees\x12\x18.gatesync.v1.SeesRequest\x1a\x19.gatesync.v1.SeesResponse\x128\n" +
 	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse\x12X\n" +
-	"\rHeldDeletions\x12!.gatesync.v1.HeldDeletionsRequest\x1a\".gatesync.v1.HeldDeletionsResponse0\x012C\n" +
+	"\rHeldDeletions\x12!.gatesync.v1.HeldDeletionsRequest\x1a\".gatesync.v1.HeldDeletionsResponse0\x01\x12P\n" +
+	"\vCheckSilent\x12\x1f.gatesync.v1.CheckSilentRequest\x1a .gatesync.v1.CheckSilentResponse2C\n" +
 	"\x04Join\x12;\n" +
 	"\x04Join\x12\x18.gatesync.v1.JoinRequest\x1a\x19.gatesync.v1.JoinResponse2M\n" +
 	"\x04Feed\x12E\n" +
@@ -3475,7 +3690,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
@@ -3521,17 +3736,20 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*FollowRedirect)(nil),        // 41: gatesync.v1.FollowRedirect
 	(*LogEntry)(nil),              // 42: gatesync.v1.LogEntry
 	(*FollowSnapshot)(nil),        // 43: gatesync.v1.FollowSnapshot
-	(*Member)(nil),                // 44: gatesync.v1.Member
-	(*Command)(nil),               // 45: gatesync.v1.Command
-	(*Outcome)(nil),               // 46: gatesync.v1.Outcome
-	(*PutTree)(nil),               // 47: gatesync.v1.PutTree
-	(*Node)(nil),                  // 48: gatesync.v1.Node
+	(*FormerNode)(nil),            // 44: gatesync.v1.FormerNode
+	(*CheckSilentRequest)(nil),    // 45: gatesync.v1.CheckSilentRequest
+	(*CheckSilentResponse)(nil),   // 46: gatesync.v1.CheckSilentResponse
+	(*Member)(nil),                // 47: gatesync.v1.Member
+	(*Command)(nil),               // 48: gatesync.v1.Command
+	(*Outcome)(nil),               // 49: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 50: gatesync.v1.PutTree
+	(*Node)(nil),                  // 51: gatesync.v1.Node
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	44, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	47, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	44, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	47, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	7,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
@@ -3544,53 +3762,56 @@ var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	13, // 13: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
 	10, // 14: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
 	11, // 15: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
-	45, // 16: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	46, // 17: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	48, // 16: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	49, // 17: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
 	7,  // 18: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
 	24, // 19: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	47, // 20: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	48, // 21: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	44, // 22: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	47, // 23: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	14, // 24: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	38, // 25: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	40, // 26: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	42, // 27: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	43, // 28: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	41, // 29: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 30: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	44, // 31: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 32: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	16, // 33: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	18, // 34: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	20, // 35: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	22, // 36: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	25, // 37: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	29, // 38: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	31, // 39: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	33, // 40: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	35, // 41: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	8,  // 42: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	27, // 43: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	37, // 44: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 45: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	17, // 46: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	19, // 47: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	21, // 48: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	23, // 49: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	26, // 50: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	30, // 51: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	32, // 52: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	34, // 53: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	36, // 54: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	9,  // 55: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	28, // 56: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	39, // 57: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	45, // [45:58] is the sub-list for method output_type
-	32, // [32:45] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	50, // 20: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	51, // 21: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	44, // 22: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
+	47, // 23: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	50, // 24: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	14, // 25: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	38, // 26: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	40, // 27: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	42, // 28: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	43, // 29: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	41, // 30: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 31: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	47, // 32: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 33: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	16, // 34: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	18, // 35: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	20, // 36: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	22, // 37: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	25, // 38: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	29, // 39: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	31, // 40: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	33, // 41: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	35, // 42: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 43: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	45, // 44: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	27, // 45: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	37, // 46: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 47: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	17, // 48: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	19, // 49: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	21, // 50: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	23, // 51: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	26, // 52: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	30, // 53: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	32, // 54: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	34, // 55: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	36, // 56: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 57: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	46, // 58: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	28, // 59: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	39, // 60: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	47, // [47:61] is the sub-list for method output_type
+	33, // [33:47] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -3606,7 +3827,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   43,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

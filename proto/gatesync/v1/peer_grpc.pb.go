@@ -30,6 +30,7 @@ const (
 	Cluster_Sees_FullMethodName          = "/gatesync.v1.Cluster/Sees"
 	Cluster_Why_FullMethodName           = "/gatesync.v1.Cluster/Why"
 	Cluster_HeldDeletions_FullMethodName = "/gatesync.v1.Cluster/HeldDeletions"
+	Cluster_CheckSilent_FullMethodName   = "/gatesync.v1.Cluster/CheckSilent"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -66,6 +67,9 @@ type ClusterClient interface {
 	// HeldDeletions sends the set that the callee announces in TreeState.deletions. It answers
 	// NOT_FOUND if the set has changed since. Members of older versions do not implement it.
 	HeldDeletions(ctx context.Context, in *HeldDeletionsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[HeldDeletionsResponse], error)
+	// CheckSilent calls a member for some seconds, before a joiner takes its place. Only the leader
+	// can do it. Members of older versions do not implement it.
+	CheckSilent(ctx context.Context, in *CheckSilentRequest, opts ...grpc.CallOption) (*CheckSilentResponse, error)
 }
 
 type clusterClient struct {
@@ -204,6 +208,16 @@ func (c *clusterClient) HeldDeletions(ctx context.Context, in *HeldDeletionsRequ
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Cluster_HeldDeletionsClient = grpc.ServerStreamingClient[HeldDeletionsResponse]
 
+func (c *clusterClient) CheckSilent(ctx context.Context, in *CheckSilentRequest, opts ...grpc.CallOption) (*CheckSilentResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckSilentResponse)
+	err := c.cc.Invoke(ctx, Cluster_CheckSilent_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
@@ -238,6 +252,9 @@ type ClusterServer interface {
 	// HeldDeletions sends the set that the callee announces in TreeState.deletions. It answers
 	// NOT_FOUND if the set has changed since. Members of older versions do not implement it.
 	HeldDeletions(*HeldDeletionsRequest, grpc.ServerStreamingServer[HeldDeletionsResponse]) error
+	// CheckSilent calls a member for some seconds, before a joiner takes its place. Only the leader
+	// can do it. Members of older versions do not implement it.
+	CheckSilent(context.Context, *CheckSilentRequest) (*CheckSilentResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -280,6 +297,9 @@ func (UnimplementedClusterServer) Why(context.Context, *WhyRequest) (*WhyRespons
 }
 func (UnimplementedClusterServer) HeldDeletions(*HeldDeletionsRequest, grpc.ServerStreamingServer[HeldDeletionsResponse]) error {
 	return status.Error(codes.Unimplemented, "method HeldDeletions not implemented")
+}
+func (UnimplementedClusterServer) CheckSilent(context.Context, *CheckSilentRequest) (*CheckSilentResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckSilent not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -486,6 +506,24 @@ func _Cluster_HeldDeletions_Handler(srv interface{}, stream grpc.ServerStream) e
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Cluster_HeldDeletionsServer = grpc.ServerStreamingServer[HeldDeletionsResponse]
 
+func _Cluster_CheckSilent_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckSilentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).CheckSilent(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_CheckSilent_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).CheckSilent(ctx, req.(*CheckSilentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -528,6 +566,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Why",
 			Handler:    _Cluster_Why_Handler,
+		},
+		{
+			MethodName: "CheckSilent",
+			Handler:    _Cluster_CheckSilent_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

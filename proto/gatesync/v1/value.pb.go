@@ -875,11 +875,12 @@ type Member struct {
 	Address       string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"` // host:port; the others learn a new one from the node itself
 	Store         string                 `protobuf:"bytes,4,opt,name=store,proto3" json:"store,omitempty"`     // id of its blob store
 	JoinedNs      int64                  `protobuf:"varint,5,opt,name=joined_ns,json=joinedNs,proto3" json:"joined_ns,omitempty"`
-	AddressEpoch  uint64                 `protobuf:"varint,6,opt,name=address_epoch,json=addressEpoch,proto3" json:"address_epoch,omitempty"` // counts the announcements of its address; the highest one is valid
-	Wish          string                 `protobuf:"bytes,7,opt,name=wish,proto3" json:"wish,omitempty"`                                      // role that an operator has chosen (SetRole); empty: the cluster decides
-	Witness       bool                   `protobuf:"varint,8,opt,name=witness,proto3" json:"witness,omitempty"`                               // a voter without a tree
-	Format        uint32                 `protobuf:"varint,20,opt,name=format,proto3" json:"format,omitempty"`                                // newest format of the log that it understands; 0: the first
-	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                            // an observer (since format 2)
+	AddressEpoch  uint64                 `protobuf:"varint,6,opt,name=address_epoch,json=addressEpoch,proto3" json:"address_epoch,omitempty"`      // counts the announcements of its address; the highest one is valid
+	Wish          string                 `protobuf:"bytes,7,opt,name=wish,proto3" json:"wish,omitempty"`                                           // role that an operator has chosen (SetRole); empty: the cluster decides
+	Witness       bool                   `protobuf:"varint,8,opt,name=witness,proto3" json:"witness,omitempty"`                                    // a voter without a tree
+	Format        uint32                 `protobuf:"varint,20,opt,name=format,proto3" json:"format,omitempty"`                                     // newest format of the log that it understands; 0: the first
+	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                                 // an observer (since format 2)
+	SucceedsVoter bool                   `protobuf:"varint,220,opt,name=succeeds_voter,json=succeedsVoter,proto3" json:"succeeds_voter,omitempty"` // it has taken the place of a voter (since format 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -984,6 +985,13 @@ func (x *Member) GetFollower() bool {
 	return false
 }
 
+func (x *Member) GetSucceedsVoter() bool {
+	if x != nil {
+		return x.SucceedsVoter
+	}
+	return false
+}
+
 var File_gatesync_v1_value_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_value_proto_rawDesc = "" +
@@ -1054,7 +1062,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\amessage\x18\x06 \x01(\tR\amessage\x120\n" +
 	"\achanges\x18\a \x03(\v2\x16.gatesync.v1.CommittedR\achanges\x12\x1d\n" +
 	"\n" +
-	"takes_back\x18x \x01(\x04R\ttakesBack\"\x80\x02\n" +
+	"takes_back\x18x \x01(\x04R\ttakesBack\"\xa8\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1065,7 +1073,8 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x04wish\x18\a \x01(\tR\x04wish\x12\x18\n" +
 	"\awitness\x18\b \x01(\bR\awitness\x12\x16\n" +
 	"\x06format\x18\x14 \x01(\rR\x06format\x12\x1a\n" +
-	"\bfollower\x18< \x01(\bR\bfollowerB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
+	"\bfollower\x18< \x01(\bR\bfollower\x12&\n" +
+	"\x0esucceeds_voter\x18\xdc\x01 \x01(\bR\rsucceedsVoterB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (
 	file_gatesync_v1_value_proto_rawDescOnce sync.Once

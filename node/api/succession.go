@@ -1,0 +1,167 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/node/peers"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/transport"
+)
+
+const (
+	// firstStartTimeout is how long a node that has just joined has for its first answer, before
+	// another joiner may take its place.
+	firstStartTimeout = 5 * time.Second
+	// manualStartTimeout is the same for a joiner that has only the default name in common with it.
+	// A script may join several machines with one host name before it starts them.
+	manualStartTimeout = 10 * time.Minute
+)
+
+// predecessor returns the member whose place a joiner takes, or nil. It refuses a joiner with the
+// name or the address of a member that answers.
+func (s *joinServer) predecessor(ctx context.Context, req *pb.JoinRequest) (*cluster.Member, error) {
+	if err := s.cfg.Log.Barrier(ctx); err != nil {
+		return nil, fmt.Errorf("this member cannot check the token now; try again in a moment: %w", cluster.ErrNoQuorum)
+	}
+	members := s.cfg.Log.Members()
+	if cluster.Contains(members, cluster.NodeID(req.GetNodeId())) {
+		return nil, nil // it asks again, because the answer was lost
+	}
+	// A caller without a valid token learns nothing about the members.
+	if err := s.cfg.Log.CheckToken(req.GetTokenId(), transport.SecretDigest(req.GetSecret()), req.GetNodeId()); err != nil {
+		return nil, status.Error(codes.PermissionDenied, tokenAdvice(err))
+	}
+	if cluster.Incarnation(req.GetFormer().GetIncarnation()) > s.cfg.Log.Incarnation() && req.GetFormer().GetUsable() {
+		return nil, refused("the joining node belongs to a newer incarnation of the cluster than this member")
+	}
+	if s.cfg.Peers == nil {
+		return nil, nil
+	}
+	mayReplace := s.cfg.Log.Format() >= machine.UnattendedFormat
+	rivals := rivalsOf(req, members, s.started)
+	checks, ctx := errgroup.WithContext(ctx)
+	for i, r := range rivals {
+		checks.Go(func() (err error) {
+			rivals[i].presence, err = s.presence(ctx, r.Member, r.minSilence(req), mayReplace)
+			if err != nil {
+				return status.Errorf(codes.Unavailable, "cannot find out whether the member %s answers; try again in a moment: %v", r.Name, err)
+			}
+			return nil
+		})
+	}
+	if err := checks.Wait(); err != nil {
+		return nil, err
+	}
+	return choosePredecessor(req, rivals, mayReplace)
+}
+
+// started reports whether a member's daemon has probably run since it joined.
+func (s *joinServer) started(m cluster.Member) bool {
+	h, alive := s.cfg.Peers.Last(m.ID)
+	return alive || !h.At.IsZero() || s.cfg.Now().Sub(time.Unix(0, m.Joined)) > manualStartTimeout
+}
+
+// presence finds out whether a member answers this node or, with askLeader, the leader. It is
+// silent only if both say so.
+func (s *joinServer) presence(ctx context.Context, m cluster.Member, minSilence time.Duration, askLeader bool) (presence, error) {
+	var here, there *pb.CheckSilentResponse
+	var check errgroup.Group
+	if askLeader {
+		check.Go(func() error {
+			leader, ok := s.cfg.Leader()
+			if !ok {
+				return cluster.ErrNoQuorum
+			}
+			conn, err := s.cfg.Dial.Dial(ctx, leader)
+			if err != nil {
+				return err
+			}
+			there, err = pb.NewClusterClient(conn).CheckSilent(ctx, &pb.CheckSilentRequest{Id: string(m.ID), MinSilenceNs: int64(minSilence)})
+			return err
+		})
+	}
+	check.Go(func() (err error) {
+		here, err = checkSilent(ctx, s.cfg.Peers, m, minSilence, s.cfg.Now)
+		return err
+	})
+	switch err := check.Wait(); {
+	case here.GetAnswers() || there.GetAnswers():
+		return answering, nil
+	case here.GetSilent() && there.GetSilent():
+		return silent, nil
+	default:
+		return undecided, err
+	}
+}
+
+// CheckSilent says whether a member answers the leader.
+func (s *clusterService) CheckSilent(ctx context.Context, req *pb.CheckSilentRequest) (*pb.CheckSilentResponse, error) {
+	if err := s.leads(ctx); err != nil {
+		return nil, err
+	}
+	for _, m := range s.cfg.Log.Members() {
+		if string(m.ID) != req.GetId() {
+			continue
+		}
+		res, err := checkSilent(ctx, s.cfg.Peers, m, time.Duration(req.GetMinSilenceNs()), s.cfg.Now)
+		if err != nil {
+			return nil, err
+		}
+		return res, s.isLeader() // a leader that was cut off meanwhile hears no member
+	}
+	return nil, status.Errorf(codes.NotFound, "%s is not a member", cluster.Excerpt(req.GetId()))
+}
+
+// checkSilent calls a member from this node.
+func checkSilent(
+	ctx context.Context, p *peers.Heartbeats, m cluster.Member, minSilence time.Duration, now func() time.Time,
+) (*pb.CheckSilentResponse, error) {
+	var starting time.Duration
+	if h, _ := p.Last(m.ID); h.At.IsZero() {
+		starting = firstStartTimeout - max(0, now().Sub(time.Unix(0, m.Joined)))
+	}
+	answers, err := p.Probe(ctx, m.ID, starting)
+	if err != nil {
+		return nil, err
+	}
+	since := p.SilentSince(m.ID)
+	if answers || since.IsZero() {
+		return &pb.CheckSilentResponse{Answers: true}, nil
+	}
+	return &pb.CheckSilentResponse{Silent: now().Sub(since) >= minSilence}, nil
+}
+
+// newMember returns the entry for a joiner. A successor gets its predecessor's name, unless a person
+// chose another, and stays inside or outside of Raft like its predecessor.
+func (s *joinServer) newMember(req *pb.JoinRequest, predecessor *cluster.Member) *pb.Member {
+	m := &pb.Member{
+		Id: req.GetNodeId(), Name: req.GetName(), Address: req.GetAddress(), Store: req.GetStore(),
+		JoinedNs: s.cfg.Now().UnixNano(), AddressEpoch: 1, Format: req.GetFormat(), Witness: len(req.GetTrees()) == 0,
+		Follower: s.follower(req),
+	}
+	if predecessor != nil {
+		m.Follower = req.GetFollower() || predecessor.Role == cluster.Follower
+	}
+	mayRename := req.GetDefaultName() != ""
+	if predecessor != nil && mayRename {
+		m.Name = predecessor.Name
+	}
+	for _, admitted := range s.cfg.Log.Members() {
+		if string(admitted.ID) != m.GetId() {
+			continue
+		}
+		m.Follower = admitted.Role == cluster.Follower // the first answer was lost, and this one must say the same
+		if mayRename {
+			m.Name = admitted.Name
+		}
+	}
+	return m
+}

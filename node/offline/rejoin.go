@@ -1,0 +1,54 @@
+package offline
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/node/datadir"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// Readmit has the cluster admit the next node of a data directory while the present one still
+// runs, so that a refusal interrupts nothing. The caller holds the directory's lock, and store is
+// the id of its blob store. After the daemon has stopped, Join with Again completes the same join.
+func Readmit(ctx context.Context, cfg config.Config, store string, o JoinOptions) error {
+	d := datadir.Dir(cfg.DataDir)
+	o.Again = true
+	tok, err := joinToken(ctx, o)
+	if err != nil {
+		return err
+	}
+	j, err := beginJoin(d)
+	if err != nil {
+		return err
+	}
+	addr, _, err := datadir.OwnAddress(cfg, "")
+	if err != nil {
+		return err
+	}
+	req, err := joinRequest(cfg, tok, j, addr, nil, o)
+	if err != nil {
+		return err
+	}
+	req.Store = store
+	describeFormer(req, d, o)
+	if _, err = askToJoin(ctx, o.Via, tok, req); errors.Is(err, cluster.ErrNotMember) { // admitted earlier, and removed again
+		return errors.Join(err, d.RemoveJoining())
+	}
+	return err
+}
+
+// describeFormer adds the node that the data directory had before to a request. With Unattended,
+// the request can succeed only in that node's cluster.
+func describeFormer(req *pb.JoinRequest, d datadir.Dir, o JoinOptions) {
+	old, err := d.ReadNode()
+	if !o.Again || err != nil {
+		return
+	}
+	req.Former = &pb.FormerNode{Id: string(old.Node), Incarnation: uint64(old.CurrentIncarnation()), Usable: o.KeepMember}
+	if o.Unattended {
+		req.RootClusters = append(req.RootClusters, old.Cluster)
+	}
+}
