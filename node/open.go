@@ -296,7 +296,7 @@ func logReserve(cfg config.Config) int64 { return max(1, int64(cfg.FreeReserve)/
 
 // announceAddress saves the address and the name of this node if they have changed.
 func (n *Node) announceAddress() error {
-	addr, _, err := datadir.OwnAddress(n.cfg, n.server.Addr().String())
+	addr, _, err := datadir.AddressToward(n.cfg, n.server.Addr().String(), n.file.Address, n.cfg.Seeds)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,11 @@
 package datadir
 
 import (
+	"context"
 	"fmt"
 	"net"
+	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/config"
 )
@@ -25,6 +28,45 @@ func OwnAddress(cfg config.Config, bound string) (addr string, guessed bool, err
 	}
 	host, err = firstAddress()
 	return net.JoinHostPort(host, port), true, err
+}
+
+// AddressToward is OwnAddress with a better guess. It keeps the address that the node announced last,
+// if the machine still has it. Otherwise it takes the address from which the machine reaches one of the members.
+func AddressToward(cfg config.Config, bound, last string, members []string) (addr string, guessed bool, err error) {
+	addr, guessed, err = OwnAddress(cfg, bound)
+	if err != nil || !guessed {
+		return addr, guessed, err
+	}
+	_, port, _ := net.SplitHostPort(addr) // OwnAddress has joined it
+	if host, _, err := net.SplitHostPort(last); err == nil && hasAddress(net.ParseIP(host)) {
+		return net.JoinHostPort(host, port), true, nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), routeTimeout)
+	defer cancel()
+	for _, member := range members {
+		c, err := new(net.Dialer).DialContext(ctx, "udp", member) // chooses a route and sends nothing
+		if err != nil {
+			continue
+		}
+		local, ok := c.LocalAddr().(*net.UDPAddr)
+		_ = c.Close()
+		if ok && local.IP.IsGlobalUnicast() {
+			return net.JoinHostPort(local.IP.String(), port), true, nil
+		}
+	}
+	return addr, true, nil
+}
+
+// routeTimeout bounds the name lookups of AddressToward.
+const routeTimeout = 2 * time.Second
+
+// hasAddress reports whether this machine has an address that other machines can dial.
+func hasAddress(ip net.IP) bool {
+	all, err := net.InterfaceAddrs()
+	return err == nil && ip.IsGlobalUnicast() && slices.ContainsFunc(all, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.Equal(ip)
+	})
 }
 
 // firstAddress is this machine's first address that other machines can dial.

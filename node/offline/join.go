@@ -82,7 +82,7 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 	if err != nil {
 		return made, err
 	}
-	addr, guessed, err := datadir.OwnAddress(cfg, "")
+	addr, guessed, err := datadir.AddressToward(cfg, "", "", []string{o.Via})
 	if err != nil {
 		return made, err
 	}

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -25,6 +26,9 @@ type Book struct {
 	mu      sync.Mutex
 	entries map[cluster.NodeID]bookEntry
 	hearsay map[cluster.NodeID]hint
+	// failing has the members that were not at their address. The value is a seed's address at
+	// which this node has reached the member since, or "".
+	failing map[cluster.NodeID]string
 }
 
 // hint is a member's address as reported by another member.
@@ -51,6 +55,7 @@ type bookEntry struct {
 // learns the addresses again.
 func OpenBook(path string, logger *slog.Logger) *Book {
 	b := &Book{path: path, logger: logger, entries: map[cluster.NodeID]bookEntry{}, hearsay: map[cluster.NodeID]hint{}}
+	b.failing = map[cluster.NodeID]string{}
 	err := datadir.ReadJSON(path, &b.entries)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		logger.Warn("the saved addresses cannot be read; other members will name them again", "file", path, "err", err)
@@ -79,6 +84,7 @@ func (b *Book) Learn(members ...cluster.Member) {
 		}
 		b.entries[m.ID], changed = e, true
 		delete(b.hearsay, m.ID)
+		delete(b.failing, m.ID)
 	}
 	if changed {
 		b.save()
@@ -116,6 +122,9 @@ func (b *Book) hear(m cluster.Member, quiet, strangers bool) {
 func (b *Book) Failed(id cluster.NodeID, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if _, known := b.entries[id]; known {
+		b.failing[id] = ""
+	}
 	h, ok := b.hearsay[id]
 	switch {
 	case !ok:
@@ -133,6 +142,9 @@ func (b *Book) Failed(id cluster.NodeID, addr string) {
 func (b *Book) Found(id cluster.NodeID, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.failing[id] != addr {
+		delete(b.failing, id)
+	}
 	h, ok := b.hearsay[id]
 	if !ok || h.address != addr {
 		return
@@ -144,6 +156,28 @@ func (b *Book) Found(id cluster.NodeID, addr string) {
 	b.save()
 }
 
+// detour notes that a member has answered at a seed's address. If the member's own address has
+// failed, the seed's is used until that fails, too.
+func (b *Book) detour(id cluster.NodeID, addr string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, failed := b.failing[id]; failed {
+		b.failing[id] = addr
+	}
+}
+
+// hasFailures reports whether the last attempt to connect to some member has failed.
+func (b *Book) hasFailures() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, detour := range b.failing {
+		if detour == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // Keep forgets all nodes that are no members.
 func (b *Book) Keep(member func(cluster.NodeID) bool) {
 	b.mu.Lock()
@@ -153,6 +187,7 @@ func (b *Book) Keep(member func(cluster.NodeID) bool) {
 		if !member(id) {
 			delete(b.entries, id)
 			delete(b.hearsay, id)
+			delete(b.failing, id)
 			changed = true
 		}
 	}
@@ -176,7 +211,7 @@ func (b *Book) Address(id cluster.NodeID) (string, bool) {
 		return h.address, true
 	}
 	e, ok := b.entries[id]
-	return e.Address, ok
+	return cmp.Or(b.failing[id], e.Address), ok
 }
 
 // Members lists the book in the form that Hello carries.

@@ -3,6 +3,11 @@ package peers
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
@@ -10,13 +15,22 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/pulse"
 )
 
-// seedInterval keeps questions to seeds that are down rare.
-const seedInterval = 2 * time.Second
+const (
+	// seedInterval keeps questions to seeds that are down rare.
+	seedInterval = 2 * time.Second
+	// detourInterval is the time between questions while only a few members cannot be reached.
+	detourInterval = 15 * time.Second
+	resolveTimeout = 3 * time.Second
+	// maxSeedsOfName is how many addresses of one name are asked in one round.
+	maxSeedsOfName = 5
+)
 
 // Seeds says hello at fixed addresses while too few members answer. So a node finds the
-// cluster again after all remembered addresses have changed. It works on one goroutine.
+// cluster again after all remembered addresses have changed. It also finds a member whose
+// announced address does not work from here. It works on one goroutine.
 type Seeds struct {
 	Addresses []string
 	Dial      addressDialer
@@ -30,16 +44,54 @@ type addressDialer interface {
 }
 
 func (s *Seeds) Run(ctx context.Context) error {
+	var asked time.Time
 	periodic.Every(ctx, seedInterval, func() {
-		if s.Peers.lonely() {
-			for _, addr := range s.Addresses {
-				if err := s.ask(ctx, addr); err != nil {
-					s.Logger.Debug("a seed does not answer", "addr", addr, "err", err)
-				}
-			}
+		if s.Peers.lonely() || s.Peers.cfg.Book.hasFailures() && time.Since(asked) >= detourInterval {
+			s.askAll(ctx)
+			asked = time.Now()
 		}
 	})
 	return nil
+}
+
+// askAll asks every seed. A name with several addresses stands for several seeds.
+func (s *Seeds) askAll(ctx context.Context) {
+	for _, seed := range s.Addresses {
+		addresses := []string{seed}
+		if ips := Resolve(ctx, seed); len(ips) > 1 {
+			addresses = nil
+			for _, i := range rand.Perm(len(ips))[:min(len(ips), maxSeedsOfName)] {
+				addresses = append(addresses, ips[i].String())
+			}
+		}
+		for _, addr := range addresses {
+			pulse.Busy(ctx, pulse.Short)
+			if err := s.ask(ctx, addr); err != nil {
+				s.Logger.Debug("a seed does not answer", "addr", addr, "err", err)
+			}
+		}
+	}
+}
+
+// Resolve returns the sorted addresses of a HOST:PORT, or none if the name does not resolve. It
+// returns IPv6 addresses only if there is no IPv4 address, so that a machine with both counts once.
+func Resolve(ctx context.Context, address string) (all []netip.AddrPort) {
+	host, port, err := net.SplitHostPort(address)
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	if err != nil || portErr != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // dialing the name reports the error
+	hasIPv4 := slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() })
+	for _, ip := range ips {
+		if ip = ip.Unmap(); ip.Is4() == hasIPv4 {
+			all = append(all, netip.AddrPortFrom(ip, uint16(number)))
+		}
+	}
+	slices.SortFunc(all, netip.AddrPort.Compare)
+	return slices.Compact(all)
 }
 
 func (s *Seeds) ask(ctx context.Context, addr string) error {
@@ -61,5 +113,6 @@ func (s *Seeds) ask(ctx context.Context, addr string) error {
 		// The member answers here. Its own announcement follows with a greater epoch.
 		s.Peers.cfg.Book.Learn(cluster.Member{ID: at, Address: addr})
 	}
+	s.Peers.cfg.Book.detour(at, addr)
 	return s.Peers.Hear(at, res.GetState(), res.GetMembers())
 }

@@ -69,6 +69,7 @@ var level = map[string]int{
 	"node/report":         11,
 	"internal/client":     9,
 	"internal/demo":       8,
+	"internal/up":         11,
 	"internal/top":        11,
 	"node":                12,
 	"cmd":                 13,

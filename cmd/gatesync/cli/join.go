@@ -111,6 +111,9 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 	if err != nil {
 		return made, err
 	}
+	if o.Token == "" {
+		return made, usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
+	}
 	o.Witness, o.FindTrees, o.FindName = f.witness, !f.witness && len(cfg.Trees) == 0, !f.named
 	return offline.Join(cmd.Context(), cfg, o)
 }
@@ -134,9 +137,6 @@ func (a *app) joinConfig(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions
 		if write, _ := cfg.Direction(t); o.Adopt && write == "never" {
 			return cfg, usage(cmd, fmt.Errorf("--adopt replicates the files of tree %s, but write: never forbids that: omit one of them", t.Name))
 		}
-	}
-	if o.Token == "" {
-		return cfg, usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
 	}
 	return cfg, nil
 }

@@ -73,11 +73,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		f.trees = strings.Fields(a.env("TREE", ""))
 	}
 	if len(f.trees) == 0 && !f.treeless {
-		hint := ""
-		if cmd.Flags().Lookup("witness") != nil {
-			hint = " (or --witness: a voter without a tree)"
-		}
-		return cfg, usage(cmd, fmt.Errorf("--tree is missing: a directory to keep in sync, for example --tree server=/opt/gateway/conf%s", hint))
+		return cfg, treeMissing(cmd)
 	}
 	for _, s := range f.trees {
 		t, err := config.ParseTree(s)
@@ -96,6 +92,14 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		return cfg, fmt.Errorf("another program uses %s: stop it, or choose another port with --listen; nothing was changed", cfg.Listen)
 	}
 	return cfg, nil
+}
+
+func treeMissing(cmd *cobra.Command) error {
+	hint := ""
+	if cmd.Flags().Lookup("witness") != nil {
+		hint = " (or --witness: a voter without a tree)"
+	}
+	return usage(cmd, fmt.Errorf("--tree is missing: a directory to keep in sync, for example --tree server=/opt/gateway/conf%s", hint))
 }
 
 // inUse reports whether a program listens on an address of this machine.

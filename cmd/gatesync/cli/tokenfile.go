@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -24,9 +25,10 @@ const (
 // serveWithToken runs the daemon. If the node has created the cluster, and --token-file names
 // a file that does not exist, it writes a token there as soon as the daemon answers.
 func (a *app) serveWithToken(cmd *cobra.Command, f *upFlags) error {
-	_, _, first := f.others(a.self(cmd, f))
+	file, _ := datadir.Dir(a.dataDir).ReadNode() // the start of the daemon reports a failure
+	first := len(f.members) == 0 || !file.Joiner
 	if _, err := os.Stat(f.tokenFile); f.tokenFile == "" || !first || !errors.Is(err, fs.ErrNotExist) {
-		return a.serve(cmd, nil)
+		return a.serve(cmd, a.seedFlags(f))
 	}
 	ctx, stop := context.WithCancel(cmd.Context())
 	done := make(chan struct{})
@@ -37,7 +39,7 @@ func (a *app) serveWithToken(cmd *cobra.Command, f *upFlags) error {
 				err)
 		}
 	}()
-	err := a.serve(cmd, nil)
+	err := a.serve(cmd, a.seedFlags(f))
 	stop()
 	<-done
 	return err

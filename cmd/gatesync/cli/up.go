@@ -2,21 +2,22 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
-	"os"
+	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/up"
 	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/wait"
+	"github.com/gatesync/gatesync/node/offline"
 )
 
 func (a *app) upCmd() *cobra.Command {
@@ -26,8 +27,10 @@ func (a *app) upCmd() *cobra.Command {
 		Short: "Create or join a cluster, and run the daemon",
 		Long: `Run the daemon of this node. If the data directory has no node yet, create one first.
 Without HOST:PORT this creates a new cluster. With HOST:PORT and a token it joins
-that member's cluster. Once the node exists, the address, the token and the setup
-flags are ignored, so you can always start the node with the same command.
+that member's cluster. It waits for members and DNS names that are not there yet, and
+answers /healthz meanwhile. Once the node exists, the settings count: the command
+names the setup flags that differ from them, and uses HOST:PORT only to find members.
+So you can always start the node with the same command.
 
 With --service the daemon runs as a systemd service, and the command returns when the
 daemon responds. The service is given access to the tree directories.
@@ -36,11 +39,13 @@ In containers you can use variables instead: GATESYNC_TREE (separated by spaces)
 GATESYNC_JOIN for HOST:PORT, GATESYNC_TOKEN, GATESYNC_TOKEN_FILE, and
 GATESYNC_NAME, _LISTEN, _ADVERTISE and _HTTP.
 
-With --token-file several nodes can start unattended. The first node creates the
-cluster and writes a token to the file, valid for 30 days and 100 nodes. The others
-wait for that file. To use the same command on all nodes, give HOST:PORT as a
-comma-separated list of nodes. The first node in the list creates the cluster. Each
-node advertises the address that the list gives for it.`,
+To use the same command on all nodes, give HOST:PORT as a comma-separated list of
+nodes, or as a DNS name with several addresses. A node finds itself in the list by its
+address or its full name, and advertises that entry. A node that is not in the list
+only joins. A cluster is created only if a majority of the list knows none.
+
+With --token-file the first node of the list creates the cluster and writes a token to
+the file, valid for 30 days and 100 nodes. The others wait for that file.`,
 		Example: `  # a new cluster
   gatesync up --tree server=/opt/gateway/repository/deployment/server,preset=wso2
 
@@ -55,20 +60,26 @@ node advertises the address that the list gives for it.`,
 	pathVar(cmd.Flags(), &f.tokenFile, "token-file", "file with the join token, or where the first node writes it")
 	cmd.Flags().BoolVar(&f.service, "service", false, "run the daemon as a systemd service that also starts at boot")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		members := a.env("JOIN", "")
-		if len(args) > 0 {
-			members = args[0]
-		}
-		f.members = strings.FieldsFunc(members, func(r rune) bool { return r == ',' || r == ' ' })
-		if f.tokenFile == "" {
-			f.tokenFile = a.env("TOKEN_FILE", "")
+		if err := f.complete(a, args); err != nil {
+			return usage(cmd, err)
 		}
 		if f.service {
 			if err := a.checkService(cmd, &f); err != nil {
 				return err
 			}
 		}
-		if err := a.makeNode(cmd, &f); err != nil {
+		_, err := datadir.Dir(a.dataDir).ReadNode()
+		switch {
+		case err == nil:
+			a.printDifferences(cmd, &f)
+		case errors.Is(err, fs.ErrNotExist):
+			err = a.makeNode(cmd, &f)
+		}
+		if errors.Is(err, context.Canceled) && !f.service { // as the daemon ends on SIGTERM
+			fmt.Fprintln(a.Stderr, "stopped before this node became a member")
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 		a.proposeWorkerRole()
@@ -88,54 +99,100 @@ type upFlags struct {
 	service   bool // systemd runs the daemon
 }
 
-// makeNode creates the node of the data directory, unless it exists.
-func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
-	_, err := datadir.Dir(a.dataDir).ReadNode()
-	if err == nil {
-		return nil
+// complete reads the list, and the variables for flags that are not set.
+func (f *upFlags) complete(a *app, args []string) error {
+	list := a.env("JOIN", "")
+	if len(args) > 0 {
+		list = args[0]
 	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f.startsNow = true
-	others, own, first := f.others(a.self(cmd, f))
-	if f.advertise == "" {
-		f.advertise = own // the others dial what the list says
-	}
-	if f.token == "" {
-		f.token = a.env("TOKEN", "")
-	}
-	if f.token == "" && f.tokenFile != "" {
-		if f.token, err = a.readToken(cmd, f.tokenFile, !first); err != nil {
+	for _, typed := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
+		address, err := config.MemberAddress(typed)
+		if err != nil {
 			return err
 		}
+		if !slices.Contains(f.members, address) {
+			f.members = append(f.members, address)
+		}
 	}
-	switch {
-	case f.token != "" && len(others) > 0:
-		return a.joinAny(cmd, f, others)
-	case f.token != "":
-		return usage(cmd, fmt.Errorf("a token is for joining an existing cluster: "+
-			"name one of its members, like `gatesync up 10.0.0.1 --token …`%s",
-			f.forNewCluster()))
-	case !first:
-		return usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
-	}
-	if f.witness || f.observer || f.adopt {
-		return usage(cmd, errors.New("--witness, --observer and --adopt are for a node that joins: name a member, like `gatesync up 10.0.0.1`"))
-	}
-	made, err := a.init(cmd, &f.nodeFlags)
-	if err == nil {
-		a.printCreated(made)
-		fmt.Fprintf(a.Stdout, "for the next node: gatesync token%s\n\n", a.dataDirFlag())
-	}
-	return err
+	f.token = cmp.Or(config.Typed(f.token), a.env("TOKEN", ""))
+	f.tokenFile = cmp.Or(f.tokenFile, a.env("TOKEN_FILE", ""))
+	return nil
 }
 
-func (f *upFlags) forNewCluster() string {
-	if f.tokenFile == "" {
-		return ""
+// makeNode creates the node of an empty data directory.
+func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
+	f.startsNow = true
+	res, err := a.foundOrJoin(cmd, f)
+	switch {
+	case errors.Is(err, up.ErrNoToken), errors.Is(err, up.ErrNoMember):
+		return usage(cmd, err)
+	case err != nil:
+		return err
+	case res.Founded:
+		a.printCreated(res.Made)
+		fmt.Fprintf(a.Stdout, "for the next node: gatesync token%s\n", a.dataDirFlag())
+	default:
+		a.printJoined(res.Made)
 	}
-	return ". For a new cluster, remove " + f.tokenFile + " first"
+	fmt.Fprintln(a.Stdout)
+	return nil
+}
+
+func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err error) {
+	o := up.Options{Members: f.members, TokenFile: f.tokenFile, Progress: a.Stderr}
+	o.Join = offline.JoinOptions{Token: f.token, Adopt: f.adopt, Follower: f.observer, Version: a.Version}
+	o.Found = func(ctx context.Context, cfg config.Config) (offline.Made, error) {
+		switch {
+		case f.witness || f.observer || f.adopt && len(f.members) == 0:
+			return offline.Made{}, usage(cmd, errors.New("--witness, --observer and --adopt are for a node that joins: "+
+				"name a member, like `gatesync up 10.0.0.1`"))
+		case len(cfg.Trees) == 0:
+			return offline.Made{}, treeMissing(cmd)
+		}
+		return offline.InitWithSecret(ctx, withNewestRules(cfg), o.Join.Secret)
+	}
+	if o.Config, err = a.joinConfig(cmd, &f.joinFlags, o.Join); err != nil {
+		return res, err
+	}
+	o.Join.Witness, o.Join.FindTrees, o.Join.FindName = f.witness, !f.witness && len(o.Config.Trees) == 0, !f.named
+	return up.Make(cmd.Context(), o)
+}
+
+// printDifferences names the flags that an existing node does not follow.
+func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
+	flags := map[string]string{}
+	cmd.Flags().Visit(func(flag *pflag.Flag) { flags[flag.Name] = flag.Value.String() })
+	if share, err := filepath.Abs(f.share); err == nil && f.share != "" {
+		flags["share"] = share
+	}
+	typed := f.trees
+	if len(typed) == 0 {
+		typed = strings.Fields(a.env("TREE", ""))
+	}
+	var trees []config.Tree
+	var lines []string
+	for _, s := range typed {
+		if t, err := config.ParseTree(s); err != nil {
+			lines = append(lines, err.Error())
+		} else {
+			trees = append(trees, t)
+		}
+	}
+	differences, _ := up.Differences(a.dataDir, a.Environ, flags, trees) // the start of the daemon reports bad settings
+	if lines = append(lines, differences...); len(lines) > 0 {
+		fmt.Fprintf(a.Stderr, "this node exists already, so these flags are ignored; to change the node, edit %s:\n  %s\n",
+			config.Path(a.dataDir), strings.Join(lines, "\n  "))
+	}
+}
+
+// seedFlags returns the settings for this run that add the addresses of the list to the seeds.
+func (a *app) seedFlags(f *upFlags) map[string]string {
+	cfg, err := a.load(nil)
+	added := slices.DeleteFunc(slices.Clone(f.members), func(m string) bool { return slices.Contains(cfg.Seeds, m) })
+	if err != nil || len(added) == 0 {
+		return nil
+	}
+	return map[string]string{"seeds": strings.Join(append(added, cfg.Seeds...), ",")}
 }
 
 // dataDirFlag returns the flag for commands about this node, if they need one.
@@ -144,79 +201,4 @@ func (a *app) dataDirFlag() string {
 		return ""
 	}
 	return " --data-dir " + text.Quote(a.dataDir)
-}
-
-// self returns the name and the addresses of this node, as a list of members may have them.
-func (a *app) self(cmd *cobra.Command, f *upFlags) (name string, addresses []string) {
-	cfg := config.Config{Name: f.name, Listen: f.listen, Advertise: f.advertise}
-	a.fromEnvironment(cmd, &cfg)
-	name = cmp.Or(cfg.Name, hostName())
-	host, port, err := net.SplitHostPort(cfg.Address())
-	if ip := net.ParseIP(host); err != nil || host != "" && (ip == nil || !ip.IsUnspecified()) {
-		return name, []string{cfg.Address()}
-	}
-	all, err := net.InterfaceAddrs()
-	if err != nil {
-		return name, nil // the name can still be in the list
-	}
-	for _, a := range all {
-		if ip, ok := a.(*net.IPNet); ok {
-			addresses = append(addresses, net.JoinHostPort(ip.IP.String(), port))
-		}
-	}
-	return name, addresses
-}
-
-// others returns the members without this node, and how the list names this node. first is set if
-// this node is the one that creates the cluster: it is the first in a list, or no member is named.
-func (f *upFlags) others(name string, addresses []string) (others []string, own string, first bool) {
-	if len(f.members) < 2 { // one alone is another node, even on this machine
-		return f.members, "", len(f.members) == 0
-	}
-	for i, m := range f.members {
-		full, err := config.MemberAddress(m)
-		mine := err == nil && slices.Contains(addresses, full) || name != "" && strings.HasPrefix(m+".", name+".") || strings.HasPrefix(m, name+":")
-		if !mine {
-			others = append(others, m)
-			continue
-		}
-		own, first = full, first || i == 0
-	}
-	return others, own, first
-}
-
-// joinAny joins through the first member that admits this node.
-func (a *app) joinAny(cmd *cobra.Command, f *upFlags, members []string) error {
-	var errs []error
-	for _, m := range members {
-		made, err := a.join(cmd, &f.joinFlags, m)
-		if err == nil {
-			a.printJoined(made)
-			fmt.Fprintln(a.Stdout)
-			return nil
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
-
-// readToken reads the token of a file. With await set it waits for a file that does not
-// exist yet.
-func (a *app) readToken(cmd *cobra.Command, file string, await bool) (string, error) {
-	for said := false; ; {
-		b, err := os.ReadFile(file)
-		token := strings.TrimSpace(string(b))
-		switch {
-		case err != nil && !errors.Is(err, fs.ErrNotExist):
-			return "", fmt.Errorf("--token-file: %w", err)
-		case token != "" || !await:
-			return token, nil
-		case !said:
-			said = true
-			fmt.Fprintf(a.Stderr, "waiting for a join token in %s; the first node writes it, or `gatesync token` on a member prints one\n", file)
-		}
-		if err := wait.For(cmd.Context(), time.Second); err != nil {
-			return "", err
-		}
-	}
 }

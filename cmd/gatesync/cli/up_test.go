@@ -18,30 +18,6 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-func TestWhoMakesTheCluster(t *testing.T) {
-	for members, want := range map[string]struct {
-		others, own string
-		first       bool
-	}{
-		"":                      {"", "", true},
-		"gw1":                   {"gw1", "", false}, // one alone is another node
-		"gw1 gw2 gw3":           {"gw2 gw3", "gw1:7946", true},
-		"gw1.x.svc:7950 gw2.x":  {"gw2.x", "gw1.x.svc:7950", true},
-		"gw0 gw1":               {"gw0", "gw1:7946", false},
-		"gw10 gw1":              {"gw10", "gw1:7946", false},
-		"gw0 gw2":               {"gw0 gw2", "", false},
-		"10.0.0.1 10.0.0.2":     {"10.0.0.2", "10.0.0.1:7946", true},
-		"10.0.0.1:1 10.0.0.2":   {"10.0.0.1:1 10.0.0.2", "", false},
-		"10.0.0.2 10.0.0.1 gw3": {"10.0.0.2 gw3", "10.0.0.1:7946", false},
-	} {
-		f := upFlags{members: strings.Fields(members)}
-		others, own, first := f.others("gw1", []string{"127.0.0.1:7946", "10.0.0.1:7946"})
-		if strings.Join(others, " ") != want.others || own != want.own || first != want.first {
-			t.Errorf("%q: %v %q %v, want %+v", members, others, own, first, want)
-		}
-	}
-}
-
 // Three nodes start at once with one and the same list. One makes the cluster, the others
 // join it, and all start again with the same command.
 func TestUp(t *testing.T) {
@@ -135,17 +111,10 @@ func TestUpWithoutAToken(t *testing.T) {
 		"up takes at most one":      {"up", "a", "b"},
 		"--tree is missing":         {"up"},
 	} {
-		r := run(t, append(args, "--data-dir", data)...)
+		r := run(t, append(args, "--data-dir", data, "--listen", "127.0.0.1:0", "--http", "")...)
 		if r.code != exitUsage || !strings.Contains(r.stderr, says) {
 			t.Errorf("%q: exit code %d, %s", args, r.code, r.stderr)
 		}
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	var out, errs bytes.Buffer
-	p := Program{Stdout: &out, Stderr: &errs}
-	if code := p.Run(ctx, []string{"up", "gw0", "--data-dir", data, "--token-file", data}); code != exitFailed || !strings.Contains(errs.String(), "waiting for a join token in "+data) {
-		t.Errorf("exit code %d, %s", code, errs.String())
 	}
 	if _, err := os.Stat(data); !os.IsNotExist(err) {
 		t.Errorf("it made %s", data)

@@ -1,0 +1,208 @@
+package transport
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// protoStandby is the protocol between nodes that belong to no cluster yet: one question and one answer.
+const protoStandby = "gatesync-standby/1"
+
+const (
+	standbyTimeout    = 3 * time.Second // for a whole exchange
+	maxStandbyMessage = 4096
+	maxStandbyConns   = 128
+)
+
+// ErrOtherSecret means that a node without a cluster has not proved the caller's secret.
+var ErrOtherSecret = errors.New("it was started with another secret")
+
+// StandbyKey derives the key by which nodes without a cluster recognise each other. It takes a
+// fraction of a second. Without a secret the key is empty.
+func (s Secret) StandbyKey() ([]byte, error) {
+	if s.IsZero() {
+		return nil, nil
+	}
+	_, v, err := s.derive("standby") // no cluster has this id
+	return v.MemberKey, err
+}
+
+// StandbyConfig holds the settings of a Standby. The functions may be called concurrently.
+type StandbyConfig struct {
+	Listen string
+	Key    []byte                       // both ends prove that they have it; it may be empty
+	Answer func(question []byte) []byte // is called only for callers with the key
+	Called func(host string)            // is called when a member of some cluster tries to connect
+}
+
+// Standby is the port of a node that belongs to no cluster yet. To members and joiners it looks
+// like a node that is down.
+type Standby struct {
+	cfg      StandbyConfig
+	listener net.Listener
+	cert     tls.Certificate
+}
+
+// ListenStandby opens the port. The caller must call Run, which closes it.
+func ListenStandby(cfg StandbyConfig) (*Standby, error) {
+	certPEM, keyPEM, err := NewCA("none") // TLS needs a certificate, but only the key of cfg is a proof
+	if err != nil {
+		return nil, err
+	}
+	cert, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err != nil {
+		return nil, err
+	}
+	l, err := net.Listen("tcp", cfg.Listen)
+	if err != nil {
+		return nil, config.ListenError("--listen", cfg.Listen, err)
+	}
+	return &Standby{cfg: cfg, listener: l, cert: cert}, nil
+}
+
+// Run answers until ctx ends. It returns when the port and all connections are closed.
+func (s *Standby) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		<-ctx.Done()
+		_ = s.listener.Close()
+	})
+	open := &conns{max: maxStandbyConns}
+	for {
+		raw, err := s.listener.Accept()
+		if err != nil {
+			if wait.For(ctx, 100*time.Millisecond) != nil {
+				return
+			}
+			continue
+		}
+		done, ok := open.addEvicting(raw)
+		if !ok {
+			_ = raw.Close()
+			continue
+		}
+		wg.Go(func() {
+			defer done()
+			defer raw.Close()
+			ctx, cancel := context.WithTimeout(ctx, standbyTimeout)
+			defer cancel()
+			defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+			_ = s.serve(ctx, raw) // the caller reports a failure
+		})
+	}
+}
+
+func (s *Standby) serve(ctx context.Context, raw net.Conn) error {
+	conf := &tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{s.cert}, NextProtos: []string{protoStandby},
+		SessionTicketsDisabled: true,
+	}
+	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if slices.Contains(hello.SupportedProtos, protoStandby) {
+			return nil, nil // conf
+		}
+		if slices.Contains(hello.SupportedProtos, protoGRPC) || slices.Contains(hello.SupportedProtos, protoRaft) {
+			s.cfg.Called(hostOf(raw))
+		}
+		// A TLS alert would tell the caller that the address is wrong.
+		return nil, errors.Join(net.ErrClosed, raw.Close())
+	}
+	c := tls.Server(raw, conf)
+	if err := c.HandshakeContext(ctx); err != nil {
+		return err
+	}
+	question, err := readProven(c, s.cfg.Key, "question")
+	if errors.Is(err, ErrOtherSecret) {
+		return json.NewEncoder(c).Encode(provenMessage{})
+	}
+	if err != nil {
+		return err
+	}
+	return writeProven(c, s.cfg.Key, "answer", s.cfg.Answer(question))
+}
+
+// AskStandby finds out what runs at an address. A member of any cluster and version sets member. A
+// node without a cluster answers the question, if it has the same key.
+func AskStandby(ctx context.Context, addr string, key, question []byte) (answer []byte, member bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, standbyTimeout)
+	defer cancel()
+	raw, err := connect(ctx, addr)
+	if err != nil {
+		return nil, false, &UnreachableError{Addr: addr, Err: plain(err)}
+	}
+	defer raw.Close()
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	conf := clientConfig(protoStandby)
+	conf.NextProtos = append(conf.NextProtos, protoJoin)
+	c := tls.Client(raw, conf)
+	if err := c.HandshakeContext(ctx); err != nil {
+		return nil, false, handshakeError(addr, "", err)
+	}
+	switch c.ConnectionState().NegotiatedProtocol {
+	case protoJoin:
+		_, _ = readGreeting(c) // so that the member finishes its handshake, and logs no failure
+		return nil, true, nil
+	case protoStandby:
+	default:
+		return nil, false, &NotGatesyncError{Addr: addr, Err: errors.New("it speaks TLS, but not our protocol")}
+	}
+	if err = writeProven(c, key, "question", question); err == nil {
+		answer, err = readProven(c, key, "answer")
+	}
+	if err != nil {
+		return nil, false, fmt.Errorf("%s: %w", addr, plain(err))
+	}
+	return answer, false, nil
+}
+
+// provenMessage is a message with a MAC that is valid for one direction of one TLS connection.
+type provenMessage struct {
+	Body []byte `json:"body"`
+	MAC  []byte `json:"mac"`
+}
+
+func standbyMAC(c *tls.Conn, key []byte, direction string, body []byte) ([]byte, error) {
+	state := c.ConnectionState()
+	binding, err := state.ExportKeyingMaterial("EXPORTER-gatesync-standby", []byte(direction), sha256.Size)
+	if err != nil {
+		return nil, err
+	}
+	return mac(key, binding, body), nil
+}
+
+func writeProven(c *tls.Conn, key []byte, direction string, body []byte) error {
+	sum, err := standbyMAC(c, key, direction, body)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(c).Encode(provenMessage{Body: body, MAC: sum})
+}
+
+func readProven(c *tls.Conn, key []byte, direction string) ([]byte, error) {
+	var m provenMessage
+	if err := json.NewDecoder(io.LimitReader(c, maxStandbyMessage)).Decode(&m); err != nil {
+		return nil, err
+	}
+	want, err := standbyMAC(c, key, direction, m.Body)
+	if err != nil {
+		return nil, err
+	}
+	if !hmac.Equal(m.MAC, want) {
+		return nil, ErrOtherSecret
+	}
+	return m.Body, nil
+}
