@@ -51,6 +51,9 @@ type Config struct {
 	// GatewayRole says how the gateway of trees with the preset wso2 shows a refusal: manager or worker.
 	// If it is empty, the role with which the node was made counts.
 	GatewayRole string `yaml:"gateway_role"`
+	// ClusterWins makes each tree equal to the cluster's when the daemon starts. What differs then is
+	// saved as a conflict and is not replicated.
+	ClusterWins bool `yaml:"cluster_wins"`
 
 	Guard  Guard    `yaml:"guard"`
 	Scan   Duration `yaml:"scan_interval"`

@@ -57,7 +57,9 @@ func TestSetEveryKeyOfANewFile(t *testing.T) {
 	for _, s := range all {
 		value, ok := other[s.Key]
 		if !ok {
-			value = strings.NewReplacer("365d", "300d", "30d", "20d", "100000", "90000", "256MB", "100MB", "10m", "20m", "1m", "2m", "30s", "40s", "7d", "8d", "20", "21", "7", "9").Replace(s.Value)
+			value = strings.NewReplacer("false", "true", "365d", "300d", "30d", "20d", "100000", "90000", "256MB", "100MB",
+				"10m", "20m", "1m", "2m",
+				"30s", "40s", "7d", "8d", "20", "21", "7", "9").Replace(s.Value)
 		}
 		if err := config.Set(cfg.DataDir, s.Key, value); err != nil {
 			t.Errorf("%s to %q: %v", s.Key, value, err)

@@ -73,6 +73,10 @@ listen: {{q .Listen}}
 {{if .WritePolicy}}write: {{.WritePolicy}}{{else}}# write: any{{end}}
 {{if .Edits}}edits: {{.Edits}}{{else}}# edits: repair{{end}}
 
+# For containers whose image has old files. When the daemon starts, what differs from the
+# cluster is saved as a conflict instead of being replicated, and an empty tree is filled.
+{{if not .ClusterWins}}# {{end}}cluster_wins: true
+
 # For the preset wso2: manager, or worker if the gateway runs with -DworkerNode. On a worker,
 # a return to an earlier version of an artifact counts as a refusal and is not replicated.
 # Without this key, the node has the role with which it was made.

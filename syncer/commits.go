@@ -22,6 +22,7 @@ func (s *Syncer) watchLog(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-s.started:
 		case _, ok := <-ch:
 			if !ok {
 				<-ctx.Done()
@@ -52,8 +53,8 @@ func (s *Syncer) readLog() int {
 	}
 	// Without the records it is unknown which revisions the disk has followed. A
 	// log that is still being read would bring back files that were deleted long
-	// ago.
-	if !s.logRead && s.initial.Lost && !s.cfg.Log.CaughtUp() {
+	// ago. Likewise, a start with ClusterWins would remove files that were committed last.
+	if !s.logRead && (s.initial.Lost || s.starting.Load()) && !s.cfg.Log.CaughtUp() {
 		return 0
 	}
 	ev := loop.Committed{View: view}

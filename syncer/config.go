@@ -51,7 +51,7 @@ type Config struct {
 	// may be nil.
 	Placed func()
 
-	// Loop tunes the decisions. Open fills in Self, Tree and Edits. The zero
+	// Loop tunes the decisions. Open fills in Self, Tree, Edits and ClusterWins. The zero
 	// value means loop.DefaultConfig.
 	Loop loop.Config
 
@@ -81,7 +81,7 @@ func (c *Config) setDefaults() {
 			c.Loop.MaxDelete = limit
 		}
 	}
-	c.Loop.Self, c.Loop.Tree, c.Loop.Edits = c.Self, c.Tree, c.Edits
+	c.Loop.Self, c.Loop.Tree, c.Loop.Edits, c.Loop.ClusterWins = c.Self, c.Tree, c.Edits, c.ClusterWins
 	if c.Check != nil {
 		c.Loop.BatchChanges, c.Loop.BatchBytes = checkedChanges, checkedBytes
 	}

@@ -50,6 +50,8 @@ type Syncer struct {
 
 	newMarkerAllowed atomic.Bool // the next look for the root may make a new marker
 	running          atomic.Bool
+	starting         atomic.Bool                  // loop.Status.Starting
+	started          wait.Signal                  // sent when that ends
 	caughtUp         atomic.Bool                  // the log has been, in this run
 	lastStatus       atomic.Pointer[cachedStatus] // nil before the first call of Status
 	firstRoot        *worktree.Found              // the root that Open found; nil: none
@@ -72,7 +74,7 @@ func Open(cfg Config) (*Syncer, error) {
 	cfg.setDefaults()
 	s := &Syncer{
 		cfg: cfg, logger: cfg.Logger.With("tree", cfg.Tree), inbox: newInbox(), openedAt: time.Now(), loggedEdits: map[manifest.Path]bool{},
-		proposals: make(chan struct{}, 8), bigProposals: make(chan struct{}, 2), lanes: newLanes(),
+		proposals: make(chan struct{}, 8), bigProposals: make(chan struct{}, 2), lanes: newLanes(), started: wait.NewSignal(),
 	}
 	s.mounts = newMountDetector(s)
 	tree, opened, err := worktree.Open(cfg.Config, worktree.Hooks{
@@ -102,6 +104,8 @@ func (s *Syncer) begin(known loop.State) {
 		s.initial.Ancestors = known.Ancestors.Clone()
 	}
 	s.loop = loop.New(s.cfg.Loop, known)
+	s.starting.Store(s.cfg.ClusterWins && s.loop.Status().Starting)
+	s.newMarkerAllowed.Store(s.cfg.ClusterWins && s.firstRoot == nil)
 	s.mounts.holdsUnknown = s.loop.UnknownHeld() || s.firstRoot != nil && s.firstRoot.Fresh
 }
 
@@ -273,6 +277,9 @@ func (s *Syncer) handle(ctx context.Context, ev loop.Event, timer *time.Timer) {
 			s.tellHeld()
 		case loop.Opened:
 			s.tree.Record(worktree.Job{Opened: true})
+		case loop.Started:
+			s.starting.Store(false)
+			s.started.Send()
 		case loop.Keep:
 			s.keepAside(e)
 		case loop.Ruled:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -120,10 +121,14 @@ func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees
 	if err != nil {
 		return nil, err
 	}
+	clusterWins := o.Config.ClusterWins && t.Storage != syncer.StorageDirect && !o.DryRun
+	if clusterWins {
+		o.makeMissingRoot(t, gate)
+	}
 	sy, err := syncer.Open(syncer.Config{
 		Config: worktree.Config{
 			Tree: t.Name, ClusterID: o.File.Cluster, TreeID: f.ID,
-			Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits,
+			Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits, ClusterWins: clusterWins,
 			Unmarked: func() bool { return o.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
 			OpenRoot: func() (vfs.FS, error) {
 				return o.Guard.OpenRoot(t.Name, gate, t.Path, vfs.Options{Node: self, Owner: vfs.Owner{UID: uid, GID: gid}})
@@ -157,6 +162,14 @@ func makeRoot(path string) error {
 		return err
 	}
 	return os.Mkdir(path, 0o755)
+}
+
+// makeMissingRoot makes the directory of a tree on a new volume. If that fails, the root is reported as lost.
+func (o *Opener) makeMissingRoot(t config.Tree, gate *vfs.Gate) {
+	_, err := vfs.Pass(gate, "mkdir", func() (struct{}, error) { return struct{}{}, makeRoot(t.Path) }, nil)
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		o.Logger.Warn("cannot make the tree's directory", "tree", t.Name, "err", err)
+	}
 }
 
 // runTree runs a tree until ctx ends. In a dry run the tree is only open.

@@ -38,6 +38,8 @@ type Tree struct {
 	// Missing counts the committed entries that do not exist here because a guard holds
 	// their deletion.
 	Missing int
+	// Starting is set while the tree may have differences from before the daemon's start that it must give up.
+	Starting bool
 	// Lacks is set if the cluster has a revision that the tree does not have.
 	Lacks bool
 	// Stays is set if the tree keeps its files on purpose, because the settings refuse newer
@@ -125,6 +127,8 @@ func (t Tree) reason(told, limit time.Duration) string {
 	switch {
 	case t.Lost != "":
 		return "cannot be used: " + t.Lost
+	case t.Starting:
+		return "may still have files that differ from the cluster's, and replaces them once a leader is known (cluster_wins)"
 	case t.Missing > 0:
 		return fmt.Sprintf("lacks %d files or directories of the cluster, whose deletion is held: see `gatesync held`", t.Missing)
 	case t.Lacks && t.Stays:

@@ -113,6 +113,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 			continue
 		}
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
+		rt.Starting = is.Starting
 		if is.RootLost != "" {
 			rt.LostEntries = 1
 			if view, known := r.Log.View(name); known {

@@ -61,6 +61,9 @@
 // that was recovering still is. In each phase the root can be lost. Then no path is
 // decided until the root is back and a scan is complete.
 //
+// With Config.ClusterWins a run begins with two more phases, beside those above (start.go).
+// The first complete scan finds the differences, and then they are restored.
+//
 // # The guards
 //
 // A guard holds a difference until its cause ends or an operator decides (rule.go). The

@@ -335,6 +335,10 @@ type Joined struct{}
 // Not answered.
 type Opened struct{}
 
+// Started says that the differences from the start of this run are gone (Config.ClusterWins).
+// Not answered.
+type Started struct{}
+
 // Keep asks to save content as a conflict that this node has read and that no tree and no
 // revision has. Not answered.
 type Keep struct {
@@ -366,6 +370,7 @@ func (Remember) effect() {}
 func (Rescan) effect()   {}
 func (Joined) effect()   {}
 func (Opened) effect()   {}
+func (Started) effect()  {}
 func (Keep) effect()     {}
 func (Follow) effect()   {}
 func (Ruled) effect()    {}

@@ -178,5 +178,8 @@ func (l *Loop) conflictReason(w *work, d manifest.Entry, why string) string {
 	if l.root.rejoining() {
 		return "it stood here before this node rejoined, and the cluster does not hold it"
 	}
+	if l.root.start == startRestoring && l.rulings[w.path] == Restore {
+		return whyClusterWins
+	}
 	return why
 }

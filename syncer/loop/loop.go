@@ -28,6 +28,9 @@ type Config struct {
 	BatchContent int64
 	// Adopt proposes the files in the tree of a joiner instead of holding them.
 	Adopt bool
+	// ClusterWins makes the disk give up what differs from the log at the start of this run.
+	// It does not apply to a first import, or to a directory that other nodes share.
+	ClusterWins bool
 	// Edits says what happens to edits in this tree.
 	Edits manifest.Edits
 	// Placing is true if the loop must wait for the first LocationChanged.
@@ -99,7 +102,7 @@ func New(cfg Config, st State) *Loop {
 	l := &Loop{
 		cfg: cfg, timers: timers, out: []Effect{Rescan{}},
 		view: manifest.View{Manifest: manifest.New()}, anc: st.Ancestors, changedDirs: newChangedDirs(), volumes: pathSet{},
-		progress: newProgress(st), root: newRootState(st),
+		progress: newProgress(st), root: newRootState(cfg, st),
 		location: location{LocationChanged: LocationChanged{Unknown: cfg.Placing}, self: cfg.Self},
 		works:    works, ready: pathSet{}, firstFailure: map[manifest.Path]time.Time{},
 		looks: newLookQueue(), proposals: newProposalQueue(cfg.Order), fetches: newFetchQueue(),
@@ -142,6 +145,9 @@ func (l *Loop) Handle(now time.Time, ev Event) []Effect {
 		l.endJoining()
 		if l.mayAct() && l.readOnly.end(l.works) {
 			l.emit(Opened{})
+		}
+		if l.root.endStart(l.works, l.anc, l.rulings) {
+			l.emit(Started{})
 		}
 		l.endUnread()
 		l.acceptVolumes()

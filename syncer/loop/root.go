@@ -92,6 +92,7 @@ func (l *Loop) scanEnded(unread []Trouble) {
 	l.root.scanned(unread)
 	l.refusals.due, l.refusals.awaited = true, true
 	l.readOnly.mark(l.works, unread)
+	l.root.markStart(l.works, l.rulings)
 	l.readyAll()
 }
 

@@ -58,10 +58,11 @@ const (
 )
 
 // rootState is the life cycle of the root. A root can be lost in every phase, and keeps its phase meanwhile.
-// Only the methods in this file change a rootState.
+// Only the methods in this file and in start.go change a rootState.
 type rootState struct {
 	phase   rootPhase
 	scan    scanPhase
+	start   startPhase
 	unread  []Trouble // directories that the last complete scan could not read
 	lostWhy string    // why nothing may be done; empty if the root is there
 	paused  bool      // programs are deploying into the root (Paused)
@@ -78,10 +79,13 @@ type rootState struct {
 	invalidTransition string // see Loop.InvalidTransition
 }
 
-func newRootState(st State) rootState {
+func newRootState(cfg Config, st State) rootState {
 	r := rootState{begunSaved: st.Begun}
 	if st.Joiner {
 		r.phase = joinPhase(st.Lost, st.Aside)
+	}
+	if cfg.ClusterWins && !st.importing(cfg.Adopt) {
+		r.start = startUnscanned
 	}
 	if r.rejoining() {
 		r.ruling = Restore
@@ -157,6 +161,9 @@ func (r *rootState) replace(earlierIncarnation bool) {
 	r.enter(joinPhase(r.recovering(), earlierIncarnation))
 	r.lostWhy, r.scan, r.replaced = "", neverScanned, true
 	r.begun, r.begunSaved, r.takenOver = nil, false, false
+	if r.start == startRestoring {
+		r.start = startUnscanned
+	}
 	if earlierIncarnation {
 		r.ruling = Restore
 	}

@@ -74,6 +74,9 @@ func (l *Loop) locationChanged(p LocationChanged) {
 	uncounted := l.deletions.uncounted
 	l.deletions.uncounted = nil
 	l.countCommits(uncounted)
+	if l.location.shared() && l.root.cancelStart(l.rulings) {
+		l.emit(Started{})
+	}
 	l.knownMount()
 	if was != p {
 		l.works.each(func(w *work) bool {

@@ -19,6 +19,7 @@ type Status struct {
 	Entries   int               // on which disk and log agree
 	Joiner    bool
 	Aside     bool // as a joiner: files that the log does not have are saved as conflicts
+	Starting  bool // differences from the start of this run may be left (Config.ClusterWins)
 	Looking   int  // paths that are due for a look or looked at
 	Offering  int  // local edits on their way to the log
 	Following int  // committed changes on their way to the disk
@@ -82,6 +83,7 @@ func (l *Loop) Status() Status {
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
+	s.Starting = l.root.start != started
 	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
 	if len(sum.byGuard[GuardMassDelete]) > 0 {
 		s.committed = l.view.Manifest

@@ -44,6 +44,9 @@ type Config struct {
 	// is first opened, so they are held. Later openings read this from the
 	// records.
 	Joiner bool
+	// ClusterWins makes the tree give up what differs from the log when it is opened. An unknown or
+	// emptied root gets a new marker then, instead of being held.
+	ClusterWins bool
 	// Edits says what happens to edits in this tree.
 	Edits manifest.Edits
 
@@ -216,7 +219,7 @@ func (t *Tree) resume(known recordState) (out Opened, err error) {
 		return t.records.setMeta(map[string][]byte{metaMarker: []byte(made)})
 	}
 	t.root.onFound = t.rooted
-	found, err := t.FindRoot(context.Background(), false)
+	found, err := t.FindRoot(context.Background(), t.cfg.ClusterWins)
 	switch {
 	case errors.Is(err, ErrRootLost):
 		t.logger.Warn("the root cannot be used yet", "err", err)

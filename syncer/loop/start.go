@@ -1,0 +1,86 @@
+package loop
+
+import "github.com/gatesync/gatesync/manifest"
+
+// This file is about Config.ClusterWins (docs/decisions/trees.md, under "The cluster wins at a start").
+// Each path that differs after the first complete scan is treated as if an operator had restored it.
+
+// startPhase says how far the root is with giving up the differences that it had at the start of this run.
+type startPhase uint8
+
+const (
+	started        startPhase = iota // differences are edits; without Config.ClusterWins this is the only phase
+	startUnscanned                   // the differences are not known yet
+	startRestoring                   // they have the ruling Restore
+)
+
+const whyClusterWins = "it differed from the cluster when this node started (cluster_wins)"
+
+// importing reports whether the files in the root are meant to become the cluster's, and have not all
+// been proposed yet. These are the files of a founder, and those of a joiner that adopts them.
+func (st State) importing(adopt bool) bool {
+	if st.MountsKnown || st.Lost || st.Aside { // the first Follow sets MountsKnown, and a new root does not clear it
+		return false
+	}
+	if st.Joiner {
+		return adopt
+	}
+	return st.Followed == 0 && st.Reached == 0
+}
+
+// markStart gives the ruling Restore to the paths that the first complete scan has reported. It leaves
+// out what a file event has shown to be an edit of this run.
+func (r *rootState) markStart(works *workMap, rulings map[manifest.Path]Verb) {
+	if r.start != startUnscanned {
+		return
+	}
+	r.start = startRestoring
+	works.each(func(w *work) bool {
+		if !w.assumed() && (r.joiner() || !w.evidence.here) {
+			rulings[w.path] = Restore
+		}
+		return true
+	})
+}
+
+// cancelStart drops the rulings of the start, because other nodes have the same directory. Its differences
+// may be their edits. It reports whether that ends the start.
+func (r *rootState) cancelStart(rulings map[manifest.Path]Verb) bool {
+	if r.start == started {
+		return false
+	}
+	clear(rulings)
+	r.start = started
+	return true
+}
+
+// endStart ends the start once no marked path differs any more, and reports whether it did. A file that
+// a program keeps open does not delay that, and is restored when the program has closed it.
+func (r *rootState) endStart(works *workMap, anc *AncestorMap, rulings map[manifest.Path]Verb) bool {
+	if r.start != startRestoring || r.joiner() || !r.usable() {
+		return false
+	}
+	for p := range rulings {
+		w := works.get(p)
+		a, agreed := anc.Get(p)
+		switch {
+		case w == nil, w.keptOpen(), w.state == waiting && hasOpenFile(works, p):
+		case agreed && w.seen() && w.obs.Result == Seen && w.obs.Entry.Same(a.Entry):
+			delete(rulings, p) // only its stamp is new, which is known without the log
+		default:
+			return false
+		}
+	}
+	r.start = started
+	return true
+}
+
+// keptOpen reports whether looks at the path have been failing for a while, as they do while a program writes it.
+func (w *work) keptOpen() bool {
+	return (w.state == lookDue || w.state == looking) && w.trouble.tries > stuckTries && w.trouble.failing == ""
+}
+
+func hasOpenFile(works *workMap, dir manifest.Path) (found bool) {
+	works.under(dir, func(w *work) bool { found = w.keptOpen(); return !found })
+	return found
+}
