@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // These methods change which nodes are in Raft's configuration. They work on the
@@ -59,7 +60,7 @@ func (s *Store) barredFromVoting(id cluster.NodeID) bool {
 			return m.Wish == cluster.NonVoter || m.Role == cluster.Follower
 		}
 	}
-	return s.machine.Removed(id)
+	return s.machine.Removed(id) || s.Format() >= machine.UnattendedFormat // it was forgotten
 }
 
 // Demote makes a voter a non-voter. A leader cannot demote itself: it hands

@@ -164,7 +164,8 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 		return status.Error(codes.InvalidArgument, "a cluster can be initialized only once")
 	case cmd.GetBeginIncarnation() != nil:
 		return status.Error(codes.InvalidArgument, "only recover or restore-cluster can start a new incarnation of the cluster")
-	case cmd.GetSetFormat() != nil, cmd.GetUseAuthority() != nil, cmd.GetPutSteward() != nil, cmd.GetAssignTarget() != nil:
+	case cmd.GetSetFormat() != nil, cmd.GetUseAuthority() != nil, cmd.GetPutSteward() != nil, cmd.GetAssignTarget() != nil,
+		cmd.GetForgetMember() != nil:
 		return status.Error(codes.PermissionDenied, "only the leader may propose that")
 	default:
 		return nil

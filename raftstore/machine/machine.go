@@ -39,6 +39,8 @@ type state struct {
 	files    FilesDigest       // of all trees; derived from them, so not written into snapshots
 	// incarnation is the one to which this log belongs.
 	incarnation cluster.Incarnation
+	// forgotten has the latest forgotten members of a cluster with an own PKI, the oldest first.
+	forgotten []*pb.Member
 }
 
 func newState() state {
@@ -88,6 +90,10 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 		return m.putMember(do.PutMember, cmd.GetTimeNs())
 	case *pb.Command_RemoveMember:
 		return m.removeMember(do.RemoveMember)
+	case *pb.Command_ForgetMember:
+		return m.forgetMember(do.ForgetMember)
+	case *pb.Command_ReadmitMember:
+		return m.readmitMember(do.ReadmitMember, cmd.GetTimeNs())
 	case *pb.Command_PutToken:
 		return m.putToken(do.PutToken, cmd.GetTimeNs())
 	case *pb.Command_UseToken:

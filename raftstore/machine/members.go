@@ -162,10 +162,7 @@ func (s *state) removeMember(r *pb.RemoveMember) *pb.Outcome {
 		}
 		return refuse(CodeNotMember, "%q is no member of this cluster", id)
 	}
-	delete(s.members, id)
-	delete(s.sessions, id)
-	s.leave(id)
-	s.dropParts(func(p *partialChangeset) bool { return p.id.Node == id })
+	s.dropMember(id)
 	s.removed[id] = true
 	if s.has(revocationFormat) {
 		s.tokens = make(map[string]*token) // the removed node may have kept one

@@ -11,7 +11,7 @@ import (
 // admit makes a joiner a member, or returns the refusal and changes nothing.
 //
 // With a predecessor, the joiner takes that member's place in the same step: the predecessor is
-// removed, its name is free, and the role that an operator chose for it passes to the joiner. No
+// forgotten, its name is free, and the role that an operator chose for it passes to the joiner. No
 // token is revoked. The joiner has its own id, so Raft treats it as a new server without a vote.
 // The machine cannot know who answers; the proposer has asked the leader.
 func (s *state) admit(m *pb.Member, predecessor string, now int64) *pb.Outcome {
@@ -34,11 +34,7 @@ func (s *state) admit(m *pb.Member, predecessor string, now int64) *pb.Outcome {
 	if s.members[predecessor] = old; o != nil {
 		return o
 	}
-	delete(s.members, predecessor)
-	delete(s.sessions, predecessor)
-	s.leave(predecessor)
-	s.dropParts(func(p *partialChangeset) bool { return p.id.Node == predecessor })
-	s.removed[predecessor] = true
+	s.dropMember(predecessor) // it may return with its data directory, under another name
 	s.setMember(m, now)
 	successor := proto.CloneOf(s.members[m.GetId()])
 	if !successor.GetFollower() {

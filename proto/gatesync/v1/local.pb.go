@@ -4509,6 +4509,102 @@ func (*DrainResponse) Descriptor() ([]byte, []int) {
 	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{73}
 }
 
+type LeaveRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Force         bool                   `protobuf:"varint,1,opt,name=force,proto3" json:"force,omitempty"` // also with changes that cannot be committed
+	TimeoutNs     int64                  `protobuf:"varint,2,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaveRequest) Reset() {
+	*x = LeaveRequest{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaveRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaveRequest) ProtoMessage() {}
+
+func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaveRequest.ProtoReflect.Descriptor instead.
+func (*LeaveRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *LeaveRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+func (x *LeaveRequest) GetTimeoutNs() int64 {
+	if x != nil {
+		return x.TimeoutNs
+	}
+	return 0
+}
+
+type LeaveResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conflicts     uint64                 `protobuf:"varint,1,opt,name=conflicts,proto3" json:"conflicts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaveResponse) Reset() {
+	*x = LeaveResponse{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaveResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaveResponse) ProtoMessage() {}
+
+func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
+func (*LeaveResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *LeaveResponse) GetConflicts() uint64 {
+	if x != nil {
+		return x.Conflicts
+	}
+	return 0
+}
+
 var File_gatesync_v1_local_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_local_proto_rawDesc = "" +
@@ -4807,7 +4903,13 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x06for_ns\x18\x01 \x01(\x03R\x05forNs\x12\x12\n" +
 	"\x04stay\x18\x02 \x01(\bR\x04stay\x12\x12\n" +
 	"\x04undo\x18\x03 \x01(\bR\x04undo\"\x0f\n" +
-	"\rDrainResponse2\xa6\x15\n" +
+	"\rDrainResponse\"C\n" +
+	"\fLeaveRequest\x12\x14\n" +
+	"\x05force\x18\x01 \x01(\bR\x05force\x12\x1d\n" +
+	"\n" +
+	"timeout_ns\x18\x02 \x01(\x03R\ttimeoutNs\"-\n" +
+	"\rLeaveResponse\x12\x1c\n" +
+	"\tconflicts\x18\x01 \x01(\x04R\tconflicts2\xe6\x15\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -4838,7 +4940,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\fRemoveTarget\x12 .gatesync.v1.RemoveTargetRequest\x1a!.gatesync.v1.RemoveTargetResponse\x128\n" +
 	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse\x12G\n" +
 	"\bHoldTree\x12\x1c.gatesync.v1.HoldTreeRequest\x1a\x1d.gatesync.v1.HoldTreeResponse\x12>\n" +
-	"\x05Drain\x12\x19.gatesync.v1.DrainRequest\x1a\x1a.gatesync.v1.DrainResponse\x12A\n" +
+	"\x05Drain\x12\x19.gatesync.v1.DrainRequest\x1a\x1a.gatesync.v1.DrainResponse\x12>\n" +
+	"\x05Leave\x12\x19.gatesync.v1.LeaveRequest\x1a\x1a.gatesync.v1.LeaveResponse\x12A\n" +
 	"\x06Locate\x12\x1a.gatesync.v1.LocateRequest\x1a\x1b.gatesync.v1.LocateResponse\x12S\n" +
 	"\fFetchContent\x12 .gatesync.v1.FetchContentRequest\x1a!.gatesync.v1.FetchContentResponse\x12G\n" +
 	"\bSettings\x12\x1c.gatesync.v1.SettingsRequest\x1a\x1d.gatesync.v1.SettingsResponse\x12S\n" +
@@ -4859,7 +4962,7 @@ func file_gatesync_v1_local_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_local_proto_rawDescData
 }
 
-var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_gatesync_v1_local_proto_goTypes = []any{
 	(*StatusRequest)(nil),            // 0: gatesync.v1.StatusRequest
 	(*StatusResponse)(nil),           // 1: gatesync.v1.StatusResponse
@@ -4935,27 +5038,29 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*AbortDeploymentResponse)(nil),  // 71: gatesync.v1.AbortDeploymentResponse
 	(*DrainRequest)(nil),             // 72: gatesync.v1.DrainRequest
 	(*DrainResponse)(nil),            // 73: gatesync.v1.DrainResponse
-	(*HookRun)(nil),                  // 74: gatesync.v1.HookRun
-	(*BlobInfo)(nil),                 // 75: gatesync.v1.BlobInfo
-	(*Entry)(nil),                    // 76: gatesync.v1.Entry
-	(*RolloutRules)(nil),             // 77: gatesync.v1.RolloutRules
-	(*Change)(nil),                   // 78: gatesync.v1.Change
-	(*Result)(nil),                   // 79: gatesync.v1.Result
-	(*Node)(nil),                     // 80: gatesync.v1.Node
-	(*PutTarget)(nil),                // 81: gatesync.v1.PutTarget
-	(*RenewFileTokenRequest)(nil),    // 82: gatesync.v1.RenewFileTokenRequest
-	(*SecretStatusRequest)(nil),      // 83: gatesync.v1.SecretStatusRequest
-	(*PutSecret)(nil),                // 84: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),            // 85: gatesync.v1.RevokeSecrets
-	(*WhyRequest)(nil),               // 86: gatesync.v1.WhyRequest
-	(*RenewFileTokenResponse)(nil),   // 87: gatesync.v1.RenewFileTokenResponse
-	(*SecretStatusResponse)(nil),     // 88: gatesync.v1.SecretStatusResponse
-	(*Commit)(nil),                   // 89: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 90: gatesync.v1.WhyResponse
+	(*LeaveRequest)(nil),             // 74: gatesync.v1.LeaveRequest
+	(*LeaveResponse)(nil),            // 75: gatesync.v1.LeaveResponse
+	(*HookRun)(nil),                  // 76: gatesync.v1.HookRun
+	(*BlobInfo)(nil),                 // 77: gatesync.v1.BlobInfo
+	(*Entry)(nil),                    // 78: gatesync.v1.Entry
+	(*RolloutRules)(nil),             // 79: gatesync.v1.RolloutRules
+	(*Change)(nil),                   // 80: gatesync.v1.Change
+	(*Result)(nil),                   // 81: gatesync.v1.Result
+	(*Node)(nil),                     // 82: gatesync.v1.Node
+	(*PutTarget)(nil),                // 83: gatesync.v1.PutTarget
+	(*RenewFileTokenRequest)(nil),    // 84: gatesync.v1.RenewFileTokenRequest
+	(*SecretStatusRequest)(nil),      // 85: gatesync.v1.SecretStatusRequest
+	(*PutSecret)(nil),                // 86: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),            // 87: gatesync.v1.RevokeSecrets
+	(*WhyRequest)(nil),               // 88: gatesync.v1.WhyRequest
+	(*RenewFileTokenResponse)(nil),   // 89: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 90: gatesync.v1.SecretStatusResponse
+	(*Commit)(nil),                   // 91: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 92: gatesync.v1.WhyResponse
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
 	4,  // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
-	74, // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
+	76, // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
 	9,  // 2: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
 	14, // 3: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
 	15, // 4: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
@@ -4963,24 +5068,24 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	14, // 6: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
 	15, // 7: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
 	16, // 8: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
-	75, // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
-	76, // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
+	77, // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
+	78, // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
 	24, // 11: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
 	27, // 12: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
 	15, // 13: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
 	45, // 14: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
 	48, // 15: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
 	49, // 16: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	77, // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	78, // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	79, // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	79, // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	80, // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	81, // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
 	53, // 20: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	80, // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	82, // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
 	56, // 22: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
 	57, // 23: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
 	53, // 24: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	76, // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	81, // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	78, // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	83, // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
 	45, // 27: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
 	45, // 28: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
 	0,  // 29: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
@@ -4988,10 +5093,10 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	5,  // 31: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
 	7,  // 32: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
 	10, // 33: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	82, // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
-	83, // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
-	84, // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
-	85, // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	84, // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	85, // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	86, // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	87, // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
 	12, // 38: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
 	17, // 39: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
 	19, // 40: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
@@ -5009,54 +5114,56 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	54, // 52: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
 	58, // 53: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
 	60, // 54: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	86, // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	88, // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
 	64, // 56: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
 	72, // 57: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	20, // 58: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	22, // 59: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	62, // 60: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	46, // 61: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	66, // 62: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	68, // 63: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	70, // 64: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	1,  // 65: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,  // 66: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,  // 67: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,  // 68: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11, // 69: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	87, // 70: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	88, // 71: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	88, // 72: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	88, // 73: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	13, // 74: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18, // 75: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	89, // 76: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26, // 77: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29, // 78: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31, // 79: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33, // 80: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35, // 81: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37, // 82: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39, // 83: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41, // 84: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43, // 85: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50, // 86: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52, // 87: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55, // 88: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59, // 89: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61, // 90: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	90, // 91: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	65, // 92: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	73, // 93: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	21, // 94: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23, // 95: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63, // 96: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	47, // 97: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	67, // 98: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	69, // 99: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	71, // 100: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	65, // [65:101] is the sub-list for method output_type
-	29, // [29:65] is the sub-list for method input_type
+	74, // 58: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	20, // 59: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	22, // 60: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	62, // 61: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	46, // 62: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	66, // 63: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	68, // 64: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	70, // 65: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	1,  // 66: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	3,  // 67: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	6,  // 68: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	8,  // 69: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	11, // 70: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	89, // 71: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	90, // 72: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	90, // 73: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	90, // 74: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	13, // 75: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	18, // 76: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	91, // 77: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	26, // 78: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	29, // 79: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	31, // 80: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	33, // 81: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	35, // 82: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	37, // 83: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	39, // 84: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	41, // 85: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	43, // 86: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	50, // 87: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	52, // 88: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	55, // 89: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	59, // 90: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	61, // 91: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	92, // 92: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	65, // 93: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	73, // 94: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	75, // 95: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	21, // 96: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	23, // 97: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	63, // 98: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	47, // 99: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	67, // 100: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	69, // 101: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	71, // 102: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	66, // [66:103] is the sub-list for method output_type
+	29, // [29:66] is the sub-list for method input_type
 	29, // [29:29] is the sub-list for extension type_name
 	29, // [29:29] is the sub-list for extension extendee
 	0,  // [0:29] is the sub-list for field type_name
@@ -5101,7 +5208,7 @@ func file_gatesync_v1_local_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_local_proto_rawDesc), len(file_gatesync_v1_local_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   74,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

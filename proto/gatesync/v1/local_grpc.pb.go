@@ -48,6 +48,7 @@ const (
 	Local_Why_FullMethodName              = "/gatesync.v1.Local/Why"
 	Local_HoldTree_FullMethodName         = "/gatesync.v1.Local/HoldTree"
 	Local_Drain_FullMethodName            = "/gatesync.v1.Local/Drain"
+	Local_Leave_FullMethodName            = "/gatesync.v1.Local/Leave"
 	Local_Locate_FullMethodName           = "/gatesync.v1.Local/Locate"
 	Local_FetchContent_FullMethodName     = "/gatesync.v1.Local/FetchContent"
 	Local_Settings_FullMethodName         = "/gatesync.v1.Local/Settings"
@@ -105,6 +106,9 @@ type LocalClient interface {
 	// Drain makes /readyz answer 503, waits, and stops the daemon. If the call ends early, the
 	// node goes on as before.
 	Drain(ctx context.Context, in *DrainRequest, opts ...grpc.CallOption) (*DrainResponse, error)
+	// Leave takes this node out of the cluster and stops the daemon. If the call fails, the node
+	// stays a member.
+	Leave(ctx context.Context, in *LeaveRequest, opts ...grpc.CallOption) (*LeaveResponse, error)
 	// Locate finds the tree, the paths and the revision that a person means.
 	Locate(ctx context.Context, in *LocateRequest, opts ...grpc.CallOption) (*LocateResponse, error)
 	// FetchContent brings content of the history to this node.
@@ -485,6 +489,16 @@ func (c *localClient) Drain(ctx context.Context, in *DrainRequest, opts ...grpc.
 	return out, nil
 }
 
+func (c *localClient) Leave(ctx context.Context, in *LeaveRequest, opts ...grpc.CallOption) (*LeaveResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LeaveResponse)
+	err := c.cc.Invoke(ctx, Local_Leave_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *localClient) Locate(ctx context.Context, in *LocateRequest, opts ...grpc.CallOption) (*LocateResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(LocateResponse)
@@ -603,6 +617,9 @@ type LocalServer interface {
 	// Drain makes /readyz answer 503, waits, and stops the daemon. If the call ends early, the
 	// node goes on as before.
 	Drain(context.Context, *DrainRequest) (*DrainResponse, error)
+	// Leave takes this node out of the cluster and stops the daemon. If the call fails, the node
+	// stays a member.
+	Leave(context.Context, *LeaveRequest) (*LeaveResponse, error)
 	// Locate finds the tree, the paths and the revision that a person means.
 	Locate(context.Context, *LocateRequest) (*LocateResponse, error)
 	// FetchContent brings content of the history to this node.
@@ -713,6 +730,9 @@ func (UnimplementedLocalServer) HoldTree(context.Context, *HoldTreeRequest) (*Ho
 }
 func (UnimplementedLocalServer) Drain(context.Context, *DrainRequest) (*DrainResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Drain not implemented")
+}
+func (UnimplementedLocalServer) Leave(context.Context, *LeaveRequest) (*LeaveResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Leave not implemented")
 }
 func (UnimplementedLocalServer) Locate(context.Context, *LocateRequest) (*LocateResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Locate not implemented")
@@ -1218,6 +1238,24 @@ func _Local_Drain_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Local_Leave_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LeaveRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).Leave(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_Leave_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).Leave(ctx, req.(*LeaveRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Local_Locate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(LocateRequest)
 	if err := dec(in); err != nil {
@@ -1434,6 +1472,10 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Drain",
 			Handler:    _Local_Drain_Handler,
+		},
+		{
+			MethodName: "Leave",
+			Handler:    _Local_Leave_Handler,
 		},
 		{
 			MethodName: "Locate",

@@ -52,6 +52,8 @@ type Command struct {
 	//	*Command_RemoveTarget
 	//	*Command_AssignTarget
 	//	*Command_SteerRollout
+	//	*Command_ForgetMember
+	//	*Command_ReadmitMember
 	Do            isCommand_Do `protobuf_oneof:"do"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -324,6 +326,24 @@ func (x *Command) GetSteerRollout() *SteerRollout {
 	return nil
 }
 
+func (x *Command) GetForgetMember() *ForgetMember {
+	if x != nil {
+		if x, ok := x.Do.(*Command_ForgetMember); ok {
+			return x.ForgetMember
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetReadmitMember() *ReadmitMember {
+	if x != nil {
+		if x, ok := x.Do.(*Command_ReadmitMember); ok {
+			return x.ReadmitMember
+		}
+	}
+	return nil
+}
+
 type isCommand_Do interface {
 	isCommand_Do()
 }
@@ -424,6 +444,14 @@ type Command_SteerRollout struct {
 	SteerRollout *SteerRollout `protobuf:"bytes,120,opt,name=steer_rollout,json=steerRollout,proto3,oneof"`
 }
 
+type Command_ForgetMember struct {
+	ForgetMember *ForgetMember `protobuf:"bytes,210,opt,name=forget_member,json=forgetMember,proto3,oneof"`
+}
+
+type Command_ReadmitMember struct {
+	ReadmitMember *ReadmitMember `protobuf:"bytes,211,opt,name=readmit_member,json=readmitMember,proto3,oneof"`
+}
+
 func (*Command_Propose) isCommand_Do() {}
 
 func (*Command_PutMember) isCommand_Do() {}
@@ -471,6 +499,10 @@ func (*Command_RemoveTarget) isCommand_Do() {}
 func (*Command_AssignTarget) isCommand_Do() {}
 
 func (*Command_SteerRollout) isCommand_Do() {}
+
+func (*Command_ForgetMember) isCommand_Do() {}
+
+func (*Command_ReadmitMember) isCommand_Do() {}
 
 type Noop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -916,6 +948,97 @@ func (x *RemoveMember) GetUntrusted() bool {
 	return false
 }
 
+// ForgetMember deletes a member that has no vote. Its id may return, and the tokens stay valid.
+// Since format 5.
+type ForgetMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetMember) Reset() {
+	*x = ForgetMember{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetMember) ProtoMessage() {}
+
+func (x *ForgetMember) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetMember.ProtoReflect.Descriptor instead.
+func (*ForgetMember) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ForgetMember) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+// ReadmitMember makes a forgotten node a member again. Since format 5.
+type ReadmitMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Member        *Member                `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadmitMember) Reset() {
+	*x = ReadmitMember{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadmitMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadmitMember) ProtoMessage() {}
+
+func (x *ReadmitMember) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadmitMember.ProtoReflect.Descriptor instead.
+func (*ReadmitMember) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ReadmitMember) GetMember() *Member {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
 type PutToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -929,7 +1052,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[10]
+	mi := &file_gatesync_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +1064,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[10]
+	mi := &file_gatesync_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +1077,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PutToken) GetId() string {
@@ -1002,7 +1125,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[11]
+	mi := &file_gatesync_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1014,7 +1137,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[11]
+	mi := &file_gatesync_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1027,7 +1150,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -1050,7 +1173,7 @@ type UseToken struct {
 
 func (x *UseToken) Reset() {
 	*x = UseToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[12]
+	mi := &file_gatesync_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1062,7 +1185,7 @@ func (x *UseToken) String() string {
 func (*UseToken) ProtoMessage() {}
 
 func (x *UseToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[12]
+	mi := &file_gatesync_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1075,7 +1198,7 @@ func (x *UseToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseToken.ProtoReflect.Descriptor instead.
 func (*UseToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UseToken) GetId() string {
@@ -1117,7 +1240,7 @@ type PutTree struct {
 
 func (x *PutTree) Reset() {
 	*x = PutTree{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[13]
+	mi := &file_gatesync_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1252,7 @@ func (x *PutTree) String() string {
 func (*PutTree) ProtoMessage() {}
 
 func (x *PutTree) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[13]
+	mi := &file_gatesync_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1265,7 @@ func (x *PutTree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTree.ProtoReflect.Descriptor instead.
 func (*PutTree) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PutTree) GetName() string {
@@ -1176,7 +1299,7 @@ type TrimHistory struct {
 
 func (x *TrimHistory) Reset() {
 	*x = TrimHistory{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[14]
+	mi := &file_gatesync_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1188,7 +1311,7 @@ func (x *TrimHistory) String() string {
 func (*TrimHistory) ProtoMessage() {}
 
 func (x *TrimHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[14]
+	mi := &file_gatesync_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1201,7 +1324,7 @@ func (x *TrimHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimHistory.ProtoReflect.Descriptor instead.
 func (*TrimHistory) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TrimHistory) GetBelow() uint64 {
@@ -1223,7 +1346,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[15]
+	mi := &file_gatesync_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1358,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[15]
+	mi := &file_gatesync_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1371,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Outcome) GetResult() *Result {
@@ -1298,7 +1421,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[16]
+	mi := &file_gatesync_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1433,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[16]
+	mi := &file_gatesync_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1446,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SnapshotRecord) GetOf() isSnapshotRecord_Of {
@@ -1544,13 +1667,14 @@ type SnapshotHeader struct {
 	AlsoTrusted   *Authority             `protobuf:"bytes,40,opt,name=also_trusted,json=alsoTrusted,proto3" json:"also_trusted,omitempty"`     // the second CA during a replacement
 	Incarnation   uint64                 `protobuf:"varint,20,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                       // 0: the first
 	TargetEpochs  uint64                 `protobuf:"varint,80,opt,name=target_epochs,json=targetEpochs,proto3" json:"target_epochs,omitempty"` // the highest epoch of a pusher so far
+	Forgotten     []*Member              `protobuf:"bytes,210,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                           // with an own PKI: ids and names of the latest forgotten members
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[17]
+	mi := &file_gatesync_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1686,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[17]
+	mi := &file_gatesync_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1699,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -1648,6 +1772,13 @@ func (x *SnapshotHeader) GetTargetEpochs() uint64 {
 	return 0
 }
 
+func (x *SnapshotHeader) GetForgotten() []*Member {
+	if x != nil {
+		return x.Forgotten
+	}
+	return nil
+}
+
 type SnapshotTree struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Tree          *PutTree               `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
@@ -1659,7 +1790,7 @@ type SnapshotTree struct {
 
 func (x *SnapshotTree) Reset() {
 	*x = SnapshotTree{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[18]
+	mi := &file_gatesync_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1671,7 +1802,7 @@ func (x *SnapshotTree) String() string {
 func (*SnapshotTree) ProtoMessage() {}
 
 func (x *SnapshotTree) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[18]
+	mi := &file_gatesync_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1684,7 +1815,7 @@ func (x *SnapshotTree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTree.ProtoReflect.Descriptor instead.
 func (*SnapshotTree) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SnapshotTree) GetTree() *PutTree {
@@ -1719,7 +1850,7 @@ type SnapshotNode struct {
 
 func (x *SnapshotNode) Reset() {
 	*x = SnapshotNode{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[19]
+	mi := &file_gatesync_v1_log_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +1862,7 @@ func (x *SnapshotNode) String() string {
 func (*SnapshotNode) ProtoMessage() {}
 
 func (x *SnapshotNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[19]
+	mi := &file_gatesync_v1_log_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +1875,7 @@ func (x *SnapshotNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotNode.ProtoReflect.Descriptor instead.
 func (*SnapshotNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SnapshotNode) GetTree() string {
@@ -1779,7 +1910,7 @@ type SnapshotToken struct {
 
 func (x *SnapshotToken) Reset() {
 	*x = SnapshotToken{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	mi := &file_gatesync_v1_log_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1791,7 +1922,7 @@ func (x *SnapshotToken) String() string {
 func (*SnapshotToken) ProtoMessage() {}
 
 func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[20]
+	mi := &file_gatesync_v1_log_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1804,7 +1935,7 @@ func (x *SnapshotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotToken.ProtoReflect.Descriptor instead.
 func (*SnapshotToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SnapshotToken) GetToken() *PutToken {
@@ -1834,7 +1965,7 @@ type SnapshotSession struct {
 
 func (x *SnapshotSession) Reset() {
 	*x = SnapshotSession{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[21]
+	mi := &file_gatesync_v1_log_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +1977,7 @@ func (x *SnapshotSession) String() string {
 func (*SnapshotSession) ProtoMessage() {}
 
 func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[21]
+	mi := &file_gatesync_v1_log_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +1990,7 @@ func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotSession.ProtoReflect.Descriptor instead.
 func (*SnapshotSession) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SnapshotSession) GetNode() string {
@@ -1893,7 +2024,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[22]
+	mi := &file_gatesync_v1_log_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2036,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[22]
+	mi := &file_gatesync_v1_log_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2049,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -1947,7 +2078,7 @@ type BeginIncarnation struct {
 
 func (x *BeginIncarnation) Reset() {
 	*x = BeginIncarnation{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[23]
+	mi := &file_gatesync_v1_log_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1959,7 +2090,7 @@ func (x *BeginIncarnation) String() string {
 func (*BeginIncarnation) ProtoMessage() {}
 
 func (x *BeginIncarnation) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[23]
+	mi := &file_gatesync_v1_log_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1972,7 +2103,7 @@ func (x *BeginIncarnation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginIncarnation.ProtoReflect.Descriptor instead.
 func (*BeginIncarnation) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BeginIncarnation) GetIncarnation() uint64 {
@@ -2000,7 +2131,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[24]
+	mi := &file_gatesync_v1_log_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2012,7 +2143,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[24]
+	mi := &file_gatesync_v1_log_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2025,7 +2156,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SetRole) GetId() string {
@@ -2061,7 +2192,7 @@ type PutSighting struct {
 
 func (x *PutSighting) Reset() {
 	*x = PutSighting{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[25]
+	mi := &file_gatesync_v1_log_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2073,7 +2204,7 @@ func (x *PutSighting) String() string {
 func (*PutSighting) ProtoMessage() {}
 
 func (x *PutSighting) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[25]
+	mi := &file_gatesync_v1_log_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2086,7 +2217,7 @@ func (x *PutSighting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSighting.ProtoReflect.Descriptor instead.
 func (*PutSighting) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PutSighting) GetNode() string {
@@ -2155,7 +2286,7 @@ type SeenNonce struct {
 
 func (x *SeenNonce) Reset() {
 	*x = SeenNonce{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[26]
+	mi := &file_gatesync_v1_log_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2298,7 @@ func (x *SeenNonce) String() string {
 func (*SeenNonce) ProtoMessage() {}
 
 func (x *SeenNonce) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[26]
+	mi := &file_gatesync_v1_log_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2311,7 @@ func (x *SeenNonce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenNonce.ProtoReflect.Descriptor instead.
 func (*SeenNonce) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SeenNonce) GetNode() string {
@@ -2211,7 +2342,7 @@ type PutSteward struct {
 
 func (x *PutSteward) Reset() {
 	*x = PutSteward{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[27]
+	mi := &file_gatesync_v1_log_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2223,7 +2354,7 @@ func (x *PutSteward) String() string {
 func (*PutSteward) ProtoMessage() {}
 
 func (x *PutSteward) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[27]
+	mi := &file_gatesync_v1_log_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2236,7 +2367,7 @@ func (x *PutSteward) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSteward.ProtoReflect.Descriptor instead.
 func (*PutSteward) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PutSteward) GetTree() string {
@@ -2281,7 +2412,7 @@ type SnapshotMount struct {
 
 func (x *SnapshotMount) Reset() {
 	*x = SnapshotMount{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[28]
+	mi := &file_gatesync_v1_log_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2293,7 +2424,7 @@ func (x *SnapshotMount) String() string {
 func (*SnapshotMount) ProtoMessage() {}
 
 func (x *SnapshotMount) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[28]
+	mi := &file_gatesync_v1_log_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2306,7 +2437,7 @@ func (x *SnapshotMount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotMount.ProtoReflect.Descriptor instead.
 func (*SnapshotMount) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SnapshotMount) GetTree() string {
@@ -2365,7 +2496,7 @@ type PutTarget struct {
 
 func (x *PutTarget) Reset() {
 	*x = PutTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[29]
+	mi := &file_gatesync_v1_log_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2508,7 @@ func (x *PutTarget) String() string {
 func (*PutTarget) ProtoMessage() {}
 
 func (x *PutTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[29]
+	mi := &file_gatesync_v1_log_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +2521,7 @@ func (x *PutTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTarget.ProtoReflect.Descriptor instead.
 func (*PutTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PutTarget) GetName() string {
@@ -2479,7 +2610,7 @@ type RemoveTarget struct {
 
 func (x *RemoveTarget) Reset() {
 	*x = RemoveTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[30]
+	mi := &file_gatesync_v1_log_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +2622,7 @@ func (x *RemoveTarget) String() string {
 func (*RemoveTarget) ProtoMessage() {}
 
 func (x *RemoveTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[30]
+	mi := &file_gatesync_v1_log_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +2635,7 @@ func (x *RemoveTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTarget.ProtoReflect.Descriptor instead.
 func (*RemoveTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RemoveTarget) GetName() string {
@@ -2527,7 +2658,7 @@ type AssignTarget struct {
 
 func (x *AssignTarget) Reset() {
 	*x = AssignTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[31]
+	mi := &file_gatesync_v1_log_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2539,7 +2670,7 @@ func (x *AssignTarget) String() string {
 func (*AssignTarget) ProtoMessage() {}
 
 func (x *AssignTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[31]
+	mi := &file_gatesync_v1_log_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2552,7 +2683,7 @@ func (x *AssignTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignTarget.ProtoReflect.Descriptor instead.
 func (*AssignTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AssignTarget) GetName() string {
@@ -2588,7 +2719,7 @@ type SnapshotTarget struct {
 
 func (x *SnapshotTarget) Reset() {
 	*x = SnapshotTarget{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[32]
+	mi := &file_gatesync_v1_log_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2731,7 @@ func (x *SnapshotTarget) String() string {
 func (*SnapshotTarget) ProtoMessage() {}
 
 func (x *SnapshotTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[32]
+	mi := &file_gatesync_v1_log_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2744,7 @@ func (x *SnapshotTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTarget.ProtoReflect.Descriptor instead.
 func (*SnapshotTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SnapshotTarget) GetTarget() *PutTarget {
@@ -2655,7 +2786,7 @@ type SteerRollout struct {
 
 func (x *SteerRollout) Reset() {
 	*x = SteerRollout{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[33]
+	mi := &file_gatesync_v1_log_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2667,7 +2798,7 @@ func (x *SteerRollout) String() string {
 func (*SteerRollout) ProtoMessage() {}
 
 func (x *SteerRollout) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[33]
+	mi := &file_gatesync_v1_log_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2680,7 +2811,7 @@ func (x *SteerRollout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRollout.ProtoReflect.Descriptor instead.
 func (*SteerRollout) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SteerRollout) GetTree() string {
@@ -2758,7 +2889,7 @@ type SnapshotRollout struct {
 
 func (x *SnapshotRollout) Reset() {
 	*x = SnapshotRollout{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[34]
+	mi := &file_gatesync_v1_log_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2770,7 +2901,7 @@ func (x *SnapshotRollout) String() string {
 func (*SnapshotRollout) ProtoMessage() {}
 
 func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[34]
+	mi := &file_gatesync_v1_log_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2783,7 +2914,7 @@ func (x *SnapshotRollout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRollout.ProtoReflect.Descriptor instead.
 func (*SnapshotRollout) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SnapshotRollout) GetTree() string {
@@ -2866,7 +2997,7 @@ type ReleasedNode struct {
 
 func (x *ReleasedNode) Reset() {
 	*x = ReleasedNode{}
-	mi := &file_gatesync_v1_log_proto_msgTypes[35]
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2878,7 +3009,7 @@ func (x *ReleasedNode) String() string {
 func (*ReleasedNode) ProtoMessage() {}
 
 func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_log_proto_msgTypes[35]
+	mi := &file_gatesync_v1_log_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2891,7 +3022,7 @@ func (x *ReleasedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasedNode.ProtoReflect.Descriptor instead.
 func (*ReleasedNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReleasedNode) GetNode() string {
@@ -2912,7 +3043,7 @@ var File_gatesync_v1_log_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xf1\v\n" +
+	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xfa\f\n" +
 	"\aCommand\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ns\x18\x02 \x01(\x03R\x06timeNs\x122\n" +
@@ -2945,7 +3076,9 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"put_target\x18P \x01(\v2\x16.gatesync.v1.PutTargetH\x00R\tputTarget\x12@\n" +
 	"\rremove_target\x18Q \x01(\v2\x19.gatesync.v1.RemoveTargetH\x00R\fremoveTarget\x12@\n" +
 	"\rassign_target\x18R \x01(\v2\x19.gatesync.v1.AssignTargetH\x00R\fassignTarget\x12@\n" +
-	"\rsteer_rollout\x18x \x01(\v2\x19.gatesync.v1.SteerRolloutH\x00R\fsteerRolloutB\x04\n" +
+	"\rsteer_rollout\x18x \x01(\v2\x19.gatesync.v1.SteerRolloutH\x00R\fsteerRollout\x12A\n" +
+	"\rforget_member\x18\xd2\x01 \x01(\v2\x19.gatesync.v1.ForgetMemberH\x00R\fforgetMember\x12D\n" +
+	"\x0ereadmit_member\x18\xd3\x01 \x01(\v2\x1a.gatesync.v1.ReadmitMemberH\x00R\rreadmitMemberB\x04\n" +
 	"\x02do\"\x06\n" +
 	"\x04Noop\"\x8c\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
@@ -2972,7 +3105,11 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x06member\x18\x01 \x01(\v2\x13.gatesync.v1.MemberR\x06member\"=\n" +
 	"\fRemoveMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
-	"\tuntrusted\x18\xe6\x01 \x01(\bR\tuntrusted\"\x8e\x01\n" +
+	"\tuntrusted\x18\xe6\x01 \x01(\bR\tuntrusted\"\x1e\n" +
+	"\fForgetMember\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"<\n" +
+	"\rReadmitMember\x12+\n" +
+	"\x06member\x18\x01 \x01(\v2\x13.gatesync.v1.MemberR\x06member\"\x8e\x01\n" +
 	"\bPutToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12#\n" +
 	"\rsecret_digest\x18\x02 \x01(\fR\fsecretDigest\x12\x1d\n" +
@@ -3013,7 +3150,7 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05mount\x183 \x01(\v2\x1a.gatesync.v1.SnapshotMountH\x00R\x05mount\x125\n" +
 	"\x06target\x18P \x01(\v2\x1b.gatesync.v1.SnapshotTargetH\x00R\x06target\x128\n" +
 	"\arollout\x18x \x01(\v2\x1c.gatesync.v1.SnapshotRolloutH\x00R\arolloutB\x04\n" +
-	"\x02of\"\x88\x03\n" +
+	"\x02of\"\xbc\x03\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
@@ -3024,7 +3161,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\asecrets\x18\xe6\x01 \x01(\v2\x1a.gatesync.v1.StoredSecretsR\asecrets\x129\n" +
 	"\falso_trusted\x18( \x01(\v2\x16.gatesync.v1.AuthorityR\valsoTrusted\x12 \n" +
 	"\vincarnation\x18\x14 \x01(\x04R\vincarnation\x12#\n" +
-	"\rtarget_epochs\x18P \x01(\x04R\ftargetEpochs\"w\n" +
+	"\rtarget_epochs\x18P \x01(\x04R\ftargetEpochs\x122\n" +
+	"\tforgotten\x18\xd2\x01 \x03(\v2\x13.gatesync.v1.MemberR\tforgotten\"w\n" +
 	"\fSnapshotTree\x12(\n" +
 	"\x04tree\x18\x01 \x01(\v2\x14.gatesync.v1.PutTreeR\x04tree\x12\x16\n" +
 	"\x06epochs\x182 \x01(\x04R\x06epochs\x12%\n" +
@@ -3133,7 +3271,7 @@ func file_gatesync_v1_log_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_log_proto_rawDescData
 }
 
-var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_gatesync_v1_log_proto_goTypes = []any{
 	(*Command)(nil),          // 0: gatesync.v1.Command
 	(*Noop)(nil),             // 1: gatesync.v1.Noop
@@ -3145,104 +3283,110 @@ var file_gatesync_v1_log_proto_goTypes = []any{
 	(*DropAuthority)(nil),    // 7: gatesync.v1.DropAuthority
 	(*PutMember)(nil),        // 8: gatesync.v1.PutMember
 	(*RemoveMember)(nil),     // 9: gatesync.v1.RemoveMember
-	(*PutToken)(nil),         // 10: gatesync.v1.PutToken
-	(*RevokeToken)(nil),      // 11: gatesync.v1.RevokeToken
-	(*UseToken)(nil),         // 12: gatesync.v1.UseToken
-	(*PutTree)(nil),          // 13: gatesync.v1.PutTree
-	(*TrimHistory)(nil),      // 14: gatesync.v1.TrimHistory
-	(*Outcome)(nil),          // 15: gatesync.v1.Outcome
-	(*SnapshotRecord)(nil),   // 16: gatesync.v1.SnapshotRecord
-	(*SnapshotHeader)(nil),   // 17: gatesync.v1.SnapshotHeader
-	(*SnapshotTree)(nil),     // 18: gatesync.v1.SnapshotTree
-	(*SnapshotNode)(nil),     // 19: gatesync.v1.SnapshotNode
-	(*SnapshotToken)(nil),    // 20: gatesync.v1.SnapshotToken
-	(*SnapshotSession)(nil),  // 21: gatesync.v1.SnapshotSession
-	(*SnapshotTrailer)(nil),  // 22: gatesync.v1.SnapshotTrailer
-	(*BeginIncarnation)(nil), // 23: gatesync.v1.BeginIncarnation
-	(*SetRole)(nil),          // 24: gatesync.v1.SetRole
-	(*PutSighting)(nil),      // 25: gatesync.v1.PutSighting
-	(*SeenNonce)(nil),        // 26: gatesync.v1.SeenNonce
-	(*PutSteward)(nil),       // 27: gatesync.v1.PutSteward
-	(*SnapshotMount)(nil),    // 28: gatesync.v1.SnapshotMount
-	(*PutTarget)(nil),        // 29: gatesync.v1.PutTarget
-	(*RemoveTarget)(nil),     // 30: gatesync.v1.RemoveTarget
-	(*AssignTarget)(nil),     // 31: gatesync.v1.AssignTarget
-	(*SnapshotTarget)(nil),   // 32: gatesync.v1.SnapshotTarget
-	(*SteerRollout)(nil),     // 33: gatesync.v1.SteerRollout
-	(*SnapshotRollout)(nil),  // 34: gatesync.v1.SnapshotRollout
-	(*ReleasedNode)(nil),     // 35: gatesync.v1.ReleasedNode
-	(*Changeset)(nil),        // 36: gatesync.v1.Changeset
-	(*PutSecret)(nil),        // 37: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),    // 38: gatesync.v1.RevokeSecrets
-	(*Member)(nil),           // 39: gatesync.v1.Member
-	(*Result)(nil),           // 40: gatesync.v1.Result
-	(*Commit)(nil),           // 41: gatesync.v1.Commit
-	(*StoredSecrets)(nil),    // 42: gatesync.v1.StoredSecrets
-	(*Node)(nil),             // 43: gatesync.v1.Node
-	(*Receipt)(nil),          // 44: gatesync.v1.Receipt
-	(*RolloutRules)(nil),     // 45: gatesync.v1.RolloutRules
+	(*ForgetMember)(nil),     // 10: gatesync.v1.ForgetMember
+	(*ReadmitMember)(nil),    // 11: gatesync.v1.ReadmitMember
+	(*PutToken)(nil),         // 12: gatesync.v1.PutToken
+	(*RevokeToken)(nil),      // 13: gatesync.v1.RevokeToken
+	(*UseToken)(nil),         // 14: gatesync.v1.UseToken
+	(*PutTree)(nil),          // 15: gatesync.v1.PutTree
+	(*TrimHistory)(nil),      // 16: gatesync.v1.TrimHistory
+	(*Outcome)(nil),          // 17: gatesync.v1.Outcome
+	(*SnapshotRecord)(nil),   // 18: gatesync.v1.SnapshotRecord
+	(*SnapshotHeader)(nil),   // 19: gatesync.v1.SnapshotHeader
+	(*SnapshotTree)(nil),     // 20: gatesync.v1.SnapshotTree
+	(*SnapshotNode)(nil),     // 21: gatesync.v1.SnapshotNode
+	(*SnapshotToken)(nil),    // 22: gatesync.v1.SnapshotToken
+	(*SnapshotSession)(nil),  // 23: gatesync.v1.SnapshotSession
+	(*SnapshotTrailer)(nil),  // 24: gatesync.v1.SnapshotTrailer
+	(*BeginIncarnation)(nil), // 25: gatesync.v1.BeginIncarnation
+	(*SetRole)(nil),          // 26: gatesync.v1.SetRole
+	(*PutSighting)(nil),      // 27: gatesync.v1.PutSighting
+	(*SeenNonce)(nil),        // 28: gatesync.v1.SeenNonce
+	(*PutSteward)(nil),       // 29: gatesync.v1.PutSteward
+	(*SnapshotMount)(nil),    // 30: gatesync.v1.SnapshotMount
+	(*PutTarget)(nil),        // 31: gatesync.v1.PutTarget
+	(*RemoveTarget)(nil),     // 32: gatesync.v1.RemoveTarget
+	(*AssignTarget)(nil),     // 33: gatesync.v1.AssignTarget
+	(*SnapshotTarget)(nil),   // 34: gatesync.v1.SnapshotTarget
+	(*SteerRollout)(nil),     // 35: gatesync.v1.SteerRollout
+	(*SnapshotRollout)(nil),  // 36: gatesync.v1.SnapshotRollout
+	(*ReleasedNode)(nil),     // 37: gatesync.v1.ReleasedNode
+	(*Changeset)(nil),        // 38: gatesync.v1.Changeset
+	(*PutSecret)(nil),        // 39: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),    // 40: gatesync.v1.RevokeSecrets
+	(*Member)(nil),           // 41: gatesync.v1.Member
+	(*Result)(nil),           // 42: gatesync.v1.Result
+	(*Commit)(nil),           // 43: gatesync.v1.Commit
+	(*StoredSecrets)(nil),    // 44: gatesync.v1.StoredSecrets
+	(*Node)(nil),             // 45: gatesync.v1.Node
+	(*Receipt)(nil),          // 46: gatesync.v1.Receipt
+	(*RolloutRules)(nil),     // 47: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
-	36, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
+	38, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
 	8,  // 1: gatesync.v1.Command.put_member:type_name -> gatesync.v1.PutMember
 	9,  // 2: gatesync.v1.Command.remove_member:type_name -> gatesync.v1.RemoveMember
-	10, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
-	12, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
-	13, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
+	12, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
+	14, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
+	15, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
 	2,  // 6: gatesync.v1.Command.init_cluster:type_name -> gatesync.v1.InitCluster
-	14, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
+	16, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
 	1,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
-	24, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
-	11, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
-	37, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
-	38, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
+	26, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
+	13, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
+	39, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
+	40, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
 	3,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
 	5,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
 	6,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
 	7,  // 16: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
-	23, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
-	25, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
-	27, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
-	29, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
-	30, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
-	31, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
-	33, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
-	4,  // 24: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	39, // 25: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	39, // 26: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	40, // 27: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	17, // 28: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
-	18, // 29: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
-	19, // 30: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	41, // 31: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	39, // 32: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
-	20, // 33: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
-	21, // 34: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
-	22, // 35: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	36, // 36: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
-	25, // 37: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
-	28, // 38: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
-	32, // 39: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	34, // 40: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
-	2,  // 41: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	42, // 42: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
-	4,  // 43: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	13, // 44: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	43, // 45: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
-	10, // 46: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
-	15, // 47: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	39, // 48: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
-	26, // 49: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
-	26, // 50: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
-	29, // 51: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	44, // 52: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	45, // 53: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	35, // 54: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	55, // [55:55] is the sub-list for method output_type
-	55, // [55:55] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	25, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
+	27, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
+	29, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
+	31, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
+	32, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
+	33, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
+	35, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
+	10, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
+	11, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
+	4,  // 26: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
+	41, // 27: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	41, // 28: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
+	41, // 29: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	42, // 30: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	19, // 31: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
+	20, // 32: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
+	21, // 33: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
+	43, // 34: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	41, // 35: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	22, // 36: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
+	23, // 37: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
+	24, // 38: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
+	38, // 39: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	27, // 40: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
+	30, // 41: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
+	34, // 42: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
+	36, // 43: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	2,  // 44: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
+	44, // 45: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	4,  // 46: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
+	41, // 47: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
+	15, // 48: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
+	45, // 49: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	12, // 50: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
+	17, // 51: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
+	41, // 52: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	28, // 53: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
+	28, // 54: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
+	31, // 55: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
+	46, // 56: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	47, // 57: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	37, // 58: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	59, // [59:59] is the sub-list for method output_type
+	59, // [59:59] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -3277,8 +3421,10 @@ func file_gatesync_v1_log_proto_init() {
 		(*Command_RemoveTarget)(nil),
 		(*Command_AssignTarget)(nil),
 		(*Command_SteerRollout)(nil),
+		(*Command_ForgetMember)(nil),
+		(*Command_ReadmitMember)(nil),
 	}
-	file_gatesync_v1_log_proto_msgTypes[16].OneofWrappers = []any{
+	file_gatesync_v1_log_proto_msgTypes[18].OneofWrappers = []any{
 		(*SnapshotRecord_Header)(nil),
 		(*SnapshotRecord_Tree)(nil),
 		(*SnapshotRecord_Node)(nil),
@@ -3299,7 +3445,7 @@ func file_gatesync_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_log_proto_rawDesc), len(file_gatesync_v1_log_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

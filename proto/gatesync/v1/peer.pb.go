@@ -223,26 +223,28 @@ type NodeState struct {
 	Leader        string                 `protobuf:"bytes,9,opt,name=leader,proto3" json:"leader,omitempty"` // id of the leader that it knows
 	Raft          bool                   `protobuf:"varint,10,opt,name=raft,proto3" json:"raft,omitempty"`   // it takes part in Raft
 	Trees         []*TreeState           `protobuf:"bytes,11,rep,name=trees,proto3" json:"trees,omitempty"`
-	Visit         bool                   `protobuf:"varint,12,opt,name=visit,proto3" json:"visit,omitempty"`                             // a single resync, which ends soon
-	Content       uint64                 `protobuf:"varint,13,opt,name=content,proto3" json:"content,omitempty"`                         // up to this revision it has flushed all content, of all trees and of the history
-	Missing       uint64                 `protobuf:"varint,14,opt,name=missing,proto3" json:"missing,omitempty"`                         // number of blobs that it lacks …
-	Looked        uint64                 `protobuf:"varint,15,opt,name=looked,proto3" json:"looked,omitempty"`                           // … up to this revision
-	Trusts        []string               `protobuf:"bytes,41,rep,name=trusts,proto3" json:"trusts,omitempty"`                            // fingerprints of the CAs that it trusts
-	Issuer        string                 `protobuf:"bytes,42,opt,name=issuer,proto3" json:"issuer,omitempty"`                            // fingerprint of the CA of its certificate
-	LogTerm       uint64                 `protobuf:"varint,30,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"`          // the term of its log, and …
-	LogApplied    uint64                 `protobuf:"varint,31,opt,name=log_applied,json=logApplied,proto3" json:"log_applied,omitempty"` // … the last entry that it has applied; neither ever decreases
-	LogLast       uint64                 `protobuf:"varint,32,opt,name=log_last,json=logLast,proto3" json:"log_last,omitempty"`          // index of the last entry of its log
-	ShareNonce    string                 `protobuf:"bytes,50,opt,name=share_nonce,json=shareNonce,proto3" json:"share_nonce,omitempty"`  // the nonce that it has written on its share; empty while it cannot use one
-	AgeMs         uint64                 `protobuf:"varint,60,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`                // age of this state, if another node passes it on
-	Lacks         []string               `protobuf:"bytes,70,rep,name=lacks,proto3" json:"lacks,omitempty"`                              // the first blobs that it lacks and no member that answers has, for people
-	Targets       []*TargetState         `protobuf:"bytes,80,rep,name=targets,proto3" json:"targets,omitempty"`                          // targets to which it pushes
-	NoQuorum      bool                   `protobuf:"varint,90,opt,name=no_quorum,json=noQuorum,proto3" json:"no_quorum,omitempty"`       // it hears too few voters for a majority
-	Stuck         []string               `protobuf:"bytes,91,rep,name=stuck,proto3" json:"stuck,omitempty"`                              // loops of the daemon that stand still, for people
-	Upstream      string                 `protobuf:"bytes,100,opt,name=upstream,proto3" json:"upstream,omitempty"`                       // the parent of an observer
-	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                               // for people
-	Unready       string                 `protobuf:"bytes,150,opt,name=unready,proto3" json:"unready,omitempty"`                         // the first reason why its /readyz answers 503, for people; empty if it is ready
-	Check         *StateCheck            `protobuf:"bytes,140,opt,name=check,proto3" json:"check,omitempty"`                             // missing from older versions
-	Shortfall     *Shortfall             `protobuf:"bytes,160,opt,name=shortfall,proto3" json:"shortfall,omitempty"`                     // missing from older versions
+	Visit         bool                   `protobuf:"varint,12,opt,name=visit,proto3" json:"visit,omitempty"`                                                                                                  // a single resync, which ends soon
+	Content       uint64                 `protobuf:"varint,13,opt,name=content,proto3" json:"content,omitempty"`                                                                                              // up to this revision it has flushed all content, of all trees and of the history
+	Missing       uint64                 `protobuf:"varint,14,opt,name=missing,proto3" json:"missing,omitempty"`                                                                                              // number of blobs that it lacks …
+	Looked        uint64                 `protobuf:"varint,15,opt,name=looked,proto3" json:"looked,omitempty"`                                                                                                // … up to this revision
+	Trusts        []string               `protobuf:"bytes,41,rep,name=trusts,proto3" json:"trusts,omitempty"`                                                                                                 // fingerprints of the CAs that it trusts
+	Issuer        string                 `protobuf:"bytes,42,opt,name=issuer,proto3" json:"issuer,omitempty"`                                                                                                 // fingerprint of the CA of its certificate
+	LogTerm       uint64                 `protobuf:"varint,30,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"`                                                                               // the term of its log, and …
+	LogApplied    uint64                 `protobuf:"varint,31,opt,name=log_applied,json=logApplied,proto3" json:"log_applied,omitempty"`                                                                      // … the last entry that it has applied; neither ever decreases
+	LogLast       uint64                 `protobuf:"varint,32,opt,name=log_last,json=logLast,proto3" json:"log_last,omitempty"`                                                                               // index of the last entry of its log
+	ShareNonce    string                 `protobuf:"bytes,50,opt,name=share_nonce,json=shareNonce,proto3" json:"share_nonce,omitempty"`                                                                       // the nonce that it has written on its share; empty while it cannot use one
+	AgeMs         uint64                 `protobuf:"varint,60,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`                                                                                     // age of this state, if another node passes it on
+	Lacks         []string               `protobuf:"bytes,70,rep,name=lacks,proto3" json:"lacks,omitempty"`                                                                                                   // the first blobs that it lacks and no member that answers has, for people
+	Targets       []*TargetState         `protobuf:"bytes,80,rep,name=targets,proto3" json:"targets,omitempty"`                                                                                               // targets to which it pushes
+	NoQuorum      bool                   `protobuf:"varint,90,opt,name=no_quorum,json=noQuorum,proto3" json:"no_quorum,omitempty"`                                                                            // it hears too few voters for a majority
+	Stuck         []string               `protobuf:"bytes,91,rep,name=stuck,proto3" json:"stuck,omitempty"`                                                                                                   // loops of the daemon that stand still, for people
+	Upstream      string                 `protobuf:"bytes,100,opt,name=upstream,proto3" json:"upstream,omitempty"`                                                                                            // the parent of an observer
+	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                                                                                                    // for people
+	Unready       string                 `protobuf:"bytes,150,opt,name=unready,proto3" json:"unready,omitempty"`                                                                                              // the first reason why its /readyz answers 503, for people; empty if it is ready
+	Check         *StateCheck            `protobuf:"bytes,140,opt,name=check,proto3" json:"check,omitempty"`                                                                                                  // missing from older versions
+	Shortfall     *Shortfall             `protobuf:"bytes,160,opt,name=shortfall,proto3" json:"shortfall,omitempty"`                                                                                          // missing from older versions
+	Departing     bool                   `protobuf:"varint,210,opt,name=departing,proto3" json:"departing,omitempty"`                                                                                         // it is leaving the cluster, and not only stopping
+	SilentMs      map[string]uint64      `protobuf:"bytes,211,rep,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by id: for how long no member has heard a silent member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -490,6 +492,20 @@ func (x *NodeState) GetCheck() *StateCheck {
 func (x *NodeState) GetShortfall() *Shortfall {
 	if x != nil {
 		return x.Shortfall
+	}
+	return nil
+}
+
+func (x *NodeState) GetDeparting() bool {
+	if x != nil {
+		return x.Departing
+	}
+	return false
+}
+
+func (x *NodeState) GetSilentMs() map[string]uint64 {
+	if x != nil {
+		return x.SilentMs
 	}
 	return nil
 }
@@ -3387,7 +3403,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\x94\a\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xb4\b\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -3423,7 +3439,12 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12\x19\n" +
 	"\aunready\x18\x96\x01 \x01(\tR\aunready\x12.\n" +
 	"\x05check\x18\x8c\x01 \x01(\v2\x17.gatesync.v1.StateCheckR\x05check\x125\n" +
-	"\tshortfall\x18\xa0\x01 \x01(\v2\x16.gatesync.v1.ShortfallR\tshortfall\"<\n" +
+	"\tshortfall\x18\xa0\x01 \x01(\v2\x16.gatesync.v1.ShortfallR\tshortfall\x12\x1d\n" +
+	"\tdeparting\x18\xd2\x01 \x01(\bR\tdeparting\x12B\n" +
+	"\tsilent_ms\x18\xd3\x01 \x03(\v2$.gatesync.v1.NodeState.SilentMsEntryR\bsilentMs\x1a;\n" +
+	"\rSilentMsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"<\n" +
 	"\tShortfall\x12\x18\n" +
 	"\aentries\x18\x01 \x01(\x04R\aentries\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x04R\x05ageMs\"\x92\x01\n" +
@@ -3690,7 +3711,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
@@ -3739,17 +3760,18 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*FormerNode)(nil),            // 44: gatesync.v1.FormerNode
 	(*CheckSilentRequest)(nil),    // 45: gatesync.v1.CheckSilentRequest
 	(*CheckSilentResponse)(nil),   // 46: gatesync.v1.CheckSilentResponse
-	(*Member)(nil),                // 47: gatesync.v1.Member
-	(*Command)(nil),               // 48: gatesync.v1.Command
-	(*Outcome)(nil),               // 49: gatesync.v1.Outcome
-	(*PutTree)(nil),               // 50: gatesync.v1.PutTree
-	(*Node)(nil),                  // 51: gatesync.v1.Node
+	nil,                           // 47: gatesync.v1.NodeState.SilentMsEntry
+	(*Member)(nil),                // 48: gatesync.v1.Member
+	(*Command)(nil),               // 49: gatesync.v1.Command
+	(*Outcome)(nil),               // 50: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 51: gatesync.v1.PutTree
+	(*Node)(nil),                  // 52: gatesync.v1.Node
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	47, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	48, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	47, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	48, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	7,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
@@ -3757,61 +3779,62 @@ var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	6,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
 	5,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
 	4,  // 10: gatesync.v1.NodeState.shortfall:type_name -> gatesync.v1.Shortfall
-	14, // 11: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
-	12, // 12: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
-	13, // 13: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
-	10, // 14: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
-	11, // 15: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
-	48, // 16: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	49, // 17: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
-	7,  // 18: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
-	24, // 19: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	50, // 20: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	51, // 21: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	44, // 22: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
-	47, // 23: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	50, // 24: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	14, // 25: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	38, // 26: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	40, // 27: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	42, // 28: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	43, // 29: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	41, // 30: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 31: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	47, // 32: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 33: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	16, // 34: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	18, // 35: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	20, // 36: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	22, // 37: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	25, // 38: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	29, // 39: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	31, // 40: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	33, // 41: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	35, // 42: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	8,  // 43: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	45, // 44: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	27, // 45: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	37, // 46: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 47: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	17, // 48: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	19, // 49: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	21, // 50: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	23, // 51: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	26, // 52: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	30, // 53: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	32, // 54: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	34, // 55: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	36, // 56: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	9,  // 57: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	46, // 58: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	28, // 59: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	39, // 60: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	47, // [47:61] is the sub-list for method output_type
-	33, // [33:47] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	47, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
+	14, // 12: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
+	12, // 13: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
+	13, // 14: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
+	10, // 15: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
+	11, // 16: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
+	49, // 17: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	50, // 18: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	7,  // 19: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
+	24, // 20: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	51, // 21: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	52, // 22: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	44, // 23: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
+	48, // 24: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	51, // 25: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	14, // 26: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	38, // 27: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	40, // 28: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	42, // 29: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	43, // 30: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	41, // 31: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 32: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	48, // 33: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 34: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	16, // 35: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	18, // 36: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	20, // 37: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	22, // 38: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	25, // 39: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	29, // 40: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	31, // 41: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	33, // 42: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	35, // 43: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 44: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	45, // 45: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	27, // 46: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	37, // 47: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 48: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	17, // 49: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	19, // 50: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	21, // 51: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	23, // 52: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	26, // 53: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	30, // 54: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	32, // 55: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	34, // 56: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	36, // 57: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 58: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	46, // 59: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	28, // 60: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	39, // 61: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	48, // [48:62] is the sub-list for method output_type
+	34, // [34:48] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -3827,7 +3850,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
