@@ -21,6 +21,7 @@ func main() {
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		Environ: os.Environ(), Version: version,
 	}
+	_ = os.Unsetenv("GATESYNC_SECRET") // hooks must not inherit it, because status shows their output
 	code := program.Run(ctx, os.Args[1:])
 	stop()
 	os.Exit(code)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // token returns the token for a join, or "" if there is none yet. The file is read each time, because
@@ -27,7 +28,29 @@ func (o Options) token() (string, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("--token-file: %w", err)
 	}
-	return strings.TrimSpace(string(b)), nil
+	text, err := config.Text(b)
+	if err != nil {
+		return "", fmt.Errorf("--token-file: %w", err)
+	}
+	return config.Typed(text), nil
+}
+
+// renewalTimeout is how long a node waits for the members to replace a refused token in its file.
+const renewalTimeout = 5 * time.Second
+
+// tokenRenewed reports whether the token file soon has another token than the refused one.
+func (o Options) tokenRenewed(ctx context.Context, refused string) bool {
+	if o.Join.Token != "" || refused == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, renewalTimeout)
+	defer cancel()
+	for wait.For(ctx, minAttemptInterval) == nil {
+		if token, err := o.token(); err == nil && token != refused {
+			return true
+		}
+	}
+	return false
 }
 
 // joinAny joins through the first member that admits this node. retry is set if a later attempt may succeed.

@@ -159,7 +159,7 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 	switch canJoin := token != "" || !o.Secret.IsZero(); {
 	case canJoin && len(members) > 0:
 		made, retry, err := joinAny(ctx, m.settings(seats), o, members)
-		if retry {
+		if retry || err != nil && m.tokenRenewed(ctx, token) {
 			return res, "a member to admit this node: " + err.Error(), nil
 		}
 		return Result{Made: made}, "", err

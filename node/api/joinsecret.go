@@ -86,8 +86,7 @@ func (s *joinSecretServer) verifierOf(binding, proof []byte) (v transport.Secret
 	all := s.log.Secrets().GetSecrets()
 	switch {
 	case s.log.Format() < machine.UnattendedFormat:
-		return v, status.Errorf(codes.FailedPrecondition,
-			"a join secret needs log format %d: upgrade the members that `gatesync status` names, or join with a token", machine.UnattendedFormat)
+		return v, errSecretFormat()
 	case len(all) == 0:
 		return v, status.Error(codes.PermissionDenied, "this cluster has no secret: set it with `gatesync secret rotate` on a member")
 	}

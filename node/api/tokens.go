@@ -81,10 +81,16 @@ func (s *localService) Token(ctx context.Context, req *pb.TokenRequest) (*pb.Tok
 	if err != nil {
 		return nil, err
 	}
+	return s.makeToken(ctx, "", life, uses)
+}
+
+// makeToken makes a token whose id begins with mark.
+func (s *localService) makeToken(ctx context.Context, mark string, life time.Duration, uses uint32) (*pb.TokenResponse, error) {
 	tok, err := transport.NewToken(s.cfg.Identity.IssuerPEM())
 	if err != nil {
 		return nil, err
 	}
+	tok.ID = mark + tok.ID[len(mark):]
 	expires := time.Now().Add(life)
 	err = s.do(ctx, &pb.Command{Do: &pb.Command_PutToken{PutToken: &pb.PutToken{
 		Id: tok.ID, SecretDigest: transport.SecretDigest(tok.Secret), ExpiresNs: expires.UnixNano(), Uses: uses,

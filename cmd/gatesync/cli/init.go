@@ -11,6 +11,7 @@ import (
 
 func (a *app) initCmd() *cobra.Command {
 	var f nodeFlags
+	var secretFile string
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Create a cluster with this node as its first member",
@@ -23,8 +24,9 @@ The settings are written to gatesync.yaml in the data directory.`,
 		Args: noArgs,
 	}
 	f.add(cmd)
+	secretFileFlag(cmd, &secretFile)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		made, err := a.init(cmd, &f)
+		made, err := a.init(cmd, &f, secretFile)
 		if err != nil {
 			return err
 		}
@@ -43,12 +45,16 @@ next:
 }
 
 // init makes a cluster with the node that the flags describe.
-func (a *app) init(cmd *cobra.Command, f *nodeFlags) (offline.Made, error) {
+func (a *app) init(cmd *cobra.Command, f *nodeFlags, secretFile string) (offline.Made, error) {
+	secret, err := a.joinSecret(secretFile)
+	if err != nil {
+		return offline.Made{}, usage(cmd, err)
+	}
 	cfg, err := f.config(cmd, a)
 	if err != nil {
 		return offline.Made{}, err
 	}
-	return offline.Init(cmd.Context(), withNewestRules(cfg))
+	return offline.InitWithSecret(cmd.Context(), withNewestRules(cfg), secret)
 }
 
 func (a *app) printCreated(made offline.Made) {

@@ -15,13 +15,14 @@ import (
 // joinFlags are the flags of join and up about the cluster that a node joins.
 type joinFlags struct {
 	nodeFlags
-	token                           string
+	token, secretFile               string
 	adopt, again, witness, observer bool
 }
 
 func (f *joinFlags) add(cmd *cobra.Command) {
 	f.nodeFlags.add(cmd)
 	cmd.Flags().StringVar(&f.token, "token", "", "join token (GATESYNC_TOKEN keeps it out of the process list)")
+	secretFileFlag(cmd, &f.secretFile)
 	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "replicate files that exist only on this node")
 	cmd.Flags().BoolVar(&f.witness, "witness", false, "join as a voter that stores the log and content but has no tree")
 	observerFlag(cmd, &f.observer, "join outside of Raft, and receive the log over outgoing connections")
@@ -42,8 +43,8 @@ func (a *app) joinCmd() *cobra.Command {
 		Long: `Add this node to an existing cluster through any running member. The port defaults
 to 7946. ` + "`gatesync up`" + ` does the same and also runs the daemon.
 
-Get the token from ` + "`gatesync token`" + ` on a member. This node's private key is created
-here and never leaves this machine.
+Get the token from ` + "`gatesync token`" + ` on a member, or give the cluster's secret with
+--secret-file. This node's private key is created here and never leaves this machine.
 
 Without --tree, this node gets the cluster's trees and ignore rules, at the same
 paths as on that member.
@@ -111,7 +112,10 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 	if err != nil {
 		return made, err
 	}
-	if o.Token == "" {
+	if o.Secret, err = a.joinSecret(f.secretFile); err != nil {
+		return made, usage(cmd, err)
+	}
+	if o.Token == "" && o.Secret.IsZero() {
 		return made, usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
 	}
 	o.Witness, o.FindTrees, o.FindName = f.witness, !f.witness && len(cfg.Trees) == 0, !f.named

@@ -113,7 +113,7 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 			root.AddCommand(cmd)
 		}
 	}
-	add("node", a.upCmd(), a.initCmd(), a.tokenCmd(), a.joinCmd(), a.runCmd())
+	add("node", a.upCmd(), a.initCmd(), a.tokenCmd(), a.secretCmd(), a.joinCmd(), a.runCmd())
 	add("look", a.statusCmd(), a.topCmd(), a.membersCmd(), a.logCmd(), a.showCmd(), a.catCmd(),
 		a.diffCmd(), a.waitCmd(), a.whyCmd(), a.verifyCmd(), a.doctorCmd(), a.conflictsCmd(),
 		a.heldCmd())

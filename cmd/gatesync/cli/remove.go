@@ -16,12 +16,13 @@ func (a *app) removeCmd() *cobra.Command {
 		Short: "Permanently remove a member from the cluster",
 		Long: `Remove a member, by name or id. The other members refuse its connections, and it no
 longer counts for the quorum. Its files stay in place. It can rejoin as a new member
-with ` + "`gatesync join … --again`" + `. All join tokens are revoked.
+with ` + "`gatesync join … --again`" + `. All join tokens are revoked. The join secret stays valid.
 
 Every data directory contains the private key of the cluster's CA. If the machine or
 its data directory may be compromised, use --untrusted. This also replaces the CA,
 which makes the old key useless. Members that are offline at that time must rejoin
-with ` + "`gatesync join … --again`" + `.
+with ` + "`gatesync join … --again`" + `. It also revokes the join secret for good, and a
+--token-file gets a new token only after you have deleted it.
 
 The removal is refused if the remaining voters would have no quorum or would lack
 some content.`,
@@ -29,16 +30,19 @@ some content.`,
 		Args:    exactArgs("NODE"),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the cluster cannot commit afterwards")
-	cmd.Flags().BoolVar(&untrusted, "untrusted", false, "also replace the CA, because the node may be compromised")
+	cmd.Flags().BoolVar(&untrusted, "untrusted", false, "also replace the CA and revoke the join secret, because the node may be compromised")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.RemoveNode(cmd.Context(), &pb.RemoveNodeRequest{Node: args[0], Force: force})
+			res, err := c.RemoveNode(cmd.Context(), &pb.RemoveNodeRequest{Node: args[0], Force: force, Untrusted: untrusted})
 			if err != nil {
 				return err
 			}
 			if open := res.GetOpenTokens(); open > 0 {
 				fmt.Fprintf(a.Stderr, "%s created earlier can still be used, because members with an older version cannot revoke them: "+
 					"`gatesync token list` shows when they expire\n", text.Plural(int(open), "join token"))
+			}
+			if res.GetSecretRevoked() {
+				fmt.Fprintln(a.Stderr, "the join secret is revoked, so new nodes need another:", newSecretAdvice)
 			}
 			if untrusted {
 				if err := a.client(c).ReplaceCA(cmd.Context()); err != nil {

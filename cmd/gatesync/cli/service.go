@@ -22,6 +22,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -35,7 +36,7 @@ const (
 
 // startService hands the node to the systemd service and starts that, or starts it again
 // with the present settings. The caller is root.
-func (a *app) startService(cmd *cobra.Command) error {
+func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	ctx := cmd.Context()
 	cfg, err := a.load(nil)
 	if err != nil {
@@ -61,6 +62,11 @@ func (a *app) startService(cmd *cobra.Command) error {
 	}
 	if err := a.awaitDaemon(ctx); err != nil {
 		return err
+	}
+	offer, cancel := context.WithTimeout(ctx, serviceStartTimeout)
+	defer cancel()
+	if a.offerSecret(offer, secret); offer.Err() != nil {
+		fmt.Fprintln(a.Stderr, "the cluster has not confirmed this node's secret: `gatesync secret` shows whether it has one")
 	}
 	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())

@@ -7,75 +7,116 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
-	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/internal/atomicfile"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
 )
 
-// How long and for how many nodes the token in a --token-file is valid.
 const (
-	fileTokenTTL  = 30 * 24 * time.Hour
-	fileTokenUses = 100
+	// daemonPollInterval is the time between attempts to reach a daemon that starts.
+	daemonPollInterval = 200 * time.Millisecond
+	// tokenFileInterval is the time between two checks of a token file.
+	tokenFileInterval = time.Second
+	// tokenFileRetryInterval follows a write that failed, because each attempt makes a token.
+	tokenFileRetryInterval = time.Minute
 )
 
-// serveWithToken runs the daemon. If the node has created the cluster, and --token-file names
-// a file that does not exist, it writes a token there as soon as the daemon answers.
-func (a *app) serveWithToken(cmd *cobra.Command, f *upFlags) error {
-	file, _ := datadir.Dir(a.dataDir).ReadNode() // the start of the daemon reports a failure
-	first := len(f.members) == 0 || !file.Joiner
-	if _, err := os.Stat(f.tokenFile); f.tokenFile == "" || !first || !errors.Is(err, fs.ErrNotExist) {
-		return a.serve(cmd, a.seedFlags(f))
-	}
-	ctx, stop := context.WithCancel(cmd.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		if err := a.offerToken(ctx, f.tokenFile); err != nil && ctx.Err() == nil {
-			fmt.Fprintf(a.Stderr, "no join token was written (%v): other nodes wait until you write the output of `gatesync token` to that file\n",
-				err)
-		}
-	}()
-	err := a.serve(cmd, a.seedFlags(f))
-	stop()
-	<-done
-	return err
+// tokenFile is the file of --token-file. Every node that has it keeps it valid, because the
+// node that wrote it may be gone.
+type tokenFile struct {
+	path string
+	// create allows writing a file that is missing. Other nodes than the first learn from the
+	// token that gatesync writes the file, because an operator may delete a file after its use.
+	create bool
 }
 
-// offerToken writes a new token to a file, as soon as the daemon can make one.
-func (a *app) offerToken(ctx context.Context, file string) error {
-	for {
-		token := ""
-		err := a.withLocal(ctx, func(c pb.LocalClient) error {
-			res, err := c.Token(ctx, &pb.TokenRequest{TtlNs: int64(fileTokenTTL), Uses: fileTokenUses})
-			token = res.GetToken()
-			return err
+// keepTokenFile keeps a token file valid until ctx ends. The daemon decides when the token is due.
+func (a *app) keepTokenFile(ctx context.Context, file tokenFile) {
+	for said := ""; ; {
+		delay, problem := daemonPollInterval, ""
+		_ = a.withLocal(ctx, func(c pb.LocalClient) error { // fails only while no daemon runs
+			delay, problem = file.renew(ctx, c)
+			return nil
 		})
-		if err == nil {
-			return writeToken(file, token)
+		if problem != "" && problem != said {
+			fmt.Fprintln(a.Stderr, problem)
 		}
-		if err := wait.For(ctx, 200*time.Millisecond); err != nil {
-			return err
+		said = problem
+		if wait.For(ctx, delay) != nil {
+			return
 		}
 	}
 }
 
-// writeToken creates a file with a token that only this user can read. Readers find the whole
-// token or no file.
-func writeToken(file, token string) error {
-	f, err := os.CreateTemp(filepath.Dir(file), ".token-*")
+// renew replaces the token if it is due. It returns the time until the next check, and what
+// the operator must know.
+func (f *tokenFile) renew(ctx context.Context, c pb.LocalClient) (delay time.Duration, problem string) {
+	req := &pb.RenewFileTokenRequest{}
+	info, err := os.Stat(f.path)
+	switch {
+	case err == nil:
+		req.Token, req.WrittenNs = f.token(), info.ModTime().UnixNano()
+		if req.Token == "" || unix.Access(filepath.Dir(f.path), unix.W_OK) != nil {
+			return tokenFileInterval, "" // the operator or another node writes this file
+		}
+	case !errors.Is(err, fs.ErrNotExist) || !f.create:
+		return tokenFileInterval, ""
+	}
+	res, err := c.RenewFileToken(ctx, req)
+	if err != nil {
+		return tokenFileInterval, "" // the daemon reports a missing quorum itself
+	}
+	f.create = f.create || res.GetManaged() || res.GetRevoked()
+	if res.GetRevoked() {
+		return tokenFileInterval, fmt.Sprintf("the token in %s was revoked and is not renewed, because an untrusted machine may read that file: "+
+			"end its access, then delete the file to get a new token", f.path)
+	}
+	if res.GetToken() == "" {
+		return tokenFileInterval, ""
+	}
+	if f.token() != req.GetToken() { // another node was faster
+		revokeUnused(ctx, c, res.GetToken())
+	} else if err := f.write(res.GetToken(), info); err != nil {
+		revokeUnused(ctx, c, res.GetToken())
+		return tokenFileRetryInterval, fmt.Sprintf("no join token was written (%v): "+
+			"new nodes wait until you write the output of `gatesync token` to %s", err, f.path)
+	}
+	return tokenFileInterval, ""
+}
+
+// token returns the text in the file, or "" if it cannot be read.
+func (f *tokenFile) token() string {
+	text, _ := readCredential(f.path)
+	return text
+}
+
+// write replaces the file in one step. A new file is private, and old, which may be nil, keeps
+// its permissions.
+func (f *tokenFile) write(token string, old fs.FileInfo) error {
+	if old == nil {
+		return atomicfile.Replace(f.path, []byte(token+"\n"), 0o600, nil)
+	}
+	path, err := filepath.EvalSymlinks(f.path)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(f, token)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), file)
+	var owner *atomicfile.Owner
+	if st, ok := old.Sys().(*syscall.Stat_t); ok && os.Geteuid() == 0 {
+		owner = &atomicfile.Owner{UID: int(st.Uid), GID: int(st.Gid)}
 	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
+	return atomicfile.Replace(path, []byte(token+"\n"), old.Mode().Perm(), owner)
+}
+
+// revokeUnused revokes a token that no file has. A failure does no harm, because only this
+// process has seen the token.
+func revokeUnused(ctx context.Context, c pb.LocalClient, token string) {
+	if tok, err := transport.ParseToken(token); err == nil {
+		_, _ = c.RevokeToken(ctx, &pb.RevokeTokenRequest{Id: tok.ID})
 	}
-	return nil
 }

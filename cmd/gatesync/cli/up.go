@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/internal/up"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
+	"github.com/gatesync/gatesync/transport"
 )
 
 func (a *app) upCmd() *cobra.Command {
@@ -36,23 +37,29 @@ With --service the daemon runs as a systemd service, and the command returns whe
 daemon responds. The service is given access to the tree directories.
 
 In containers you can use variables instead: GATESYNC_TREE (separated by spaces),
-GATESYNC_JOIN for HOST:PORT, GATESYNC_TOKEN, GATESYNC_TOKEN_FILE, and
-GATESYNC_NAME, _LISTEN, _ADVERTISE and _HTTP.
+GATESYNC_JOIN for HOST:PORT, GATESYNC_SECRET, GATESYNC_SECRET_FILE, GATESYNC_TOKEN,
+GATESYNC_TOKEN_FILE, and GATESYNC_NAME, _LISTEN, _ADVERTISE and _HTTP.
 
 To use the same command on all nodes, give HOST:PORT as a comma-separated list of
 nodes, or as a DNS name with several addresses. A node finds itself in the list by its
 address or its full name, and advertises that entry. A node that is not in the list
 only joins. A cluster is created only if a majority of the list knows none.
 
+With --secret-file any node of the list may create the cluster, and the others join
+with the same secret. Make it in advance with ` + "`gatesync secret new`" + `.
+
 With --token-file the first node of the list creates the cluster and writes a token to
-the file, valid for 30 days and 100 nodes. The others wait for that file.`,
+the file. The others wait for that file, and all keep its token valid.`,
 		Example: `  # a new cluster
   gatesync up --tree server=/opt/gateway/repository/deployment/server,preset=wso2
 
   # another node, with a token from ` + "`gatesync token`" + `
   gatesync up 10.0.0.1 --token gs1-…
 
-  # the same as a service
+  # the same command on every node
+  gatesync up gw1,gw2,gw3 --secret-file secret --tree conf=/etc/nginx/conf.d
+
+  # as a service
   sudo gatesync up --service 10.0.0.1 --token gs1-…`,
 		Args: atMostOne("HOST:PORT"),
 	}
@@ -68,10 +75,17 @@ the file, valid for 30 days and 100 nodes. The others wait for that file.`,
 				return err
 			}
 		}
+		var badSecret error
+		f.secret, badSecret = a.joinSecret(f.secretFile)
 		_, err := datadir.Dir(a.dataDir).ReadNode()
 		switch {
 		case err == nil:
 			a.printDifferences(cmd, &f)
+			if badSecret != nil {
+				a.warnOfSecret(badSecret)
+			}
+		case errors.Is(err, fs.ErrNotExist) && badSecret != nil:
+			err = usage(cmd, badSecret)
 		case errors.Is(err, fs.ErrNotExist):
 			err = a.makeNode(cmd, &f)
 		}
@@ -84,9 +98,10 @@ the file, valid for 30 days and 100 nodes. The others wait for that file.`,
 		}
 		a.proposeWorkerRole()
 		if f.service {
-			return a.startService(cmd)
+			return a.startService(cmd, f.secret)
 		}
-		return a.serveWithToken(cmd, &f)
+		defer a.tendCredentials(cmd.Context(), &f)()
+		return a.serve(cmd, a.seedFlags(&f))
 	}
 	return cmd
 }
@@ -96,7 +111,8 @@ type upFlags struct {
 	joinFlags
 	members   []string // addresses of the cluster's nodes, perhaps with this one
 	tokenFile string
-	service   bool // systemd runs the daemon
+	secret    transport.Secret // read once, because the file may be a pipe
+	service   bool             // systemd runs the daemon
 }
 
 // complete reads the list, and the variables for flags that are not set.
@@ -140,7 +156,7 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 
 func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err error) {
 	o := up.Options{Members: f.members, TokenFile: f.tokenFile, Progress: a.Stderr}
-	o.Join = offline.JoinOptions{Token: f.token, Adopt: f.adopt, Follower: f.observer, Version: a.Version}
+	o.Join = offline.JoinOptions{Token: f.token, Secret: f.secret, Adopt: f.adopt, Follower: f.observer, Version: a.Version}
 	o.Found = func(ctx context.Context, cfg config.Config) (offline.Made, error) {
 		switch {
 		case f.witness || f.observer || f.adopt && len(f.members) == 0:

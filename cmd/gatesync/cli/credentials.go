@@ -1,0 +1,150 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/node/datadir"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// maxCredentialFile bounds what is read of a file with a token or a secret, in bytes.
+	maxCredentialFile = 16 << 10
+	// secretFormatInterval is the time between attempts to set a secret while older members run.
+	secretFormatInterval = 5 * time.Second
+)
+
+// readCredential returns the token or the secret in a file.
+func readCredential(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = f.Close() }()
+	return decodeCredential(f)
+}
+
+// decodeCredential reads a token or a secret as editors and shells save it, so that it means
+// the same as in a variable.
+func decodeCredential(r io.Reader) (string, error) {
+	b, err := io.ReadAll(io.LimitReader(r, maxCredentialFile))
+	if err != nil {
+		return "", err
+	}
+	text, err := config.Text(b)
+	if err != nil { // it may quote the secret
+		return "", errors.New("the file is not plain text: save it as UTF-8")
+	}
+	return config.Typed(text), nil
+}
+
+func secretFileFlag(cmd *cobra.Command, file *string) {
+	pathVar(cmd.Flags(), file, "secret-file", "file with the cluster's join secret (see 'gatesync secret')")
+}
+
+// joinSecret returns the secret of --secret-file, GATESYNC_SECRET_FILE or GATESYNC_SECRET, in
+// that order. Without any of them it returns the zero value.
+func (a *app) joinSecret(file string) (secret transport.Secret, err error) {
+	from, text := config.EnvPrefix+"SECRET", a.env("SECRET", "")
+	if file = cmp.Or(file, a.env("SECRET_FILE", "")); file != "" {
+		if text, err = readCredential(file); err != nil {
+			return secret, secretFileError(err)
+		}
+		from = file
+	} else if text == "" {
+		return secret, nil
+	}
+	if secret, err = transport.ParseSecret(text); err != nil {
+		return secret, fmt.Errorf("%s: %w", from, err)
+	}
+	return secret, nil
+}
+
+// secretFileError leaves the path out, because it may be the secret itself, given by mistake.
+func secretFileError(err error) error {
+	if inner := (*os.PathError)(nil); errors.As(err, &inner) {
+		err = inner.Err
+	}
+	return fmt.Errorf("cannot read the file of --secret-file or %sSECRET_FILE: %w", config.EnvPrefix, err)
+}
+
+// putSecret derives the keys of a secret for the daemon's cluster. The daemon gets only those.
+func putSecret(ctx context.Context, c pb.LocalClient, secret transport.Secret) (*pb.PutSecret, error) {
+	now, err := c.SecretStatus(ctx, &pb.SecretStatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	v, err := secret.Verifier(now.GetClusterId())
+	return &pb.PutSecret{JoinKey: v.JoinKey, MemberKey: v.MemberKey}, err
+}
+
+// tendCredentials works beside the daemon of up until stop is called. It offers the secret to
+// the cluster, and keeps the token file valid.
+func (a *app) tendCredentials(ctx context.Context, f *upFlags) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { a.offerSecret(ctx, f.secret) })
+	if f.tokenFile != "" {
+		node, _ := datadir.Dir(a.dataDir).ReadNode() // the start of the daemon reports a failure
+		running.Go(func() {
+			a.keepTokenFile(ctx, tokenFile{path: f.tokenFile, create: len(f.members) == 0 || !node.Joiner})
+		})
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// warnOfSecret reports a secret that does not work. That stops no member, because only new nodes need it.
+func (a *app) warnOfSecret(err error) {
+	fmt.Fprintln(a.Stderr, "new nodes cannot join with this node's secret:", err)
+}
+
+// offerSecret gives this node's secret, if it has one, to a cluster that has never had one. It
+// returns when the cluster has accepted or refused it, or when ctx ends.
+func (a *app) offerSecret(ctx context.Context, secret transport.Secret) {
+	var put *pb.PutSecret
+	for said := false; !secret.IsZero(); {
+		err := a.withLocal(ctx, func(c pb.LocalClient) (err error) {
+			if put == nil {
+				if put, err = putSecret(ctx, c, secret); err != nil {
+					return err
+				}
+				put.OnlyFirst = true
+			}
+			_, err = c.SetSecret(ctx, put)
+			return err
+		})
+		delay := daemonPollInterval
+		switch status.Code(err) {
+		case codes.OK:
+			return
+		case codes.PermissionDenied:
+			a.warnOfSecret(err)
+			return
+		case codes.FailedPrecondition:
+			if !said {
+				a.warnOfSecret(err)
+			}
+			said, delay = true, secretFormatInterval
+		}
+		if wait.For(ctx, delay) != nil {
+			return
+		}
+	}
+}
