@@ -13,8 +13,8 @@ import (
 func TestClusterWinsAtEveryStart(t *testing.T) {
 	t.Parallel()
 	c := emptyCluster(t)
-	c.place = func(n *node) { n.vars = []string{"GATESYNC_CLUSTER_WINS=true"} }
 	founder, pod := c.add(), c.add()
+	founder.vars = []string{"GATESYNC_CLUSTER_WINS=true"}
 	image := func(t *testing.T, root string) {
 		t.Helper()
 		for _, p := range []string{"same.conf", "changed.conf", "old/deleted.conf"} {
@@ -58,7 +58,7 @@ func TestClusterWinsAtEveryStart(t *testing.T) {
 		want := c.read(founder)
 		start.prepare(t)
 		if i == 0 {
-			c.admit(pod)
+			c.admit(pod, "--cluster-wins")
 		} else {
 			pod.start()
 		}
