@@ -40,7 +40,7 @@ IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integrat
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL))$$')
 
-.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways fuzz soak soak-steps soak-sim soak-fuzz soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
+.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -51,7 +51,7 @@ packages: ## .deb, .rpm, SBOM and checksums, in bin/packages; ARCHS='amd64 arm64
 # The container engine that runs here.
 ENGINE      ?= $(or $(shell docker info >/dev/null 2>&1 && echo docker),podman)
 image: build ## a container image, with docker or podman
-	$(ENGINE) build -t gatesync -f dist/container/Dockerfile bin
+	$(ENGINE) build -t gatesync -t gatesync:$$(cat VERSION) -f dist/container/Dockerfile bin
 
 demo: build ## three nodes on this machine with real files
 	bin/gatesync demo
@@ -88,6 +88,9 @@ test-nfs: ## real NFS mounts, in a guest kernel, alone; TESTFLAGS='-run X'
 
 test-gateways: ## real gateways beside real nodes; they must be installed, and the error says how
 	go test -v -count=1 -timeout 15m $(TESTFLAGS) ./integration/gateways
+
+test-kubernetes: ## the files for Kubernetes and Compose, against a real API server; the error says what to install
+	tools/kubecheck
 
 # Runs all targets that `go test -list` finds, so that no new one is forgotten. Go writes an
 # input that fails to testdata. A failure without such an input comes from go test itself, at

@@ -1,10 +1,8 @@
-# Three nginx gateways with one configuration, each with gatesync beside it. Once, after
-# the first `kubectl apply -f kubernetes.yaml`, give the other pods a token:
+# nginx gateways with one configuration, each with gatesync as a sidecar. Needs Kubernetes 1.29
+# or later, and the image from `make image`. docs/kubernetes.md explains it.
 #
-#   kubectl create secret generic gatesync-join --from-literal=token="$(
-#     kubectl exec gateway-0 -c gatesync -- gatesync token --uses 100 --ttl 720h)"
-#
-# They join within about a minute. A pod that is added later needs a valid token, too.
+#   kubectl create secret generic gatesync --from-literal=secret="$(gatesync secret new)"
+#   kubectl apply -f kubernetes.yaml
 apiVersion: v1
 kind: Service
 metadata:
@@ -42,16 +40,94 @@ metadata:
 spec:
   serviceName: gateway-nodes
   replicas: 3
+  # A pod alone has no quorum and does not become ready, so the others must not wait for it.
   podManagementPolicy: Parallel
+  # An updated pod gets its vote back before the next one stops.
+  minReadySeconds: 10
+  # At 0 replicas the files exist only on these volumes.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
     matchLabels: {app: gateway}
   template:
     metadata:
       labels: {app: gateway}
     spec:
+      automountServiceAccountToken: false
+      # Time for nginx to finish its requests, and then for gatesync to leave the cluster.
+      terminationGracePeriodSeconds: 120
+      affinity:
+        podAntiAffinity:
+          # Not required, so that there can be more pods than machines.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: gateway}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: gateway}
+      initContainers:
+        # A new cluster begins with the files of the gateway's image. In an existing one they are replaced.
+        - name: first-files
+          image: nginx:1.28-alpine
+          command: [sh, -c, '[ -n "$(ls -A /tree)" ] || cp -R /etc/nginx/conf.d/. /tree']
+          volumeMounts:
+            - {name: node, mountPath: /tree, subPath: conf}
+        - name: gatesync
+          image: gatesync:0.1.0-dev
+          restartPolicy: Always # a sidecar starts before nginx, and stops after it
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # Empty unless Kubernetes copies this label from the machine to the pod.
+            - name: GATESYNC_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            # The list stays the same for any number of replicas.
+            - {name: GATESYNC_JOIN, value: "gateway-0.gateway-nodes,gateway-1.gateway-nodes,gateway-2.gateway-nodes"}
+            - {name: GATESYNC_ADVERTISE, value: "$(POD).gateway-nodes:7946"}
+            - {name: GATESYNC_SECRET_FILE, value: /run/gatesync/secret}
+            - {name: GATESYNC_TREE, value: "conf=/etc/nginx/conf.d,preset=nginx"}
+            - {name: GATESYNC_HTTP, value: "0.0.0.0:7947"}
+            - {name: GATESYNC_CLUSTER_WINS, value: "true"}
+            - {name: GATESYNC_LEAVE_ON_STOP, value: "true"}
+          ports:
+            - {name: gatesync, containerPort: 7946}
+            - {name: status, containerPort: 7947}
+          # nginx starts when the tree is complete. A restart would not bring a quorum or the files
+          # any sooner, so this waits for a day.
+          startupProbe:
+            httpGet: {path: /readyz, port: status}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 43200
+          # A gateway with old files gets no traffic.
+          readinessProbe:
+            httpGet: {path: /readyz, port: status}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          livenessProbe:
+            httpGet: {path: /healthz, port: status}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            requests: {cpu: 50m, memory: 128Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+              add: [CHOWN, DAC_OVERRIDE, FOWNER, LEASE]
+          volumeMounts:
+            - {name: node, mountPath: /var/lib/gatesync, subPath: data}
+            - {name: node, mountPath: /etc/nginx/conf.d, subPath: conf}
+            - {name: secret, mountPath: /run/gatesync, readOnly: true}
       containers:
         - name: nginx
-          image: nginx:stable-alpine
+          image: nginx:1.28-alpine
           ports:
             - {name: http, containerPort: 80}
           # nginx reads its configuration when it is told to, so this tells it after each change.
@@ -65,38 +141,17 @@ spec:
                 last=$now
               done &
               exec nginx -g 'daemon off;'
+          # The Service needs a moment to stop sending requests. The first pod stops last, so that it
+          # keeps the last vote when all pods stop, and any number of pods can start again.
+          lifecycle:
+            preStop:
+              exec:
+                command: [sh, -c, 'case $HOSTNAME in *-0) sleep 35 ;; *) sleep 5 ;; esac']
           volumeMounts:
             - {name: node, mountPath: /etc/nginx/conf.d, subPath: conf}
-        - name: gatesync
-          image: gatesync
-          env:
-            - {name: GATESYNC_JOIN, value: "gateway-0.gateway-nodes,gateway-1.gateway-nodes,gateway-2.gateway-nodes"}
-            - {name: GATESYNC_TOKEN_FILE, value: /run/join/token}
-            - {name: GATESYNC_TREE, value: "conf=/etc/nginx/conf.d,preset=nginx"}
-            - {name: GATESYNC_HTTP, value: "0.0.0.0:7947"}
-          ports:
-            - {name: gatesync, containerPort: 7946}
-            - {name: status, containerPort: 7947}
-          # A gateway with old files gets no traffic.
-          readinessProbe:
-            httpGet: {path: /readyz, port: status}
-            periodSeconds: 5
-          livenessProbe:
-            httpGet: {path: /healthz, port: status}
-            failureThreshold: 6
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-              add: [CHOWN, DAC_OVERRIDE, FOWNER, LEASE]
-          volumeMounts:
-            - {name: node, mountPath: /var/lib/gatesync, subPath: data}
-            - {name: node, mountPath: /etc/nginx/conf.d, subPath: conf}
-            - {name: join, mountPath: /run/join}
       volumes:
-        - name: join
-          secret: {secretName: gatesync-join, optional: true}
+        - name: secret
+          secret: {secretName: gatesync, defaultMode: 0400}
   volumeClaimTemplates:
     - metadata:
         name: node
