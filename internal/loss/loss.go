@@ -59,6 +59,8 @@ type Change struct {
 	MaxSize int
 	// WasEmptied is true if the held files were all that the tree had.
 	WasEmptied bool
+	// NewRoot is true if another directory has replaced the root. An empty one is held even if the tree has only one file.
+	NewRoot bool
 }
 
 // Verdict is the result of Judge. Its maps lead from an index of Change.Missing to one of Change.New.
@@ -85,7 +87,7 @@ func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 		return limit.Exceeded(v.Lost, v.Size)
 	}
 	// A few files that a gateway writes into an emptied tree do not fill it again.
-	v.Emptied = left == 0 && (c.count(Pending) > 1 || held > 0) || c.WasEmptied && held > 0 && 2*left <= held
+	v.Emptied = left == 0 && (c.count(Pending) > 1 || held > 0 || c.NewRoot) || c.WasEmptied && held > 0 && 2*left <= held
 	if !v.Emptied {
 		m.excuse(func(f Missing) bool { return tempname.Is(f.Path) })
 	}

@@ -83,7 +83,7 @@ func (e netEffect) judge() judgement {
 	}
 	limit := l.cfg.MaxDelete
 	if l.root.takenOver { // the operator wants them, unless nothing is left
-		limit.Count = math.MaxInt
+		limit.Count, c.NewRoot = math.MaxInt, true
 	}
 	return judgement{loss.Judge(limit, c), c, pending, becameDir}
 }
