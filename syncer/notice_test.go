@@ -23,12 +23,14 @@ func TestNoticeFindsAReplacedRoot(t *testing.T) {
 	must(t, os.Remove(b.root))
 	link("v1")
 	b.start()
-	b.write("f", "old")
-	h.committed(t, "f", "old")
+	for _, f := range []string{"f", "g"} { // removing the only file would be an ordinary deletion
+		b.write(f, "old")
+		h.committed(t, f, "old")
+	}
 	b.settle()
 	link("v2")
 	must(t, b.s.Notice(ctxOf(t)))
-	if n, err := b.s.Rule(ctxOf(t), loop.Restore); n != 1 || err != nil {
+	if n, err := b.s.Rule(ctxOf(t), loop.Restore); n != 2 || err != nil {
 		t.Fatalf("restored %d, %v", n, err)
 	}
 	b.has("f", "old")
