@@ -202,9 +202,9 @@ func (l *Loop) looked(ev Looked) {
 		if w == nil || w.state != looking {
 			continue // the root was lost meanwhile, or the executor answered twice
 		}
-		_, agreed := l.anc.Get(w.path)
+		a, _ := l.anc.Get(w.path)
 		_, noted := l.notes.get(w.path)
-		l.looks.temporary.looked(w, obs, !agreed && !noted, l.now)
+		l.looks.temporary.looked(w, obs, isNewAfter(a.Entry, obs.Entry) && !noted, l.now)
 		l.takeObservation(w, obs)
 	}
 }

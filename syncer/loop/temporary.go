@@ -54,7 +54,7 @@ func (t *temporaryNames) witnessed(w *work, now time.Time) {
 	}
 }
 
-// looked records a look before its work takes it. isNew is true if the path has no ancestor and no note.
+// looked records a look before its work takes it. isNew is true if the entry is new and the path has no note.
 func (t *temporaryNames) looked(w *work, obs Observation, isNew bool, now time.Time) {
 	wasOpen := t.open.has(w.path)
 	t.open.drop(w.path)
@@ -75,13 +75,19 @@ func (t *temporaryNames) looked(w *work, obs Observation, isNew bool, now time.T
 
 // delays reports whether an edit must wait. If so, it sets a timer for the end of the delay.
 func (t *temporaryNames) delays(w *work, f *pathFacts, now time.Time, timers *timerHeap) bool {
-	isNew := f.ancestor.Entry.Absent() && f.committed.Entry.Absent() && w.proposal.entry == nil
+	isNew := isNewAfter(f.ancestor.Entry, f.disk) && isNewAfter(f.committed.Entry, f.disk) &&
+		(w.proposal.entry == nil || isNewAfter(*w.proposal.entry, f.disk))
 	if !isNew || w.urgent || w.dirToPropose || f.ruling != 0 || !now.Before(t.end()) || !isTemporary(w.path, f.disk) {
 		return false
 	}
 	t.waiting = true
 	t.setTimer(now, timers)
 	return true
+}
+
+// isNewAfter reports whether an entry is no edit of the one before it. A file in the place of a directory is new.
+func isNewAfter(before, e manifest.Entry) bool {
+	return before.Absent() || before.IsDir() && !e.IsDir()
 }
 
 // isTemporary reports whether an entry has a name that programs use for temporary entries of its kind.
