@@ -79,14 +79,47 @@ func TestInheritTheOwner(t *testing.T) {
 			if got, want := ownerOf(t, r, c.at), [3]uint32{c.uid, c.gid, 0o640}; got != want {
 				t.Errorf("owner, group and mode are %d, want %d", got, want)
 			}
+			uid, _ := c.options.Owner.of(Stat{UID: 1003})
+			swap(r, func() {
+				if st, err := r.Lstat("d"); err == nil && st.UID != uid {
+					t.Errorf("the directory has appeared with owner %d, want %d", st.UID, uid)
+				}
+			})
 			if err := r.Mkdir("d", 0o750); err != nil {
 				t.Fatal(err)
 			}
-			uid, _ := c.options.Owner.of(Stat{UID: 1003})
 			if got, want := ownerOf(t, r, "d"), [3]uint32{uid, 1004, 0o750}; got != want {
 				t.Errorf("owner, group and mode of the directory are %d, want %d", got, want)
 			}
 		})
+	}
+	t.Run("a staged directory equals one that is made in place", testStagedDirectory)
+}
+
+func testStagedDirectory(t *testing.T) {
+	r, dir := stagedFile(t, Options{})
+	ok(t, os.Chown(dir, 1003, 1004))
+	ok(t, unix.Chmod(dir, 0o2775))
+	if err := unix.Setxattr(dir, xattrDefaultACL, exampleACL(), 0); !unsupported(err) {
+		ok(t, err)
+	}
+	ok(t, os.Mkdir(filepath.Join(dir, "plain"), 0o750))
+	ok(t, r.Mkdir("d", 0o750))
+	if got, want := ownerOf(t, r, "d"), [3]uint32{1003, 1004, 0o2750}; got != want {
+		t.Errorf("owner, group and mode are %d, want %d", got, want)
+	}
+	ok(t, unix.Chmod(filepath.Join(dir, "plain"), 0o2750))
+	for _, name := range []string{xattrACL, xattrDefaultACL} {
+		var got, want [64]byte
+		_, _ = unix.Getxattr(filepath.Join(dir, "d"), name, got[:])
+		_, _ = unix.Getxattr(filepath.Join(dir, "plain"), name, want[:])
+		if got != want {
+			t.Errorf("%s is %x, want %x", name, got, want)
+		}
+	}
+	checkErrorIs(t, "again", r.Mkdir("d", 0o750), os.ErrExist)
+	if staged, err := r.ListStaged(); err != nil || len(staged) != 1 {
+		t.Errorf("staged are %q, %v; want only the file", staged, err)
 	}
 }
 
@@ -114,11 +147,7 @@ func TestInheritAttributes(t *testing.T) {
 // A new file gets the access list that its directory has for new files, and keeps its mode.
 func TestInheritTheDefaultAccessList(t *testing.T) {
 	r, dir := stagedFile(t, Options{})
-	// Version 2; user rwx, user 1001 rw-, group r-x, mask rwx, others r--.
-	acl := []byte{2, 0, 0, 0}
-	for _, e := range [][3]uint32{{0x01, 7, ^uint32(0)}, {0x02, 6, 1001}, {0x04, 5, ^uint32(0)}, {0x10, 7, ^uint32(0)}, {0x20, 4, ^uint32(0)}} {
-		acl = append(acl, byte(e[0]), 0, byte(e[1]), 0, byte(e[2]), byte(e[2]>>8), byte(e[2]>>16), byte(e[2]>>24))
-	}
+	acl := exampleACL()
 	if err := unix.Setxattr(dir, xattrDefaultACL, acl, 0); err != nil {
 		t.Skipf("needs a file system with access lists: %v", err)
 	}
@@ -136,4 +165,14 @@ func TestInheritTheDefaultAccessList(t *testing.T) {
 	if got := ownerOf(t, r, "new")[2]; got != 0o640 {
 		t.Errorf("the mode is %o", got)
 	}
+}
+
+// exampleACL returns an access list in the form of its extended attribute.
+func exampleACL() []byte {
+	// Version 2; user rwx, user 1001 rw-, group r-x, mask rwx, others r--.
+	acl := []byte{2, 0, 0, 0}
+	for _, e := range [][3]uint32{{0x01, 7, ^uint32(0)}, {0x02, 6, 1001}, {0x04, 5, ^uint32(0)}, {0x10, 7, ^uint32(0)}, {0x20, 4, ^uint32(0)}} {
+		acl = append(acl, byte(e[0]), 0, byte(e[1]), 0, byte(e[2]), byte(e[2]>>8), byte(e[2]>>16), byte(e[2]>>24))
+	}
+	return acl
 }

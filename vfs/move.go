@@ -133,53 +133,6 @@ func linkMove(fromDir int, from string, toDir int, to string) error {
 	return unix.Renameat(fromDir, from, toDir, to)
 }
 
-// Mkdir implements Mover.
-func (r *Root) Mkdir(p manifest.Path, mode uint32) error {
-	return r.in("mkdir", p, func(dirfd int, name string) error {
-		// With these bits the new directory can be opened below.
-		if err := unix.Mkdirat(dirfd, name, mode&0o7777|0o500); err != nil {
-			return err
-		}
-		r.paused()
-		return r.finishNewDir(dirfd, name, mode&0o7777)
-	})
-}
-
-// finishNewDir gives a new directory its owner, and the bits that the umask has taken
-// away. A setgid bit that the parent passes on stays. If another directory has taken its
-// place, that one stays as it is: a new directory is empty and has no bit that was not
-// asked for.
-func (r *Root) finishNewDir(dirfd int, name string, mode uint32) error {
-	fd, err := openat(dirfd, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
-	if errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP) {
-		return ErrChanged
-	}
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd)
-	st, err := fstat(fd)
-	if err != nil {
-		return err
-	}
-	parent, err := fstat(dirfd)
-	if err != nil {
-		return err
-	}
-	want := mode | st.Mode&unix.S_ISGID
-	uid, gid := r.owner.of(parent)
-	if st.Mode == want && st.UID == uid && st.GID == gid {
-		return nil
-	}
-	if list, err := names(fd); err != nil || len(list) > 0 || st.Mode&^(want|0o500) != 0 {
-		return errors.Join(ErrChanged, err)
-	}
-	if err := chown(fd, st, r.owner, parent); err != nil {
-		return err
-	}
-	return unix.Fchmod(fd, want)
-}
-
 // Rmdir implements Mover.
 func (r *Root) Rmdir(p manifest.Path) error {
 	return r.in("rmdir", p, func(dirfd int, name string) error {
