@@ -67,9 +67,11 @@ func TestRootReplacedByAnEmptyDirectory(t *testing.T) {
 func TestEmptiedRootIsHeldUntilApproved(t *testing.T) {
 	t.Parallel()
 	h, b := committedFile(t, nil, "d/f", "content")
-	must(t, os.RemoveAll(b.path(manifest.MarkerDir))) // first, because an approval covers only what is missing later
+	b.halt() // a running node would write the marker again, and take the only file for an ordinary deletion
+	must(t, os.RemoveAll(b.path(manifest.MarkerDir)))
 	must(t, os.RemoveAll(b.path("d")))
-	b.until("the root is lost", func() bool { _ = b.s.Rescan(ctxOf(t)); return b.lost() })
+	b.start()
+	b.until("the root is lost", b.lost)
 	b.s.Rule(ctxOf(t), loop.Approve)
 	b.until("the deletion of everything is held", func() bool { return noted(t, b)["d/f"].Guard == loop.GuardMassDelete })
 	b.s.Rule(ctxOf(t), loop.Restore)
