@@ -140,7 +140,26 @@ func checkQuorum(s *checkBuilder, f Facts) {
 		if x, found := v.Redundancy(); found {
 			s.found("", x)
 		}
+		for _, x := range c.singleFailures(v.Total) {
+			s.found("", x)
+		}
 	}
+}
+
+// singleFailures names the nodes or zones without which there would be no quorum.
+func (c Cluster) singleFailures(voters int) []diagnosis.Finding {
+	var alive []diagnosis.Voter
+	if c.Voter && c.Running {
+		alive = append(alive, diagnosis.Voter{Name: c.Name, Zone: c.Zone})
+	}
+	zones := []string{c.Zone}
+	for _, m := range c.Members {
+		zones = append(zones, m.Zone)
+		if m.Voter && (m.Err == "" || m.Heard) {
+			alive = append(alive, diagnosis.Voter{Name: m.Name, Zone: m.Zone})
+		}
+	}
+	return diagnosis.SingleFailures(voters, alive, zones)
 }
 
 // voters counts the voters as the doctor's own connections found them.

@@ -92,8 +92,9 @@ type Cluster struct {
 	CertEnds   time.Time  `json:"certificate_ends"`
 	CAEnds     time.Time  `json:"ca_ends"`
 	OwnPKI     bool       `json:"own_pki"`
-	Voter      bool       `json:"voter"`   // this node
-	Members    []Member   `json:"members"` // without this node
+	Voter      bool       `json:"voter"`          // this node
+	Zone       string     `json:"zone,omitempty"` // of this node
+	Members    []Member   `json:"members"`        // without this node
 	LogTrees   []SeenTree `json:"log_trees,omitempty"`
 	Share      *SeenShare `json:"seen_share,omitempty"`
 }
@@ -119,6 +120,7 @@ type Member struct {
 	Name     string        `json:"name"`
 	Address  string        `json:"address"`
 	Voter    bool          `json:"voter"`
+	Zone     string        `json:"zone,omitempty"`  // known only while the daemon runs
 	Proxy    string        `json:"proxy,omitempty"` // HTTP proxy on the way there, from the environment of the doctor
 	Err      string        `json:"error,omitempty"` // why it cannot be reached, with the remedy
 	Heard    bool          `json:"heard"`           // the daemon has heard from it in the last seconds

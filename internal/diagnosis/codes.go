@@ -26,6 +26,7 @@ const (
 	SingleNode        Code = "single-node"
 	TwoVoters         Code = "two-voters"
 	EvenVoters        Code = "even-voters"
+	SingleFailure     Code = "single-failure"
 	OldFormat         Code = "old-format"
 	TargetFailed      Code = "target-failed"
 )
