@@ -55,6 +55,8 @@ type Member struct {
 	Joined  int64  // Unix nanoseconds
 	Epoch   uint64 // of the announcement of Address; the greater wins
 	Format  uint32 // newest format of the log that the node understands; 0 means the first
+	// Standby is set for an observer that is one only because Raft had no free seat.
+	Standby bool
 	// SucceedsVoter is set if the node took the place of a voter when it joined.
 	SucceedsVoter bool
 }

@@ -25,7 +25,8 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// Run works until ctx ends, and then stops all parts within five seconds: first the HTTP
+// Run works until ctx ends, and hands the vote of this node over if another member can take it.
+// Then it stops all parts within five seconds: first the HTTP
 // port and the local socket, then the trees, then Raft, which hands its leadership over,
 // and the network last. It takes longer only if a mount hangs or the disk is slow. If a
 // part fails for good, Run stops the others and returns its error.
@@ -50,6 +51,9 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	begun := time.Now()
+	if failed == nil && !n.opts.Visit {
+		n.voterControl.HandOver(context.WithoutCancel(ctx))
+	}
 	n.opener.Hurry()
 	err := errors.Join(failed, s.stop())
 	n.presence.Tidy()
@@ -211,7 +215,7 @@ func (n *Node) registerCluster() {
 	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(api.JoinConfig{
 		Log: n.log, Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM, Signer: n.signer(), Addresses: n.book.Members, Now: time.Now,
 		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax },
-		Rules: n.report.CommonRules, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
+		Rules: n.report.CommonRules, HoldsSeat: n.voterControl.HoldsSeat, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
 	}))
 	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), api.NewJoinSecret(n.log, n.identity, n.server.Refusals()))
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{

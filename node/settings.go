@@ -121,5 +121,5 @@ func (n *Node) reloadSettings(ctx context.Context) error {
 
 func (s *settings) votes() leader.Policy {
 	c := s.current()
-	return leader.Policy{Wanted: c.Voters, Reap: c.ReapAfter.Std()}
+	return leader.Policy{Wanted: c.Voters, Reap: c.ReapAfter.Std(), Seats: c.MembersMax}
 }

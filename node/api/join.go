@@ -54,6 +54,8 @@ type JoinConfig struct {
 	// MembersMax is how many nodes take part in Raft. Further nodes become observers. With 0
 	// there is no limit.
 	MembersMax func() int
+	// HoldsSeat reports whether a member of Raft counts towards MembersMax. If it is nil, all count.
+	HoldsSeat func(cluster.Member) bool
 	// Rules returns the rules of the trees that most nodes have.
 	Rules func() []*pb.TreeRules
 	// Peers, Dial and Leader find out whether a member with a joiner's name or address answers.
@@ -187,14 +189,14 @@ func (s *joinServer) admittedBefore(ctx context.Context, req *pb.JoinRequest, na
 }
 
 // follower reports whether a joining node becomes an observer. It does if it asks for that,
-// or if Raft already has as many members as the settings allow.
+// or if Raft already has as many living members as the settings allow.
 func (s *joinServer) follower(req *pb.JoinRequest) bool {
 	if s.cfg.Log.Format() < machine.FollowersFormat {
 		return false
 	}
 	raft := 0
 	for _, m := range s.cfg.Log.Members() {
-		if m.Role != cluster.Follower && string(m.ID) != req.GetNodeId() {
+		if m.Role != cluster.Follower && string(m.ID) != req.GetNodeId() && (s.cfg.HoldsSeat == nil || s.cfg.HoldsSeat(m)) {
 			raft++
 		}
 	}

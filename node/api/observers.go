@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -22,7 +23,9 @@ func (s *clusterService) changeFollower(ctx context.Context, id cluster.NodeID, 
 	case !was && role != cluster.Follower:
 		return false, nil
 	case was && role == cluster.Follower:
-		return true, nil
+		if !slices.ContainsFunc(s.cfg.Log.Members(), func(m cluster.Member) bool { return m.ID == id && m.Standby }) {
+			return true, nil
+		}
 	case role == cluster.Follower:
 		if err := s.mayFollow(ctx, id, force); err != nil {
 			return true, err
@@ -63,11 +66,7 @@ func (s *clusterService) mayFollow(ctx context.Context, id cluster.NodeID, force
 func (s *clusterService) mayDial(ctx context.Context, id cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	conn, err := s.cfg.Dial.Dial(ctx, id)
-	if err == nil {
-		_, err = pb.NewClusterClient(conn).Hello(ctx, s.cfg.Peers.HelloRequest(ctx))
-	}
-	if err != nil {
+	if err := s.cfg.Peers.Reach(ctx, id); err != nil {
 		return refused("the leader cannot reach %s, and members of Raft have to be reachable: "+
 			"allow connections to it first (--force skips this check): %v", id, err)
 	}

@@ -150,6 +150,8 @@ func (s *joinServer) newMember(req *pb.JoinRequest, predecessor *cluster.Member)
 	if predecessor != nil {
 		m.Follower = req.GetFollower() || predecessor.Role == cluster.Follower
 	}
+	chosen := req.GetFollower() || predecessor != nil && !predecessor.Standby
+	m.Standby = m.GetFollower() && !chosen && s.cfg.Log.Format() >= machine.UnattendedFormat
 	mayRename := req.GetDefaultName() != ""
 	if predecessor != nil && mayRename {
 		m.Name = predecessor.Name

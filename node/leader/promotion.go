@@ -31,6 +31,8 @@ type Standing struct {
 	Leaving bool
 	Leads   bool   // the member is the leader
 	Zone    string // the member's failure domain; "" if it has named none
+	// Unreachable is set for an observer to which the leader could not connect a moment ago.
+	Unreachable bool
 }
 
 // stays reports whether a member answers and has not announced a stop.
@@ -40,6 +42,7 @@ func (m Standing) stays() bool { return m.Alive && !m.Stopping && !m.Leaving }
 type Policy struct {
 	Wanted int           // number of voters; 0: DefaultVoters
 	Reap   time.Duration // a voter that has not answered for this long loses its vote; 0: never
+	Seats  int           // number of members that take part in Raft; 0: no limit
 }
 
 // voters returns the wanted number of voters, which is odd.
@@ -243,7 +246,12 @@ func wished(members []Standing, v voterCount) (Step, bool) {
 // pick lists the members for which meant reports true. Members that joined
 // earlier come first.
 func pick(members []Standing, meant func(Standing) bool) []Standing {
-	out := slices.DeleteFunc(slices.Clone(members), func(m Standing) bool { return !meant(m) })
+	var out []Standing
+	for i, m := range members {
+		if meant(m) {
+			out = append(slices.Grow(out, len(members)-i), m)
+		}
+	}
 	slices.SortFunc(out, func(a, b Standing) int {
 		return cmp.Or(cmp.Compare(a.Joined, b.Joined), cmp.Compare(a.ID, b.ID))
 	})

@@ -17,7 +17,8 @@ import (
 // that has been dead for long, and S one that has just fallen silent. r is a ready non-voter, l a
 // lagging one, and d a dead one. A final + or - says that an operator wants the member to vote, or
 // not to. X is a voter that stops, Y one that has stopped, L one that leaves, and x a non-voter that
-// stops. A zone follows after @.
+// stops. o is an observer that waits for a seat, u one that cannot be reached, and h one chosen by hand.
+// A zone follows after @.
 func standings(words string) (out []Standing) {
 	for i, w := range strings.Fields(words) {
 		w, zone, _ := strings.Cut(w, "@")
@@ -35,6 +36,8 @@ func standings(words string) (out []Standing) {
 			m.Role, m.Alive, m.Dead, m.Stopping = cluster.Voter, false, time.Second, true
 		case 'L':
 			m.Role, m.Ready, m.Leaving = cluster.Voter, true, true
+		case 'o', 'u', 'h':
+			m.Role, m.Standby, m.Unreachable = cluster.Follower, w[0] != 'h', w[0] == 'u'
 		case 'x':
 			m.Ready, m.Stopping = true, true
 		case 'r':

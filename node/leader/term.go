@@ -28,6 +28,13 @@ type leaderLog interface {
 // that a duty can forget what it remembered as the leader. A new leader may have been cut
 // off before. So a member counts as silent from since on at the earliest.
 func eachTerm(ctx context.Context, self cluster.NodeID, log leaderLog, now func() time.Time, duty func(ctx context.Context, since time.Time)) error {
+	return eachTermAnd(ctx, nil, self, log, now, duty)
+}
+
+// eachTermAnd is eachTerm, and also calls duty when wake is readable.
+func eachTermAnd(ctx context.Context, wake <-chan struct{}, self cluster.NodeID, log leaderLog, now func() time.Time,
+	duty func(ctx context.Context, since time.Time),
+) error {
 	ch, stop := log.Watch()
 	defer stop()
 	tick := time.NewTicker(dutyInterval)
@@ -48,6 +55,7 @@ func eachTerm(ctx context.Context, self cluster.NodeID, log leaderLog, now func(
 			return nil
 		case <-tick.C:
 		case <-ch:
+		case <-wake:
 		}
 	}
 }

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -18,6 +19,8 @@ type raftGroup interface {
 	leaderLog
 	Members() []cluster.Member
 	Revision() manifest.Revision
+	Format() uint32
+	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
 	Barrier(ctx context.Context) error
 	Servers() ([]cluster.Member, error) // in Raft's own configuration
 	AddNonVoter(ctx context.Context, id cluster.NodeID) error
@@ -27,10 +30,11 @@ type raftGroup interface {
 }
 
 // VoterControl makes Raft's membership follow the members in the log. New members become
-// non-voters, NextStep decides which of them vote, and removed members leave Raft. Each
-// step follows from the present state, so a change of leaders loses nothing.
+// non-voters, NextStep decides which of them vote, NextReseating which observers take part,
+// and removed members leave Raft. Each step follows from the present state, so a change of
+// leaders loses nothing.
 //
-// Fresh may be called from any goroutine.
+// Fresh, HandOver and HoldsSeat may be called from any goroutine.
 type VoterControl struct {
 	Self   cluster.NodeID
 	Group  raftGroup
@@ -46,6 +50,8 @@ type VoterControl struct {
 	// first heard from it. A member that has all content up to there was complete once, and
 	// lacks only newer content.
 	first map[cluster.NodeID]manifest.Revision
+	// unreached says when this leader last failed to connect to an observer.
+	unreached map[cluster.NodeID]time.Time
 }
 
 // maxCompleteLag is how many revisions a member may lack and still count as complete. Under load, the
@@ -54,7 +60,7 @@ const maxCompleteLag = 64
 
 // Run works until ctx ends.
 func (s *VoterControl) Run(ctx context.Context) error {
-	return eachTerm(ctx, s.Self, s.Group, s.Now, func(ctx context.Context, since time.Time) {
+	return eachTermAnd(ctx, s.Peers.Stops(), s.Self, s.Group, s.Now, func(ctx context.Context, since time.Time) {
 		s.setTerm(since)
 		if since.IsZero() {
 			return
@@ -73,9 +79,10 @@ func (s *VoterControl) setTerm(since time.Time) {
 	case since.IsZero():
 		s.first = nil
 	case !since.Equal(s.since):
-		s.first = map[cluster.NodeID]manifest.Revision{}
+		s.first, s.unreached = map[cluster.NodeID]manifest.Revision{}, map[cluster.NodeID]time.Time{}
 	}
 	s.since = since
+	maps.DeleteFunc(s.unreached, func(_ cluster.NodeID, at time.Time) bool { return s.Now().Sub(at) > reachInterval })
 }
 
 // step makes the next change, if one is due. It decides twice, with a barrier in between.
@@ -86,8 +93,11 @@ func (s *VoterControl) step(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
 	defer cancel()
 	due, err := s.due(s.standings(time.Time{}))
-	if err != nil || due == nil {
+	if err != nil {
 		return err
+	}
+	if due == nil {
+		return s.reseat(ctx)
 	}
 	if err := s.Group.Barrier(ctx); err != nil {
 		return err
@@ -182,27 +192,38 @@ func (s *VoterControl) Fresh(ctx context.Context) []Standing {
 func (s *VoterControl) standings(after time.Time) []Standing {
 	members := s.Group.Members()
 	revision := s.Group.Revision()
+	leader, _ := s.Group.Leader()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := make([]Standing, len(members))
 	for i, m := range members {
 		h, heard := s.Peers.Last(m.ID)
 		alive := heard && (m.ID == s.Self || !h.At.Before(after))
-		st := Standing{Member: m, Alive: alive}
+		st := Standing{Member: m, Alive: alive, Stopping: h.State.GetStopping(), Leads: m.ID == leader, Zone: s.Peers.Zone(m.ID)}
+		_, st.Unreachable = s.unreached[m.ID]
 		switch {
 		case m.ID == s.Self:
-			st.Ready = true
+			st.Ready, st.Stopping = true, s.Peers.Stopping()
 		case alive:
 			st.Ready = s.caughtUp(m.ID, h.State, revision)
 		default:
 			if !heard {
 				delete(s.first, m.ID)
 			}
-			st.Dead = s.Now().Sub(silentSince(h.At, s.since))
+			st.Dead = s.Now().Sub(silentSince(silentSince(h.At, s.since), s.listed(m)))
 		}
 		out[i] = st
 	}
 	return out
+}
+
+// listed returns when a member joined. The clock of another node has set that, so a time in the future
+// is ignored.
+func (s *VoterControl) listed(m cluster.Member) time.Time {
+	if at := time.Unix(0, m.Joined); at.Before(s.Now()) {
+		return at
+	}
+	return time.Time{}
 }
 
 // caughtUp reports whether a living member has the log and the content. The caller holds

@@ -51,7 +51,7 @@ func mostCrowded(members []Standing) (out []Standing) {
 func zonesThatMayVote(members []Standing) int {
 	var distinct []Standing
 	for _, m := range members {
-		mayVote := m.Role == cluster.Voter || m.Role == cluster.NonVoter && m.Wish == "" && (m.Alive || m.Zone != "")
+		mayVote := m.Role == cluster.Voter || (m.Role == cluster.NonVoter || m.Standby) && m.Wish == "" && (m.Alive || m.Zone != "")
 		if mayVote && inZone(distinct, m) == 0 {
 			distinct = append(distinct, m)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -36,7 +38,9 @@ type Dialer interface {
 // hellos also carry addresses. Run works on one goroutine, with one more for each call. All
 // other methods are safe for concurrent use.
 type Heartbeats struct {
-	cfg Config
+	cfg      Config
+	stopping atomic.Bool
+	stops    wait.Signal
 
 	mu    sync.Mutex
 	heard map[cluster.NodeID]*Heard
@@ -55,6 +59,7 @@ type Config struct {
 	Logger  *slog.Logger
 	Now     func() time.Time
 
+	Zone     string // of this node
 	Topology Topology
 	// LogUnread reports whether the log is not read yet, so that the members are not known.
 	LogUnread func() bool
@@ -76,7 +81,7 @@ func New(cfg Config) *Heartbeats {
 	if cfg.LogUnread == nil {
 		cfg.LogUnread = func() bool { return false }
 	}
-	return &Heartbeats{cfg: cfg, heard: map[cluster.NodeID]*Heard{}, below: map[cluster.NodeID]relayedState{}}
+	return &Heartbeats{cfg: cfg, heard: map[cluster.NodeID]*Heard{}, below: map[cluster.NodeID]relayedState{}, stops: wait.NewSignal()}
 }
 
 // Heard is the last known state of one member.
@@ -130,7 +135,7 @@ func (p *Heartbeats) begin(id cluster.NodeID) bool {
 
 // HelloRequest returns the hello of this node.
 func (p *Heartbeats) HelloRequest(ctx context.Context) *pb.HelloRequest {
-	return &pb.HelloRequest{Members: ToMessages(p.KnownAddresses()), State: p.cfg.State(ctx), Below: p.subtree()}
+	return &pb.HelloRequest{Members: ToMessages(p.KnownAddresses()), State: p.State(ctx), Below: p.subtree()}
 }
 
 // hello exchanges states with one member.
@@ -206,6 +211,9 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 	}
 	h.At, h.State = now, s
 	p.mu.Unlock()
+	if s.GetStopping() {
+		p.stops.Send()
+	}
 	if silent && p.cfg.Back != nil {
 		p.cfg.Back()
 	}
@@ -234,6 +242,7 @@ func clean(s *pb.NodeState) {
 	}
 	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
 	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
+	s.Zone = cluster.PlainText(s.GetZone(), maxVersion)
 	cleanTargets(s)
 	if c := s.GetCheck(); c != nil {
 		c.Diverged, c.Digest = cluster.PlainText(c.GetDiverged(), maxLackText), c.GetDigest()[:min(len(c.GetDigest()), maxDigest)]
@@ -295,9 +304,6 @@ func (p *Heartbeats) Observes() bool { return p.cfg.Topology.Observes() }
 
 // IsObserver reports whether a member is an observer.
 func (p *Heartbeats) IsObserver(id cluster.NodeID) bool { return p.cfg.Topology.IsObserver(id) }
-
-// State returns the present state of this node.
-func (p *Heartbeats) State(ctx context.Context) *pb.NodeState { return p.cfg.State(ctx) }
 
 // Last returns the last reported state of a member, and reports whether the member is alive.
 // This node itself is always alive.

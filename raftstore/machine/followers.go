@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -36,10 +38,33 @@ func (s *state) setFollower(m *pb.Member, role cluster.Role) *pb.Member {
 	}
 	changed := proto.Clone(m).(*pb.Member) // copied, because a frozen snapshot may hold m
 	changed.Follower, changed.Wish = role == cluster.Follower, string(role)
+	changed.Standby = false
 	if changed.Follower {
 		changed.Wish = ""
 	}
 	return changed
+}
+
+// reseat is setRole for the leader's own decision to move a member into Raft or out of it. The leader
+// may not have seen an operator's latest choice, so reseat checks again that there is none.
+func (s *state) reseat(m *pb.Member, role cluster.Role) *pb.Outcome {
+	in := role == "" && m.GetStandby()
+	out := role == cluster.Follower && !m.GetFollower() && m.GetWish() == "" && !slices.Contains(s.voters, m.GetId())
+	if !in && !out {
+		return refuse(CodeMalformed, "%s votes, or an operator has chosen its role", m.GetName())
+	}
+	changed := s.setFollower(m, role)
+	changed.Standby = out
+	s.members[m.GetId()] = changed
+	return accepted()
+}
+
+// standsBy reports whether a member that is added or changed is an observer that waits for a seat.
+func (s *state) standsBy(m *pb.Member) bool {
+	if old, ok := s.members[m.GetId()]; ok {
+		return old.GetStandby()
+	}
+	return s.has(UnattendedFormat) && m.GetFollower() && m.GetStandby()
 }
 
 // promoted makes a Raft member of the node that begins an incarnation of the cluster

@@ -40,7 +40,7 @@ func (m *Machine) Members() []cluster.Member {
 		members = append(members, cluster.Member{
 			ID: cluster.NodeID(p.GetId()), Name: p.GetName(), Address: p.GetAddress(), Store: p.GetStore(),
 			Joined: p.GetJoinedNs(), Epoch: p.GetAddressEpoch(), Format: p.GetFormat(), Wish: cluster.Role(p.GetWish()), Witness: p.GetWitness(),
-			Role: roleIn(p), SucceedsVoter: p.GetSucceedsVoter(),
+			Role: roleIn(p), Standby: p.GetStandby(), SucceedsVoter: p.GetSucceedsVoter(),
 		})
 	}
 	slices.SortFunc(members, func(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) })
@@ -120,7 +120,7 @@ func (s *state) setMember(m *pb.Member, now int64) {
 	s.members[m.GetId()] = &pb.Member{
 		Id: m.GetId(), Name: m.GetName(), Address: m.GetAddress(), Store: m.GetStore(),
 		JoinedNs: joined, AddressEpoch: m.GetAddressEpoch(), Format: m.GetFormat(), Wish: wish, Witness: m.GetWitness(), Follower: follower,
-		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(),
+		SucceedsVoter: s.members[m.GetId()].GetSucceedsVoter(), Standby: s.standsBy(m),
 	}
 }
 
@@ -130,6 +130,9 @@ func (s *state) setRole(r *pb.SetRole) *pb.Outcome {
 	m, ok := s.members[r.GetId()]
 	if !ok {
 		return refuse(CodeNotMember, "%q is no member of this cluster", r.GetId())
+	}
+	if r.GetAutomatic() && s.has(UnattendedFormat) {
+		return s.reseat(m, cluster.Role(r.GetRole()))
 	}
 	if changed := s.setFollower(m, cluster.Role(r.GetRole())); changed != nil && (validWish(r.GetRole()) || changed.Follower) {
 		s.members[r.GetId()] = changed

@@ -2124,7 +2124,8 @@ func (x *BeginIncarnation) GetFounder() *Member {
 type SetRole struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"` // voter, nonvoter; empty: the cluster decides
+	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`              // voter, nonvoter; empty: the cluster decides
+	Automatic     bool                   `protobuf:"varint,200,opt,name=automatic,proto3" json:"automatic,omitempty"` // the leader moves a member into Raft or out of it, and no operator (since format 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2171,6 +2172,13 @@ func (x *SetRole) GetRole() string {
 		return x.Role
 	}
 	return ""
+}
+
+func (x *SetRole) GetAutomatic() bool {
+	if x != nil {
+		return x.Automatic
+	}
+	return false
 }
 
 // PutSighting reports which nonce a node has written into its tree, and which nonces of other
@@ -3183,10 +3191,11 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"c\n" +
 	"\x10BeginIncarnation\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12-\n" +
-	"\afounder\x18\x02 \x01(\v2\x13.gatesync.v1.MemberR\afounder\"-\n" +
+	"\afounder\x18\x02 \x01(\v2\x13.gatesync.v1.MemberR\afounder\"L\n" +
 	"\aSetRole\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
-	"\x04role\x18\x02 \x01(\tR\x04role\"\xef\x01\n" +
+	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
+	"\tautomatic\x18\xc8\x01 \x01(\bR\tautomatic\"\xef\x01\n" +
 	"\vPutSighting\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x14\n" +

@@ -245,6 +245,8 @@ type NodeState struct {
 	Shortfall     *Shortfall             `protobuf:"bytes,160,opt,name=shortfall,proto3" json:"shortfall,omitempty"`                                                                                          // missing from older versions
 	Departing     bool                   `protobuf:"varint,210,opt,name=departing,proto3" json:"departing,omitempty"`                                                                                         // it is leaving the cluster, and not only stopping
 	SilentMs      map[string]uint64      `protobuf:"bytes,211,rep,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by id: for how long no member has heard a silent member
+	Stopping      bool                   `protobuf:"varint,200,opt,name=stopping,proto3" json:"stopping,omitempty"`                                                                                           // it has begun a clean stop, so another member should get its vote
+	Zone          string                 `protobuf:"bytes,201,opt,name=zone,proto3" json:"zone,omitempty"`                                                                                                    // its failure domain; empty if its settings name none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -508,6 +510,20 @@ func (x *NodeState) GetSilentMs() map[string]uint64 {
 		return x.SilentMs
 	}
 	return nil
+}
+
+func (x *NodeState) GetStopping() bool {
+	if x != nil {
+		return x.Stopping
+	}
+	return false
+}
+
+func (x *NodeState) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
 }
 
 // Shortfall says what a node's gateway lacks because of held paths and roots.
@@ -3403,7 +3419,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xb4\b\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xe6\b\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -3441,7 +3457,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x05check\x18\x8c\x01 \x01(\v2\x17.gatesync.v1.StateCheckR\x05check\x125\n" +
 	"\tshortfall\x18\xa0\x01 \x01(\v2\x16.gatesync.v1.ShortfallR\tshortfall\x12\x1d\n" +
 	"\tdeparting\x18\xd2\x01 \x01(\bR\tdeparting\x12B\n" +
-	"\tsilent_ms\x18\xd3\x01 \x03(\v2$.gatesync.v1.NodeState.SilentMsEntryR\bsilentMs\x1a;\n" +
+	"\tsilent_ms\x18\xd3\x01 \x03(\v2$.gatesync.v1.NodeState.SilentMsEntryR\bsilentMs\x12\x1b\n" +
+	"\bstopping\x18\xc8\x01 \x01(\bR\bstopping\x12\x13\n" +
+	"\x04zone\x18\xc9\x01 \x01(\tR\x04zone\x1a;\n" +
 	"\rSilentMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"<\n" +

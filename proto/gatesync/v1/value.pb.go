@@ -880,6 +880,7 @@ type Member struct {
 	Witness       bool                   `protobuf:"varint,8,opt,name=witness,proto3" json:"witness,omitempty"`                                    // a voter without a tree
 	Format        uint32                 `protobuf:"varint,20,opt,name=format,proto3" json:"format,omitempty"`                                     // newest format of the log that it understands; 0: the first
 	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                                 // an observer (since format 2)
+	Standby       bool                   `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                                  // an observer only because Raft had no free seat (since format 5)
 	SucceedsVoter bool                   `protobuf:"varint,220,opt,name=succeeds_voter,json=succeedsVoter,proto3" json:"succeeds_voter,omitempty"` // it has taken the place of a voter (since format 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -985,6 +986,13 @@ func (x *Member) GetFollower() bool {
 	return false
 }
 
+func (x *Member) GetStandby() bool {
+	if x != nil {
+		return x.Standby
+	}
+	return false
+}
+
 func (x *Member) GetSucceedsVoter() bool {
 	if x != nil {
 		return x.SucceedsVoter
@@ -1062,7 +1070,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\amessage\x18\x06 \x01(\tR\amessage\x120\n" +
 	"\achanges\x18\a \x03(\v2\x16.gatesync.v1.CommittedR\achanges\x12\x1d\n" +
 	"\n" +
-	"takes_back\x18x \x01(\x04R\ttakesBack\"\xa8\x02\n" +
+	"takes_back\x18x \x01(\x04R\ttakesBack\"\xc3\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1073,7 +1081,8 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x04wish\x18\a \x01(\tR\x04wish\x12\x18\n" +
 	"\awitness\x18\b \x01(\bR\awitness\x12\x16\n" +
 	"\x06format\x18\x14 \x01(\rR\x06format\x12\x1a\n" +
-	"\bfollower\x18< \x01(\bR\bfollower\x12&\n" +
+	"\bfollower\x18< \x01(\bR\bfollower\x12\x19\n" +
+	"\astandby\x18\xc8\x01 \x01(\bR\astandby\x12&\n" +
 	"\x0esucceeds_voter\x18\xdc\x01 \x01(\bR\rsucceedsVoterB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (

@@ -1,0 +1,50 @@
+package leader
+
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/cluster"
+)
+
+// Reseating moves members between Raft and the observers. One of the two ids may be empty.
+type Reseating struct {
+	In  cluster.NodeID // an observer that becomes a non-voter, if the leader can reach it
+	Out cluster.NodeID // a non-voter that becomes an observer
+	Why string
+}
+
+// NextReseating returns the next change of who takes part in Raft, and false if none is due. It
+// moves only members whose role no operator chose, and never a voter:
+//
+//   - An observer takes a free seat. Dead members hold none. Members that have stopped hold none
+//     if a voter needs a replacement and no non-voter is left, so a restart moves no observer.
+//   - If Raft has too many members, a dead non-voter becomes an observer.
+//   - A non-voter and an observer change places if the observer's zone has at least two seats fewer.
+func NextReseating(members []Standing, p Policy) (Reseating, bool) {
+	if !count(members).safe() {
+		return Reseating{}, false
+	}
+	raft := pick(members, func(m Standing) bool { return m.Role != cluster.Follower })
+	waiting := pick(members, func(m Standing) bool { return m.Role == cluster.Follower && m.Standby && m.stays() && !m.Unreachable })
+	movable := pick(raft, func(m Standing) bool { return m.Role != cluster.Voter && m.Wish == "" })
+	spare := pick(movable, func(m Standing) bool { return !p.gone(m) })
+	urgent := len(spare) == 0 && len(newElectorate(members, p).gone) > 0
+	seated := pick(raft, func(m Standing) bool { return !p.dead(m) && (!urgent || !p.gone(m)) })
+	if len(waiting) > 0 && (p.Seats == 0 || len(seated) < p.Seats) {
+		return Reseating{In: leastCrowded(waiting, seated).ID, Why: "a seat in Raft is free"}, true
+	}
+	if dead := pick(movable, p.dead); len(dead) > 0 && p.Seats > 0 && len(raft) > p.Seats {
+		return Reseating{Out: dead[0].ID, Why: "it does not answer, and another member has its seat"}, true
+	}
+	waiting = slices.DeleteFunc(waiting, func(m Standing) bool { return m.Zone == "" })
+	if len(waiting) == 0 || slices.ContainsFunc(seated, func(m Standing) bool { return !m.stays() }) {
+		return Reseating{}, false
+	}
+	in := leastCrowded(waiting, seated)
+	for _, out := range slices.Backward(spare) {
+		if inZone(seated, in)+1 < inZone(seated, out) {
+			return Reseating{In: in.ID, Out: out.ID, Why: "the seats in Raft are spread over the zones"}, true
+		}
+	}
+	return Reseating{}, false
+}
