@@ -91,8 +91,10 @@ func InitWithSecret(_ context.Context, cfg config.Config, secret transport.Secre
 	}
 	err = raftstore.BootstrapWith(raftstore.Config{Dir: d.Raft(), ID: made.Node},
 		&pb.InitCluster{ClusterId: made.Cluster, CaCertPem: caPEM, CaKeyPem: caKey},
-		cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter, Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.MaxFormat},
-		more)
+		cluster.Member{
+			ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter,
+			Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.MaxFormat,
+		}, more)
 	if err != nil {
 		return made, fmt.Errorf("begin the cluster's log: %w", err)
 	}
