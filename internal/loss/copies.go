@@ -5,24 +5,41 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // originals indexes the files that remain, to tell whether a missing file was only a copy of one.
 // Equal names and contents do not prove that, because the folders of two tenants have them, too.
-// So the copy must be named like a backup, or must have been made a moment ago.
+// So the copy must be named like a backup or a staged release, must have been made a moment ago, or
+// must have been moved over the original.
 type originals struct {
-	paths    map[string]bool // each path, also with "*" in the place of each of its directories
+	paths    map[string]bool        // each path, also with "*" in the place of each of its directories
+	dirs     map[manifest.Path]bool // those that have a file
 	earliest map[namedContent]time.Time
+	edited   map[namedContent]time.Time // the latest
 }
+
+// maxEditDelay is how long after a file went missing the file that it was moved over may be found edited.
+const maxEditDelay = 15 * time.Second
 
 type namedContent struct {
 	name    string
 	content Content
 }
 
-func newOriginals(present iter.Seq[File]) originals {
-	o := originals{map[string]bool{}, map[namedContent]time.Time{}}
+// newOriginals indexes the present files whose names the originals of the missing ones can have.
+func newOriginals(present iter.Seq[File], missing []Missing) originals {
+	o := originals{map[string]bool{}, map[manifest.Path]bool{}, map[namedContent]time.Time{}, map[namedContent]time.Time{}}
+	wanted := map[string]bool{}
+	for _, f := range missing {
+		stem, _ := backupStem(f.Path.Base())
+		wanted[f.Path.Base()], wanted[stem] = true, true
+	}
 	for f := range present {
+		if o.dirs[f.Path.Dir()] = true; !wanted[f.Path.Base()] {
+			continue
+		}
 		o.paths[string(f.Path)] = true
 		names := strings.Split(string(f.Path), "/")
 		for i := range len(names) - 1 {
@@ -32,13 +49,24 @@ func newOriginals(present iter.Seq[File]) originals {
 		if at, ok := o.earliest[key]; !ok || f.Since.Before(at) {
 			o.earliest[key] = f.Since
 		}
+		if f.Edited.After(o.edited[key]) {
+			o.edited[key] = f.Edited
+		}
 	}
 	return o
 }
 
 // has reports whether the original of f is still there.
 func (o originals) has(f Missing) bool {
-	if at, ok := o.earliest[namedContent{f.Path.Base(), f.Content}]; ok && f.Since.Sub(at) > maxPause {
+	key := namedContent{f.Path.Base(), f.Content}
+	if at, ok := o.earliest[key]; ok && f.Since.Sub(at) > maxPause {
+		return true
+	}
+	if to, ok := stagedFor(f.Path); ok && (o.paths[string(to)] || !f.Since.IsZero() && o.dirs[to.Dir()]) {
+		return true
+	}
+	// Two files that were edited together are no move.
+	if at, ok := o.edited[key]; ok && at.Sub(f.Edited) > maxPause && f.Went.Sub(at) <= maxPause && at.Sub(f.Went) <= maxEditDelay {
 		return true
 	}
 	names := strings.Split(string(f.Path), "/")
@@ -65,6 +93,19 @@ func withName(names []string, i int, name ...string) string {
 // isBackup reports whether a path is named like a backup, or lies in a directory that is.
 func isBackup[P ~string](path P) bool {
 	return slices.ContainsFunc(strings.Split(string(path), "/"), func(name string) bool { _, ok := backupStem(name); return ok })
+}
+
+// stagedFor reports whether a path lies in a directory that is named like a release before its activation, and
+// returns the path that it will have. That is conf/x for conf.new/x and conf-next/x.
+func stagedFor(path manifest.Path) (manifest.Path, bool) {
+	names := strings.Split(string(path), "/")
+	for i, name := range names[:len(names)-1] {
+		end := strings.LastIndexAny(name, "._-")
+		if end > 0 && slices.Contains([]string{"new", "next", "staged"}, strings.ToLower(name[end+1:])) {
+			return manifest.Path(withName(names, i, name[:end])), true
+		}
+	}
+	return "", false
 }
 
 // minDateDigits is the length of a date like 20240131.

@@ -2,6 +2,7 @@ package loss
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/tempname"
@@ -22,6 +23,7 @@ type File struct {
 	Path    manifest.Path
 	Content Content
 	Since   time.Time // when it appeared; zero: long ago
+	Edited  time.Time // when it got this content in place of another; zero: long ago
 }
 
 // Missing is a file that has disappeared.
@@ -30,6 +32,7 @@ type Missing struct {
 	Accepted time.Time // when its arrival was replicated; zero: long ago
 	Went     time.Time // when it was first found missing
 	Stage    Stage
+	Unused   bool // it was new a short time ago, and has succeeded no file
 }
 
 // Stage says how far the deletion of a missing file has come.
@@ -53,7 +56,7 @@ type Change struct {
 	Missing []Missing
 	New     []New
 	Kept    int            // the number of files that remain, without New
-	Present iter.Seq[File] // the files that remain; it is read only if the loss is large, and may be nil
+	Present iter.Seq[File] // the files that remain; it is read only if the loss is large or has new files, and may be nil
 	// MaxSize is the Verdict.Size of the verdict that first held the change, or 0. A tree that grows
 	// afterwards does not make the loss look smaller.
 	MaxSize int
@@ -71,6 +74,10 @@ type Verdict struct {
 	Size     int         // the number of files with which Lost is compared
 	Moved    map[int]int // files whose content has a new path
 	Replaced map[int]int // files that are no loss because of a new file; they must not be deleted before it is there
+	// Refilled has the files that are no loss because a staged file was moved into their directory.
+	Refilled map[int]int
+	// Copies has the files that are no loss because their original is there. They stay no loss if it changes later.
+	Copies map[int]bool
 }
 
 // Judge decides whether a change may be replicated. It must be held if it loses more files than the limit
@@ -91,13 +98,19 @@ func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 	if !v.Emptied {
 		m.excuse(func(f Missing) bool { return tempname.Is(f.Path) })
 	}
-	if v.Hold = exceeded() || v.Emptied; v.Emptied || !v.Hold && held == 0 {
+	if v.Hold = exceeded() || v.Emptied; v.Emptied {
 		return v
 	}
-	if c.Present != nil {
-		m.excuse(newOriginals(c.Present).has)
+	small := !v.Hold && held == 0
+	if c.Present != nil && (!small || m.missesNewFiles()) {
+		v.Copies = m.excuse(newOriginals(c.Present, c.Missing).has)
 	}
+	if v.Refilled = m.refills(v.Moved); small {
+		return v
+	}
+	lost := slices.Clone(m.open)
 	v.Replaced = m.replacements()
+	m.excuseSuperseded(lost)
 	v.Hold = exceeded()
 	return v
 }

@@ -18,7 +18,7 @@ func at(seconds float64) time.Time {
 func files(n int, path, content string, since time.Time) (out []File) {
 	for i := range n {
 		what := Content{manifest.File, manifest.DigestOf(fmt.Appendf(nil, content, i))}
-		out = append(out, File{manifest.Path(fmt.Sprintf(path, i)), what, since})
+		out = append(out, File{Path: manifest.Path(fmt.Sprintf(path, i)), Content: what, Since: since})
 	}
 	return out
 }
@@ -70,6 +70,8 @@ func TestJudge(t *testing.T) {
 		"right after an import": {gone: files(30, "a%d.xml", "a%d", at(-1)), arrived: files(40, "b%d.xml", "b%d", at(-1)), hold: true},
 		"import of equal files": {gone: files(30, "a%d.xml", "%d", at(-10)), arrived: files(40, "b%d.xml", "%d", at(-9.9)), hold: true},
 
+		"conf.new":              {gone: files(30, "conf.new/%d.xml", "v2 %d", old), kept: conf},
+		"conf-next by itself":   {gone: files(30, "conf-next/%d.xml", "v2 %d", at(-5)), kept: rest, hold: true},
 		"conf.old":              {gone: files(30, "conf.old/%d.xml", "v0 %d", old), kept: conf},
 		"old":                   {gone: files(30, "old/%d.xml", "v0 %d", old), kept: conf},
 		"backup/conf":           {gone: files(30, "backup/conf/%d.xml", "v0 %d", old), kept: conf},
@@ -81,6 +83,27 @@ func TestJudge(t *testing.T) {
 	} {
 		if v := Judge(manifest.DefaultDeleteLimit(), change(c.stage, c.gone, c.arrived, c.kept)); v.Hold != c.hold {
 			t.Errorf("%s: hold is %v with a loss of %d of %d, want %v", name, v.Hold, v.Lost, v.Size, c.hold)
+		}
+	}
+}
+
+func TestFilesThatWereMovedOverOthers(t *testing.T) {
+	var old time.Time
+	for name, c := range map[string]struct {
+		goneEdited, keptEdited time.Time
+		hold                   bool
+	}{
+		"moved":                    {keptEdited: at(0.1)},
+		"two tenants, both edited": {goneEdited: at(-1), keptEdited: at(-1), hold: true},
+		"edited before":            {keptEdited: at(-10), hold: true},
+		"edited much later":        {keptEdited: at(60), hold: true},
+	} {
+		gone, kept := files(30, "a/%d.xml", "%d", old), files(30, "b/%d.xml", "%d", old)
+		for i := range gone {
+			gone[i].Edited, kept[i].Edited = c.goneEdited, c.keptEdited
+		}
+		if v := Judge(manifest.DefaultDeleteLimit(), change(Pending, gone, nil, kept)); v.Hold != c.hold {
+			t.Errorf("%s: hold is %v, want %v", name, v.Hold, c.hold)
 		}
 	}
 }

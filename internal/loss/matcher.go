@@ -36,9 +36,7 @@ func newMatcher(missing []Missing, arrived []New) *matcher {
 	slices.SortFunc(m.open, func(a, b int) int {
 		return cmp.Or(missing[b].Went.Compare(missing[a].Went), manifest.Compare(missing[a].Path, missing[b].Path))
 	})
-	slices.SortFunc(m.free, func(a, b int) int {
-		return cmp.Or(arrived[b].Since.Compare(arrived[a].Since), manifest.Compare(arrived[a].Path, arrived[b].Path))
-	})
+	m.sortFree()
 	slices.SortFunc(times, time.Time.Compare)
 	for i, at := range times {
 		if i == 0 || at.Sub(times[i-1]) > maxPause {
@@ -46,6 +44,12 @@ func newMatcher(missing []Missing, arrived []New) *matcher {
 		}
 	}
 	return m
+}
+
+func (m *matcher) sortFree() {
+	slices.SortFunc(m.free, func(a, b int) int {
+		return cmp.Or(m.arrived[b].Since.Compare(m.arrived[a].Since), manifest.Compare(m.arrived[a].Path, m.arrived[b].Path))
+	})
 }
 
 // belongsTo reports whether a new file is part of the deployment that removed f. It is if it appeared after
@@ -58,9 +62,51 @@ func (m *matcher) belongsTo(f Missing, to New, latest time.Time) bool {
 	return !to.Since.Before(f.Went) || !to.Since.Before(m.runs[run]) && to.Since.After(latest)
 }
 
-// excuse takes the files for which noLoss is true out of the loss.
-func (m *matcher) excuse(noLoss func(Missing) bool) {
-	m.open = slices.DeleteFunc(m.open, func(i int) bool { return noLoss(m.missing[i]) })
+// excuse takes the files for which noLoss is true out of the loss, and returns them.
+func (m *matcher) excuse(noLoss func(Missing) bool) map[int]bool {
+	excused := map[int]bool{}
+	for _, i := range m.open {
+		if noLoss(m.missing[i]) {
+			excused[i] = true
+		}
+	}
+	m.open = slices.DeleteFunc(m.open, func(i int) bool { return excused[i] })
+	return excused
+}
+
+// missesNewFiles reports whether a file that is about to be deleted was new a short time ago.
+func (m *matcher) missesNewFiles() bool {
+	return slices.ContainsFunc(m.open, func(i int) bool { return m.missing[i].Stage != Done && !m.missing[i].Since.IsZero() })
+}
+
+// refills pairs missing files with the staged files that were moved into their directory. Such a move brings
+// a new file, as in `mv conf.new conf`. Any other move replaces nothing, because the gateway had that file before.
+func (m *matcher) refills(moved map[int]int) map[int]int {
+	staged := &matcher{missing: m.missing, arrived: m.arrived, open: m.open, runs: m.runs}
+	for from, to := range moved {
+		f := m.missing[from]
+		if _, named := stagedFor(f.Path); f.Path.Dir() != m.arrived[to].Path.Dir() && (f.Unused || named) {
+			staged.free = append(staged.free, to)
+		}
+	}
+	staged.sortFree()
+	pairs := pair(staged, extensionKey, func(f Missing, to New) bool { return m.belongsTo(f, to, f.Accepted) })
+	m.take(pairs)
+	return pairs
+}
+
+// excuseSuperseded takes the files out of the loss whose replacements have gone, too. The replacements count
+// in their place, so that several releases in a row lose no more than the last one. lost lists the possible replacements.
+func (m *matcher) excuseSuperseded(lost []int) {
+	earlier := &matcher{missing: m.missing, open: m.open}
+	for _, i := range lost {
+		if f := m.missing[i]; f.Unused && f.Since.Before(f.Went) {
+			earlier.free, earlier.arrived = append(earlier.free, len(earlier.arrived)), append(earlier.arrived, New{File: f.File})
+		}
+	}
+	earlier.sortFree()
+	earlier.replace(func(f Missing, to New) bool { return !to.Since.Before(f.Went) })
+	m.open = earlier.open
 }
 
 // moves pairs files with equal content. A move may also be a copy that is followed by a deletion after
@@ -79,8 +125,7 @@ func (m *matcher) moves() map[int]int {
 	return pairs
 }
 
-// replacements pairs the files that have the same name, and then those that have the same directory and extension.
-// Other new files count only if they replace at least half of the rest, because a gateway also writes files of its own.
+// replacements pairs missing files with the new files of their deployment.
 func (m *matcher) replacements() map[int]int {
 	var latest time.Time
 	for _, i := range m.open {
@@ -88,7 +133,12 @@ func (m *matcher) replacements() map[int]int {
 			latest = at
 		}
 	}
-	fits := func(f Missing, to New) bool { return m.belongsTo(f, to, latest) }
+	return m.replace(func(f Missing, to New) bool { return m.belongsTo(f, to, latest) })
+}
+
+// replace pairs the files that have the same name, and then those that have the same directory and extension.
+// Other new files count only if they replace at least half of the rest, because a gateway also writes files of its own.
+func (m *matcher) replace(fits func(Missing, New) bool) map[int]int {
 	all := map[int]int{}
 	for _, key := range []func(File) string{nameKey, extensionKey} {
 		similar := pair(m, key, fits)

@@ -17,6 +17,7 @@ type arrival struct {
 	at       time.Time // when it was last seen as new
 	accepted time.Time // when it was committed; zero: not yet
 	used     bool      // it has succeeded a file whose deletion is committed
+	reserved bool      // it replaces a file that still counts, so the move that has brought it does not use it
 }
 
 // place is the path and content of the successor of a file.
@@ -46,9 +47,15 @@ func (m moves) drop(from manifest.Path) {
 	}
 }
 
-// arrived records that a file or link has appeared at p.
-func (g *deletionGuard) arrived(p manifest.Path, e manifest.Entry, now time.Time) {
+// written records that the disk has the entry e at p, where it had the entry was.
+func (g *deletionGuard) written(p manifest.Path, was, e manifest.Entry, now time.Time) {
 	if !e.IsLeaf() {
+		return
+	}
+	if was.IsLeaf() {
+		if loss.ContentOf(was) != loss.ContentOf(e) {
+			g.edits[p], g.holds.changed = now, true
+		}
 		return
 	}
 	a, known := g.arrivals[p]
@@ -75,7 +82,16 @@ func (g *deletionGuard) accepted(p manifest.Path, committed, now time.Time) {
 // use records that a committed move ended at this path.
 func (g *deletionGuard) use(p manifest.Path) {
 	if a, ok := g.arrivals[p]; ok {
-		a.used = true
+		a.used, a.reserved = a.used || !a.reserved, false
+		g.arrivals[p] = a
+		g.holds.changed = g.holds.changed || !a.used
+	}
+}
+
+// reserve keeps the end of a move free for a missing file that it replaces.
+func (g *deletionGuard) reserve(p manifest.Path) {
+	if a, ok := g.arrivals[p]; ok {
+		a.reserved = true
 		g.arrivals[p] = a
 	}
 }
@@ -92,7 +108,7 @@ func (g *deletionGuard) unused(paths iter.Seq[manifest.Path]) iter.Seq2[manifest
 	}
 }
 
-// expire drops the arrivals and committed deletions that are older than the window. Nothing is dropped while
+// expire drops the arrivals, edits and committed deletions that are older than the window. Nothing is dropped while
 // held deletions wait for new files, because a deployment is judged as a whole, however long it takes.
 func (g *deletionGuard) expire(now time.Time, window time.Duration) {
 	g.swept = now
@@ -112,7 +128,13 @@ func (g *deletionGuard) expire(now time.Time, window time.Duration) {
 			arrivals[p] = a
 		}
 	}
-	g.recent, g.arrivals = recent, arrivals
+	edits := map[manifest.Path]time.Time{}
+	for p, at := range g.edits {
+		if !old(at) {
+			edits[p] = at
+		}
+	}
+	g.recent, g.arrivals, g.edits = recent, arrivals, edits
 }
 
 // manyArrivals is the number from which their memory is worth waking a tree in which nothing happens.
@@ -120,10 +142,10 @@ const manyArrivals = 1000
 
 // sweepArrivals drops old arrivals once in a window.
 func (g *deletionGuard) sweepArrivals(now time.Time, window time.Duration, timers *timerHeap) {
-	if len(g.arrivals) > 0 && now.Sub(g.swept) > window {
+	if len(g.arrivals)+len(g.edits) > 0 && now.Sub(g.swept) > window {
 		g.expire(now, window)
 	}
-	if at := g.swept.Add(window + time.Second); len(g.arrivals) >= manyArrivals && !at.Equal(g.sweepAt) {
+	if at := g.swept.Add(window + time.Second); len(g.arrivals)+len(g.edits) >= manyArrivals && !at.Equal(g.sweepAt) {
 		g.sweepAt = at
 		timers.add(at, "")
 	}

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"runtime"
@@ -18,9 +19,10 @@ type bulk struct {
 	loop *Loop
 	now  time.Time
 	view manifest.View
-	most int             // the largest number of paths in one Look
-	sent func(Propose)   // called before each proposal is committed
-	gone []manifest.Path // at and below these, looks find nothing
+	most int                      // the largest number of paths in one Look
+	sent func(Propose)            // called before each proposal is committed
+	gone []manifest.Path          // at and below these, looks find nothing
+	text map[manifest.Path]string // the content of files; others contain their name
 	todo []Event
 
 	applied []manifest.Path // in the order of the steps
@@ -95,7 +97,7 @@ func (b *bulk) look(p manifest.Path) Observation {
 	case path.Ext(string(p)) == "":
 		return Observation{Path: p, Result: Seen, Entry: manifest.Entry{Kind: manifest.Dir, Mode: 0o755}}
 	}
-	text := []byte(p.Base())
+	text := []byte(cmp.Or(b.text[p], p.Base()))
 	return Observation{Path: p, Result: Seen, Entry: manifest.Entry{
 		Kind: manifest.File, Mode: 0o644, Size: int64(len(text)), Digest: manifest.DigestOf(text),
 	}}

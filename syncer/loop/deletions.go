@@ -29,13 +29,15 @@ type deletionGuard struct {
 	recent    []recentDeletion
 	uncounted []manifest.Commit // commits that wait until the nodes with this disk are known
 
-	arrivals map[manifest.Path]arrival // the new files of the window
-	swept    time.Time                 // when old ones were last dropped
-	sweepAt  time.Time                 // for which a timer is set to do that again
+	arrivals map[manifest.Path]arrival   // the new files of the window
+	edits    map[manifest.Path]time.Time // when files got other content in the window
+	swept    time.Time                   // when old ones were last dropped
+	sweepAt  time.Time                   // for which a timer is set to do that again
 
-	moves  moves
-	holds  heldDeletions
-	unsent unsentDeletions
+	moves   moves
+	excused pathSet // deletions that have passed as no loss without a successor of their own
+	holds   heldDeletions
+	unsent  unsentDeletions
 }
 
 // recentDeletion is a committed deletion without a successor.
@@ -45,7 +47,10 @@ type recentDeletion struct {
 }
 
 func newDeletionGuard() deletionGuard {
-	return deletionGuard{candidates: pathSet{}, above: pathSet{}, arrivals: map[manifest.Path]arrival{}, moves: newMoves()}
+	return deletionGuard{
+		candidates: pathSet{}, above: pathSet{}, excused: pathSet{}, moves: newMoves(),
+		arrivals: map[manifest.Path]arrival{}, edits: map[manifest.Path]time.Time{},
+	}
 }
 
 // saw records that a file was first found missing.
@@ -61,6 +66,7 @@ func (g *deletionGuard) saw(now time.Time, quiet time.Duration) {
 func (g *deletionGuard) add(p manifest.Path, now time.Time) {
 	g.candidates.add(p)
 	g.moves.drop(p)
+	g.excused.drop(p)
 	if g.first.IsZero() {
 		g.saw(now, 0)
 	}
@@ -77,8 +83,14 @@ func (g *deletionGuard) void() {
 
 // missing describes a file that had the entry e and has disappeared.
 func (g *deletionGuard) missing(p manifest.Path, e manifest.Entry, went time.Time) loss.Missing {
-	a := g.arrivals[p]
-	return loss.Missing{File: loss.File{Path: p, Content: loss.ContentOf(e), Since: a.since}, Accepted: a.accepted, Went: went}
+	a, isNew := g.arrivals[p]
+	_, meant := g.moves.from[p]
+	return loss.Missing{File: g.file(p, e), Accepted: a.accepted, Went: went, Unused: isNew && !a.used && !meant}
+}
+
+// file describes a file that has the entry e.
+func (g *deletionGuard) file(p manifest.Path, e manifest.Entry) loss.File {
+	return loss.File{Path: p, Content: loss.ContentOf(e), Since: g.arrivals[p].since, Edited: g.edits[p]}
 }
 
 // countCommits counts commits as soon as it is known which nodes have this disk.
@@ -119,6 +131,7 @@ func (l *Loop) countCommit(c manifest.Commit) {
 		switch {
 		case moved:
 			g.use(to.path)
+		case g.excused.has(ch.Path):
 		case l.rulings[ch.Path] == Approve, l.root.takenOver: // an operator has said so
 		default:
 			f := g.missing(ch.Path, ch.Old.Entry, netEffect{l}.went(ch.Path))
@@ -128,6 +141,7 @@ func (l *Loop) countCommit(c manifest.Commit) {
 			g.recent = append(g.recent, recentDeletion{f, l.now})
 		}
 		g.moves.drop(ch.Path)
+		g.excused.drop(ch.Path)
 		delete(g.arrivals, ch.Path)
 		delete(g.holds.went, ch.Path)
 	}
@@ -190,6 +204,9 @@ func (l *Loop) judgeDeletes() {
 	j := netEffect{l}.judge()
 	hold := g.record(j)
 	lost := len(j.change.Missing) - len(j.Moved)
+	if hold {
+		g.holds.touched = l.now
+	}
 	why := fmt.Sprintf("%d of %d files disappeared within a minute", lost, j.Size+lost-j.Lost)
 	g.unsent.counted, g.unsent.sure = pathSet{}, true
 	for _, p := range g.candidates.sorted() {
@@ -209,11 +226,19 @@ func (l *Loop) judgeDeletes() {
 // record notes the successors of the candidates, and reports whether any candidate is held. Replaced
 // files pass only if all do, because a part of a release must not go alone.
 func (g *deletionGuard) record(j judgement) (hold bool) {
+	g.dropCopies(j)
 	for i, f := range j.change.Missing {
+		isCandidate := f.Stage != loss.Done && j.pending[f.Path] == candidate
+		by, refilled := j.Refilled[i]
+		if refilled && (!isCandidate || j.Hold) {
+			g.reserve(j.change.New[by].Path)
+		}
 		if f.Stage == loss.Done {
 			continue
 		}
-		isCandidate := j.pending[f.Path] == candidate
+		if g.excused.drop(f.Path); !j.Hold && (j.Copies[i] || refilled) {
+			g.excused.add(f.Path)
+		}
 		to, paired := j.Moved[i]
 		if !paired && !j.Hold && isCandidate {
 			to, paired = j.Replaced[i]
@@ -227,6 +252,17 @@ func (g *deletionGuard) record(j judgement) (hold bool) {
 		}
 	}
 	return hold
+}
+
+// dropCopies stops counting the recent deletions that were copies. A later release changes their originals.
+func (g *deletionGuard) dropCopies(j judgement) {
+	first, left := len(j.change.Missing)-len(g.recent), g.recent[:0] // the judgement lists them last
+	for i, d := range g.recent {
+		if !j.Copies[first+i] {
+			left = append(left, d)
+		}
+	}
+	g.recent = left
 }
 
 // judgeAt returns when the current series is judged: after the settle time without a

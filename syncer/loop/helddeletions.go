@@ -20,6 +20,8 @@ type heldDeletions struct {
 	size    int                         // of the tree when the first was held
 	emptied bool                        // nothing was left of it
 	resumed bool                        // the holds of an earlier run have been judged
+	agreed  pathSet                     // approved because most nodes have deleted them, which is no operator's decision
+	touched time.Time                   // when a deletion was last held, decided or released
 
 	changed  bool      // files have arrived or come back since the last review
 	reviewed time.Time // when that was
@@ -36,7 +38,7 @@ func (n Note) holdsDeletion() bool { return n.Guard == GuardMassDelete && n.Entr
 // add records the hold of a file.
 func (h *heldDeletions) add(f loss.Missing, v loss.Verdict) {
 	if len(h.went) == 0 {
-		*h = heldDeletions{went: map[manifest.Path]time.Time{}, size: v.Size, resumed: h.resumed, changed: h.changed}
+		*h = heldDeletions{went: map[manifest.Path]time.Time{}, size: v.Size, resumed: h.resumed, changed: h.changed, agreed: h.agreed}
 	}
 	h.went[f.Path], h.lost, h.emptied = f.Went, v.Lost, h.emptied || v.Emptied
 }
@@ -49,13 +51,28 @@ func (h *heldDeletions) keep(pending map[manifest.Path]deletionStage) {
 	}
 }
 
-// ended records that the hold of a path has ended. byOperator is true if an operator may have ended it.
-func (h *heldDeletions) ended(byOperator bool) {
-	h.changed = true
-	if byOperator {
+// ruled records a decision about a held deletion. byNodes is true if most nodes have made the same deletion.
+func (h *heldDeletions) ruled(p manifest.Path, byNodes bool, now time.Time) {
+	if h.agreed == nil {
+		h.agreed = pathSet{}
+	}
+	if h.agreed.drop(p); byNodes {
+		h.agreed.add(p)
+	}
+	h.touched = now
+}
+
+// ended records that the hold of a path has ended. decided is true if a decision may have ended it.
+func (h *heldDeletions) ended(p manifest.Path, decided bool, now time.Time) {
+	h.changed, h.touched = true, now
+	if decided && !h.agreed.has(p) {
 		h.went = nil
 	}
+	h.agreed.drop(p)
 }
+
+// underReview reports whether files have arrived that may release held deletions.
+func (h *heldDeletions) underReview() bool { return len(h.went) > 0 && (h.changed || h.waiting) }
 
 // complete reports whether a deployment with this loss has ended. While its files still arrive, the
 // rest would be deleted on other nodes only to be created again. The slower they come, the longer it waits.
@@ -80,7 +97,7 @@ func (l *Loop) reviewHolds() {
 		return
 	}
 	if len(h.went) == 0 && !l.notes.holdsDeletions() {
-		*h = heldDeletions{resumed: true}
+		*h = heldDeletions{resumed: true, touched: h.touched}
 		return
 	}
 	pause := l.cfg.Settle // each review compares all files
@@ -118,8 +135,8 @@ func (h *heldDeletions) take(j judgement, rulings map[manifest.Path]Verb) {
 		}
 	}
 	for p := range rulings {
-		if _, waits := h.went[p]; waits {
-			h.ended(true)
+		if _, waits := h.went[p]; waits && !h.agreed.has(p) {
+			h.went = nil
 		}
 	}
 }

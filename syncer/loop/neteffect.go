@@ -47,6 +47,7 @@ func (e netEffect) judge() judgement {
 			g.moves.drop(p) // the deletion was cancelled
 		}
 	}
+	maps.DeleteFunc(g.excused, func(p manifest.Path, _ struct{}) bool { return pending[p] == 0 })
 	g.holds.keep(pending)
 	g.expire(l.now, l.cfg.Window)
 
@@ -78,7 +79,10 @@ func (e netEffect) judge() judgement {
 			if !n.Entry.IsLeaf() || pending[p] != 0 || e.vanished(p) {
 				return true
 			}
-			return yield(loss.File{Path: p, Content: loss.ContentOf(n.Entry), Since: g.arrivals[p].since})
+			if w := l.works.get(p); w != nil && w.seen() && w.obs.Entry.IsLeaf() && !g.edits[p].IsZero() {
+				return yield(g.file(p, w.obs.Entry)) // the edit may wait for this judgement
+			}
+			return yield(g.file(p, n.Entry))
 		})
 	}
 	limit := l.cfg.MaxDelete

@@ -48,8 +48,8 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 		w.delayed = true
 		return
 	}
-	if l.enqueue(w, f.sides) && (f.ancestor.Entry.Absent() || f.ancestor.Entry.IsDir()) {
-		l.deletions.arrived(w.path, f.disk, l.now)
+	if l.enqueue(w, f.sides) {
+		l.deletions.written(w.path, f.ancestor.Entry, f.disk, l.now)
 	}
 }
 

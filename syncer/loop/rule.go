@@ -10,6 +10,9 @@ func (l *Loop) rule(ev Ruling) {
 	}
 	ruled := l.ruledPaths(ev)
 	for _, p := range ruled {
+		if l.notes.at(p).holdsDeletion() {
+			l.deletions.holds.ruled(p, ev.OnlyDeletions, l.now)
+		}
 		l.rulePath(p, ev.Verb)
 	}
 	if ev.Verb == Retry {

@@ -42,6 +42,9 @@ type Status struct {
 	// the first file of that series. Both are zero if no file went missing in this run.
 	LastMissing   time.Time
 	BeforeMissing manifest.Revision
+
+	HoldsChanged time.Time // when a deletion was last held, decided or released; zero: not in this run
+	Reviewing    bool      // files have arrived that may release held deletions
 }
 
 // Expected is what the loop expects on the disk. A scan reports differences from it.
@@ -83,8 +86,9 @@ func (l *Loop) Status() Status {
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
 	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
+	s.HoldsChanged = l.deletions.holds.touched
 	if len(sum.byGuard[GuardMassDelete]) > 0 {
-		s.committed = l.view.Manifest
+		s.committed, s.Reviewing = l.view.Manifest, l.deletions.holds.underReview()
 	}
 	for p := range t.unsent.backwards() {
 		s.UnsentWhy = l.works.get(p).trouble.why
