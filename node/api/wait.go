@@ -27,6 +27,22 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(req.GetTimeoutNs()))
 	}
 	defer cancel()
+	ask := func(ctx context.Context) (*pb.WaitResponse, error) { return s.waitRevision(asked, ctx, req) }
+	var res *pb.WaitResponse
+	var err error
+	if req.GetRevision() == 0 { // the newest revision depends on what the guards decide
+		res, err = untilJudged(ctx, func(ctx context.Context) holds { return s.holds(ctx, req.GetOnly()) }, ask)
+	} else {
+		res, err = ask(ctx)
+	}
+	if err == nil && req.GetTargets() && !res.GetEarly() {
+		s.waitTargets(ctx, manifest.Revision(res.GetRevision()), res)
+	}
+	return res, err
+}
+
+// waitRevision waits for the members until ctx ends. It asks for the states of late ones until asked ends.
+func (s *localService) waitRevision(asked, ctx context.Context, req *pb.WaitRequest) (*pb.WaitResponse, error) {
 	rev := manifest.Revision(req.GetRevision())
 	if rev == 0 {
 		var err error
@@ -41,9 +57,6 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 	res := waitResponse(rev, answers, rollout)
 	if (len(res.GetLate()) > 0 || rollout != nil) && !s.cfg.Log.Quorum() {
 		return nil, s.noQuorum()
-	}
-	if req.GetTargets() && !res.GetEarly() {
-		s.waitTargets(ctx, rev, res)
 	}
 	return res, nil
 }
