@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -71,6 +72,9 @@ type Options struct {
 	// Patience is how long the disk may take for the last writes; 0 means five seconds.
 	// Then the node ends without waiting for them.
 	Patience time.Duration
+	// Credential returns the present token or secret, with which a node joins again if the cluster
+	// no longer has it. It may be nil, and may return the zero value.
+	Credential func() (Credential, error)
 }
 
 // Node is one gatesync daemon. Open builds it, and Run runs and closes it. Close is for a
@@ -132,6 +136,9 @@ type Node struct {
 	life         *halt.IncarnationGuard
 	divergence   *halt.Divergence
 	drain        *api.Drain
+
+	otherClusters peers.OtherClusters
+	rejoinRefusal atomic.Pointer[string] // why this node could not join again; nil if it has not tried
 }
 
 // Open locks a data directory and builds its node. Nothing runs before Run.
@@ -250,7 +257,7 @@ func (n *Node) listen(instance transport.Instance) (err error) {
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.members.Is, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: machine.MaxFormat, Active: n.format.Active, Outdated: n.format.Outdated},
-		Instance: instance, Instances: n.instances, Refused: n.life.Refused, Proof: n.life.Proof,
+		Instance: instance, Instances: n.instances, Refused: n.life.Refused, Proof: n.life.Proof, Outsider: n.otherClusters.Met,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	})
 	if err != nil {
@@ -389,6 +396,7 @@ func (n *Node) fillReport() {
 		Trees: n.trees, Proposals: n.counted.Totals, Blobs: n.blobs, Keeper: n.keeper, Repair: n.repair, Scrubber: n.scrubber,
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
 		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
+		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
 	}
 }
 

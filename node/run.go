@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -67,12 +68,16 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 	for {
 		n, err := Open(cfg, o)
 		if err != nil {
-			return err
+			if err := replaceBroken(ctx, cfg, o, err); err != nil {
+				return err
+			}
+			continue
 		}
 		err = n.Run(ctx)
 		if !rejoins(err) || ctx.Err() != nil {
 			return err
 		}
+		completeRejoin(ctx, cfg, o, err)
 		if o.Settings != nil { // they may have changed meanwhile
 			if now, _, err := o.Settings(); err == nil {
 				cfg = now
@@ -85,7 +90,8 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 func rejoins(err error) bool {
 	var yield *halt.YieldError
 	var rebuild *halt.RebuildError
-	return errors.As(err, &yield) || errors.As(err, &rebuild)
+	var admitted *admittedError
+	return errors.As(err, &admitted) || errors.As(err, &yield) || errors.As(err, &rebuild)
 }
 
 // sayProxy logs once that this node reaches members through a proxy. On a LAN, the variable
@@ -148,6 +154,12 @@ func (n *Node) start(s *stages) {
 	if n.opts.Visit {
 		return
 	}
+	if n.opts.Credential != nil {
+		s.run("rejoin", time.Second, n.rejoin).flushes()
+	}
+	s.run("other clusters", time.Second, (&peers.OutsiderSearch{
+		Addresses: slices.Concat(n.cfg.Seeds, n.file.FormerAddresses), Dial: n.server, Peers: n.peers,
+	}).Run)
 	s.run("states of the trees", time.Second, n.trees.Observe)
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)

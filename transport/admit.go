@@ -94,6 +94,9 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	// as it likes.
 	m := s.cfg.Identity.now.Load()
 	if v, err = s.judge(in.peerConn, in.raw.RemoteAddr().String(), m, in.presented); v != verdictOK {
+		if v == verdictNotMember && in.is.Start > 0 { // commands that run once name no start
+			s.dialer().noteOutsider(in.peer, hostOf(in.raw), in.is)
+		}
 		return v, "", err
 	}
 	v, other = s.judgeRun(in.peerConn, in.is, in.raw, slices.Concat(in.chain[1:], m.roots), in.proof)

@@ -33,9 +33,10 @@ type dialer struct {
 	timeout   time.Duration
 	formats   Formats
 	self      Instance
-	proof     string      // that our incarnation exists
-	instances *Instances  // may be nil
-	refused   func(error) // told what a member says of this very node; may be nil
+	proof     string                                            // that our incarnation exists
+	instances *Instances                                        // may be nil
+	refused   func(error)                                       // told what a member says of this very node; may be nil
+	outsider  func(cluster.NodeID, string, cluster.Incarnation) // see Config.Outsider
 }
 
 // dial connects to an address and identifies the node there. If want is set, any
@@ -63,6 +64,9 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 		return nil, g, err
 	}
 	if err := d.judge(addr, m, chain, g); err != nil {
+		if errors.Is(err, cluster.ErrNotMember) && g.Cluster == d.clusterID {
+			d.noteOutsider(g.Node, addr, g.Instance)
+		}
 		_ = c.Close()
 		return nil, g, err
 	}
@@ -80,6 +84,13 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 		return nil, g, err
 	}
 	return &peerConn{Conn: c, peer: peer, presented: c.ConnectionState().PeerCertificates, usage: x509.ExtKeyUsageServerAuth, chain: chain}, g, nil
+}
+
+// noteOutsider reports a node that is not in this node's cluster, if it has another incarnation.
+func (d dialer) noteOutsider(id cluster.NodeID, addr string, theirs Instance) {
+	if d.outsider != nil && cluster.IsNodeID(string(id)) && theirs.incarnation() != d.self.incarnation() {
+		d.outsider(id, addr, theirs.incarnation())
+	}
 }
 
 // judge combines this node's view of the peer with the peer's view of this node.

@@ -56,7 +56,10 @@ type Config struct {
 	// *IncarnationError if the cluster has a newer incarnation, and otherwise
 	// with a *TwinError or a *WentBackError. It may be nil and must not block.
 	Refused func(error)
-	Log     *slog.Logger // nil: silent
+	// Outsider is called after a handshake, in either direction, in which a node with this cluster's
+	// id and another incarnation was refused as no member. It may be nil and must not block.
+	Outsider func(id cluster.NodeID, addr string, in cluster.Incarnation)
+	Log      *slog.Logger // nil: silent
 	// Now is the clock that certificates are judged by; nil: the system's.
 	Now func() time.Time
 

@@ -28,6 +28,7 @@ const (
 	EvenVoters        Code = "even-voters"
 	SingleFailure     Code = "single-failure"
 	OldFormat         Code = "old-format"
+	TwoClusters       Code = "two-clusters"
 	TargetFailed      Code = "target-failed"
 )
 

@@ -17,7 +17,14 @@ import (
 func (d *diagnoser) node() {
 	s := d.status
 	if s.Node.Role == RoleRemoved {
-		d.add(RemovedNode())
+		f := RemovedNode()
+		if s.RejoinRefusal != "" {
+			f.Command, f.Advice = "", "It retries to join as a new member. The last attempt failed: "+s.RejoinRefusal
+		}
+		d.add(f)
+	}
+	if len(s.OtherClusters) > 0 {
+		d.add(twoClusters(s.OtherClusters))
 	}
 	d.divergence("", s.Diverged)
 	if s.DoubtedLife != "" {
@@ -56,7 +63,25 @@ func RemovedNode() Finding {
 	return Finding{
 		Code: Removed, Severity: Problem, Title: "this node was removed from the cluster",
 		Detail:  "Its gateway keeps serving its files, and gets no new ones. What this node shows about the others is old.",
-		Command: "gatesync join -h", Advice: "To come back, stop the daemon. Then " + cluster.JoinAgain + ".",
+		Command: "gatesync join -h", Advice: "To come back, stop the daemon. Then " + cluster.JoinAgain + ". " +
+			"`gatesync up` with a valid token or the secret does that by itself.",
+	}
+}
+
+// twoClusters describes nodes that have this cluster's id and do not belong to it.
+func twoClusters(outsiders []status.Outsider) Finding {
+	details := []string{"The two clusters do not exchange changes, so their gateways may serve different files."}
+	for _, o := range outsiders {
+		age := "an older"
+		if o.Newer {
+			age = "a newer"
+		}
+		details = append(details, "Node "+o.ID+" at "+o.Address+" belongs to "+age+" incarnation.")
+	}
+	return Finding{
+		Code: TwoClusters, Severity: Problem, Title: "another cluster with the same id is running", Detail: lines(details...),
+		Advice: "This happens if old nodes run after `gatesync restore-cluster`. Stop the nodes of the cluster that you do not keep. " +
+			"On each, " + cluster.JoinAgain + ".",
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -29,6 +30,23 @@ func (d Dir) Retire(now time.Time) error {
 	for _, path := range []string{d.NodePath(), d.Raft()} {
 		if err := MoveAside(path, path+mark); err != nil {
 			return fmt.Errorf("move the former node's files: %w", err)
+		}
+	}
+	return nil
+}
+
+// PruneRetired removes what Retire has kept, except for the latest node.
+func (d Dir) PruneRetired() error {
+	for _, path := range []string{d.NodePath(), d.Raft()} {
+		retired, err := vfs.GlobDir(filepath.Dir(path), filepath.Base(path)+oldMark+"*")
+		if err != nil {
+			return err
+		}
+		slices.Sort(retired)
+		for _, old := range retired[:max(0, len(retired)-1)] {
+			if err := os.RemoveAll(old); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

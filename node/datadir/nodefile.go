@@ -48,6 +48,8 @@ type NodeFile struct {
 	AbandonedLast uint64 `json:"abandoned_last,omitempty"`
 	// GatewayRole counts unless the settings have gateway_role. It is absent if an older version made the node.
 	GatewayRole string `json:"gateway_role,omitempty"`
+	// FormerAddresses are those of the Raft members in the backup from which this node restored the cluster.
+	FormerAddresses []string `json:"former_addresses,omitempty"`
 }
 
 // TreeFile holds the values that the marker of a tree's root must have.

@@ -24,7 +24,7 @@ func Readmit(ctx context.Context, cfg config.Config, store string, o JoinOptions
 	if err != nil {
 		return err
 	}
-	addr, _, err := datadir.OwnAddress(cfg, "")
+	addr, _, err := datadir.AddressToward(cfg, "", "", []string{o.Via})
 	if err != nil {
 		return err
 	}

@@ -73,6 +73,12 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	if err := foundIdentity(cfg, made, state.Machine); err != nil {
 		return made, sum, err
 	}
+	var former []string
+	for _, m := range state.Machine.Members() {
+		if m.Role != cluster.Follower && m.Address != addr {
+			former = append(former, m.Address)
+		}
+	}
 	next := state.Machine.Incarnation().Next()
 	now := time.Now().UnixNano()
 	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: machine.MaxFormat}
@@ -85,7 +91,7 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	}
 	file := datadir.NodeFile{
 		Node: made.Node, Name: cfg.Name, Cluster: made.Cluster, Address: addr, Epoch: 1, Joiner: true,
-		Incarnation: next, HasLog: true, Store: store,
+		Incarnation: next, HasLog: true, Store: store, FormerAddresses: former,
 	}
 	for _, t := range state.Machine.Trees() {
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.Name, ID: t.ID, Generation: t.Generation})

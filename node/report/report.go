@@ -1,6 +1,7 @@
 package report
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -50,6 +51,9 @@ type Report struct {
 	Role       *observer.Role
 	Feeder     *observer.Feeder
 	Receiver   *observer.Receiver
+
+	OtherClusters *peers.OtherClusters    // may be nil
+	RejoinRefusal *atomic.Pointer[string] // may be nil
 
 	Trees         *trees.Set
 	Deletions     *samedeletion.Watcher

@@ -22,6 +22,10 @@ type Status struct {
 	Quorum      bool   `json:"quorum"`
 	Revision    uint64 `json:"revision"` // committed, as known here
 	CaughtUp    bool   `json:"caught_up"`
+	// OtherClusters has the nodes of other clusters with the same id that this node has met recently.
+	OtherClusters []Outsider `json:"other_clusters,omitempty"`
+	// RejoinRefusal says why a removed node could not join again with its token or secret.
+	RejoinRefusal string `json:"rejoin_refusal,omitempty"`
 	// Ready reports whether the gateway should get traffic, as /readyz does. Unready has
 	// the reasons why it should not.
 	Ready   bool     `json:"ready"`

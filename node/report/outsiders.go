@@ -1,0 +1,33 @@
+package report
+
+import (
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// maxRefusalText bounds a member's reason for refusing this node, in bytes.
+const maxRefusalText = 1024
+
+// otherClusters lists the nodes of other clusters with this cluster's id.
+func (r *Report) otherClusters() (nodes []status.Outsider) {
+	if r.OtherClusters == nil {
+		return nil
+	}
+	for _, o := range r.OtherClusters.Outsiders() {
+		nodes = append(nodes, status.Outsider{
+			ID: string(o.Node), Address: o.Address, Incarnation: o.Incarnation.Number(), Newer: o.Incarnation > r.File.CurrentIncarnation(),
+		})
+	}
+	return nodes
+}
+
+// rejoinRefusal returns why this node could not join again, or "".
+func (r *Report) rejoinRefusal() string {
+	if r.RejoinRefusal == nil {
+		return ""
+	}
+	if why := r.RejoinRefusal.Load(); why != nil {
+		return cluster.PlainText(*why, maxRefusalText)
+	}
+	return ""
+}
