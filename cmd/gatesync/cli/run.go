@@ -55,14 +55,14 @@ changed at once, give each node the new address of one member, with --seed or un
 		if len(seeds) > 0 {
 			flags["seeds"] = strings.Join(seeds, ",")
 		}
-		return a.serve(cmd, flags)
+		return a.serve(cmd, flags, nil)
 	}
 	return cmd
 }
 
 // serve runs the daemon until the command is interrupted. flags holds the keys that flags
-// set for this run.
-func (a *app) serve(cmd *cobra.Command, flags map[string]string) error {
+// set for this run. With a credential the node joins again if the cluster no longer has it.
+func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func() (node.Credential, error)) error {
 	cfg, err := a.load(flags)
 	var wrong *config.ValueError
 	if errors.As(err, &wrong) && wrong.Place.Flag != "" {
@@ -80,7 +80,9 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string) error {
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
 	reload := make(chan struct{}, 1)
 	defer onHangup(reload)()
-	return node.Serve(cmd.Context(), cfg, node.Options{Version: a.Version, Log: logger, Reload: reload, Settings: settings, LogLevel: level})
+	return node.Serve(cmd.Context(), cfg, node.Options{
+		Version: a.Version, Log: logger, Reload: reload, Settings: settings, LogLevel: level, Credential: credential,
+	})
 }
 
 // onHangup sends to ch at each SIGHUP until the returned function is called.

@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/internal/up"
+	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport"
@@ -78,7 +79,10 @@ the file. The others wait for that file, and all keep its token valid.`,
 		var badSecret error
 		f.secret, badSecret = a.joinSecret(f.secretFile)
 		_, err := datadir.Dir(a.dataDir).ReadNode()
+		var lost *datadir.PartError
 		switch {
+		case errors.As(err, &lost) && !f.service:
+			err = nil // the daemon joins again if it can, and otherwise reports the loss
 		case err == nil:
 			a.printDifferences(cmd, &f)
 			if badSecret != nil {
@@ -101,7 +105,7 @@ the file. The others wait for that file, and all keep its token valid.`,
 			return a.startService(cmd, f.secret)
 		}
 		defer a.tendCredentials(cmd.Context(), &f)()
-		return a.serve(cmd, a.seedFlags(&f))
+		return a.serve(cmd, a.seedFlags(&f), f.credential)
 	}
 	return cmd
 }
@@ -133,6 +137,21 @@ func (f *upFlags) complete(a *app, args []string) error {
 	f.token = cmp.Or(config.Typed(f.token), a.env("TOKEN", ""))
 	f.tokenFile = cmp.Or(f.tokenFile, a.env("TOKEN_FILE", ""))
 	return nil
+}
+
+// credential returns what the daemon shows to join again. The token file is read each time, because
+// its token is renewed.
+func (f *upFlags) credential() (node.Credential, error) {
+	c := node.Credential{Token: f.token, Secret: f.secret}
+	if c.Token != "" || f.tokenFile == "" {
+		return c, nil
+	}
+	token, err := readCredential(f.tokenFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && f.secret.IsZero() {
+		return c, fmt.Errorf("--token-file: %w", err)
+	}
+	c.Token = token
+	return c, nil
 }
 
 // makeNode creates the node of an empty data directory.
