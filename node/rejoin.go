@@ -54,8 +54,14 @@ func (n *Node) rejoin(ctx context.Context) error {
 		next     time.Time
 		last     string // the token of the last attempt
 		failures int
+		standby  bool // it is an observer only because Raft was full
 	)
 	for pulse.Idle(ctx); wait.For(ctx, rejoinInterval) == nil; {
+		for _, m := range n.log.Members() {
+			if m.ID == n.file.Node {
+				standby = m.Standby
+			}
+		}
 		removed, timeout := n.members.SelfRemoved() || n.peers.Disowned(), leaderlessTimeout
 		if removed {
 			timeout = removedTimeout
@@ -72,7 +78,7 @@ func (n *Node) rejoin(ctx context.Context) error {
 		}
 		if err == nil {
 			join := rejoinOptions(n.opts, credential)
-			join.Follower, join.KeepMember = n.ownRole.Observes(), !n.distrusted()
+			join.Follower, join.KeepMember = n.ownRole.Observes() && !standby, !n.distrusted()
 			join.Via, err = firstToAdmit(joinAddresses(n.cfg, n.book), func(via string) error {
 				join.Via = via
 				return offline.Readmit(ctx, n.cfg, n.blobs.ID(), join)
