@@ -31,6 +31,9 @@ type Standing struct {
 	Leaving bool
 	Leads   bool   // the member is the leader
 	Zone    string // the member's failure domain; "" if it has named none
+
+	// AwaitsVote is set while a free vote is kept for the member, see the function of that name.
+	AwaitsVote bool
 	// Unreachable is set for an observer to which the leader could not connect a moment ago.
 	Unreachable bool
 }
@@ -165,6 +168,9 @@ func (e electorate) release() (Step, bool) {
 // makeOdd adds or takes one vote of an even number. That completes a pair of promotions, or the move
 // of a vote.
 func (e electorate) makeOdd() (Step, bool) {
+	if s, ok, kept := e.succeed(); kept {
+		return s, ok
+	}
 	if s, ok := e.grow(1); ok {
 		return s, true
 	}

@@ -201,6 +201,7 @@ func (s *VoterControl) standings(after time.Time) []Standing {
 		alive := heard && (m.ID == s.Self || !h.At.Before(after))
 		st := Standing{Member: m, Alive: alive, Stopping: h.State.GetStopping(), Leads: m.ID == leader, Zone: s.Peers.Zone(m.ID)}
 		_, st.Unreachable = s.unreached[m.ID]
+		st.AwaitsVote = m.SucceedsVoter && AwaitsVote(members, m.ID, s.Now())
 		switch {
 		case m.ID == s.Self:
 			st.Ready, st.Stopping = true, s.Peers.Stopping()

@@ -20,6 +20,10 @@ type Facts struct {
 	Closed   []string // trees of the settings that are not open yet
 	Stuck    []string // loops that trees need and that stand still
 
+	// AwaitsVote is set while this node has replaced a voter and does not vote yet. If it were ready,
+	// an orchestrator would stop the next voter.
+	AwaitsVote bool
+
 	// Silence is the time since a leader last reported the committed revision. If none has done
 	// so since the daemon started, Told is false, and Silence is the daemon's age.
 	Silence time.Duration
@@ -67,6 +71,9 @@ func (f Facts) Reasons() (why []string) {
 	}
 	if f.Removed {
 		say("this node was removed from the cluster")
+	}
+	if f.AwaitsVote {
+		say("this node has taken the place of a voter, and waits for its vote")
 	}
 	if f.Diverged != nil {
 		say("%v", f.Diverged)

@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/ready"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/syncer"
@@ -95,6 +96,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		Removed: r.Members.SelfRemoved() || r.Peers.Disowned(), Others: others,
 		Data: r.Presence.Gone(), Drained: r.Drained(), Diverged: r.Diverged(),
 	}
+	f.AwaitsVote = leader.AwaitsVote(r.Log.Members(), r.File.Node, now)
 	f.Silence, f.Told = r.History.Silence(now)
 	for _, stuck := range r.Loops.Stuck(now) {
 		if strings.HasPrefix(stuck.Name, TreePart) { // without the other loops the files still come
