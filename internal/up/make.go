@@ -164,10 +164,12 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 		}
 		return Result{Made: made}, "", err
 	case !canJoin && (len(members) > 0 || !candidate):
-		if m.TokenFile == "" {
-			return res, "", ErrNoToken
+		if m.TokenFile != "" {
+			return res, "a join token in " + m.TokenFile + "; the first node writes it, or `gatesync token` on a member prints one", nil
 		}
-		return res, "a join token in " + m.TokenFile + "; the first node writes it, or `gatesync token` on a member prints one", nil
+		if len(members) > 0 || len(seats) == 1 || !seats[0].unresolved || !within(m.Config.Name, hostOf(seats[0].address)) {
+			return res, "", ErrNoToken
+		} // otherwise the first name of the list may turn out to be this node's
 	}
 	if err := wrongPorts(seats); err != nil {
 		return res, "", err

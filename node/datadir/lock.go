@@ -73,6 +73,14 @@ func (d Dir) LockWhenFree() (*os.File, error) {
 	}
 }
 
+// LockedAfter reports whether the directory was last locked after the last change of a file. A daemon
+// locks it at its start.
+func (d Dir) LockedAfter(path string) bool {
+	lock, lockErr := os.Stat(d.lockFile())
+	file, err := os.Stat(path)
+	return lockErr == nil && err == nil && lock.ModTime().After(file.ModTime())
+}
+
 // LockHolder returns the process that has the lock of the data directory, 0 for
 // none.
 func (d Dir) LockHolder() int {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
@@ -35,7 +36,7 @@ const (
 )
 
 // startService hands the node to the systemd service and starts that, or starts it again
-// with the present settings. The caller is root.
+// with the present settings. It leaves a service alone that runs with them. The caller is root.
 func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	ctx := cmd.Context()
 	cfg, err := a.load(nil)
@@ -48,6 +49,10 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	}
 	if err := handOver(a.dataDir, name); err != nil {
 		return fmt.Errorf("the service's user %s must own %s: %w", name, a.dataDir, err)
+	}
+	if a.serviceIsCurrent(ctx, cfg) {
+		fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
+		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(serviceTrees), 0o755); err != nil {
 		return err
@@ -71,6 +76,28 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())
 	return nil
+}
+
+// serviceIsCurrent reports whether the service is enabled, and runs this version with the present settings and trees.
+func (a *app) serviceIsCurrent(ctx context.Context, cfg config.Config) bool {
+	unit, err := os.ReadFile(serviceTrees)
+	if err != nil || !bytes.Equal(unit, unitOfTrees(cfg)) || !datadir.Dir(a.dataDir).LockedAfter(config.Path(a.dataDir)) {
+		return false
+	}
+	out, err := systemctl(ctx, "show", "--property=ActiveState", "--property=UnitFileState", "--property=NeedDaemonReload", serviceUnit)
+	state := strings.Fields(out)
+	if slices.Sort(state); err != nil || strings.Join(state, " ") != "ActiveState=active NeedDaemonReload=no UnitFileState=enabled" {
+		return false
+	}
+	version := ""
+	err = a.withLocal(ctx, func(c pb.LocalClient) error {
+		s, err := client.Status(ctx, c)
+		if err == nil {
+			version = s.Node.Version
+		}
+		return err
+	})
+	return err == nil && version == a.Version
 }
 
 // checkService refuses --service where it cannot work, before a node is made.

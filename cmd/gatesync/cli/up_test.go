@@ -164,3 +164,18 @@ func freeAddr() (string, error) {
 	}
 	return l.Addr().String(), l.Close()
 }
+
+// A signal ends a waiting node as it ends a daemon, and leaves nothing behind.
+func TestUpIsStoppedWhileItWaits(t *testing.T) {
+	data := filepath.Join(t.TempDir(), "data")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	var out, errs bytes.Buffer
+	args := []string{"up", "127.0.0.1:1", "--data-dir", data, "--token-file", data, "--listen", "127.0.0.1:0", "--http", ""}
+	if code := (Program{Stdout: &out, Stderr: &errs}).Run(ctx, args); code != exitDone || !strings.Contains(errs.String(), "stopped before") {
+		t.Errorf("exit code %d, %s", code, errs.String())
+	}
+	if _, err := os.Stat(data); !os.IsNotExist(err) {
+		t.Errorf("it made %s", data)
+	}
+}
