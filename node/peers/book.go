@@ -1,7 +1,6 @@
 package peers
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -26,9 +25,13 @@ type Book struct {
 	mu      sync.Mutex
 	entries map[cluster.NodeID]bookEntry
 	hearsay map[cluster.NodeID]hint
-	// failing has the members that were not at their address. The value is a seed's address at
-	// which this node has reached the member since, or "".
-	failing map[cluster.NodeID]string
+	detours map[cluster.NodeID]detour
+}
+
+// detour is a second way to a member, for when its own address does not work from here.
+type detour struct {
+	seed   string // the seed's address at which the member has answered, or ""
+	needed bool   // its own address has failed
 }
 
 // hint is a member's address as reported by another member.
@@ -55,7 +58,7 @@ type bookEntry struct {
 // learns the addresses again.
 func OpenBook(path string, logger *slog.Logger) *Book {
 	b := &Book{path: path, logger: logger, entries: map[cluster.NodeID]bookEntry{}, hearsay: map[cluster.NodeID]hint{}}
-	b.failing = map[cluster.NodeID]string{}
+	b.detours = map[cluster.NodeID]detour{}
 	err := datadir.ReadJSON(path, &b.entries)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		logger.Warn("the saved addresses cannot be read; other members will name them again", "file", path, "err", err)
@@ -84,7 +87,9 @@ func (b *Book) Learn(members ...cluster.Member) {
 		}
 		b.entries[m.ID], changed = e, true
 		delete(b.hearsay, m.ID)
-		delete(b.failing, m.ID)
+		if e.Address != old.Address {
+			delete(b.detours, m.ID)
+		}
 	}
 	if changed {
 		b.save()
@@ -123,7 +128,11 @@ func (b *Book) Failed(id cluster.NodeID, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, known := b.entries[id]; known {
-		b.failing[id] = ""
+		d := b.detours[id]
+		if d.needed = true; d.seed == addr {
+			d.seed = ""
+		}
+		b.detours[id] = d
 	}
 	h, ok := b.hearsay[id]
 	switch {
@@ -142,8 +151,8 @@ func (b *Book) Failed(id cluster.NodeID, addr string) {
 func (b *Book) Found(id cluster.NodeID, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.failing[id] != addr {
-		delete(b.failing, id)
+	if d := b.detours[id]; d.needed && d.seed != addr {
+		b.detours[id] = detour{seed: d.seed}
 	}
 	h, ok := b.hearsay[id]
 	if !ok || h.address != addr {
@@ -156,22 +165,20 @@ func (b *Book) Found(id cluster.NodeID, addr string) {
 	b.save()
 }
 
-// detour notes that a member has answered at a seed's address. If the member's own address has
-// failed, the seed's is used until that fails, too.
-func (b *Book) detour(id cluster.NodeID, addr string) {
+// foundAtSeed notes that a member has answered at a seed's address. That address is used after the
+// member's own has failed, until it fails, too.
+func (b *Book) foundAtSeed(id cluster.NodeID, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, failed := b.failing[id]; failed {
-		b.failing[id] = addr
-	}
+	b.detours[id] = detour{seed: addr, needed: b.detours[id].needed}
 }
 
-// hasFailures reports whether the last attempt to connect to some member has failed.
-func (b *Book) hasFailures() bool {
+// lacksDetour reports whether some member's address has failed, and no seed leads to it.
+func (b *Book) lacksDetour() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, detour := range b.failing {
-		if detour == "" {
+	for _, d := range b.detours {
+		if d.needed && d.seed == "" {
 			return true
 		}
 	}
@@ -187,7 +194,7 @@ func (b *Book) Keep(member func(cluster.NodeID) bool) {
 		if !member(id) {
 			delete(b.entries, id)
 			delete(b.hearsay, id)
-			delete(b.failing, id)
+			delete(b.detours, id)
 			changed = true
 		}
 	}
@@ -211,7 +218,10 @@ func (b *Book) Address(id cluster.NodeID) (string, bool) {
 		return h.address, true
 	}
 	e, ok := b.entries[id]
-	return cmp.Or(b.failing[id], e.Address), ok
+	if d := b.detours[id]; d.needed && d.seed != "" {
+		return d.seed, ok
+	}
+	return e.Address, ok
 }
 
 // Members lists the book in the form that Hello carries.

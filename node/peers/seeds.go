@@ -28,7 +28,7 @@ const (
 	maxSeedsOfName = 5
 )
 
-// Seeds says hello at fixed addresses while too few members answer. So a node finds the
+// Seeds says hello at fixed addresses at the start, and while too few members answer. So a node finds the
 // cluster again after all remembered addresses have changed. It also finds a member whose
 // announced address does not work from here. It works on one goroutine.
 type Seeds struct {
@@ -46,7 +46,7 @@ type addressDialer interface {
 func (s *Seeds) Run(ctx context.Context) error {
 	var asked time.Time
 	periodic.Every(ctx, seedInterval, func() {
-		if s.Peers.lonely() || s.Peers.cfg.Book.hasFailures() && time.Since(asked) >= detourInterval {
+		if asked.IsZero() || s.Peers.lonely() || s.Peers.cfg.Book.lacksDetour() && time.Since(asked) >= detourInterval {
 			s.askAll(ctx)
 			asked = time.Now()
 		}
@@ -113,6 +113,6 @@ func (s *Seeds) ask(ctx context.Context, addr string) error {
 		// The member answers here. Its own announcement follows with a greater epoch.
 		s.Peers.cfg.Book.Learn(cluster.Member{ID: at, Address: addr})
 	}
-	s.Peers.cfg.Book.detour(at, addr)
+	s.Peers.cfg.Book.foundAtSeed(at, addr)
 	return s.Peers.Hear(at, res.GetState(), res.GetMembers())
 }
