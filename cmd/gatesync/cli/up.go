@@ -213,6 +213,9 @@ func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
 			trees = append(trees, t)
 		}
 	}
+	if f.service && a.seedFlags(f) != nil { // the service reads only the settings
+		lines = append(lines, "the list "+strings.Join(f.members, ",")+" has addresses that `seeds` lacks")
+	}
 	differences, _ := up.Differences(a.dataDir, a.Environ, flags, trees) // the start of the daemon reports bad settings
 	if lines = append(lines, differences...); len(lines) > 0 {
 		fmt.Fprintf(a.Stderr, "this node exists already, so these flags are ignored; to change the node, edit %s:\n  %s\n",
