@@ -214,8 +214,10 @@ func (f *founding) begin(now time.Time) (ballot, waitsFor string) {
 func (f *founding) delay(self int) (d time.Duration) {
 	for i, s := range f.seats {
 		switch {
-		case i < self && (s.presence != waiting || s.answer.Candidate):
-			return precedenceDelay
+		case i < self && s.presence == waiting && s.answer.Candidate:
+			return 2 * precedenceDelay // that candidate may itself wait for an earlier node
+		case i < self && s.presence != waiting:
+			d = precedenceDelay
 		case s.grouped:
 			d = max(d, groupDelay)
 		case len(f.seats) == 1 || !s.self && s.presence != waiting:

@@ -203,7 +203,7 @@ func TestWhenABallotBegins(t *testing.T) {
 		{"me waits silent", false, absentDelay},
 		{"me grouped", false, groupDelay},
 		{"silent me waits", false, precedenceDelay},
-		{"waits me waits", false, precedenceDelay},
+		{"silent waits me", false, 2 * precedenceDelay},
 		{"me closed closed", true, absentDelay},
 		{"me closed closed", false, never},
 		{"me silent silent", true, never},
