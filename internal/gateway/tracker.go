@@ -189,6 +189,8 @@ func (t *Tracker) begin(now time.Time, hook Hook, onTrial bool) (Hook, time.Time
 	if hook == Apply {
 		t.files, t.dueSince, command = r.Placed, time.Time{}, t.hooks.Apply
 		r.Dirty = r.Dirty || t.disk.Changing
+	} else if onTrial {
+		t.failures = 0 // a rollout asks every second, which must not lengthen the retry delay after it
 	}
 	if command != "" {
 		return hook, time.Time{}

@@ -213,3 +213,14 @@ func TestChangedHooksRunOnce(t *testing.T) {
 	b.pass(time.Minute, Health)
 	b.requireRevisions(1, 1, 1)
 }
+
+func TestRolloutDoesNotLengthenTheRetryDelay(t *testing.T) {
+	b := newFixture(t)
+	b.onTrial, b.failing[Health] = true, true
+	b.place(1)
+	b.pass(quietPeriod, Apply, Health)
+	b.pass(10*healthInterval, slices.Repeat([]Hook{Health}, 10)...)
+	b.onTrial, b.failing[Health] = false, false
+	b.pass(firstRetryDelay, Health)
+	b.requireRevisions(1, 1, 1)
+}
