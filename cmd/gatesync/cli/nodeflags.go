@@ -42,7 +42,7 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 	fl.StringVar(&f.write, "write", "", "whether local edits are replicated: any (default) or never")
 	fl.StringVar(&f.edits, "edits", "", "what happens to edits with --write never: repair (default) or report")
 	fl.StringVar(&f.gatewayRole, "gateway-role", "", "role of a WSO2 gateway: manager (default), or worker if it runs with -DworkerNode")
-	fl.BoolVar(&f.clusterWins, "cluster-wins", false, "at every start, replace files that differ from the cluster's; for images with old files")
+	fl.BoolVar(&f.clusterWins, "cluster-wins", false, "at every start, replace files that differ from the cluster's (for old images)")
 	pathVar(fl, &f.share, "share", "directory on a shared mount for exchanging content with other members")
 	pathVar(fl, &f.ca, "tls-ca", "CA certificates of your own PKI")
 	pathVar(fl, &f.cert, "tls-cert", "this node's certificate of your own PKI")
