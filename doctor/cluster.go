@@ -137,10 +137,14 @@ func checkQuorum(s *checkBuilder, f Facts) {
 		s.note("", "too few voters answer at the addresses that this node knows. "+
 			"If all machines have new addresses, set `listen` on each, and name one of them under `seeds` on the others")
 	default:
+		failures := c.singleFailures(v.Total)
 		if x, found := v.Redundancy(); found {
+			if x.Code == diagnosis.NoSpareVoter && len(failures) == 1 { // both say the same, so one finding is enough
+				x.Advice, failures = x.Advice+"\nUntil then "+failures[0].Title+".", nil
+			}
 			s.found("", x)
 		}
-		for _, x := range c.singleFailures(v.Total) {
+		for _, x := range failures {
 			s.found("", x)
 		}
 	}

@@ -148,6 +148,9 @@ func (e electorate) replace() (Step, bool) {
 	if len(e.spare) > 0 && len(e.kept) < wanted && all <= MaxVoters && (!even || all < wanted) {
 		return Step{leastCrowded(e.spare, e.kept).ID, cluster.Voter, "it replaces a voter that stops or does not answer"}, true
 	}
+	if len(dead) == 1 && len(e.gone) == 1 && e.calm() && fewerSurviveEachZone(e.kept, all) {
+		return Step{dead[0].ID, cluster.NonVoter, "it does not answer, and fewer voters survive the failure of a zone"}, true
+	}
 	return e.release()
 }
 

@@ -133,6 +133,8 @@ func TestNextStep(t *testing.T) {
 		{"V1+@a V2+@a V3@b r4@c", 0, ""},
 		{"V1@a V2@b X3@c r4@a r5@c", 3, "+r5"},
 		{"V1@a V2@a V3@a r4", 0, ""},
+		{"V1@a V2@a V3@b V4@c D5@c", 0, "-D5"},
+		{"V1@a V2@a V3@b V4@b D5@c", 0, ""},
 		// Without a quorum nothing can be done.
 		{"V1 D2 D3 r4 r5", 0, ""},
 		{"V1 D2 r3", 0, ""},

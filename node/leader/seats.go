@@ -16,24 +16,25 @@ type Reseating struct {
 // NextReseating returns the next change of who takes part in Raft, and false if none is due. It
 // moves only members whose role no operator chose, and never a voter:
 //
-//   - An observer takes a free seat. Dead members hold none. Members that have stopped hold none
-//     if a voter needs a replacement and no non-voter is left, so a restart moves no observer.
+//   - An observer takes a free seat. Dead members hold none. Members that stop or have just
+//     fallen silent keep theirs, unless a voter needs a replacement and no non-voter is left.
 //   - If Raft has too many members, a dead non-voter becomes an observer.
 //   - A non-voter and an observer change places if the observer's zone has at least two seats fewer.
 func NextReseating(members []Standing, p Policy) (Reseating, bool) {
-	if !count(members).safe() {
+	full := p.Seats > 0 && len(members) > p.Seats
+	if !count(members).safe() || !full && !slices.ContainsFunc(members, func(m Standing) bool { return m.Standby }) {
 		return Reseating{}, false
 	}
 	raft := pick(members, func(m Standing) bool { return m.Role != cluster.Follower })
 	waiting := pick(members, func(m Standing) bool { return m.Role == cluster.Follower && m.Standby && m.stays() && !m.Unreachable })
 	movable := pick(raft, func(m Standing) bool { return m.Role != cluster.Voter && m.Wish == "" })
-	spare := pick(movable, func(m Standing) bool { return !p.gone(m) })
+	spare := pick(movable, func(m Standing) bool { return m.stays() })
 	urgent := len(spare) == 0 && len(newElectorate(members, p).gone) > 0
-	seated := pick(raft, func(m Standing) bool { return !p.dead(m) && (!urgent || !p.gone(m)) })
+	seated := pick(raft, func(m Standing) bool { return !p.dead(m) && (!urgent || m.stays()) })
 	if len(waiting) > 0 && (p.Seats == 0 || len(seated) < p.Seats) {
 		return Reseating{In: leastCrowded(waiting, seated).ID, Why: "a seat in Raft is free"}, true
 	}
-	if dead := pick(movable, p.dead); len(dead) > 0 && p.Seats > 0 && len(raft) > p.Seats {
+	if dead := pick(movable, p.dead); len(dead) > 0 && full && len(raft) > p.Seats {
 		return Reseating{Out: dead[0].ID, Why: "it does not answer, and another member has its seat"}, true
 	}
 	waiting = slices.DeleteFunc(waiting, func(m Standing) bool { return m.Zone == "" })

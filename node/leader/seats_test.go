@@ -22,6 +22,7 @@ func TestNextReseating(t *testing.T) {
 		{"V1 D2 D3 o4", 3, "", ""},
 		{"V1 V2 X3 o4", 3, "o4", ""},
 		{"V1 V2 X3 r4 o5", 4, "", ""},
+		{"V1 V2 X3 x4 o5", 4, "o5", ""},
 		{"V1 V2 V3 x4 o5", 4, "", ""},
 		{"V1 V2 V3 d4", 4, "", ""},
 		{"V1 V2 V3 d4 r5", 4, "", "d4"},

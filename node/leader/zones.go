@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // inZone counts the members that would fail together with m, including m if it is among them. A member
 // without a zone fails alone.
 func inZone(members []Standing, m Standing) (n int) {
-	for _, o := range members {
-		if o.ID == m.ID || m.Zone != "" && o.Zone == m.Zone {
+	for i := range members {
+		if o := &members[i]; o.ID == m.ID || m.Zone != "" && o.Zone == m.Zone {
 			n++
 		}
 	}
@@ -44,6 +45,17 @@ func mostCrowded(members []Standing) (out []Standing) {
 		}
 	}
 	return out
+}
+
+// fewerSurviveEachZone reports whether the living ones of all voters lose the quorum with one zone, and
+// would not if they were the only voters and the largest zone gave up one vote.
+func fewerSurviveEachZone(living []Standing, all int) bool {
+	from := mostCrowded(living)
+	if len(from) == 0 || len(living)-largestZone(living) >= machine.Majority(all) {
+		return false
+	}
+	rest := pick(living, func(m Standing) bool { return m.ID != from[0].ID })
+	return largestZone(rest) < machine.Majority(len(rest))
 }
 
 // zonesThatMayVote counts the zones of the voters and of the members that may become voters. A zone
