@@ -59,7 +59,9 @@ type Config struct {
 	Scan   Duration `yaml:"scan_interval"`
 	Scrub  Duration `yaml:"scrub"` // time for one pass over the blob store; 0 is never
 	Voters int      `yaml:"voters"`
-	// MembersMax is how many members take part in Raft. A node that joins through
+	// Zone is the failure domain of this node, such as a site. The leader spreads votes over zones.
+	Zone string `yaml:"zone"`
+	// MembersMax is how many living members take part in Raft. A node that joins through
 	// this one when there are as many becomes an observer (join --observer). 0 is no
 	// limit.
 	MembersMax  int      `yaml:"members_max"`
@@ -157,7 +159,7 @@ func Default() Config {
 		Scrub:       Duration(7 * 24 * time.Hour),
 		Voters:      5,
 		MembersMax:  7,
-		ReapAfter:   Duration(10 * time.Minute),
+		ReapAfter:   Duration(30 * time.Second),
 		SSH:         "ssh",
 		History:     History{Keep: Duration(30 * 24 * time.Hour), Revisions: 100_000},
 		Ready:       Ready{MaxLag: Duration(30 * time.Second), WithoutQuorum: WithoutQuorumServe},

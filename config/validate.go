@@ -65,6 +65,9 @@ func (c Config) checkAddresses(f *valueErrors) {
 	} else if !namePattern.MatchString(c.Name) {
 		f.bad("name", c.Name, "is no node name: letters, digits, '.', '_' and '-', at most 63")
 	}
+	if c.Zone != "" && !namePattern.MatchString(c.Zone) {
+		f.bad("zone", c.Zone, "is no zone name: letters, digits, '.', '_' and '-', at most 63")
+	}
 	f.address("listen", c.Listen)
 	if c.Advertise != "" {
 		f.address("advertise", c.Advertise)

@@ -96,10 +96,12 @@ guard:
 # on the disk is found before the content is needed. 0 switches it off.
 # scrub: {{.Scrub}}
 
+# The failure domain of this node, such as a site. Votes are spread over the zones.
+{{if .Zone}}zone: {{q .Zone}}{{else}}# zone: east{{end}}
 # How many nodes vote in Raft: 1, 3, 5 or 7. Further nodes do not vote.
 # voters: {{.Voters}}
-# How many nodes are members of Raft. A further node that joins through this one
-# gets the log from another node (join --observer). 0 is no limit.
+# How many living nodes are members of Raft. A further node is an observer, which
+# gets the log from another node, until a seat is free. 0 is no limit.
 # members_max: {{.MembersMax}}
 # A voter that has been silent for this long loses its vote to a node that can
 # replace it, and stays a member. 0 is never. The leader's setting counts.

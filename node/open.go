@@ -350,7 +350,7 @@ func (n *Node) wire() {
 	n.wireObservers()
 	n.peers = peers.New(peers.Config{
 		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started,
-		Logger:   n.logger,
+		Logger: n.logger, Zone: n.cfg.Zone,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack, DemotedToObserver: n.ownRole.DemotedElsewhere,
 	})
 	n.deletions = &samedeletion.Watcher{Self: n.file.Node, Trees: n.trees, Peers: n.peers, Log: n.log, Dial: n.server, Logger: n.logger}

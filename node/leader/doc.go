@@ -10,8 +10,8 @@
 // Every node runs all of them, and they work only while the node leads. Each looks at the
 // present state and does the next step. So nothing is lost when the leader changes.
 //
-// The decisions are functions over values: NextStep, NextSteward, NextPusher, NextFormat,
-// NextRollout and NextCAStep. They read no clock, disk or network, and may be called from any
+// The decisions are functions over values: NextStep, NextReseating, NextSteward, NextPusher,
+// NextFormat, NextRollout and NextCAStep. They read no clock, disk or network, and may be called from any
 // goroutine. NextStep promises that the living voters stay a majority, and that the
 // cluster never lowers by itself how many more voters may fail.
 //

@@ -42,6 +42,7 @@ type Surveyed struct {
 
 	cluster doctor.Cluster
 	members []cluster.Member // without this node
+	zones   map[cluster.NodeID]string
 }
 
 // Survey collects what this node knows about itself and its cluster. It asks the daemon, or
@@ -100,9 +101,11 @@ func (s *Surveyed) askDaemon(ctx context.Context) error {
 	}
 	c := &s.cluster
 	c.Running, c.Leader, c.Quorum = true, st.Leader, st.Quorum
+	s.zones = map[cluster.NodeID]string{}
 	for _, m := range st.Members {
+		s.zones[cluster.NodeID(m.ID)] = m.Zone
 		if m.ID == string(s.file.Node) {
-			c.Voter = m.Votes
+			c.Voter, c.Zone = m.Votes, m.Zone
 			continue
 		}
 		role := cluster.NonVoter
@@ -207,6 +210,7 @@ const handshakeTimeout = 10 * time.Second
 
 func (s *Surveyed) ask(ctx context.Context, identity *transport.Identity, m cluster.Member, nonces map[string]string) doctor.Member {
 	out := doctor.Member{Name: m.Name, Address: m.Address, Voter: m.Role == cluster.Voter, Proxy: transport.ProxyName(m.Address)}
+	out.Zone = s.zones[m.ID]
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	met, conn, err := transport.Handshake(ctx, m.Address, identity, s.file.Cluster,

@@ -124,6 +124,9 @@ type MemberStatus struct {
 	Error    string     `json:"error,omitempty"` // why it cannot be reached
 	Proxy    string     `json:"proxy,omitempty"` // HTTP proxy through which the daemon reaches it
 	Votes    bool       `json:"votes"`           // a voter or a witness
+	Zone     string     `json:"zone,omitempty"`  // as it last reported
+	// Standby is set for an observer that takes part in Raft as soon as a seat is free.
+	Standby bool `json:"standby,omitempty"`
 	// Held and Conflicts count the paths, in all its trees, that wait for a decision on
 	// that node.
 	Held      uint64 `json:"held,omitempty"`
