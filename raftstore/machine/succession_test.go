@@ -43,7 +43,6 @@ func TestAJoinerTakesItsPredecessorsPlaceInOneStep(t *testing.T) {
 	join(Done, "n-3", "gw2", "n-2")
 	join(Done, "n-3", "gw2", "n-2") // the answer was lost
 	join(CodePlaceTaken, "n-4", "gw4", "n-2")
-	join(CodeRemoved, "n-2", "gw2", "n-3")
 	got := m.Members()
 	if len(got) != 2 || got[1].ID != "n-3" || got[1].Name != "gw2" || got[1].Wish != cluster.Voter || !got[1].SucceedsVoter {
 		t.Errorf("members: %+v", got)

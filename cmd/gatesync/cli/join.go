@@ -67,8 +67,10 @@ has "members_max" members.
 
 With --again a node rejoins as a new member after it was removed, or after its
 identity or log was damaged or lost. It keeps its trees, its content and
-gatesync.yaml, so omit --name, --listen and --tree. If the old member is still
-listed, remove it first.`,
+gatesync.yaml, so omit --name, --listen and --tree.
+
+A node with the name or the address of a member that does not answer takes that
+member's place. A member that answers is never replaced.`,
 		Example: `  gatesync join 10.0.0.1 --token gs1-…
 
   # with a custom name and paths
