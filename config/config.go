@@ -71,6 +71,11 @@ type Config struct {
 	FreeReserve Size     `yaml:"free_reserve"`
 	TLS         TLS      `yaml:"tls"`
 	Log         Log      `yaml:"log"`
+
+	// LeaveOnStop makes the node leave the cluster when its daemon is stopped.
+	LeaveOnStop bool `yaml:"leave_on_stop"`
+	// ForgetAfter is how long a member may be silent before the cluster forgets it. 0 is never.
+	ForgetAfter Duration `yaml:"forget_after"`
 }
 
 // Tree is a directory that is kept the same on every node.
@@ -160,6 +165,7 @@ func Default() Config {
 		Voters:      5,
 		MembersMax:  7,
 		ReapAfter:   Duration(30 * time.Second),
+		ForgetAfter: Duration(72 * time.Hour),
 		SSH:         "ssh",
 		History:     History{Keep: Duration(30 * 24 * time.Hour), Revisions: 100_000},
 		Ready:       Ready{MaxLag: Duration(30 * time.Second), WithoutQuorum: WithoutQuorumServe},

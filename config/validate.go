@@ -193,6 +193,9 @@ func (c Config) checkCluster(f *valueErrors) {
 	if r := c.ReapAfter.Std(); r != 0 && r < 5*time.Second {
 		f.bad("reap_after", c.ReapAfter.String(), "is not 0 (never) and less than five seconds: an answer may be late for that long")
 	}
+	if r := c.ForgetAfter.Std(); r != 0 && r < 5*time.Second {
+		f.bad("forget_after", c.ForgetAfter.String(), "is not 0 (never) and less than five seconds: an answer may be late for that long")
+	}
 	if c.History.Keep < 0 {
 		f.bad("history.keep", c.History.Keep.String(), "is negative")
 	}

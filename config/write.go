@@ -106,6 +106,11 @@ guard:
 # A voter that has been silent for this long loses its vote to a node that can
 # replace it, and stays a member. 0 is never. The leader's setting counts.
 # reap_after: {{.ReapAfter}}
+# A member that has been silent for this long is forgotten, unless it votes. It can
+# return with its data directory. 0 is never. The leader's setting counts.
+# forget_after: {{.ForgetAfter}}
+# Leave the cluster when the daemon is stopped. For machines that never return.
+{{if not .LeaveOnStop}}# {{end}}leave_on_stop: true
 
 # How long old revisions and their content are kept.
 # history:

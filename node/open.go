@@ -139,6 +139,8 @@ type Node struct {
 
 	otherClusters peers.OtherClusters
 	rejoinRefusal atomic.Pointer[string] // why this node could not join again; nil if it has not tried
+	leaving       *api.Leaving
+	silences      *peers.Silences
 }
 
 // Open locks a data directory and builds its node. Nothing runs before Run.
@@ -170,6 +172,7 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
+	n.cfg.Name = n.file.NameFor(n.cfg.Name)
 	n.ahead = opener.ReadAhead(n.cfg, bootID())
 	if err := n.loadIdentity(); err != nil {
 		return err
@@ -353,6 +356,8 @@ func (n *Node) wire() {
 		Logger: n.logger, Zone: n.cfg.Zone,
 		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack, DemotedToObserver: n.ownRole.DemotedElsewhere,
 	})
+	n.silences = peers.NewSilences(n.peers, n.members.Others, n.seen)
+	n.leaving = api.NewLeaving(n.cfg.Seeds)
 	n.deletions = &samedeletion.Watcher{Self: n.file.Node, Trees: n.trees, Peers: n.peers, Log: n.log, Dial: n.server, Logger: n.logger}
 	n.divergence = n.newDivergence()
 	n.counted = opener.NewCountedLog(n.log)
@@ -369,7 +374,7 @@ func (n *Node) wire() {
 	n.voterControl = &leader.VoterControl{
 		Self: n.file.Node, Group: n.clusterLog(), Peers: n.peers, Now: time.Now, Logger: n.logger,
 		Lacks:  n.keeper.LacksBlobs,
-		Policy: n.settings.votes,
+		Policy: n.settings.votes, Seeds: n.cfg.Seeds, Departing: n.leaving.Departing,
 	}
 	n.opener = &opener.Opener{
 		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, Ignores: n.ignores, BootID: bootID(), DryRun: n.opts.DryRun,
@@ -397,6 +402,7 @@ func (n *Node) fillReport() {
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
 		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
 		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
+		Silences: n.silences, Departing: n.leaving.Departing,
 	}
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/members"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -28,6 +30,15 @@ func Resync(ctx context.Context, cfg config.Config, o ResyncOptions, take func(*
 	if o.From != "" {
 		cfg.Seeds = append([]string{o.From}, cfg.Seeds...)
 	}
+	err := visit(ctx, cfg, o, take)
+	if errors.Is(err, members.ErrReturned) {
+		return visit(ctx, cfg, o, take)
+	}
+	return err
+}
+
+// visit runs the node for one resync.
+func visit(ctx context.Context, cfg config.Config, o ResyncOptions, take func(*pb.ResyncEvent) error) error {
 	n, err := Open(cfg, Options{Version: o.Version, Log: o.Log, Visit: true, DryRun: o.DryRun})
 	if err != nil {
 		return err

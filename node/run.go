@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/node/halt"
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/members"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
@@ -41,9 +42,13 @@ func (n *Node) Run(ctx context.Context) error {
 	var failed error
 	select {
 	case <-ctx.Done():
+		n.leaveOnStop(ctx)
 		n.logger.Info("stopping")
 	case <-n.drain.Stop():
+		n.leaveOnStop(ctx)
 		n.logger.Info("stopping, because this node was drained")
+	case <-n.leaving.Stop():
+		n.logger.Info("stopping, because this node has left the cluster")
 	case failed = <-s.failed:
 		if rejoins(failed) {
 			n.logger.Warn("stopping to rejoin", "reason", failed)
@@ -91,7 +96,7 @@ func rejoins(err error) bool {
 	var yield *halt.YieldError
 	var rebuild *halt.RebuildError
 	var admitted *admittedError
-	return errors.As(err, &admitted) || errors.As(err, &yield) || errors.As(err, &rebuild)
+	return errors.As(err, &admitted) || errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned)
 }
 
 // sayProxy logs once that this node reaches members through a proxy. On a LAN, the variable
@@ -127,6 +132,8 @@ func (n *Node) start(s *stages) {
 	s.run("log's disk", time.Second, n.log.Failed)
 	s.run("members", time.Second, func(ctx context.Context) error { return n.members.Run(ctx, n.server, n.instances) }).flushes()
 	s.run("hello", time.Second, n.peers.Run)
+	s.run("silences", time.Second, n.silences.Run)
+	s.run("return", time.Second, n.returner().Run).flushes()
 	s.run("divergence", time.Second, n.divergence.Run).flushes()
 	s.run("following", time.Second, n.following.Run).flushes()
 	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.report.SeenNow) }).flushes() // it writes a last file
@@ -135,6 +142,7 @@ func (n *Node) start(s *stages) {
 	}
 	s.run("announcements", time.Second, (&peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.logger}).Run)
 	s.run("membership", time.Second, n.voterControl.Run)
+	s.run("dead members", time.Second, n.forgetter().Run)
 	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward,
 		Logger: n.logger}).Run)
 	s.run("pushers", time.Second, n.pushers().Run)
@@ -224,11 +232,13 @@ func (n *Node) registerCluster() {
 		Explain: n.explainer(), TreeStates: n.trees.FreshStates, Deletions: n.deletions,
 	}))
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
-	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(api.JoinConfig{
+	join := api.JoinConfig{
 		Log: n.log, Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM, Signer: n.signer(), Addresses: n.book.Members, Now: time.Now,
 		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax },
 		Rules: n.report.CommonRules, HoldsSeat: n.voterControl.HoldsSeat, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
-	}))
+	}
+	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(join))
+	n.registerDepartures(join)
 	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), api.NewJoinSecret(n.log, n.identity, n.server.Refusals()))
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, Trees: n.cfg.Trees, Refusals: n.server.Refusals(),
@@ -236,15 +246,18 @@ func (n *Node) registerCluster() {
 }
 
 // localService answers this machine's commands and the status page.
-func (n *Node) localService() pb.LocalServer {
-	return api.NewLocal(api.LocalConfig{
+func (n *Node) localService() pb.LocalServer { return api.NewLocal(n.localConfig()) }
+
+func (n *Node) localConfig() api.LocalConfig {
+	return api.LocalConfig{
 		Self: n.file.Node, Name: n.file.Name, Version: n.opts.Version, Log: n.log, Dial: n.server, Peers: n.peers, Trees: n.trees,
 		Blobs: n.blobs, Carrier: n.carrier, Identity: n.identity, SSHTargets: n.sshTargets, Proposals: n.counted,
 		WaitApplied: n.report.WaitApplied, Lacking: n.keeper.Lacking, KnowsCommitted: n.report.KnowsCommitted, Traffic: n.report.Traffic,
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
 		Diverged: n.report.Diverged,
 		Explain:  n.explainer(), Settings: n.settings.report, Drain: n.drain, Work: &n.work,
-	})
+		Leaving: n.leaving, Logger: n.logger,
+	}
 }
 
 // currentPollInterval is how often current polls. Watch does not report that the log is read.

@@ -15,6 +15,7 @@ import (
 // reloadable begins the keys that can change while the node runs.
 var reloadable = []string{
 	"http_token", "limit", "voters", "members_max", "reap_after", "history.", "ready.", "log.level",
+	"leave_on_stop", "forget_after",
 }
 
 func isReloadable(key string) bool {
@@ -65,6 +66,7 @@ func (s *settings) report(reload bool) (status.Settings, error) {
 		return out, nil
 	}
 	s.now.HTTPToken, s.now.Limit, s.now.Voters, s.now.MembersMax, s.now.ReapAfter = next.HTTPToken, next.Limit, next.Voters, next.MembersMax, next.ReapAfter
+	s.now.LeaveOnStop, s.now.ForgetAfter = next.LeaveOnStop, next.ForgetAfter
 	s.now.History, s.now.Ready, s.now.Log.Level = next.History, next.Ready, next.Log.Level
 	for _, n := range list {
 		if i := slices.IndexFunc(s.list, func(old config.Setting) bool { return old.Key == n.Key }); i >= 0 && isReloadable(n.Key) {

@@ -54,7 +54,8 @@ func TestSettingsChangeWhileTheNodeRuns(t *testing.T) {
 func TestReloadableKeysAreTakenOver(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{
-		"http_token": "correct horse battery", "limit": "5MB/s", "voters": "3", "members_max": "9", "reap_after": "1h", "history.keep": "5d", "history.revisions": "500",
+		"http_token": "correct horse battery", "limit": "5MB/s", "voters": "3", "members_max": "9", "reap_after": "1h",
+		"leave_on_stop": "true", "forget_after": "2h", "history.keep": "5d", "history.revisions": "500",
 		"ready.max_lag": "9s", "ready.without_quorum": "drain", "log.level": "debug",
 	}
 	dir := t.TempDir()

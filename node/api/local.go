@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"google.golang.org/grpc"
@@ -61,6 +62,8 @@ type LocalConfig struct {
 	Proposals     changesetLog // the log, with a count of the results
 	Explain       *Explainer
 	Drain         *Drain
+	Leaving       *Leaving
+	Logger        *slog.Logger
 
 	// WaitApplied waits until this node has applied a revision, and returns the
 	// newest one that it has.

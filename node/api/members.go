@@ -126,7 +126,8 @@ func (s *localService) memberCalled(ctx context.Context, node string) (cluster.M
 }
 
 func (s *localService) noMember(called string) error {
-	return status.Errorf(codes.NotFound, "no member is called %q (any more): see `gatesync members`", called)
+	return status.Errorf(codes.NotFound, "no member is called %q (any more): see `gatesync members`. A node that has left or was "+
+		"forgotten can return with its data directory; `gatesync rotate-ca` prevents that", called)
 }
 
 // askLeader calls the leader. If that one fails or does not lead any more, askLeader calls

@@ -50,6 +50,11 @@ type NodeFile struct {
 	GatewayRole string `json:"gateway_role,omitempty"`
 	// FormerAddresses are those of the Raft members in the backup from which this node restored the cluster.
 	FormerAddresses []string `json:"former_addresses,omitempty"`
+	// Wish and Standby are the node's latest values in the log. It returns with them after it was forgotten.
+	Wish    cluster.Role `json:"wish,omitempty"`
+	Standby bool         `json:"standby,omitempty"`
+	// TakenName is the name in the settings, if another member had it when the node returned.
+	TakenName string `json:"taken_name,omitempty"`
 }
 
 // TreeFile holds the values that the marker of a tree's root must have.

@@ -21,6 +21,8 @@ type SeenFile struct {
 type SeenMember struct {
 	Heard time.Time       `json:"heard,omitzero"`
 	Run   transport.Known `json:"run"`
+	// HeardByAny is when this or any other node last heard the member.
+	HeardByAny time.Time `json:"heard_by_any,omitzero"`
 }
 
 // AtLeast returns f with a committed position no lower than that of last. Without a leader, a

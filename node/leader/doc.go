@@ -5,14 +5,16 @@
 //   - TargetPushers names the member that pushes to each target.
 //   - RolloutControl releases changes to the nodes step by step, or reverts them.
 //   - FormatUpgrade raises the format of the log when all members understand it.
+//   - Forgetter forgets members that have been dead for long.
 //   - CARotation replaces the cluster's CA, step by step.
 //
 // Every node runs all of them, and they work only while the node leads. Each looks at the
 // present state and does the next step. So nothing is lost when the leader changes.
 //
 // The decisions are functions over values: NextStep, NextReseating, NextSteward, NextPusher,
-// NextFormat, NextRollout and NextCAStep. They read no clock, disk or network, and may be called from any
-// goroutine. NextStep promises that the living voters stay a majority, and that the
+// NextFormat, NextForgotten, NextRollout and NextCAStep. They read no clock, disk or network,
+// and may be called from any goroutine.
+// NextStep promises that the living voters stay a majority, and that the
 // cluster never lowers by itself how many more voters may fail.
 //
 // Package node starts the Run of each, as one goroutine. Package api asks VoterControl

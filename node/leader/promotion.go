@@ -29,6 +29,7 @@ type Standing struct {
 	Stopping bool
 	// Leaving is set if the member stops for good. It loses its vote even if no other member can take it.
 	Leaving bool
+	Last    bool   // the member wants to leave, and has to stay because all others leave, too
 	Leads   bool   // the member is the leader
 	Zone    string // the member's failure domain; "" if it has named none
 

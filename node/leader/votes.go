@@ -44,6 +44,9 @@ type VoterControl struct {
 	Now    func() time.Time
 	Logger *slog.Logger
 
+	Departing func() bool // reports whether this node is leaving the cluster; may be nil
+	Seeds     []string    // their order says which member stays when all leave
+
 	mu    sync.Mutex
 	since time.Time // when this node began to lead; zero while it does not lead
 	// first has, for each living member, the newest revision at the time when this leader
@@ -187,6 +190,9 @@ func (s *VoterControl) Fresh(ctx context.Context) []Standing {
 	return s.standings(begun)
 }
 
+// Standings returns the leader's view of all members, as of their latest hellos.
+func (s *VoterControl) Standings() []Standing { return s.standings(time.Time{}) }
+
 // standings returns the leader's view of all members. A member is alive if it answered
 // recently, and not before the given time.
 func (s *VoterControl) standings(after time.Time) []Standing {
@@ -213,8 +219,13 @@ func (s *VoterControl) standings(after time.Time) []Standing {
 			}
 			st.Dead = s.Now().Sub(silentSince(silentSince(h.At, s.since), s.listed(m)))
 		}
+		st.Leaving = alive && h.State.GetDeparting()
+		if m.ID == s.Self {
+			st.Leaving = s.Departing != nil && s.Departing()
+		}
 		out[i] = st
 	}
+	keepLast(out, s.Seeds)
 	return out
 }
 

@@ -19,15 +19,42 @@ type treeMounts struct {
 	tree string
 	log  *raftstore.Store
 
-	mu      sync.Mutex
-	formers *contentHistory // nil before the first question
+	mu        sync.Mutex
+	formers   *contentHistory              // nil before the first question
+	strangers map[cluster.NodeID]time.Time // since when a node is known to be no member
 }
 
 func (t *treeMounts) Shares() cluster.Shares { return t.log.Shares(t.tree) }
 
 func (t *treeMounts) Member(id cluster.NodeID) (string, bool) { return t.log.Member(id) }
 
-func (t *treeMounts) Removed(id cluster.NodeID) bool { return t.log.Removed(id) }
+const (
+	// strangerTimeout is how long a node with files beside the tree must be no member to count as
+	// forgotten. This node may not have read yet that it has joined.
+	strangerTimeout = time.Minute
+	maxStrangers    = 1024
+)
+
+// Removed reports whether a node was removed, has left, or was forgotten.
+func (t *treeMounts) Removed(id cluster.NodeID) bool {
+	if t.log.Removed(id) {
+		return true
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if _, member := t.log.Member(id); member || !t.log.CaughtUp() || t.log.Format() < machine.UnattendedFormat {
+		delete(t.strangers, id)
+		return false
+	}
+	since, known := t.strangers[id]
+	if !known {
+		if t.strangers == nil || len(t.strangers) >= maxStrangers {
+			t.strangers = map[cluster.NodeID]time.Time{}
+		}
+		t.strangers[id] = time.Now()
+	}
+	return known && time.Since(since) >= strangerTimeout
+}
 
 func (t *treeMounts) Heard() time.Time { return t.log.Heard() }
 

@@ -54,17 +54,23 @@ func (s *Seeds) Run(ctx context.Context) error {
 	return nil
 }
 
-// askAll asks every seed. A name with several addresses stands for several seeds.
+// SeedAddresses returns the addresses to dial for a seed. A name with several addresses stands for
+// several seeds.
+func SeedAddresses(ctx context.Context, seed string) (addresses []string) {
+	ips := Resolve(ctx, seed)
+	if len(ips) <= 1 {
+		return []string{seed}
+	}
+	for _, i := range rand.Perm(len(ips))[:min(len(ips), maxSeedsOfName)] {
+		addresses = append(addresses, ips[i].String())
+	}
+	return addresses
+}
+
+// askAll asks every seed.
 func (s *Seeds) askAll(ctx context.Context) {
 	for _, seed := range s.Addresses {
-		addresses := []string{seed}
-		if ips := Resolve(ctx, seed); len(ips) > 1 {
-			addresses = nil
-			for _, i := range rand.Perm(len(ips))[:min(len(ips), maxSeedsOfName)] {
-				addresses = append(addresses, ips[i].String())
-			}
-		}
-		for _, addr := range addresses {
+		for _, addr := range SeedAddresses(ctx, seed) {
 			pulse.Busy(ctx, pulse.Short)
 			if err := s.ask(ctx, addr); err != nil {
 				s.Logger.Debug("a seed does not answer", "addr", addr, "err", err)

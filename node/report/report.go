@@ -68,6 +68,8 @@ type Report struct {
 	MemoryTrouble func() string // what is wrong with the memory of the machine; "" if nothing is
 	HTTP          string        // address of the HTTP port; "" if it is off
 	LastHour      LastHour
+	Silences      *peers.Silences
+	Departing     func() bool // this node is leaving the cluster
 	Drained       func() bool // reports whether an operator wants no traffic here
 	Gateways      leader.Gateways
 

@@ -19,7 +19,7 @@ func (r *Report) SeenNow() (datadir.SeenFile, map[cluster.NodeID]bool) {
 	runs := r.Instances.Export()
 	for _, m := range r.Members.Others() {
 		h, up := r.Peers.Last(m.ID)
-		f.Members[m.ID] = datadir.SeenMember{Heard: r.lastSeen(m.ID, h), Run: runs[m.ID]}
+		f.Members[m.ID] = datadir.SeenMember{Heard: r.lastSeen(m.ID, h), HeardByAny: r.Silences.LastHeard(m.ID), Run: runs[m.ID]}
 		alive[m.ID] = up
 	}
 	return f, alive

@@ -34,6 +34,8 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 		Targets:    r.PushedTo(),
 		NoQuorum:   r.noMajority(),
 		Stuck:      r.standstills(),
+		Departing:  r.Departing(),
+		SilentMs:   r.Silences.Report(),
 		Unready:    unready,
 		Shortfall:  shortfall,
 		Upstream:   r.upstream(),

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -57,13 +58,21 @@ command also ends it.`,
 		if stay || undo || err != nil && !cut {
 			return err
 		}
-		for datadir.Dir(a.dataDir).LockHolder() != 0 {
-			if err := wait.For(cmd.Context(), 20*time.Millisecond); err != nil {
-				return fmt.Errorf("the daemon is still stopping: %w", err)
-			}
+		if err := a.awaitStop(cmd.Context()); err != nil {
+			return err
 		}
 		fmt.Fprintln(a.Stdout, "the daemon has stopped")
 		return nil
 	}
 	return cmd
+}
+
+// awaitStop waits until no daemon holds the data directory.
+func (a *app) awaitStop(ctx context.Context) error {
+	for datadir.Dir(a.dataDir).LockHolder() != 0 {
+		if err := wait.For(ctx, 20*time.Millisecond); err != nil {
+			return fmt.Errorf("the daemon is still stopping: %w", err)
+		}
+	}
+	return nil
 }

@@ -25,7 +25,7 @@ type nodeFlags struct {
 	share                         string
 	ca, cert, key                 string
 	write, edits, gatewayRole     string
-	clusterWins                   bool
+	clusterWins, leaveOnStop      bool
 	treeless                      bool // the trees may be missing: a witness, or a joiner that finds them
 	startsNow                     bool // the daemon follows at once, so its port must be free
 	named                         bool // an operator has chosen the name; set by config
@@ -43,6 +43,7 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 	fl.StringVar(&f.edits, "edits", "", "what happens to edits with --write never: repair (default) or report")
 	fl.StringVar(&f.gatewayRole, "gateway-role", "", "role of a WSO2 gateway: manager (default), or worker if it runs with -DworkerNode")
 	fl.BoolVar(&f.clusterWins, "cluster-wins", false, "at every start, replace files that differ from the cluster's (for old images)")
+	fl.BoolVar(&f.leaveOnStop, "leave-on-stop", false, "leave the cluster when the daemon stops (for machines that never return)")
 	pathVar(fl, &f.share, "share", "directory on a shared mount for exchanging content with other members")
 	pathVar(fl, &f.ca, "tls-ca", "CA certificates of your own PKI")
 	pathVar(fl, &f.cert, "tls-cert", "this node's certificate of your own PKI")
@@ -54,6 +55,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	cfg := config.Default()
 	cfg.DataDir, cfg.Name, cfg.Listen, cfg.Advertise = a.dataDir, f.name, f.listen, f.advertise
 	cfg.HTTP, cfg.Share, cfg.ClusterWins = f.http, f.share, f.clusterWins
+	cfg.LeaveOnStop = f.leaveOnStop
 	cfg.WritePolicy, cfg.Edits, cfg.GatewayRole = f.write, f.edits, f.gatewayRole
 	if cfg.Share != "" {
 		abs, err := filepath.Abs(cfg.Share)

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/internal/text"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) leaveCmd() *cobra.Command {
+	var force bool
+	timeout := 5 * time.Minute
+	cmd := &cobra.Command{
+		Use:   "leave",
+		Short: "Take this node out of the cluster, then stop the daemon",
+		Long: `Commit this node's edits, give up its vote, wait until the remaining voters have all
+content, and leave the cluster. The command returns when the daemon has stopped.
+The files stay in place, and join tokens stay valid. If you start the daemon again,
+the node becomes a member again.
+
+Several nodes can leave at once. The last voter stays a member, and its command fails.
+
+For machines that never return, the setting "leave_on_stop" does the same on SIGTERM.`,
+		Example: "  gatesync leave --data-dir /var/lib/gatesync",
+		Args:    noArgs,
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "leave even if some changes are held or cannot be committed")
+	durationVar(cmd.Flags(), &timeout, "timeout", "give up after this time, and stay a member")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if timeout <= 0 {
+			return usage(cmd, errors.New("--timeout must be more than 0"))
+		}
+		var res *pb.LeaveResponse
+		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) (err error) {
+			res, err = c.Leave(cmd.Context(), &pb.LeaveRequest{Force: force, TimeoutNs: int64(timeout)})
+			if err == nil {
+				_, _ = c.Drain(cmd.Context(), &pb.DrainRequest{}) // otherwise the daemon stops by itself a moment later
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if n := res.GetConflicts(); n > 0 {
+			fmt.Fprintf(a.Stderr, "only this node has %s: keep its data directory if you need them\n", text.Plural(int(n), "saved conflict"))
+		}
+		if err := a.awaitStop(cmd.Context()); err != nil {
+			return err
+		}
+		fmt.Fprintln(a.Stdout, "this node has left the cluster, and the daemon has stopped")
+		return nil
+	}
+	return cmd
+}

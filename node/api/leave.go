@@ -1,0 +1,247 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// leaveOnStopTimeout leaves time to stop within the 30 s that Kubernetes allows by default.
+	leaveOnStopTimeout = 20 * time.Second
+	// leaveQuorumTimeout is how long a leaving node waits for a leader.
+	leaveQuorumTimeout = 6 * time.Second
+	// firstMemberDelay is how long the member that should be the last one waits before it leaves on
+	// a signal. When all nodes are stopped, their signals do not arrive at the same moment.
+	firstMemberDelay = 3 * time.Second
+	// leftStopTimeout is how long a node that has left waits for the caller to stop it with Drain.
+	// Stopping at once could cut off the answer.
+	leftStopTimeout = 3 * time.Second
+	departInterval  = 200 * time.Millisecond
+)
+
+// ErrStays reports that a node cannot leave, because no other member could take its place.
+var ErrStays = errors.New("this node stays a member")
+
+// Leaving is the state of this node's departure. It is safe for concurrent use.
+type Leaving struct {
+	seeds     []string
+	turn      chan struct{} // held by the one attempt that runs
+	departing atomic.Bool
+	left      atomic.Bool
+	stop      wait.Signal
+}
+
+// NewLeaving returns the Leaving of a member.
+func NewLeaving(seeds []string) *Leaving {
+	return &Leaving{seeds: seeds, turn: make(chan struct{}, 1), stop: wait.NewSignal()}
+}
+
+// Departing reports whether this node is leaving or has left.
+func (l *Leaving) Departing() bool { return l.departing.Load() }
+
+// Stop wakes the daemon when the node has left.
+func (l *Leaving) Stop() <-chan struct{} { return l.stop }
+
+// Leave implements pb.LocalServer.
+func (s *localService) Leave(ctx context.Context, req *pb.LeaveRequest) (*pb.LeaveResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(req.GetTimeoutNs()))
+	defer cancel()
+	res := &pb.LeaveResponse{}
+	for _, t := range s.cfg.Trees.All() {
+		conflicts, err := t.Syncer.Worktree().CountConflicts()
+		if err != nil && !req.GetForce() {
+			return nil, err
+		}
+		res.Conflicts += uint64(conflicts)
+	}
+	if err := s.leave(ctx, req.GetForce()); err != nil {
+		return nil, err
+	}
+	time.AfterFunc(leftStopTimeout, s.cfg.Leaving.stop.Send)
+	return res, nil
+}
+
+// LeaveOnStop takes a node out of the cluster before its daemon stops. The node also leaves with
+// edits that cannot be committed, which stay in its tree.
+func LeaveOnStop(ctx context.Context, cfg LocalConfig) error {
+	ctx, cancel := context.WithTimeout(ctx, leaveOnStopTimeout)
+	defer cancel()
+	s := &localService{cfg: cfg}
+	living := slices.DeleteFunc(cfg.Log.Members(), func(m cluster.Member) bool { return !cfg.Peers.Alive(m.ID) })
+	if len(living) > 1 && !cfg.Leaving.Departing() && leader.FirstMember(living, cfg.Leaving.seeds).ID == cfg.Self {
+		if err := wait.For(ctx, firstMemberDelay); err != nil {
+			return err
+		}
+	}
+	return s.leave(ctx, true)
+}
+
+// leave takes this node out of the cluster. After an error it is still a member.
+func (s *localService) leave(ctx context.Context, force bool) error {
+	l := s.cfg.Leaving
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return fmt.Errorf("another attempt to leave is still running: %w", ctx.Err())
+	}
+	if l.left.Load() {
+		return nil
+	}
+	defer func() { l.departing.Store(l.left.Load()) }()
+	if err := s.checkLeaving(ctx); err != nil {
+		return err
+	}
+	l.departing.Store(force) // without force, edits may still prevent it, and the vote stays until that is known
+	settle := s.editCommitter(force)
+	if err := settle(ctx); err != nil {
+		return err
+	}
+	l.departing.Store(true)
+	s.announce(ctx)
+	req := &pb.DepartRequest{}
+	if err := s.depart(ctx, req); err != nil {
+		return err
+	}
+	if err := settle(ctx); err != nil { // the gateway may have written meanwhile
+		return err
+	}
+	req.Commit = true
+	if err := s.depart(ctx, req); err != nil {
+		return err
+	}
+	l.left.Store(true)
+	return nil
+}
+
+// announce sends this node's state to the others now. Silent members do not delay it for long.
+func (s *localService) announce(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, departInterval)
+	defer cancel()
+	s.cfg.Peers.Refresh(ctx)
+}
+
+// checkLeaving returns the reason why this node cannot leave now, or nil.
+func (s *localService) checkLeaving(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaveQuorumTimeout)
+	defer cancel()
+	if err := s.cfg.Log.Barrier(ctx); err != nil {
+		return fmt.Errorf("this node cannot leave: %w", s.explain(err))
+	}
+	if format := s.cfg.Log.Format(); format < machine.UnattendedFormat {
+		return refused("leaving needs format %d of the log, the cluster has format %d: upgrade the members that "+
+			"`gatesync status` names, or use `gatesync remove`", machine.UnattendedFormat, format)
+	}
+	return nil
+}
+
+// editCommitter returns the function that commits this node's edits. With force, that function takes
+// a third of the remaining time at most, never fails, and does not try again after a failure.
+func (s *localService) editCommitter(force bool) func(context.Context) error {
+	failed := false
+	return func(ctx context.Context) error {
+		if !force {
+			if err := s.commitEdits(ctx); err != nil {
+				return refused("%v. This node stays a member; --force leaves without these changes", err)
+			}
+			return nil
+		}
+		if end, ok := ctx.Deadline(); ok && !failed {
+			ctx, cancel := context.WithTimeout(ctx, time.Until(end)/3)
+			defer cancel()
+			if err := s.commitEdits(ctx); err != nil {
+				failed = true
+				s.cfg.Logger.Warn("leaving with changes that only this node has; they stay in its trees", "err", err)
+			}
+		}
+		return nil
+	}
+}
+
+// commitEdits waits until the edits in all trees are committed. It fails if a guard holds some.
+func (s *localService) commitEdits(ctx context.Context) error {
+	all, err := s.cfg.Trees.Ready(ctx, nil)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, t := range all {
+		if err := s.commitTreeEdits(ctx, t); err != nil {
+			errs = append(errs, fmt.Errorf("tree %s: %w", t.Config.Name, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (s *localService) commitTreeEdits(ctx context.Context, t *trees.Tree) error {
+	obstacle := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
+	if err := untilObstacle(ctx, obstacle, t.Syncer.Settle); err != nil {
+		if why := unfinished(ctx, t); why != "" && !isObstacle(err) {
+			return errors.New(why)
+		}
+		return err
+	}
+	st, err := t.Syncer.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if _, what := trees.Waiting(st.Loop); what != "" {
+		return fmt.Errorf("a guard holds %s (see `gatesync held`)", what)
+	}
+	return nil
+}
+
+// depart asks the leader until it has nothing to wait for. It keeps the revision in req, so that
+// further writes do not move the goal.
+func (s *localService) depart(ctx context.Context, req *pb.DepartRequest) error {
+	waits, led := "the leader does not answer", time.Now()
+	for {
+		res, err := s.askToDepart(ctx, req)
+		switch {
+		case req.GetCommit() && (errors.Is(err, cluster.ErrNotMember) || !cluster.Contains(s.cfg.Log.Members(), s.cfg.Self)):
+			return nil // the leader has cut the connection before its answer arrived
+		case err != nil && !passing(err) && ctx.Err() == nil:
+			return err
+		case err != nil:
+		case res.GetStays() != "":
+			return fmt.Errorf("%w: %s", ErrStays, res.GetStays())
+		default:
+			if waits, req.Revision = res.GetWaits(), res.GetRevision(); waits == "" {
+				return nil
+			}
+		}
+		if s.cfg.Log.Quorum() {
+			led = time.Now()
+		} else if time.Since(led) > leaveQuorumTimeout {
+			return fmt.Errorf("this node cannot leave: %w", s.noQuorum())
+		}
+		if wait.For(ctx, departInterval) != nil {
+			return fmt.Errorf("this node has not left in time, because %s: %w", waits, ctx.Err())
+		}
+	}
+}
+
+func (s *localService) askToDepart(ctx context.Context, req *pb.DepartRequest) (*pb.DepartResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, leader.CommitWithin)
+	defer cancel()
+	id, ok := s.cfg.Log.Leader()
+	if !ok {
+		return nil, s.noQuorum()
+	}
+	conn, err := s.cfg.Dial.Dial(ctx, id)
+	if err != nil {
+		return nil, retriable(err)
+	}
+	return pb.NewDepartureClient(conn).Depart(ctx, req)
+}

@@ -1,0 +1,103 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// ReturnConfig holds the dependencies of the service for nodes that have left or were forgotten.
+type ReturnConfig struct {
+	Join JoinConfig
+	// Verify checks a certificate and the proof of its key. With an own PKI the id is "".
+	Verify  func(chainDER [][]byte, csrDER []byte) (id cluster.NodeID, name string, err error)
+	Removed func(cluster.NodeID) bool
+}
+
+// returnService readmits nodes that show a certificate of the cluster and were never removed.
+type returnService struct {
+	pb.UnimplementedReturnServer
+	cfg  ReturnConfig
+	join *joinServer
+}
+
+// NewReturn returns the service for nodes that have left or were forgotten.
+func NewReturn(cfg ReturnConfig) pb.ReturnServer {
+	return &returnService{cfg: cfg, join: &joinServer{cfg: cfg.Join}}
+}
+
+// Return implements pb.ReturnServer. It fails with cluster.ErrNotMember if the caller needs a token.
+func (s *returnService) Return(ctx context.Context, req *pb.ReturnRequest) (*pb.ReturnResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	res, err := s.readmit(ctx, req)
+	if err != nil {
+		s.cfg.Join.Refusals.Note(remoteHost(ctx), "return", fmt.Errorf("%q: %w", cluster.Excerpt(req.GetMember().GetName()), err))
+		return nil, err
+	}
+	if res.GetReadmitted() {
+		s.cfg.Join.Logger.Info("a node has returned", "name", res.GetName(), "id", req.GetMember().GetId())
+	}
+	res.Members = s.join.knownMembers()
+	return res, nil
+}
+
+func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb.ReturnResponse, error) {
+	log, m := s.cfg.Join.Log, req.GetMember()
+	id, name, err := s.cfg.Verify(req.GetCertificatesDer(), req.GetCsrDer())
+	ownPKI := id == ""
+	switch {
+	case err != nil:
+		return nil, status.Error(codes.PermissionDenied, err.Error())
+	case !cluster.IsNodeID(m.GetId()) || !cluster.IsName(m.GetName()) || len(m.GetAddress()) > cluster.MaxAddress:
+		return nil, status.Error(codes.InvalidArgument, "a node needs an id, a name and an address")
+	case !ownPKI && string(id) != m.GetId(), ownPKI && name != m.GetName():
+		return nil, status.Error(codes.PermissionDenied, "the certificate belongs to another node")
+	}
+	if err := log.Barrier(ctx); err != nil {
+		return nil, retriable(err)
+	}
+	members := log.Members()
+	if i := slices.IndexFunc(members, func(o cluster.Member) bool { return string(o.ID) == m.GetId() }); i >= 0 {
+		return &pb.ReturnResponse{Name: members[i].Name}, nil
+	}
+	// A cluster that was restored from a backup does not know all nodes that it must refuse.
+	if s.cfg.Removed(cluster.NodeID(m.GetId())) || log.Format() < machine.UnattendedFormat ||
+		cluster.Incarnation(req.GetIncarnation()) != log.Incarnation() {
+		return nil, cluster.ErrNotMember
+	}
+	if !ownPKI { // which knows a node by its name
+		m.Name = unusedName(m.GetName(), members)
+	}
+	m.JoinedNs = s.cfg.Join.Now().UnixNano()
+	if !m.GetFollower() && m.GetWish() == "" && s.join.follower(&pb.JoinRequest{NodeId: m.GetId()}) {
+		m.Follower, m.Standby = true, true
+	}
+	out, err := log.Do(ctx, &pb.Command{Do: &pb.Command_ReadmitMember{ReadmitMember: &pb.ReadmitMember{Member: m}}})
+	if err != nil {
+		return nil, err
+	}
+	switch err := machine.OutcomeErr(out); {
+	case ownPKI && isCode(err, machine.CodeNameTaken):
+		return nil, cluster.ErrNotMember
+	case err != nil && !isCode(err, machine.CodeMemberExists): // then an earlier attempt got through
+		return nil, err
+	}
+	return &pb.ReturnResponse{Readmitted: true, Name: m.GetName()}, nil
+}
+
+// unusedName returns wanted, with a number behind it if a member has that name.
+func unusedName(wanted string, members []cluster.Member) string {
+	name := wanted
+	for n := 2; slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Name == name }); n++ {
+		name = fmt.Sprintf("%.58s-%d", wanted, n)
+	}
+	return name
+}

@@ -1,0 +1,38 @@
+package datadir
+
+import "github.com/gatesync/gatesync/cluster"
+
+// Choice returns what was last saved with SaveChoice.
+func (r *Record) Choice() (wish cluster.Role, standby bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.file.Wish, r.file.Standby
+}
+
+// SaveChoice saves the role that an operator has chosen for this node, and whether it is an observer
+// only for lack of a seat. It writes only if that is news.
+func (r *Record) SaveChoice(wish cluster.Role, standby bool) error {
+	if w, s := r.Choice(); w == wish && s == standby {
+		return nil
+	}
+	return r.change(func(f *NodeFile) { f.Wish, f.Standby = wish, standby })
+}
+
+// SaveReturn saves that this node is a member again. It asked for the name wanted, and got name.
+func (r *Record) SaveReturn(wanted, name string) error {
+	return r.change(func(f *NodeFile) {
+		f.Name, f.TakenName = name, ""
+		if name != wanted {
+			f.TakenName = wanted
+		}
+	})
+}
+
+// NameFor returns the name of this node, given the one in its settings. They differ if another
+// member had taken that name when this node returned.
+func (f *NodeFile) NameFor(setting string) string {
+	if f.TakenName != "" && f.TakenName == setting {
+		return f.Name
+	}
+	return setting
+}

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/node/members"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// leaveOnStop takes this node out of the cluster, if the settings ask for that. A node that cannot
+// leave stops as a member.
+func (n *Node) leaveOnStop(ctx context.Context) {
+	if n.opts.Visit || !n.settings.current().LeaveOnStop {
+		return
+	}
+	n.logger.Info("leaving the cluster, because leave_on_stop is set")
+	switch err := api.LeaveOnStop(context.WithoutCancel(ctx), n.localConfig()); {
+	case err == nil:
+		n.logger.Info("this node has left the cluster")
+	case errors.Is(err, api.ErrStays):
+		n.logger.Info("not leaving", "reason", err)
+	default:
+		n.logger.Warn("this node could not leave, and stops as a member", "err", err)
+	}
+}
+
+// registerDepartures adds the services for nodes that leave and return.
+func (n *Node) registerDepartures(join api.JoinConfig) {
+	pb.RegisterDepartureServer(n.server.GRPC(), api.NewDeparture(api.DepartureConfig{
+		Self: n.file.Node, Log: n.log, Peers: n.peers, Standings: n.voterControl.Standings, Logger: n.logger,
+	}))
+	pb.RegisterReturnServer(n.server.JoinGRPC(), api.NewReturn(api.ReturnConfig{
+		Join: join, Verify: n.server.VerifyReturning, Removed: n.log.Removed,
+	}))
+}
+
+func (n *Node) forgetter() *leader.Forgetter {
+	return &leader.Forgetter{
+		Self: n.file.Node, Log: n.clusterLog(), Silence: n.silences.Silence, Started: n.started, Logger: n.logger,
+		ForgetAfter: func() time.Duration { return n.settings.current().ForgetAfter.Std() },
+	}
+}
+
+func (n *Node) returner() *members.Returner {
+	wanted := cmp.Or(n.file.TakenName, n.file.Name)
+	return &members.Returner{
+		Members: n.members, Server: n.server, Identity: n.identity, Seeds: n.cfg.Seeds, Logger: n.logger,
+		Quorum: n.log.Quorum, Disowned: n.peers.Disowned, Departing: n.leaving.Departing,
+		Save: func(name string) error { return n.record.SaveReturn(wanted, name) }, SaveChoice: n.record.SaveChoice,
+		Request: func() *pb.ReturnRequest {
+			m := machine.FromMember(n.self())
+			wish, standby := n.record.Choice()
+			m.Name, m.Wish, m.Standby = wanted, string(wish), standby
+			return &pb.ReturnRequest{Member: m, Incarnation: uint64(n.file.CurrentIncarnation())}
+		},
+	}
+}

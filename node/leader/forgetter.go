@@ -1,0 +1,102 @@
+package leader
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// termGracePeriod is how long a new leader listens before it forgets a member.
+const termGracePeriod = 3 * time.Second
+
+// forgetLog is what Forgetter needs of the log.
+type forgetLog interface {
+	formatLog
+	Barrier(ctx context.Context) error
+	Forget(ctx context.Context, id cluster.NodeID) error
+}
+
+// Forgetter forgets members that have been dead for long, and keeps them from holding back the
+// format of the log.
+type Forgetter struct {
+	Self        cluster.NodeID
+	Log         forgetLog
+	Silence     func(cluster.Member) time.Duration
+	ForgetAfter func() time.Duration // as the settings say now
+	Started     time.Time            // of this daemon
+	Logger      *slog.Logger
+}
+
+// Run works until ctx ends.
+func (f *Forgetter) Run(ctx context.Context) error {
+	return eachTerm(ctx, f.Self, f.Log, time.Now, func(ctx context.Context, since time.Time) {
+		if since.IsZero() || time.Since(since) < termGracePeriod {
+			return
+		}
+		if err := f.step(ctx); err != nil && ctx.Err() == nil {
+			f.Logger.Debug("cannot forget a dead member now", "err", err)
+		}
+	})
+}
+
+// step decides twice, with a barrier in between, because a leader may not have applied its whole log.
+func (f *Forgetter) step(ctx context.Context) error {
+	if f.due() == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
+	defer cancel()
+	if err := f.Log.Barrier(ctx); err != nil {
+		return err
+	}
+	if do := f.due(); do != nil {
+		return do(ctx)
+	}
+	return nil
+}
+
+// due returns the next action, and nil if there is none.
+func (f *Forgetter) due() func(context.Context) error {
+	var all []Absence
+	for _, m := range f.Log.Members() {
+		all = append(all, Absence{m, f.Silence(m)})
+	}
+	r := Retention{ForgetAfter: f.ForgetAfter(), Uptime: time.Since(f.Started)}
+	if blockers := DeadFormatBlockers(all, machine.MaxFormat, r); len(blockers) > 0 {
+		return func(ctx context.Context) error { return f.waive(ctx, blockers[0]) }
+	}
+	if next, ok := NextForgotten(all, r); ok && f.Log.Format() >= machine.UnattendedFormat {
+		return func(ctx context.Context) error { return f.forget(ctx, next) }
+	}
+	return nil
+}
+
+// waive records that a dead member understands the newest format. Older formats have no other way
+// to get past it, except for a removal, which is final and revokes all tokens.
+func (f *Forgetter) waive(ctx context.Context, m Absence) error {
+	member := machine.FromMember(m.Member)
+	member.Format = machine.MaxFormat
+	put := &pb.Command_PutMember{PutMember: &pb.PutMember{Member: member}}
+	out, _, err := f.Log.ApplyLocal(ctx, &pb.Command{Format: f.Log.Format(), Do: put})
+	if err == nil {
+		err = machine.OutcomeErr(out)
+	}
+	if err == nil {
+		f.Logger.Warn("the format of the log no longer waits for a dead member; upgrade that node before you start it again",
+			"name", m.Name, "silent_for", m.Silence.Round(time.Second).String())
+	}
+	return err
+}
+
+func (f *Forgetter) forget(ctx context.Context, m Absence) error {
+	err := f.Log.Forget(ctx, m.ID)
+	if err == nil {
+		f.Logger.Info("forgot a dead member; it can return with its data directory",
+			"name", m.Name, "id", m.ID, "silent_for", m.Silence.Round(time.Second).String())
+	}
+	return err
+}
