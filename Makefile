@@ -40,7 +40,7 @@ IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integrat
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL))$$')
 
-.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
+.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -107,7 +107,7 @@ fuzz: ## all fuzz targets, FUZZTIME=10s each; FUZZ=regexp chooses
 	  done; \
 	done
 
-soak: soak-steps soak-sim soak-fuzz soak-procs ## the long forms of the tests that search, GATESYNC_SOAK=<duration> (an hour) of real processes
+soak: soak-steps soak-sim soak-fuzz soak-churn soak-procs ## the long forms of the tests that search, GATESYNC_SOAK=<duration> (an hour) of real processes
 
 soak-steps: ## a power cut and a failure at every step of a change; as root
 	GATESYNC_LONG=1 go test -count=1 -timeout 0 -run 'PowerCut|StepFails' $(TESTFLAGS) ./syncer ./blob ./raftstore
@@ -119,6 +119,9 @@ soak-fuzz: ## all fuzz targets, a minute each, and a million bad messages
 SEEDS ?= 10000
 soak-sim: ## simulated clusters; SEEDS=number, FROM=first seed
 	go test -count=1 -timeout 0 ./integration/sim -run Simulated -from $(or $(FROM),1) -seeds $(SEEDS) -most 10
+
+soak-churn: ## 100 replacements of machines under constant writes
+	GATESYNC_LONG=1 go test -v -count=1 -timeout 0 -run 'Unattended_Churn$$' $(TESTFLAGS) ./integration
 
 soak-procs: ## real processes with random kills, partitions and disk failures; the last two need root
 	GATESYNC_SOAK=$${GATESYNC_SOAK:-1h} go test -v -count=1 -timeout 0 -run 'Soak$$' $(TESTFLAGS) ./integration
