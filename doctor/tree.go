@@ -44,7 +44,8 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	treeMarker(s, f, t)
 	treeUser(s, f.Data, t)
 	if !t.Beside {
-		s.note(t.Name, "new files are staged inside the root for a moment (.gatesync/staging), because the daemon cannot write beside it; the gateway must not deploy names that begin with a dot")
+		s.note(t.Name, "new files are staged inside the root for a moment (.gatesync/staging), "+
+			"because the daemon cannot write beside it; the gateway must not deploy names that begin with a dot")
 	}
 }
 

@@ -171,7 +171,9 @@ func TestInheritTheDefaultAccessList(t *testing.T) {
 func exampleACL() []byte {
 	// Version 2; user rwx, user 1001 rw-, group r-x, mask rwx, others r--.
 	acl := []byte{2, 0, 0, 0}
-	for _, e := range [][3]uint32{{0x01, 7, ^uint32(0)}, {0x02, 6, 1001}, {0x04, 5, ^uint32(0)}, {0x10, 7, ^uint32(0)}, {0x20, 4, ^uint32(0)}} {
+	for _, e := range [][3]uint32{
+		{0x01, 7, ^uint32(0)}, {0x02, 6, 1001}, {0x04, 5, ^uint32(0)}, {0x10, 7, ^uint32(0)}, {0x20, 4, ^uint32(0)},
+	} {
 		acl = append(acl, byte(e[0]), 0, byte(e[1]), 0, byte(e[2]), byte(e[2]>>8), byte(e[2]>>16), byte(e[2]>>24))
 	}
 	return acl

@@ -46,7 +46,8 @@ func (s *clusterService) RemoveMember(ctx context.Context, req *pb.RemoveMemberR
 			return nil, err
 		}
 	}
-	err := s.commit(ctx, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: &pb.RemoveMember{Id: req.GetId(), Untrusted: req.GetUntrusted()}}})
+	removal := &pb.RemoveMember{Id: req.GetId(), Untrusted: req.GetUntrusted()}
+	err := s.commit(ctx, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: removal}})
 	return &pb.RemoveMemberResponse{}, err
 }
 

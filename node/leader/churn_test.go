@@ -25,7 +25,8 @@ type churn struct {
 func (c *churn) fail(format string, args ...any) {
 	c.t.Helper()
 	for _, m := range c.members {
-		c.t.Logf("%s@%s %s alive=%v ready=%v stopping=%v dead=%s standby=%v", m.ID, m.Zone, m.Role, m.Alive, m.Ready, m.Stopping, m.Dead, m.Standby)
+		c.t.Logf("%s@%s %s alive=%v ready=%v stopping=%v dead=%s standby=%v",
+			m.ID, m.Zone, m.Role, m.Alive, m.Ready, m.Stopping, m.Dead, m.Standby)
 	}
 	c.t.Fatalf("seed %d, %+v: %s", c.seed, c.policy, fmt.Sprintf(format, args...))
 }

@@ -38,7 +38,8 @@ type NewerError struct {
 }
 
 func (e *NewerError) Error() string {
-	return fmt.Sprintf("%s is of format %d, this gatesync knows formats up to %d: install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, MaxFormat)
+	return fmt.Sprintf("%s is of format %d, this gatesync knows formats up to %d: "+
+		"install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, MaxFormat)
 }
 
 // setFormat raises the active format. It checks here, at the command's place in

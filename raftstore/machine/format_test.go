@@ -64,7 +64,8 @@ func TestPromise_Order_MachineStopsBeforeWhatItDoesNotKnow(t *testing.T) {
 		t.Fatal(err)
 	}
 	var unknown *NewerError
-	if err := NewMachine().Restore(&buf); !errors.As(err, &unknown) || unknown.Format != MaxFormat+1 || !strings.Contains(err.Error(), "install the version") {
+	err := NewMachine().Restore(&buf)
+	if !errors.As(err, &unknown) || unknown.Format != MaxFormat+1 || !strings.Contains(err.Error(), "install the version") {
 		t.Fatalf("restore: %v", err)
 	}
 }

@@ -16,7 +16,8 @@ import (
 // cannot carry.
 func FuzzApply(f *testing.F) {
 	for _, cmd := range []*pb.Command{
-		put("n-1"), addTree("server"), NewNoop(), raise(MaxFormat), raise(MaxFormat + 1), knowing("n-2", MaxFormat+1), putCA("new"), useCA("new"), dropCA("new"), steer(RolloutRelease, "n-1"), steer(RolloutRevert),
+		put("n-1"), addTree("server"), NewNoop(), raise(MaxFormat), raise(MaxFormat + 1), knowing("n-2", MaxFormat+1),
+		putCA("new"), useCA("new"), dropCA("new"), steer(RolloutRelease, "n-1"), steer(RolloutRevert),
 		{Format: Format, Do: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c-1", CaCertPem: ca("old"), CaKeyPem: []byte("key")}}},
 		propose(changeset(1, manifest.Atomic, write("d", 0, dir), write("d/f", 0, file("1")))),
 		mountReportCommand("n-1", "a", at("n-2", "b")), target("gw9", "gw9:7950"), assign("gw9", "n-1", 0), untarget("gw9"),
