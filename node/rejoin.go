@@ -6,7 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
@@ -54,18 +58,13 @@ func (n *Node) rejoin(ctx context.Context) error {
 		next     time.Time
 		last     string // the token of the last attempt
 		failures int
-		standby  bool // it is an observer only because Raft was full
 	)
 	for pulse.Idle(ctx); wait.For(ctx, rejoinInterval) == nil; {
-		for _, m := range n.log.Members() {
-			if m.ID == n.file.Node {
-				standby = m.Standby
-			}
-		}
 		removed, timeout := n.members.SelfRemoved() || n.peers.Disowned(), leaderlessTimeout
 		if removed {
 			timeout = removedTimeout
-		} else if n.log.Quorum() {
+		}
+		if n.leaving.Departing() || !removed && n.log.Quorum() {
 			inside, failures, next = time.Now(), 0, time.Time{}
 			n.rejoinRefusal.Store(nil)
 		}
@@ -77,9 +76,13 @@ func (n *Node) rejoin(ctx context.Context) error {
 			continue
 		}
 		if err == nil {
+			_, standby := n.record.Choice() // it is an observer only because Raft was full
 			join := rejoinOptions(n.opts, credential)
 			join.Follower, join.KeepMember = n.ownRole.Observes() && !standby, !n.distrusted()
-			join.Via, err = firstToAdmit(joinAddresses(n.cfg, n.book), func(via string) error {
+			join.Via, err = firstToAdmit(joinAddresses(n.cfg, n.book, n.file.Address), func(via string) error {
+				if n.removedAt(ctx, via) {
+					return fmt.Errorf("the node at %s was removed, and runs as another cluster", via)
+				}
 				join.Via = via
 				return offline.Readmit(ctx, n.cfg, n.blobs.ID(), join)
 			})
@@ -98,10 +101,24 @@ func (n *Node) rejoin(ctx context.Context) error {
 	return nil
 }
 
-// distrusted reports whether this node cannot work with the members even if they still list it:
-// they have another CA, or a newer incarnation that they cannot prove.
+// removedAt reports whether the node at an address was removed and has then been recovered. It may
+// know the secret, and must not take members with it.
+func (n *Node) removedAt(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, peers.HelloTimeout)
+	defer cancel()
+	if conn, _, err := n.server.DialAddr(ctx, address); err == nil { // a refusal records the outsider
+		_ = conn.Close()
+	}
+	return slices.ContainsFunc(n.otherClusters.Outsiders(), func(o peers.Outsider) bool {
+		there := o.Address == address || strings.HasPrefix(address, o.Address+":") // a caller has no port
+		return there && (n.log.Removed(o.Node) || n.began.Removed[string(o.Node)])
+	})
+}
+
+// distrusted reports whether the members have another CA, so that this node cannot work with them
+// even if they still list it.
 func (n *Node) distrusted() bool {
-	return n.life.Doubted() != "" || slices.ContainsFunc(n.members.OtherIDs(), func(id cluster.NodeID) bool {
+	return slices.ContainsFunc(n.members.OtherIDs(), func(id cluster.NodeID) bool {
 		h, _ := n.peers.Last(id)
 		var wrong *transport.WrongClusterError
 		return errors.As(h.Err, &wrong) && wrong.Theirs == wrong.Ours
@@ -113,8 +130,7 @@ func rejoinOptions(o Options, c Credential) offline.JoinOptions {
 }
 
 // joinAddresses lists where a node asks to join again: at the Raft members that it knew, then at its seeds.
-func joinAddresses(cfg config.Config, book *peers.Book) (addresses []string) {
-	own, _, _ := datadir.OwnAddress(cfg, "") // without it, the node asks itself, too, and is refused
+func joinAddresses(cfg config.Config, book *peers.Book, own string) (addresses []string) {
 	for _, m := range book.Members() {
 		if m.Role != cluster.Follower {
 			addresses = append(addresses, m.Address)
@@ -129,17 +145,17 @@ func joinAddresses(cfg config.Config, book *peers.Book) (addresses []string) {
 	return slices.DeleteFunc(addresses, func(a string) bool { return a == own })
 }
 
-// firstToAdmit returns the first address for which ask succeeds. Otherwise it returns the error of
-// the first member that could be reached, because that one says the most.
+// firstToAdmit returns the first address for which ask succeeds. Otherwise it returns the first
+// refusal, which says more than the error of a node that is down or has no quorum.
 func firstToAdmit(addresses []string, ask func(via string) error) (string, error) {
-	failure, reached := errors.New("no address of a member is known"), false
+	failure, refused := errors.New("no address of a member is known"), false
 	for _, via := range addresses {
 		err := ask(via)
 		if err == nil {
 			return via, nil
 		}
-		if unreachable := (*transport.UnreachableError)(nil); !reached {
-			failure, reached = err, !errors.As(err, &unreachable)
+		if code := status.Code(err); !refused {
+			failure, refused = err, code == codes.PermissionDenied || code == codes.FailedPrecondition
 		}
 	}
 	return "", failure
@@ -170,7 +186,8 @@ func replaceBroken(ctx context.Context, cfg config.Config, o Options, cause erro
 	}
 	join := rejoinOptions(o, credential)
 	book := peers.OpenBook(datadir.Dir(cfg.DataDir).PeersPath(), loggerOf(o))
-	_, err = firstToAdmit(joinAddresses(cfg, book), func(via string) error {
+	own, _, _ := datadir.OwnAddress(cfg, "") // without it, one more address does not answer
+	_, err = firstToAdmit(joinAddresses(cfg, book, own), func(via string) error {
 		join.Via = via
 		return joinAgain(ctx, cfg, o, join)
 	})

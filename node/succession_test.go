@@ -97,13 +97,11 @@ func TestEmptyNodesTakeThePlacesOfSilentMembers(t *testing.T) {
 	g[2].stop()
 	displaced.write("edit.xml", "mine")
 	displaced.up(func() string { return token })
-	displaced.awaitStatus(func(s status.Status) bool { return strings.Contains(s.RejoinRefusal, "has taken this node's place") })
+	waitForFile(t, "edit.xml", "mine", g[1])
 	g[1].awaitStatus(func(s status.Status) bool {
-		return len(s.Members) == 3 && slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID == successor })
+		kept := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID == successor && m.Name == "gw3" })
+		return len(s.Members) == 4 && kept
 	})
-	if err := displaced.reads("edit.xml", "mine"); err != nil {
-		t.Error(err)
-	}
 }
 
 func TestARemovedNodeRejoinsWithAValidToken(t *testing.T) {
