@@ -171,7 +171,8 @@ func TestTwoClustersWithOneIDReportEachOther(t *testing.T) {
 	restored.run()
 	for _, g := range []*gateway{old, restored} {
 		s := g.awaitStatus(func(s status.Status) bool { return len(s.OtherClusters) == 1 && s.Quorum })
-		reported := slices.ContainsFunc(diagnosis.Diagnose(s, time.Now()), func(f status.Finding) bool { return f.Code == diagnosis.TwoClusters })
+		findings := diagnosis.Diagnose(s, time.Now())
+		reported := slices.ContainsFunc(findings, func(f status.Finding) bool { return f.Code == diagnosis.TwoClusters })
 		if !reported || s.OtherClusters[0].Newer != (g == old) {
 			t.Errorf("%s: %+v, %+v", g.cfg.Name, s.OtherClusters, s.Findings)
 		}

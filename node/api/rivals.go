@@ -132,7 +132,8 @@ func (r rival) refusal(req *pb.JoinRequest, mayReplace bool) error {
 	}
 	switch {
 	case r.overlap == sameDirectory && (r.presence == answering || req.GetFormer().GetUsable()):
-		return refused("the node of this data directory is still the member %s (%s): run it, or `gatesync remove %[1]s` first", r.Name, r.ID)
+		return refused("the node of this data directory is still the member %s (%s): run it, or `gatesync remove %[1]s` first",
+			r.Name, r.ID)
 	case r.overlap == sameName && returning && r.presence != silent:
 		return nameTaken(" at %s, which has taken this node's place. This node keeps its files and edits. To run both, "+
 			"change `name` in this node's gatesync.yaml. To go back to this node, stop the other one and run `gatesync remove %s`",

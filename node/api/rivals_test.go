@@ -38,7 +38,7 @@ func TestWhosePlaceAJoinerTakes(t *testing.T) {
 		"a living address":         {req: &pb.JoinRequest{Name: "pod", Address: "a:1"}, refusal: "--advertise"},
 		"an observer behind a NAT": {req: &pb.JoinRequest{Name: "x", Address: "a:1", Follower: true}},
 		"an offline NAT address":   {req: &pb.JoinRequest{Name: "x", Address: "b:1", Follower: true}},
-		"a displaced node":         {req: &pb.JoinRequest{Name: "pod", Address: "x:1", Former: displaced}, refusal: "taken this node's place"},
+		"a displaced node":         {req: &pb.JoinRequest{Name: "pod", Former: displaced}, refusal: "taken this node's place"},
 		"a removed node":           {req: &pb.JoinRequest{Name: "x", Address: "b:1", Former: displaced}},
 		"a damaged node":           {req: &pb.JoinRequest{Name: "pod", Former: &pb.FormerNode{Id: "dead-pod"}}, takes: "dead-pod"},
 		"a node that is cut off": {

@@ -52,7 +52,8 @@ func (s *joinServer) predecessor(ctx context.Context, req *pb.JoinRequest) (*clu
 		checks.Go(func() (err error) {
 			rivals[i].presence, err = s.presence(ctx, r.Member, r.minSilence(req), mayReplace)
 			if err != nil {
-				return status.Errorf(codes.Unavailable, "cannot find out whether the member %s answers; try again in a moment: %v", r.Name, err)
+				return status.Errorf(codes.Unavailable, "cannot find out whether the member %s answers; try again in a moment: %v",
+					r.Name, err)
 			}
 			return nil
 		})
@@ -84,7 +85,8 @@ func (s *joinServer) presence(ctx context.Context, m cluster.Member, minSilence 
 			if err != nil {
 				return err
 			}
-			there, err = pb.NewClusterClient(conn).CheckSilent(ctx, &pb.CheckSilentRequest{Id: string(m.ID), MinSilenceNs: int64(minSilence)})
+			req := &pb.CheckSilentRequest{Id: string(m.ID), MinSilenceNs: int64(minSilence)}
+			there, err = pb.NewClusterClient(conn).CheckSilent(ctx, req)
 			return err
 		})
 	}
