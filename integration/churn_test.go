@@ -18,8 +18,9 @@ import (
 
 const (
 	churnTimeout = 3 * time.Minute // for one replacement; a killed voter keeps its vote for 30 s
-	// maxChurnMembers is the three living members and the silent ones that a cluster remembers.
-	maxChurnMembers = 3 + 16
+	// maxChurnMembers is the three living members, the five dead ones that a cluster keeps, and
+	// those that have been silent for less than a minute.
+	maxChurnMembers = 3 + 5 + 3
 	// maxChurnRecordBytes bounds the files in which a node remembers members.
 	maxChurnRecordBytes = 32 << 10
 )
@@ -144,9 +145,6 @@ func (f *churnFleet) checkMember(n *node) error {
 	if s.Cluster != f.id {
 		f.Fatalf("%s is in cluster %s, the others are in %s", n.name, s.Cluster, f.id)
 	}
-	if limit := min(len(f.c.nodes)+1, maxChurnMembers+1); len(s.Members) > limit { // one may be on its way out
-		f.Fatalf("%s lists %d members, more than %d", n.name, len(s.Members), limit)
-	}
 	voters := 0
 	for _, m := range s.Members {
 		if m.Alive && m.Votes {
@@ -155,6 +153,10 @@ func (f *churnFleet) checkMember(n *node) error {
 	}
 	if !s.Ready || voters != 3 || s.Tolerance < 1 {
 		return fmt.Errorf("%s: not ready because of %q, tolerance %d, members %+v", n.name, s.Unready, s.Tolerance, s.Members)
+	}
+	// Only a ready node has read the whole log. Before, it also lists members that later entries remove.
+	if limit := min(len(f.c.nodes), maxChurnMembers); len(s.Members) > limit {
+		f.Fatalf("%s lists more than %d members: %+v", n.name, limit, s.Members)
 	}
 	return nil
 }
