@@ -72,8 +72,6 @@ guard:
 # the disk has lost before somebody needs it; 0 switches it off.
 # scrub: 7d
 
-# The failure domain of this node, such as a site. Votes are spread over the zones.
-# zone: east
 # How many nodes vote in Raft: 1, 3, 5 or 7. Further nodes follow.
 # voters: 5
 # Members of Raft: who joins then through this node is a follower, which is fed
@@ -81,7 +79,7 @@ guard:
 # members_max: 7
 # A voter that has been silent for this long gives its vote to a node that can
 # replace it; 0: never. It stays a member. The leader's settings count.
-# reap_after: 30s
+# reap_after: 10m
 
 # Old revisions and their content are kept this long.
 # history:
