@@ -15,7 +15,7 @@ import (
 )
 
 // Once Raft has as many members as the settings allow, a new node joins as an observer. When there
-// is room again, the next one becomes a Raft member. Observers stay observers.
+// is room again, the oldest observer takes the seat.
 func TestMembersMax(t *testing.T) {
 	t.Parallel()
 	top := newGateway(t, "gw1")
@@ -65,11 +65,11 @@ func TestMembersMax(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, follower := joins("gw5"); follower {
-		t.Error("there is room for a member again, and gw5 is a follower")
+	is("gw3", "nonvoter")
+	if _, follower := joins("gw5"); !follower {
+		t.Error("gw3 has taken the free seat, and gw5 is no follower")
 	}
-	is("gw5", "nonvoter")
-	is("gw3", "follower")
+	is("gw4", "follower")
 }
 
 // The quorum is lost for good while an observer runs, and one voter is recovered. The observer
