@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -22,6 +23,7 @@ import (
 type nodeFlags struct {
 	name, listen, advertise, http string
 	trees                         []string
+	zone                          string
 	share                         string
 	ca, cert, key                 string
 	write, edits, gatewayRole     string
@@ -44,6 +46,7 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 	fl.StringVar(&f.gatewayRole, "gateway-role", "", "role of a WSO2 gateway: manager (default), or worker if it runs with -DworkerNode")
 	fl.BoolVar(&f.clusterWins, "cluster-wins", false, "at every start, replace files that differ from the cluster's (for old images)")
 	fl.BoolVar(&f.leaveOnStop, "leave-on-stop", false, "leave the cluster when the daemon stops (for machines that never return)")
+	fl.StringVar(&f.zone, "zone", "", "failure domain of this node, such as a site; votes are spread over the zones")
 	pathVar(fl, &f.share, "share", "directory on a shared mount for exchanging content with other members")
 	pathVar(fl, &f.ca, "tls-ca", "CA certificates of your own PKI")
 	pathVar(fl, &f.cert, "tls-cert", "this node's certificate of your own PKI")
@@ -56,6 +59,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	cfg.DataDir, cfg.Name, cfg.Listen, cfg.Advertise = a.dataDir, f.name, f.listen, f.advertise
 	cfg.HTTP, cfg.Share, cfg.ClusterWins = f.http, f.share, f.clusterWins
 	cfg.LeaveOnStop = f.leaveOnStop
+	cfg.Zone = cmp.Or(f.zone, a.env("ZONE", ""))
 	cfg.WritePolicy, cfg.Edits, cfg.GatewayRole = f.write, f.edits, f.gatewayRole
 	if cfg.Share != "" {
 		abs, err := filepath.Abs(cfg.Share)
