@@ -64,7 +64,8 @@ func TestPromise_NoLoss_ARemovedNodeThatRecoveredTakesNobodyAlong(t *testing.T) 
 		return nil
 	})
 	g[1].serve()
-	waitVoters(t, g[:2], 2)
+	g[0].write("later.xml", "after the restart\n") // gw1 may have handed its vote over, so the number of voters is open
+	waitForFile(t, "later.xml", "after the restart\n", g[:2]...)
 	for _, n := range g[:2] {
 		eventually(t, func() error { return inTheLog(n, 1) })
 		if s, err := n.status(); err != nil || s.Incarnation != 1 {
