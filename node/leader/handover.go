@@ -33,6 +33,9 @@ func (s *VoterControl) HandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	voted, revision := s.votes(), s.Group.Revision()
+	if voted && keepsVote(s.ownView(), s.Self) {
+		return
+	}
 	s.Peers.AnnounceStop()
 	for {
 		s.announce(ctx)
@@ -91,6 +94,19 @@ func (s *VoterControl) votersHold(view []Standing, revision manifest.Revision) b
 	return holders >= min(v.alive, machine.Majority(v.all))
 }
 
+// keepsVote reports whether a stopping voter should not announce its stop. With an even number of voters,
+// the leader would take its vote as if a replacement had been promoted, and a restart would cost it the vote.
+func keepsVote(members []Standing, self cluster.NodeID) bool {
+	return count(members).all%2 == 0 && !slices.ContainsFunc(members, func(m Standing) bool {
+		return m.ID != self && (m.Role == cluster.Voter && !m.stays() || mayGetVote(m))
+	})
+}
+
+// mayGetVote reports whether the cluster may promote a member as soon as it is ready.
+func mayGetVote(m Standing) bool {
+	return m.Role != cluster.Voter && m.Wish == "" && m.stays() && (m.Role != cluster.Follower || m.Standby)
+}
+
 // neededForSteps reports whether a stopping voter should wait for the leader's next step. If the quorum
 // would end with its stop, it also waits for a member that is not ready to vote yet.
 func neededForSteps(members []Standing, self cluster.NodeID, p Policy) bool {
@@ -102,7 +118,5 @@ func neededForSteps(members []Standing, self cluster.NodeID, p Policy) bool {
 		return false
 	}
 	v := count(members)
-	return v.safe() && v.alive == machine.Majority(v.all) && slices.ContainsFunc(members, func(m Standing) bool {
-		return m.Role != cluster.Voter && m.Wish == "" && m.stays() && (m.Role != cluster.Follower || m.Standby)
-	})
+	return v.safe() && v.alive == machine.Majority(v.all) && slices.ContainsFunc(members, mayGetVote)
 }

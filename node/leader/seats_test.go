@@ -57,3 +57,17 @@ func TestAStopWaitsOnlyIfThatHelps(t *testing.T) {
 		}
 	}
 }
+
+func TestARestartCostsNoVoteOfAnEvenNumber(t *testing.T) {
+	for members, want := range map[string]bool{
+		"X1 V2":       true,
+		"X1 V2 V3 V4": true,
+		"X1 V2 r3":    false,
+		"X1 V2 V3 S4": false,
+		"X1 V2 V3":    false,
+	} {
+		if got := keepsVote(standings(members), "X1"); got != want {
+			t.Errorf("%s: %v, want %v", members, got, want)
+		}
+	}
+}
