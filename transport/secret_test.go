@@ -56,7 +56,12 @@ func TestProofsOfTheSecretAreBoundToTheSession(t *testing.T) {
 	pb.RegisterJoinSecretServer(s.JoinGRPC(), bindingService{})
 	ran := make(chan error, 1)
 	go func() { ran <- s.Run(context.Background()) }()
-	defer func() { _ = s.Close(); <-ran }()
+	defer func() {
+		_ = s.Close()
+		if err := <-ran; err != nil {
+			t.Logf("the server has ended: %v", err)
+		}
+	}()
 	secret, err1 := ParseSecret(NewSecretText())
 	v, err2 := secret.Verifier(ca.id)
 	if err := errors.Join(err1, err2); err != nil {

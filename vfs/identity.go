@@ -76,7 +76,7 @@ func (r *Root) Identity() (id RootIdentity, err error) {
 		if err != nil {
 			return nil // there is none
 		}
-		defer unix.Close(inner)
+		defer unix.Close(inner) //nolint:errcheck // a directory has no unwritten data
 		marker, err := identityOf(inner)
 		id.MarkerDir = marker.DirIdentity
 		return err

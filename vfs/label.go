@@ -84,7 +84,7 @@ func MarkerOf(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer d.close()
+	defer d.close() //nolint:errcheck // a directory has no unwritten data
 	label, err := readLabel(d)
 	if err == nil && label.Abandoned() {
 		return nil, fs.ErrNotExist

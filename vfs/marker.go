@@ -74,7 +74,7 @@ func makeMarkerDir(root dir) error {
 	if err != nil {
 		return err
 	}
-	defer inner.close()
+	defer inner.close() //nolint:errcheck // a directory has no unwritten data
 	return root.do(func(rootfd int) error {
 		return inner.do(func(fd int) error {
 			want, err := fstat(rootfd)

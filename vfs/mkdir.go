@@ -58,7 +58,7 @@ func (r *Root) inheritDir(stage int, staged string, dirfd int, parent Stat, mode
 	if err != nil {
 		return err
 	}
-	defer unix.Close(fd)
+	defer unix.Close(fd) //nolint:errcheck // a directory has no unwritten data
 	attributes := directoryGives(dirfd)
 	if acl, ok := attributes[xattrACL]; ok {
 		attributes[xattrDefaultACL] = acl
@@ -91,7 +91,7 @@ func (r *Root) finishNewDir(dirfd int, name string, mode uint32) error {
 	if err != nil {
 		return err
 	}
-	defer unix.Close(fd)
+	defer unix.Close(fd) //nolint:errcheck // a directory has no unwritten data
 	st, err := fstat(fd)
 	if err != nil {
 		return err

@@ -164,7 +164,7 @@ func (r *Root) removeUnusedStaging() {
 	if err != nil {
 		return
 	}
-	defer parent.close()
+	defer parent.close() //nolint:errcheck // a directory has no unwritten data
 	name := filepath.Base(stagingBeside(r.real))
 	if parts, err := parent.child(name, name); err == nil {
 		parts.rmdir(r.node)

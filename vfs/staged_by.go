@@ -21,7 +21,7 @@ func (r *Root) beside(op, name string, fn func(parts int) error) error {
 			if err != nil {
 				return err
 			}
-			defer unix.Close(parts)
+			defer unix.Close(parts) //nolint:errcheck // a directory has no unwritten data
 			return fn(parts)
 		})
 	}

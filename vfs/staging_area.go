@@ -201,13 +201,13 @@ func (in *insideStaging) eachParent(fn func(parent dir, name string) error) erro
 	if err != nil {
 		return err
 	}
-	defer marker.close()
+	defer marker.close() //nolint:errcheck // a directory has no unwritten data
 	if in.options.Node != "" {
 		parts, err := marker.child(stagingName, in.path)
 		if err != nil {
 			return err
 		}
-		defer parts.close()
+		defer parts.close() //nolint:errcheck // a directory has no unwritten data
 		if err := fn(parts, in.options.Node); err != nil {
 			return err
 		}
