@@ -168,20 +168,16 @@ func TestPromise_NoLoss_WipedParts(t *testing.T) {
 	b.must("approve")
 	c.waitEqual(30 * time.Second)
 
-	// Everything is missing, so there is no node any more. Its name is free after `remove`.
+	// Everything is missing, so there is no node any more. A join under its name takes its place.
 	b.term()
 	if err := os.RemoveAll(b.data); err != nil {
 		t.Fatal(err)
 	}
 	b.wantRefused("gatesync up")
-	if got := b.ask("join", append([]string{a.addr, "--token", a.token()}, c.joinFlags(b)...)...); got.code != 1 || !strings.Contains(got.stderr, "remove") {
-		t.Errorf("a join under a member's name: %+v", got)
-	}
-	a.must("remove", b.name)
-	if err := os.RemoveAll(b.data); err != nil {
-		t.Fatal(err)
-	}
 	c.admit(b)
 	c.waitVoters(3)
+	if s, err := a.status(); err != nil || len(s.Members) != 3 {
+		t.Errorf("the members after the replacement: %+v, %v", s.Members, err)
+	}
 	c.waitEqual(30 * time.Second)
 }

@@ -70,6 +70,8 @@ func TestEmptyNodesTakeThePlacesOfSilentMembers(t *testing.T) {
 	// The first joiner loses its disk before it has run. The second one has only the address.
 	displaced, address := g[2], g[2].address()
 	displaced.stop()
+	g[0].write("b.xml", "b") // gw3 may have led, and a single join does not wait for an election
+	waitForFile(t, "b.xml", "b", g[:2]...)
 	lost := newGateway(t, "gw3")
 	lost.cfg.Listen = address
 	if err := lost.join(g[1], token); err != nil {

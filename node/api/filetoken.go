@@ -79,7 +79,7 @@ func (s *localService) RenewFileToken(ctx context.Context, req *pb.RenewFileToke
 func (s *localService) fileTokenFacts() fileTokenFacts {
 	// The tokens are read first, so that a revocation in between cannot look like a plain removal.
 	f := fileTokenFacts{open: s.cfg.Log.Tokens(), format: s.cfg.Log.Format(), now: time.Now()}
-	f.revocations = s.cfg.Log.Secrets().GetRevocations()
+	f.revocations = storedSecrets(s.cfg.Log).GetRevocations()
 	f.clusterID, _, _ = s.cfg.Log.Cluster()
 	return f
 }

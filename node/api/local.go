@@ -38,7 +38,6 @@ type localLog interface {
 	Authorities() machine.Authorities
 	Barrier(ctx context.Context) error
 	Tokens() []machine.Token
-	Secrets() *pb.StoredSecrets
 	RevocationKnown() bool
 	RolloutsKnown() bool
 	Format() uint32

@@ -37,7 +37,7 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 	case asked && wasMember && m.ID == s.cfg.Self && errors.Is(err, cluster.ErrNotMember):
 		err = nil // the removal cut the connection before the answer arrived
 	}
-	res := &pb.RemoveNodeResponse{Id: string(m.ID), SecretRevoked: req.GetUntrusted() && len(s.cfg.Log.Secrets().GetSecrets()) > 0}
+	res := &pb.RemoveNodeResponse{Id: string(m.ID), SecretRevoked: req.GetUntrusted() && len(storedSecrets(s.cfg.Log).GetSecrets()) > 0}
 	if !s.cfg.Log.RevocationKnown() {
 		res.OpenTokens = uint32(len(s.cfg.Log.Tokens()))
 	}

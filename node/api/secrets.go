@@ -19,7 +19,7 @@ func (s *localService) SecretStatus(ctx context.Context, _ *pb.SecretStatusReque
 	res := &pb.SecretStatusResponse{}
 	res.ClusterId, _, _ = s.cfg.Log.Cluster()
 	now := time.Now().UnixNano()
-	for _, stored := range s.cfg.Log.Secrets().GetSecrets() {
+	for _, stored := range storedSecrets(s.cfg.Log).GetSecrets() {
 		res.Revoked = len(stored.GetMemberKey()) == 0
 		switch {
 		case machine.SecretErr(stored, now) != nil:
@@ -62,4 +62,13 @@ func errSecretFormat() error {
 	return status.Errorf(codes.FailedPrecondition,
 		"a join secret needs log format %d: upgrade the members that `gatesync status` names; until then nodes join with tokens",
 		machine.UnattendedFormat)
+}
+
+// storedSecrets returns the join secrets of a log. The method is optional, because the released
+// LocalConfig accepts logs without it.
+func storedSecrets(log localLog) *pb.StoredSecrets {
+	if l, ok := log.(interface{ Secrets() *pb.StoredSecrets }); ok {
+		return l.Secrets()
+	}
+	return nil
 }

@@ -19,7 +19,7 @@ const (
 // reseat carries out the next Reseating.
 func (s *VoterControl) reseat(ctx context.Context) error {
 	next, ok := NextReseating(s.standings(time.Time{}), s.Policy())
-	if !ok || s.Group.Format() < machine.UnattendedFormat {
+	if _, allowed := s.unattendedLog(); !ok || !allowed {
 		return nil
 	}
 	if next.In != "" && !s.reaches(ctx, next.In) {
@@ -62,7 +62,8 @@ func (s *VoterControl) reaches(ctx context.Context, id cluster.NodeID) bool {
 
 func (s *VoterControl) setSeat(ctx context.Context, id cluster.NodeID, role cluster.Role) error {
 	set := &pb.Command_SetRole{SetRole: &pb.SetRole{Id: string(id), Role: string(role), Automatic: true}}
-	out, _, err := s.Group.ApplyLocal(ctx, &pb.Command{Format: s.Group.Format(), Do: set})
+	log, _ := s.unattendedLog() // the caller has checked it
+	out, _, err := log.ApplyLocal(ctx, &pb.Command{Format: log.Format(), Do: set})
 	if err != nil {
 		return err
 	}

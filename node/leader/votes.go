@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // raftGroup is what VoterControl needs of the log. Only the leader may change Raft's
@@ -19,14 +20,25 @@ type raftGroup interface {
 	leaderLog
 	Members() []cluster.Member
 	Revision() manifest.Revision
-	Format() uint32
-	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
 	Barrier(ctx context.Context) error
 	Servers() ([]cluster.Member, error) // in Raft's own configuration
 	AddNonVoter(ctx context.Context, id cluster.NodeID) error
 	Promote(ctx context.Context, id cluster.NodeID) error
 	Demote(ctx context.Context, id cluster.NodeID) error
 	Remove(ctx context.Context, id cluster.NodeID) error
+}
+
+// seatLog is what handovers and the promotion of observers need beyond raftGroup. It is optional,
+// because the released VoterControl accepts groups without these methods.
+type seatLog interface {
+	Format() uint32
+	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
+}
+
+// unattendedLog returns the log, and reports whether its format lets votes and seats move.
+func (s *VoterControl) unattendedLog() (seatLog, bool) {
+	log, ok := s.Group.(seatLog)
+	return log, ok && log.Format() >= machine.UnattendedFormat
 }
 
 // VoterControl makes Raft's membership follow the members in the log. New members become
