@@ -80,7 +80,7 @@ func (n *node) move(root string) {
 	n.host.b.t.Helper()
 	n.point(root)
 	eventually(n.host.b.t, 60*time.Second, "the new root waits for a word", func() error {
-		if a := n.ask("held"); a.code != 0 || !bytes.Contains([]byte(a.stdout), []byte("no marker")) {
+		if a := n.ask("held"); a.code != 0 || !bytes.Contains([]byte(a.stdout), []byte("emptied or replaced")) {
 			return fmt.Errorf("held: %+v", a)
 		}
 		return nil
