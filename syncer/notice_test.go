@@ -28,9 +28,12 @@ func TestNoticeFindsAReplacedRoot(t *testing.T) {
 		h.committed(t, f, "old")
 	}
 	b.settle()
+	b.halt() // saves the records, from which the node knows that the root had files
+	b.start()
+	b.settle()
 	link("v2")
 	must(t, b.s.Notice(ctxOf(t)))
-	if n, err := b.s.Rule(ctxOf(t), loop.Restore); n != 2 || err != nil {
+	if n, err := b.s.Rule(ctxOf(t), loop.Restore); n != 1 || err != nil { // the root as a whole
 		t.Fatalf("restored %d, %v", n, err)
 	}
 	b.has("f", "old")

@@ -13,7 +13,7 @@ import (
 
 const (
 	// handOverTimeout bounds how long a node delays its stop to hand its vote over.
-	handOverTimeout = 3 * time.Second
+	handOverTimeout = 8 * time.Second
 	// announceTimeout bounds how long a stopping node waits for a member that does not answer.
 	announceTimeout = 300 * time.Millisecond
 	// handOverInterval is how often a stopping node asks whether it is still needed.
@@ -22,7 +22,7 @@ const (
 
 // HandOver tells the members that this node stops. If that moves votes, it waits until the leader has
 // moved them and the remaining voters have the content. It returns at once if no member can take the
-// vote or if there is no quorum, and after three seconds at the latest.
+// vote or if there is no quorum, and after eight seconds at the latest.
 func (s *VoterControl) HandOver(ctx context.Context) {
 	if _, ok := s.unattendedLog(); !ok {
 		if _, possible := NextStep(s.ownView(), s.Policy()); possible && s.votes() {
