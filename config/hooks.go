@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -24,6 +25,14 @@ type Hooks struct {
 	// Timeout bounds each run. HealthWithin bounds all runs of Health. 0 is the default.
 	Timeout      Duration `yaml:"timeout"`
 	HealthWithin Duration `yaml:"health_within"`
+	// HealthAfter is how long the gateway needs to switch to new files. Health is asked only
+	// after that. 0 is the default.
+	HealthAfter Duration `yaml:"health_after"`
+	// PIDFile holds the process id of the gateway's master. Apply has succeeded only when that
+	// master has replaced its workers. Without it, the master of nginx or HAProxy is searched.
+	PIDFile string `yaml:"pid_file"`
+	// Privileged is true if the hooks keep the daemon's rights over files.
+	Privileged bool `yaml:"privileged"`
 }
 
 // CopyDir stands in a command for the directory that it is about.
@@ -56,7 +65,17 @@ func CommandWords(command string) ([]string, error) {
 	return words, nil
 }
 
-// checkHooks refuses commands that cannot run, and a check that looks at the wrong files.
+// CommandArgs returns the program and the arguments for the words of a command, with dir in
+// place of CopyDir.
+func CommandArgs(words []string, dir string) []string {
+	args := make([]string, len(words))
+	for i, w := range words {
+		args[i] = strings.ReplaceAll(w, CopyDir, dir)
+	}
+	return args
+}
+
+// checkHooks refuses commands that cannot run.
 func checkHooks(f *valueErrors, key string, h Hooks) {
 	for _, hook := range []struct{ name, command string }{{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}} {
 		if hook.command == "" {
@@ -72,8 +91,11 @@ func checkHooks(f *valueErrors, key string, h Hooks) {
 			f.bad(key+hook.name, hook.command, err.Error())
 		}
 	}
-	if h.Check != "" && !strings.Contains(h.Check, CopyDir) {
-		f.bad(key+"check", h.Check, "does not contain "+CopyDir+", which stands for the copy to check: write it like nginx -t -c "+CopyDir+"/nginx.conf")
+	if h.PIDFile != "" && !filepath.IsAbs(h.PIDFile) {
+		f.bad(key+"pid_file", h.PIDFile, "is not an absolute path: write it like /run/nginx.pid")
+	}
+	if h.HealthAfter < 0 {
+		f.bad(key+"health_after", h.HealthAfter.String(), "is negative")
 	}
 	if h.Timeout < 0 {
 		f.bad(key+"timeout", h.Timeout.String(), "is negative")

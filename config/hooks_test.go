@@ -42,7 +42,7 @@ func TestHooksOfATree(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 	for line, reason := range map[string]string{
-		"check: nginx -t":             "does not contain {dir}",
+		"pid_file: nginx.pid":         "not an absolute path",
 		"check: nginx -t {dir} | cat": "needs a shell",
 		"health: 'http://'":           "is no URL",
 		"aply: nginx -s reload":       "hooks.apply",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os/exec"
 	"strings"
 	"sync"
@@ -61,10 +60,7 @@ var errNotRun = errors.New("cannot be run")
 func (p program) run(ctx context.Context) (Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.limit)
 	defer cancel()
-	words := make([]string, len(p.words))
-	for i, w := range p.words {
-		words[i] = strings.ReplaceAll(w, config.CopyDir, p.dir)
-	}
+	words := config.CommandArgs(p.words, p.dir)
 	var out tail
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p.dir, &out, &out, pipeTimeout
@@ -114,29 +110,4 @@ func (t *tail) String() string {
 		}
 		return r
 	}, strings.ToValidUTF8(string(t.buf), "\uFFFD")))
-}
-
-// get asks a URL. Any status below 400 is a success.
-func get(ctx context.Context, url string, limit time.Duration) (o Outcome) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	o.At = time.Now()
-	defer func() { o.Seconds = time.Since(o.At).Seconds() }()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		o.Why = err.Error()
-		return o
-	}
-	t := &http.Transport{DisableKeepAlives: true} // the gateway of this machine needs no proxy
-	defer t.CloseIdleConnections()
-	res, err := (&http.Client{Transport: t}).Do(req)
-	if err != nil {
-		o.Why = err.Error()
-		return o
-	}
-	_ = res.Body.Close()
-	if o.OK = res.StatusCode < http.StatusBadRequest; !o.OK {
-		o.Why = url + " answers " + res.Status
-	}
-	return o
 }
