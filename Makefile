@@ -45,7 +45,7 @@ CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/(
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
 
-packages: ## .deb, .rpm, SBOM and checksums, in bin/packages; ARCHS='amd64 arm64'
+packages: ## .deb, .rpm, SBOM and checksums for this machine, in bin/packages; ARCHS='amd64 arm64' for more
 	@VERSION='$(VERSION)' dist/packages/build
 
 # The container engine that runs here.

@@ -1,51 +1,74 @@
-# The contents of the .deb and .rpm packages. `make packages` sets the variables.
+# The contents of the .deb and .rpm packages. The script `build` sets the variables and gathers the files.
 name: gatesync
 arch: ${ARCH}
 version: ${PACKAGE_VERSION}
 version_schema: none
+release: "1"
 section: net
+priority: optional
 maintainer: gatesync maintainers <maintainers@gatesync.invalid>
 description: |
-  keeps directories identical on every node of a gateway cluster
+  Keeps directories identical on every node of a gateway cluster
   A daemon runs beside each gateway. What is written into the directory on any
   node soon exists on all of them, in one order, whole or not at all.
 homepage: https://github.com/gatesync/gatesync
 license: Apache-2.0
+changelog: changelog.yaml
+umask: 0o022
 
 contents:
-  - src: bin/files/gatesync
+  - src: gatesync
     dst: /usr/bin/gatesync
     file_info: {mode: 0755}
-  - src: bin/files/gatesync.service
+  - src: gatesync.service
     dst: /usr/lib/systemd/system/gatesync.service
-  - src: bin/files/man/*.1.gz
+  - src: man/*.1.gz
     dst: /usr/share/man/man1/
-  - src: bin/files/completions/gatesync.bash
+  - src: completions/gatesync.bash
     dst: /usr/share/bash-completion/completions/gatesync
-  - src: bin/files/completions/gatesync.fish
+  - src: completions/gatesync.fish
     dst: /usr/share/fish/vendor_completions.d/gatesync.fish
-  - src: bin/files/completions/gatesync.zsh
+  - src: doc
+    dst: /usr/share/doc/gatesync
+    type: tree
+
+  - src: completions/gatesync.zsh
     dst: /usr/share/zsh/vendor-completions/_gatesync
     packager: deb
-  - src: bin/files/completions/gatesync.zsh
+  - src: copyright
+    dst: /usr/share/doc/gatesync/copyright
+    file_info: {mode: 0644}
+    packager: deb
+  - src: ../../common-licenses/Apache-2.0
+    dst: /usr/share/doc/gatesync/LICENSE
+    type: symlink
+    packager: deb
+  - src: lintian-overrides
+    dst: /usr/share/lintian/overrides/gatesync
+    file_info: {mode: 0644}
+    packager: deb
+
+  - src: completions/gatesync.zsh
     dst: /usr/share/zsh/site-functions/_gatesync
     packager: rpm
-  - src: bin/files/gatesync.yaml
-    dst: /usr/share/doc/gatesync/examples/gatesync.yaml
-  - src: dist/monitoring/rules.yaml
-    dst: /usr/share/doc/gatesync/examples/prometheus-rules.yaml
-  - src: dist/monitoring/grafana.json
-    dst: /usr/share/doc/gatesync/examples/grafana.json
   - src: LICENSE
-    dst: /usr/share/doc/gatesync/copyright
+    dst: /usr/share/doc/gatesync/LICENSE
+    type: license
+    file_info: {mode: 0644}
+    packager: rpm
 
+# dpkg calls the scripts with a word, and rpm with the number of versions that will be installed.
 scripts:
-  postinstall: dist/packages/installed.sh
-  preremove: dist/packages/remove.sh
-  postremove: dist/packages/removed.sh
+  postinstall: installed.sh
+  preremove: remove.sh
+  postremove: removed.sh
+
+rpm:
+  buildhost: localhost
+  group: System Environment/Daemons
 
 overrides:
   deb:
     depends: [passwd]
   rpm:
-    depends: [/usr/sbin/useradd]
+    depends: [/bin/sh, /usr/sbin/useradd]

@@ -12,7 +12,7 @@ for root in deb rpm; do
   mount -t overlay overlay -o "lowerdir=/,upperdir=$dir/$root.upper,workdir=$dir/$root.work" "$dir/$root.root"
   mount -t proc proc "$dir/$root.root/proc"
   mount --rbind /dev "$dir/$root.root/dev"
-  rm -rf "$dir/$root.root"/{run/systemd,var/lib/gatesync,etc/systemd/system/gatesync.service*}
+  rm -rf "$dir/$root.root"/{run/systemd,usr/sbin/policy-rc.d,var/lib/gatesync,etc/systemd/system/gatesync.service*}
   mkdir -p "$dir/$root.root/run/systemd/system" "$dir/$root.root/srv/conf"
   cat >"$dir/$root.root/usr/bin/systemctl.new" <<'STANDIN'
 #!/bin/bash
@@ -64,12 +64,12 @@ step upgrade
 on deb dpkg -i /gatesync.deb
 on rpm rpm -U --force --nodeps /gatesync.rpm
 for root in deb rpm; do
-  [ "$(grep -c try-restart "$dir/$root.root/run/systemctl.log")" = 2 ] # at first, and now
+  [ "$(grep -c try-restart "$dir/$root.root/run/systemctl.log")" = 1 ]
   if grep disable "$dir/$root.root/run/systemctl.log"; then false; fi
 done
 
 step remove
 on deb dpkg --purge gatesync
 on rpm rpm -e gatesync
-grep disable "$dir"/{deb,rpm}.root/run/systemctl.log
+for root in deb rpm; do grep ^stop "$dir/$root.root/run/systemctl.log"; done
 ls "$dir"/{deb,rpm}.root/var/lib/gatesync/node.json
