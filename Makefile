@@ -29,18 +29,18 @@ FIRST       := ThreeEmptyNodes|WritersOnAllNodes|SameFileOnTwoNodes|KilledAtRand
                Tree15|RootGoneForAWhile|Approve|WrongTokens|OddEntries|LocalAPIIsLinearizable|PushMeetsWhatWasMadeThere
 # WITHOUT=regexp leaves scenarios out of `make test-all`.
 WITHOUT     ?=
-# ALSO=./integration/gateways adds tests that need other programs to `make test-all`.
+# ALSO='./integration/gateways ./integration/guides' adds tests that need other programs to `make test-all`.
 ALSO        ?=
 # EVENTS=file keeps the events of `make test`, for the report of a later run with SUMFLAGS='-earlier file'.
 EVENTS      ?= /dev/null
 SUMMARY      = go -C tools run ./testsum $(SUMFLAGS)
-IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integration/nfs$$' -e '/integration/gateways$$')
+IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integration/nfs$$' -e '/integration/gateways$$' -e '/integration/guides$$')
 # These packages start no goroutine, so the race detector finds nothing in them, and it makes them slow.
 # All of their tests run in `make test`.
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL))$$')
 
-.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
+.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-guides test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -88,6 +88,9 @@ test-nfs: ## real NFS mounts, in a guest kernel, alone; TESTFLAGS='-run X'
 
 test-gateways: ## real gateways beside real nodes; they must be installed, and the error says how
 	go test -v -count=1 -timeout 15m $(TESTFLAGS) ./integration/gateways
+
+test-guides: ## the commands of the guides, on hosts with a booted systemd; as root, and the error says what to install
+	go test -v -count=1 -timeout 15m $(TESTFLAGS) ./integration/guides
 
 test-kubernetes: ## the files for Kubernetes and Compose, against a real API server; the error says what to install
 	tools/kubecheck

@@ -77,6 +77,7 @@ var level = map[string]int{
 	"internal/gateway":    3,
 	"internal/deploy":     3,
 
+	"internal/booted":       0,
 	"internal/daemontest":   1,
 	"internal/samedeletion": 7,
 }

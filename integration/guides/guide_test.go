@@ -1,0 +1,186 @@
+package guides
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/booted"
+)
+
+// tokenPlaceholder is what the guides print instead of a token.
+const tokenPlaceholder = "gs1-…"
+
+// guide is a page of the manual and the hosts on which it runs.
+type guide struct {
+	*booted.Network
+	t            *testing.T
+	page         string
+	blocks       []*block
+	ran          map[*block]bool
+	placeholders map[string]string
+	started      time.Time
+}
+
+// start reads a page and boots its hosts. The test fails at its end if a block was left out.
+func start(t *testing.T, page string, hosts int) *guide {
+	t.Helper()
+	t.Parallel()
+	needs(t, "systemd", "/lib/systemd/systemd")
+	needs(t, "sudo", "/usr/bin/sudo")
+	needs(t, "curl", "/usr/bin/curl")
+	text, err := os.ReadFile(filepath.Join(repository, page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := &guide{t: t, page: page, ran: map[*block]bool{}, placeholders: map[string]string{}, started: time.Now()}
+	if g.blocks, err = parsePage(string(text)); err != nil {
+		t.Fatalf("%s: %v", page, err)
+	}
+	g.Network = booted.Start(t, hosts)
+	t.Cleanup(g.finish)
+
+	content, err := os.ReadFile(debianPackage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(g.Shared, filepath.Base(debianPackage)), content, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	g.Must(t, fmt.Sprintf("cp %s/*.deb ~%s/", booted.SharedDir, booted.User))
+	return g
+}
+
+// finish reports the blocks that were not run. After a failure it logs the state of the hosts instead.
+func (g *guide) finish() {
+	if g.t.Failed() {
+		for _, h := range g.Hosts {
+			g.t.Log(h.Run("gatesync status || true; systemctl --failed --no-legend; journalctl -n 40 -t gatesync -t systemd --no-hostname"))
+		}
+		return
+	}
+	for _, b := range g.blocks {
+		if b.notRun != "" {
+			g.t.Logf("%s:%d is not run: %s", g.page, b.line, b.notRun)
+		} else if !g.ran[b] {
+			g.t.Errorf("%s:%d: the test left out this block of the section %q", g.page, b.line, b.section)
+		}
+	}
+}
+
+// replace makes later blocks run with value wherever they have placeholder.
+func (g *guide) replace(placeholder, value string) { g.placeholders[placeholder] = value }
+
+// run runs the blocks directly under each of the headings, and returns what they printed.
+func (g *guide) run(headings ...string) string {
+	g.t.Helper()
+	var output strings.Builder
+	for _, heading := range headings {
+		found := false
+		for _, b := range g.blocks {
+			if b.section == heading && b.notRun == "" {
+				output.WriteString(g.runBlock(b))
+				found = true
+			}
+		}
+		if !found {
+			g.t.Fatalf("%s has no commands under a heading %q", g.page, heading)
+		}
+	}
+	return output.String()
+}
+
+func (g *guide) runBlock(b *block) string {
+	g.t.Helper()
+	hosts := g.hostsOf(b)
+	outputs := make([]string, len(hosts))
+	once := func(h *booted.Host) error {
+		result, err := g.runOn(h, b)
+		outputs[slices.Index(hosts, h)] = result.Output
+		return err
+	}
+	do := once
+	if b.retry {
+		do = func(h *booted.Host) error { return booted.Retry(func() error { return once(h) }) }
+	}
+	together := len(hosts)
+	if b.inTurn {
+		together = 1
+	}
+	for group := range slices.Chunk(hosts, together) {
+		if err := booted.Each(group, do); err != nil {
+			g.t.Fatalf("%s:%d: %v", g.page, b.line, err)
+		}
+	}
+	g.ran[b] = true
+	g.t.Logf("%s:%d, done after %.0f s\n%s$ %s%s", g.page, b.line, time.Since(g.started).Seconds(), hosts[0].Name, b.text, outputs[0])
+	return strings.Join(outputs, "")
+}
+
+// runOn runs a block on one host, and returns an error unless it does what the page says.
+func (g *guide) runOn(h *booted.Host, b *block) (booted.Result, error) {
+	script := b.script()
+	for placeholder, value := range g.placeholders {
+		script = strings.ReplaceAll(script, placeholder, value)
+	}
+	if strings.Contains(script, tokenPlaceholder) {
+		made := g.Hosts[0].Run("gatesync token")
+		token := regexp.MustCompile(`gs1-[\w.-]+`).FindString(made.Output)
+		if token == "" {
+			return made, fmt.Errorf("no token: %s", made)
+		}
+		script = strings.ReplaceAll(script, tokenPlaceholder, token)
+	}
+	user := booted.User
+	if b.asRoot {
+		user = "root"
+	}
+	result := h.RunAs(user, script)
+	if result.Code != b.exit {
+		return result, fmt.Errorf("the page expects exit code %d:\n%s", b.exit, result)
+	}
+	if line := b.missingLine(result.Output); line != "" {
+		return result, fmt.Errorf("the page expects the output %q:\n%s", line, result)
+	}
+	return result, nil
+}
+
+func (g *guide) hostsOf(b *block) (hosts []*booted.Host) {
+	g.t.Helper()
+	if slices.Equal(b.hosts, []string{"all"}) {
+		return g.Hosts
+	}
+	for _, name := range b.hosts {
+		i := slices.IndexFunc(g.Hosts, func(h *booted.Host) bool { return h.Name == name })
+		if i < 0 {
+			g.t.Fatalf("%s:%d: there is no host %q", g.page, b.line, name)
+		}
+		hosts = append(hosts, g.Hosts[i])
+	}
+	return hosts
+}
+
+// everywhere ends the test unless a script, run once as root, prints want on every host.
+func (g *guide) everywhere(script, want string) {
+	g.t.Helper()
+	g.expect(g.Hosts, script, want)
+}
+
+// expect ends the test unless a script, run once as root, prints want on each of the hosts.
+func (g *guide) expect(hosts []*booted.Host, script, want string) {
+	g.t.Helper()
+	err := booted.Each(hosts, func(h *booted.Host) error {
+		if result := h.Run(script); result.Code != 0 || strings.TrimSpace(result.Output) != want {
+			return fmt.Errorf("want %q:\n%s", want, result)
+		}
+		return nil
+	})
+	if err != nil {
+		g.t.Fatal(err)
+	}
+}
