@@ -15,6 +15,11 @@ RELEASE     := 67e5da0caaa46e1c39a00c064fe0d926fa20147d
 # golangci-lint is installed by its own go.mod, so that its many dependencies stay out of tools/go.mod.
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI    := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
+ACTIONLINT_VERSION := v1.7.12
+ACTIONLINT  := $(TOOLS)/actionlint-$(ACTIONLINT_VERSION)
+# These two take longer to compile than to run, and golangci-lint has a hundred linters that we do not use.
+# So their code is not optimised. The type checker and the other libraries that do the work still are.
+QUICKLY     := -gcflags='github.com/...=-N -l -dwarf=false' -ldflags='-s -w'
 # The race detector needs a C compiler. Without one, the same tests run without it.
 RACETEST    := $(if $(shell command -v gcc cc),CGO_ENABLED=1 go test -race,go test) -json -vet=off
 # How many packages, or tests with real processes, run at once. They mostly wait, so this number keeps two cores busy.
@@ -40,7 +45,7 @@ IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integrat
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL))$$')
 
-.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-guides test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
+.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-guides test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -142,7 +147,7 @@ bench-nfs: ## the figures of a shared mount, in a guest kernel; GATESYNC_LONG=1 
 	GATESYNC_NFS_MUST=1 go test -v -count=1 -timeout 30m -run '^$$' -bench . $(TESTFLAGS) ./integration/nfs
 
 check: VULN_DATABASE = optional
-check: tidy fmt vet staticcheck golangci lint apidiff proto-check reproducible vuln ## all checks of the source
+check: tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check reproducible vuln ## all checks of the source
 
 tidy:
 	go mod tidy -diff
@@ -169,6 +174,9 @@ golangci: $(GOLANGCI) ## dropped errors, error wrapping and long lines, in the c
 
 lint: ## the house rules: layers, doc.go, length of files
 	go -C tools run ./lint $(CURDIR)
+
+actionlint: $(ACTIONLINT) ## the GitHub workflows, and their scripts if shellcheck is installed
+	$(ACTIONLINT) .github/workflows/*.yml
 
 apidiff: tools ## the exported Go API of the last release still works
 	@tools/apicheck $(TOOLS) $(RELEASE)
@@ -208,8 +216,12 @@ $(TOOLS)/stamp: tools/go.mod tools/go.sum
 	@touch $@
 
 $(GOLANGCI):
-	GOBIN=$(TOOLS) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+	GOBIN=$(TOOLS) go install $(QUICKLY) github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	mv $(TOOLS)/golangci-lint $@
+
+$(ACTIONLINT):
+	GOBIN=$(TOOLS) go install $(QUICKLY) github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
+	mv $(TOOLS)/actionlint $@
 
 clean:
 	rm -rf bin $(TOOLS)

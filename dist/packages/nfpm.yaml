@@ -16,6 +16,23 @@ license: Apache-2.0
 changelog: changelog.yaml
 umask: 0o022
 
+# dpkg calls the scripts with a word, and rpm with the number of versions that will be installed.
+scripts:
+  postinstall: installed.sh
+  preremove: remove.sh
+  postremove: removed.sh
+
+rpm:
+  buildhost: localhost
+  group: System Environment/Daemons
+
+overrides:
+  deb:
+    depends: [passwd]
+  rpm:
+    depends: [/bin/sh, /usr/sbin/useradd]
+
+# This list comes last, because `build` appends the manual's files for the .rpm.
 contents:
   - src: gatesync
     dst: /usr/bin/gatesync
@@ -28,10 +45,11 @@ contents:
     dst: /usr/share/bash-completion/completions/gatesync
   - src: completions/gatesync.fish
     dst: /usr/share/fish/vendor_completions.d/gatesync.fish
+
   - src: doc
     dst: /usr/share/doc/gatesync
     type: tree
-
+    packager: deb
   - src: completions/gatesync.zsh
     dst: /usr/share/zsh/vendor-completions/_gatesync
     packager: deb
@@ -56,19 +74,3 @@ contents:
     type: license
     file_info: {mode: 0644}
     packager: rpm
-
-# dpkg calls the scripts with a word, and rpm with the number of versions that will be installed.
-scripts:
-  postinstall: installed.sh
-  preremove: remove.sh
-  postremove: removed.sh
-
-rpm:
-  buildhost: localhost
-  group: System Environment/Daemons
-
-overrides:
-  deb:
-    depends: [passwd]
-  rpm:
-    depends: [/bin/sh, /usr/sbin/useradd]

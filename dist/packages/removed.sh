@@ -17,7 +17,7 @@ purge() {
 case "$1" in
 remove) ;;
 purge)
-  if [ -x /usr/bin/deb-systemd-helper ]; then
+  if command -v deb-systemd-helper >/dev/null; then
     deb-systemd-helper purge gatesync.service >/dev/null || true
   fi
   rm -f /var/lib/misc/gatesync.removed

@@ -1,0 +1,77 @@
+# A tag like v1.2.3 becomes a release with programs, packages, container images and their checksums.
+name: release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: write
+
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    env:
+      ARCHS: amd64 arm64
+      VERSION: ${{ github.ref_name }}
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+
+      - name: Compare the tag with the file VERSION
+        run: |
+          if [ "$VERSION" != "v$(cat VERSION)" ]; then
+            echo "::error::The tag is $VERSION, but the file VERSION says $(cat VERSION)."
+            exit 1
+          fi
+
+      - name: Look for known vulnerabilities
+        run: make vuln
+
+      - name: Build the programs and packages
+        run: make packages
+
+      - name: Build the images
+        run: |
+          image=gatesync:$(cat VERSION)
+          for arch in $ARCHS; do
+            install -D "bin/packages/gatesync-linux-$arch" "bin/image-$arch/gatesync"
+            docker build --platform "linux/$arch" --tag "$image" --file dist/container/Dockerfile "bin/image-$arch"
+            docker save "$image" | gzip -n >"bin/packages/gatesync-image-$arch.tar.gz"
+          done
+
+      - name: Install the package and run the image
+        run: |
+          sudo apt-get install -y ./bin/packages/gatesync_*_amd64.deb
+          gatesync version | grep -F "$VERSION"
+          docker load --input bin/packages/gatesync-image-amd64.tar.gz
+          docker run --rm "gatesync:$(cat VERSION)" version | grep -F "$VERSION"
+
+      - name: Write the checksums
+        working-directory: bin/packages
+        run: |
+          # GitHub would replace the tilde of a pre-release, and the checksums would name missing files.
+          for file in gatesync*; do
+            [[ $file != *'~'* ]] || mv "$file" "${file//'~'/.}"
+          done
+          sha256sum -- gatesync* >SHA256SUMS
+
+      - name: Publish the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          gh release create "$VERSION" bin/packages/* --verify-tag --title "gatesync $VERSION" \
+            --prerelease="$([[ $VERSION == *-* ]] && echo true || echo false)" \
+            --notes "See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$VERSION/CHANGELOG.md)."
