@@ -11,7 +11,7 @@ import (
 )
 
 // serviceCapabilities are those of dist/gatesync.service, as setpriv writes them.
-const serviceCapabilities = "+chown,+dac_override,+fowner,+lease"
+const serviceCapabilities = "+chown,+dac_override,+dac_read_search,+fowner,+fsetid,+lease"
 
 // runAsService gives the daemon of a new node a user of its own and the capabilities of the
 // systemd unit. It creates the trees for the gateway's user.

@@ -75,6 +75,9 @@ type Options struct {
 	// Credential returns the present token or secret, with which a node joins again if the cluster
 	// no longer has it. It may be nil, and may return the zero value.
 	Credential func() (Credential, error)
+	// Supervise runs while the node answers commands. stuck lists the stuck loops that a restart may
+	// help. An error stops the node. It may be nil.
+	Supervise func(ctx context.Context, stuck func() []string) error
 }
 
 // Node is one gatesync daemon. Open builds it, and Run runs and closes it. Close is for a

@@ -187,6 +187,7 @@ func (n *Node) start(s *stages) {
 		s.run("http", 1500*time.Millisecond, n.web.Run)
 	}
 	s.run("local socket", time.Second, n.serveLocal)
+	n.supervise(s)
 }
 
 // clusterLog returns the log for parts that a change of files need not wake.

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/cli"
+	"github.com/gatesync/gatesync/internal/systemd"
 )
 
 // version is set by the build: -ldflags "-X main.version=v1.2.3".
@@ -22,6 +23,7 @@ func main() {
 		Environ: os.Environ(), Version: version,
 	}
 	_ = os.Unsetenv("GATESYNC_SECRET") // hooks must not inherit it, because status shows their output
+	systemd.Unsetenv()
 	code := program.Run(ctx, os.Args[1:])
 	stop()
 	os.Exit(code)

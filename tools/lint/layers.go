@@ -29,6 +29,7 @@ var level = map[string]int{
 	"vfs":                 1,
 	"config":              1,
 	"records":             1,
+	"internal/systemd":    2,
 	"internal/text":       2,
 	"blob":                2,
 	"sealed":              2,

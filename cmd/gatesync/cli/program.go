@@ -29,6 +29,7 @@ type app struct {
 	Program
 	dataDir string
 	json    bool
+	daemon  daemonLinks
 }
 
 // Run runs one command line and returns its exit code.
@@ -113,7 +114,7 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 			root.AddCommand(cmd)
 		}
 	}
-	add("node", a.upCmd(), a.initCmd(), a.tokenCmd(), a.secretCmd(), a.joinCmd(), a.runCmd())
+	add("node", a.asDaemon(a.upCmd()), a.initCmd(), a.tokenCmd(), a.secretCmd(), a.joinCmd(), a.asDaemon(a.runCmd()))
 	add("look", a.statusCmd(), a.topCmd(), a.membersCmd(), a.logCmd(), a.showCmd(), a.catCmd(),
 		a.diffCmd(), a.waitCmd(), a.whyCmd(), a.verifyCmd(), a.doctorCmd(), a.conflictsCmd(),
 		a.heldCmd())

@@ -1,16 +1,19 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"os"
 	"os/signal"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/node"
 )
 
@@ -78,11 +81,58 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 	}
 	src := config.Source{Environ: a.Environ, Flags: flags}
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
-	reload := make(chan struct{}, 1)
-	defer onHangup(reload)()
 	return node.Serve(cmd.Context(), cfg, node.Options{
-		Version: a.Version, Log: logger, Reload: reload, Settings: settings, LogLevel: level, Credential: credential,
+		Version: a.Version, Log: logger, Reload: a.daemon.reload, Settings: settings, LogLevel: level, Credential: credential,
+		Supervise: a.supervisor(cfg),
 	})
+}
+
+// daemonLinks connect a daemon with the program that has started it.
+type daemonLinks struct {
+	reload   chan struct{}
+	notifier *systemd.Notifier // nil unless systemd waits for messages
+}
+
+// asDaemon makes a command handle SIGHUP and report to systemd from its beginning, because
+// making or opening the node can take long.
+func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if service, _ := cmd.Flags().GetBool("service"); service { // the daemon is another process
+			return run(cmd, args)
+		}
+		a.daemon = daemonLinks{reload: make(chan struct{}, 1), notifier: systemd.NewNotifier(a.Environ)}
+		defer onHangup(a.daemon.reload)()
+		if a.daemon.notifier != nil {
+			ctx, stop := context.WithCancel(cmd.Context())
+			var notifying sync.WaitGroup
+			notifying.Go(func() { a.daemon.notifier.Run(ctx) })
+			defer notifying.Wait()
+			defer stop()
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+// supervisor returns node.Options.Supervise, which is nil without systemd.
+func (a *app) supervisor(cfg config.Config) func(context.Context, func() []string) error {
+	if a.daemon.notifier == nil {
+		return nil
+	}
+	var dirs []string
+	if config.HasService(a.dataDir) { // another unit may not restart the daemon
+		for _, t := range cfg.Trees {
+			dirs = append(dirs, t.Path)
+		}
+		if cfg.Share != "" {
+			dirs = append(dirs, cfg.Share)
+		}
+	}
+	return func(ctx context.Context, stuck func() []string) error {
+		a.daemon.notifier.Ready(stuck)
+		return systemd.WatchAccess(ctx, dirs)
+	}
 }
 
 // onHangup sends to ch at each SIGHUP until the returned function is called.

@@ -12,8 +12,6 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/gatesync/gatesync/config"
 )
 
 const serviceFile = "../../../dist/gatesync.service"
@@ -35,22 +33,6 @@ func TestServiceFile(t *testing.T) {
 	}
 	if out, err := exec.Command("systemd-analyze", "verify", "--man=no", file).CombinedOutput(); err != nil || strings.Contains(string(out), "gatesync.service") {
 		t.Errorf("%v\n%s", err, out)
-	}
-}
-
-// The part of the unit for a node's trees has their directories as systemd reads them.
-func TestUnitOfTrees(t *testing.T) {
-	cfg := config.Config{Share: "/mnt/share", Trees: []config.Tree{{Path: "/opt/a/one"}, {Path: "/opt/a/two"}, {Path: `/srv/50% "x/y`}}}
-	want := `RequiresMountsFor="/opt/a/one" "/opt/a/two" "/srv/50%% \"x/y" "/mnt/share"
-
-[Service]
-ReadWritePaths="/opt/a" "/srv/50%% \"x" "/mnt/share"
-`
-	if _, got, _ := strings.Cut(string(unitOfTrees(cfg)), "[Unit]\n"); got != want {
-		t.Errorf("%s", got)
-	}
-	if got := string(unitOfTrees(config.Config{})); strings.Contains(got, "[") {
-		t.Errorf("a witness: %s", got)
 	}
 }
 

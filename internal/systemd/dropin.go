@@ -1,0 +1,131 @@
+package systemd
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Place is a directory of the settings.
+type Place struct {
+	Real  string   // the path without symlinks; it need not exist
+	Links []string // the symlinks that lead there
+}
+
+// Layout is what the drop-in depends on.
+type Layout struct {
+	Trees  []Place
+	Share  *Place   // nil if the node has none
+	Homes  []string // the home directories of users who can log in
+	Remote []string // the mount points of file systems that can hang
+}
+
+// TreesDropIn returns the part of the unit that says where the daemon may write. Every path is
+// optional and no mount is required, so the service starts without them.
+func TreesDropIn(l Layout) ([]byte, error) {
+	var b strings.Builder
+	b.WriteString("# Written by `gatesync up --service`. Run it again after a change of the trees.\n")
+	paths := l.writable()
+	if len(paths) == 0 {
+		return []byte(b.String()), nil
+	}
+	b.WriteString("[Service]\n")
+	if l.usesTmp() {
+		b.WriteString("PrivateTmp=no\n")
+	}
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
+	for _, path := range paths {
+		if strings.ContainsAny(path, "\n\r") {
+			return nil, fmt.Errorf("a systemd unit cannot name %q, because it has a line break: rename the directory", path)
+		}
+		fmt.Fprintf(&b, "ReadWritePaths=\"-%s\"\n", quote.Replace(path))
+	}
+	return []byte(b.String()), nil
+}
+
+// writable returns the directories that the daemon may write to, sorted. None contains another.
+func (l Layout) writable() []string {
+	var paths []string
+	for _, t := range l.Trees {
+		paths = append(paths, l.parentOr(t.Real)) // files are staged beside the tree if possible
+		for _, link := range t.Links {            // a deployment may switch the link to a directory near it
+			if dir := filepath.Dir(link); l.harmless(dir) {
+				paths = append(paths, dir)
+			}
+		}
+	}
+	if l.Share != nil {
+		paths = append(paths, l.Share.Real)
+	}
+	if l.usesTmp() {
+		paths = append(paths, tmpDirs()...) // they replace the private ones
+	}
+	for i, path := range paths {
+		paths[i] = l.aboveRemote(path)
+	}
+	slices.Sort(paths)
+	var outermost []string
+	for _, path := range paths {
+		if !withinAny(path, outermost...) {
+			outermost = append(outermost, path)
+		}
+	}
+	return outermost
+}
+
+// parentOr returns the parent of dir if that is harmless, and otherwise dir.
+func (l Layout) parentOr(dir string) string {
+	if parent := filepath.Dir(dir); l.harmless(parent) {
+		return parent
+	}
+	return dir
+}
+
+// aboveRemote replaces a path on a network mount with the directory that contains the mount point,
+// if that is harmless. systemd examines each path at the start, and would wait for a mount that hangs.
+func (l Layout) aboveRemote(path string) string {
+	for _, point := range l.Remote {
+		if parent := filepath.Dir(point); within(path, point) && l.harmless(parent) {
+			path = parent
+		}
+	}
+	return path
+}
+
+// harmless reports whether dir may be opened although it is no tree. That excludes the directories
+// in which a file can give control over the system or over a user's account.
+func (l Layout) harmless(dir string) bool {
+	switch {
+	case slices.Contains([]string{"/", "/home", "/opt", "/usr", "/usr/local", "/var"}, dir),
+		slices.Contains([]string{"/home", "/usr", "/var"}, filepath.Dir(dir)) && !withinAny(dir, "/var/www", "/var/tmp"),
+		withinAny(dir, "/etc", "/root", "/boot", "/dev", "/proc", "/sys", "/run", "/var/spool", "/var/lib/dpkg", "/var/lib/systemd"),
+		strings.Contains(dir, "/."), // such as ~/.ssh and ~/.config
+		dir == "/usr/local/share":
+		return false
+	}
+	for _, name := range []string{"bin", "sbin", "lib", "lib64", "libexec", "etc"} {
+		if withinAny(dir, "/"+name, "/usr/"+name, "/usr/local/"+name) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(l.Homes, func(home string) bool { return within(home, dir) })
+}
+
+// usesTmp reports whether PrivateTmp= would hide a directory, or a link to it.
+func (l Layout) usesTmp() bool {
+	inTmp := func(path string) bool { return withinAny(path, tmpDirs()...) }
+	hidden := func(p Place) bool { return inTmp(p.Real) || slices.ContainsFunc(p.Links, inTmp) }
+	return slices.ContainsFunc(l.Trees, hidden) || l.Share != nil && hidden(*l.Share)
+}
+
+func tmpDirs() []string { return []string{"/tmp", "/var/tmp"} }
+
+// within reports whether path is dir or lies below it.
+func within(path, dir string) bool {
+	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+}
+
+func withinAny(path string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
+}

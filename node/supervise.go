@@ -1,0 +1,34 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/node/report"
+)
+
+// supervise starts Options.Supervise as the last part, unless the start has failed.
+func (n *Node) supervise(s *stages) {
+	if n.opts.Supervise == nil || len(s.failed) > 0 {
+		return
+	}
+	s.run("service", 2*time.Second, func(ctx context.Context) error { return n.opts.Supervise(ctx, n.stuckInside) })
+}
+
+// stuckInside lists the stuck loops that a restart may help. It leaves out those that work on
+// trees, the share or other machines, because a new process would wait for the same mount.
+func (n *Node) stuckInside() (loops []string) {
+	for _, l := range n.loops.Stuck(time.Now()) {
+		if !waitsOutside(l.Name) {
+			loops = append(loops, l.String())
+		}
+	}
+	return loops
+}
+
+// waitsOutside reports whether a loop can wait for a tree, the share or a target.
+func waitsOutside(loop string) bool {
+	part, _, _ := strings.Cut(loop, ": ")
+	return strings.HasPrefix(part, report.TreePart) || strings.HasSuffix(part, " of the trees") || part == "share" || part == "targets"
+}
