@@ -2,13 +2,10 @@ package config
 
 import (
 	"cmp"
-	"errors"
 	"net/url"
 	"path/filepath"
 	"strings"
 	"time"
-
-	"github.com/mattn/go-shellwords"
 )
 
 // Hooks are the programs that a node runs around the changes of a tree. They run as the
@@ -47,32 +44,6 @@ func (h Hooks) Patience() time.Duration { return cmp.Or(h.HealthWithin.Std(), 30
 // IsURL reports whether a health check is a URL, not a command.
 func IsURL(health string) bool {
 	return strings.HasPrefix(health, "http://") || strings.HasPrefix(health, "https://")
-}
-
-// CommandWords splits a command into its words, as a shell does. It refuses what only a
-// shell can do.
-func CommandWords(command string) ([]string, error) {
-	p := shellwords.NewParser()
-	words, err := p.Parse(strings.TrimSpace(command))
-	switch {
-	case err != nil:
-		return nil, errors.New("is no command: a quotation mark or a bracket is not closed")
-	case p.Position >= 0:
-		return nil, errors.New("needs a shell, and none is used: write it as sh -c '…'")
-	case len(words) == 0:
-		return nil, errors.New("names no program")
-	}
-	return words, nil
-}
-
-// CommandArgs returns the program and the arguments for the words of a command, with dir in
-// place of CopyDir.
-func CommandArgs(words []string, dir string) []string {
-	args := make([]string, len(words))
-	for i, w := range words {
-		args[i] = strings.ReplaceAll(w, CopyDir, dir)
-	}
-	return args
 }
 
 // checkHooks refuses commands that cannot run.

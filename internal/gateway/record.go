@@ -46,6 +46,8 @@ type Run struct {
 	Output  string    `json:"output,omitempty"`
 	At      time.Time `json:"at"`
 	Seconds float64   `json:"seconds"`
+	// Switched is true if the gateway was seen to switch to the files during `apply`.
+	Switched bool `json:"-"`
 }
 
 // Failed reports whether a hook has run and failed.

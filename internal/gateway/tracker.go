@@ -26,6 +26,9 @@ type Hooks struct {
 	Apply, Health string
 	// HealthTimeout is how long `health` may fail before that counts as a failure.
 	HealthTimeout time.Duration
+	// HealthAfter is how long the gateway needs to switch to new files. If it is 0, UnseenDelay
+	// takes its place, unless the switch was seen.
+	HealthAfter, UnseenDelay time.Duration
 }
 
 // Hook names a program of the settings.
@@ -54,6 +57,8 @@ type Tracker struct {
 	// These belong to the present run of the daemon, which begins by retrying a failure.
 	lastEnd  time.Time // of any hook; zero: none has ended yet
 	failures int       // in a row, with the same files
+	switchAt time.Time // when the gateway serves the loaded files; zero: not known yet
+	skipped  bool      // `apply` has run again before the first run of `health`
 }
 
 // New returns a Tracker that continues a saved record. The zero Record stands for none.
@@ -74,6 +79,9 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 		return
 	}
 	r := &t.record
+	if t.switchAt.IsZero() {
+		t.switchAt = now.Add(t.switchDelay(nil)) // the files may have been loaded just before the start
+	}
 	if wasBlocked && t.running == "" && r.Loaded.Generation < r.Placed.Generation {
 		t.changedAt, t.dueSince = now, now // the tree gets its time to rest
 	}
@@ -133,12 +141,16 @@ func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) 
 	applyAt, applyDue := t.applyAt()
 	// New files may be what makes the gateway healthy, so only the first run of `health` goes
 	// before them. That run lets the record advance in a tree that changes all the time.
-	switch untried := healthDue && t.record.FailingSince.IsZero() && t.record.Healthy.Generation < t.record.Loaded.Generation; {
-	case applyDue && !untried && !now.Before(applyAt):
+	// A correction does not wait until the gateway has switched, but that happens only once in a row.
+	untried := healthDue && t.record.FailingSince.IsZero() && t.record.Healthy.Generation < t.record.Loaded.Generation
+	healthFirst := untried && (t.skipped || !now.Before(healthAt))
+	switch {
+	case applyDue && !healthFirst && !now.Before(applyAt):
+		t.skipped = untried
 		return t.begin(now, Apply, onTrial)
 	case healthDue && !now.Before(healthAt):
 		return t.begin(now, Health, onTrial)
-	case healthDue && (!applyDue || healthAt.Before(applyAt)):
+	case healthDue && (!applyDue || healthFirst || healthAt.Before(applyAt)):
 		return "", healthAt
 	}
 	return "", applyAt
@@ -170,7 +182,7 @@ func (t *Tracker) healthAt(onTrial bool) (at time.Time, due bool) {
 		}
 		return t.retryAt(), true
 	case r.Healthy.Generation < r.Loaded.Generation:
-		return t.lastEnd, true
+		return t.switchAt, true
 	case onTrial && t.hooks.Health != "" && (r.Loaded.Generation == r.Placed.Generation || t.Waits() != ""):
 		return t.lastEnd.Add(healthInterval), true
 	}
@@ -221,11 +233,22 @@ func (t *Tracker) finish(now time.Time, result *Run) {
 		t.failures++
 	case hook == Apply:
 		r.Apply, r.Loaded, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
+		if t.switchAt = now.Add(t.switchDelay(result)); result == nil { // the gateway finds the files by itself
+			t.switchAt = t.changedAt.Add(t.switchDelay(nil))
+		}
 	case !result.Failed():
 		r.Health, r.Healthy, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
 	default:
 		t.healthFailed(now, result)
 	}
+}
+
+// switchDelay returns how long `health` waits after a run of `apply`, which may be nil.
+func (t *Tracker) switchDelay(apply *Run) time.Duration {
+	if t.hooks.HealthAfter > 0 || t.hooks.Health == "" || apply != nil && apply.Switched {
+		return t.hooks.HealthAfter
+	}
+	return t.hooks.UnseenDelay
 }
 
 // healthFailed records a failure of `health` once the gateway has had its time.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/reload"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -17,6 +18,8 @@ const (
 	observeInterval = 20 * time.Millisecond
 	// noticeTimeout bounds the scan that follows a failed apply.
 	noticeTimeout = 10 * time.Second
+	// defaultHealthDelay is how long a gateway gets to switch to new files if that cannot be seen.
+	defaultHealthDelay = time.Second
 )
 
 // placer is the tree behind a Gate, as its hooks need it. *syncer.Syncer implements it.
@@ -47,7 +50,10 @@ type hookRunner struct {
 }
 
 func newHookRunner(cfg Config) *hookRunner {
-	hooks := gateway.Hooks{Apply: cfg.Hooks.Apply, Health: cfg.Hooks.Health, HealthTimeout: cfg.Hooks.Patience()}
+	hooks := gateway.Hooks{
+		Apply: cfg.Hooks.Apply, Health: cfg.Hooks.Health, HealthTimeout: cfg.Hooks.Patience(),
+		HealthAfter: cfg.Hooks.HealthAfter.Std(), UnseenDelay: defaultHealthDelay,
+	}
 	r := &hookRunner{
 		cfg: cfg, wake: wait.NewSignal(), started: make(chan struct{}), observing: make(chan struct{}, 1),
 		saved: cfg.Record, tracker: gateway.New(hooks, cfg.Record),
@@ -147,7 +153,7 @@ func (r *hookRunner) observe(ctx context.Context) error {
 // hook runs again at the next start.
 func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	r.save()
-	o := r.runProgram(ctx, hook)
+	o, switched := r.runHook(ctx, hook)
 	if hook == gateway.Apply && !o.OK && r.cfg.Hooks.Check != "" {
 		r.findRefusedEdits(ctx)
 	}
@@ -157,7 +163,7 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	var before, after gateway.Record
 	r.with(func(t *gateway.Tracker) {
 		before = t.Record()
-		t.Finish(time.Now(), gateway.Run{OK: o.OK, Why: o.Why, Output: o.Output, At: o.At, Seconds: o.Seconds})
+		t.Finish(time.Now(), gateway.Run{OK: o.OK, Why: o.Why, Output: o.Output, At: o.At, Seconds: o.Seconds, Switched: switched})
 		after = t.Record()
 	})
 	if why := failure(after); why != "" && why != failure(before) {
@@ -166,6 +172,24 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	r.save()
 	r.changed.Send()
 	r.wake.Send()
+}
+
+// runHook runs a hook. If apply reloads a master that can be watched, it ends when the master has
+// switched to new workers or has failed to.
+func (r *hookRunner) runHook(ctx context.Context, hook gateway.Hook) (o Outcome, switched bool) {
+	var watch *reload.Watch
+	if hook == gateway.Apply {
+		words, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
+		watch = reload.Begin(ctx, config.CommandArgs(words, r.cfg.Path), r.cfg.Path, r.cfg.Hooks.PIDFile)
+	}
+	if o = r.runProgram(ctx, hook); !o.OK || watch == nil {
+		return o, false
+	}
+	switched, err := watch.Await(ctx, r.cfg.Hooks.Limit())
+	if o.Seconds = time.Since(o.At).Seconds(); err != nil {
+		o.OK, o.Why = false, err.Error()
+	}
+	return o, switched
 }
 
 func (r *hookRunner) runProgram(ctx context.Context, hook gateway.Hook) Outcome {

@@ -76,6 +76,7 @@ var level = map[string]int{
 	"cmd":                 13,
 	"integration":         14,
 	"internal/gateway":    3,
+	"internal/reload":     3,
 	"internal/deploy":     3,
 
 	"internal/booted":       0,
