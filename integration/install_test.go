@@ -28,8 +28,8 @@ func TestGoInstall(t *testing.T) {
 	cache := strings.TrimSpace(goCommand(t, "..", nil, "env", "GOMODCACHE"))
 	goCommand(t, dir, []string{
 		"GOPROXY=file://" + at("proxy") + ",file://" + filepath.Join(cache, "cache", "download"), "GOSUMDB=off",
-		"GOMODCACHE=" + at("mod"), "GOBIN=" + at("bin"), "GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0",
-	}, "install", release.Path+"/cmd/gatesync@"+release.Version)
+		"GOMODCACHE=" + at("mod"), "GOBIN=" + at("bin"), "CGO_ENABLED=0",
+	}, "install", "-modcacherw", "-trimpath", "-race=false", release.Path+"/cmd/gatesync@"+release.Version)
 
 	for _, run := range []struct {
 		args []string

@@ -124,11 +124,11 @@ func places(set unix.CPUSet) (cpus []int) {
 // because the guest is too slow for it.
 func compile(dir string) error {
 	for _, args := range [][]string{
-		{"build", "-trimpath", "-buildvcs=false", "-o", filepath.Join(dir, "gatesync"), "../../cmd/gatesync"},
-		{"test", "-c", "-trimpath", "-o", filepath.Join(dir, "nfs.test"), "."},
+		{"build", "-race=false", "-trimpath", "-buildvcs=false", "-o", filepath.Join(dir, "gatesync"), "../../cmd/gatesync"},
+		{"test", "-c", "-race=false", "-trimpath", "-o", filepath.Join(dir, "nfs.test"), "."},
 	} {
 		cmd := exec.Command("go", args...)
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, out)
 		}
