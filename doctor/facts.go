@@ -197,6 +197,8 @@ type Tree struct {
 	ReadOnly bool     `json:"read_only,omitempty"` // the daemon says that it may not write there
 	Beside   bool     `json:"staging_beside"`      // new files can be staged beside the root
 	Trial    *Trial   `json:"trial,omitempty"`
+	// Lacks names the directories that the gateway needs, that the preset ignores, and that are missing.
+	Lacks []string `json:"lacks,omitempty"`
 }
 
 // Marker is the result of comparing the root marker with what this node expects.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 	"syscall"
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
@@ -40,6 +41,10 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	}
 	if t.Size > 0 && t.Free < f.Data.Reserve {
 		s.found(t.Name, diagnosis.TreeFull(t.Free, f.Data.Reserve))
+	}
+	if len(t.Lacks) > 0 {
+		s.warn(t.Name, "before a gateway reads this directory, copy them from the old directory or from the product (see docs/migration.md)",
+			"%s lacks directories that API Manager needs and that the preset does not replicate: %s", t.Path, strings.Join(t.Lacks, ", "))
 	}
 	treeMarker(s, f, t)
 	treeUser(s, f.Data, t)

@@ -33,6 +33,8 @@ type Asked struct {
 	Judge func(marker []byte) error
 	// UID is the user that runs the visit.
 	UID uint32
+	// Preset is the name of the tree's preset.
+	Preset string
 }
 
 // Visit examines a tree's directory and tries out file operations in it.
@@ -64,6 +66,11 @@ func (m Machine) Visit(ask Asked) *Visit {
 		return v
 	}
 	t.Dirs, t.DirsPart = listed.dirs, listed.part
+	var lacks []string
+	if ask.Preset == "wso2" && !step("listing it", func() error { lacks = missingProductDirs(t.Real); return nil }) {
+		return v
+	}
+	t.Lacks = lacks
 	var marker []byte
 	if !step("reading its marker", func() (err error) { marker, err = readMarker(t.Real); return err }) {
 		return v

@@ -1,7 +1,10 @@
 package probe
 
 import (
+	"errors"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -22,4 +25,21 @@ func (m Machine) WSO2Worker() int {
 		}
 	}
 	return 0
+}
+
+// missingProductDirs returns the directories that ship with API Manager and that root lacks, if
+// root is a repository/deployment/server. Some versions have no jaggeryapps, so it is named only
+// together with webapps.
+func missingProductDirs(root string) []string {
+	missing := func(name string) bool {
+		_, err := os.Stat(filepath.Join(root, name))
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	switch {
+	case missing("synapse-configs"), !missing("webapps"):
+		return nil
+	case missing("jaggeryapps"):
+		return []string{"webapps/", "jaggeryapps/"}
+	}
+	return []string{"webapps/"}
 }

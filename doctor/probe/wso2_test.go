@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -19,6 +20,28 @@ func TestAWSO2WorkerIsFound(t *testing.T) {
 		}
 		if got := m.WSO2Worker(); got != want {
 			t.Errorf("%q: process %d, want %d", line, got, want)
+		}
+	}
+}
+
+func TestMissingDirectoriesOfAPIManagerAreNamed(t *testing.T) {
+	for _, c := range []struct{ preset, dirs, want string }{
+		{"wso2", "synapse-configs", "webapps/ jaggeryapps/"},
+		{"wso2", "synapse-configs jaggeryapps", "webapps/"},
+		{"wso2", "synapse-configs webapps", ""},
+		{"wso2", "1/synapse-configs", ""}, // repository/tenants
+		{"plain", "synapse-configs", ""},
+	} {
+		root := t.TempDir()
+		for dir := range strings.FieldsSeq(c.dirs) {
+			if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
+				t.Fatal(err)
+			}
+		}
+		v := Machine{}.Visit(Asked{Path: root, Preset: c.preset, Judge: judge(nil)})
+		v.Close()
+		if got := strings.Join(v.Tree.Lacks, " "); got != c.want {
+			t.Errorf("%s with %s: lacks %q, want %q", c.preset, c.dirs, got, c.want)
 		}
 	}
 }

@@ -102,7 +102,7 @@ func (a *app) gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Fact
 	var under sync.WaitGroup
 	for i, t := range cfg.Trees {
 		under.Go(func() {
-			visits[i] = machine.Visit(probe.Asked{Name: t.Name, Path: t.Path, Storage: t.Storage, UID: f.User.UID,
+			visits[i] = machine.Visit(probe.Asked{Name: t.Name, Path: t.Path, Storage: t.Storage, Preset: t.Preset, UID: f.User.UID,
 				Judge: func(marker []byte) error { return s.JudgeMarker(t.Name, marker) }})
 		})
 	}
