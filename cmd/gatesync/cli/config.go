@@ -182,7 +182,7 @@ func (a *app) printSetResult(key string, s status.Settings, running bool) {
 		fmt.Fprintf(a.Stdout, "%s is written; the daemon uses it from its next start\n", key)
 	case slices.Contains(s.Restart, key):
 		fmt.Fprintf(a.Stdout, "%s is written, and needs a restart: `%s`\n", key, restartDaemon)
-	case !strings.HasPrefix(s.InForce[i].From, "gatesync.yaml"):
+	case s.InForce[i].From != config.FromDefault && !strings.HasPrefix(s.InForce[i].From, "gatesync.yaml"):
 		fmt.Fprintf(a.Stdout, "%s is written, but %s overrides it: %s\n", key, s.InForce[i].From, showValue(s.InForce[i].Value))
 	default:
 		fmt.Fprintf(a.Stdout, "%s is %s now\n", key, showValue(s.InForce[i].Value))
