@@ -2,13 +2,15 @@ package gateways
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/gatesync/gatesync/integration/gateways/synapse"
 )
 
 // TestSynapse keeps the APIs of Apache Synapse.
@@ -23,8 +25,7 @@ func TestSynapse(t *testing.T) {
 			if version == taxed {
 				needs = `<class name="gateways.Tax"/>`
 			}
-			return "api/" + app + ".xml", fmt.Appendf(nil,
-				`<api %s name="%s" context="/%s"><resource methods="GET"><inSequence>%s</inSequence></resource></api>`, synapseNamespace, app, app, answer(version, needs))
+			return "api/" + app + ".xml", []byte(synapse.API(app, synapse.Answer(version)+needs)) // loaded, and never reached
 		},
 		page: func(app string) string { return "/" + app },
 	})
@@ -61,36 +62,13 @@ func (b *bed) refusal(beside, app string, refused int) {
 	})
 }
 
-const synapseNamespace = `xmlns="http://ws.apache.org/ns/synapse"`
+// synapseServer is an Apache Synapse that Maven has put into the directory out.
+type synapseServer struct{ java, out string }
 
-// answer returns the mediators that answer a request with a version, followed by others that
-// are loaded and never reached.
-func answer(version int, more string) string {
-	return fmt.Sprintf(`<property name="NO_ENTITY_BODY" scope="axis2" action="remove"/>
-<property name="TRANSPORT_HEADERS" scope="axis2" action="remove"/>
-<property name="messageType" scope="axis2" value="application/xml"/>
-<payloadFactory><format><answer xmlns="">version %d.</answer></format></payloadFactory><respond/>%s`, version, more)
-}
+// fetched runs Maven once in a test run.
+var fetched = sync.OnceValues(func() (string, error) { return synapse.Fetch("../..") })
 
-// synapse is an Apache Synapse that Maven has put into the directory out.
-type synapse struct{ java, out string }
-
-// fetched runs Maven once in a test run. The files stay for the next run.
-var fetched = sync.OnceValues(func() (out string, err error) {
-	if out, err = filepath.Abs("../../.tools/synapse"); err != nil {
-		return "", err
-	}
-	var text []byte
-	for _, network := range [][]string{{"--offline"}, nil} { // offline works from the second run on
-		line := append([]string{"-q", "-B", "-f", "synapse/pom.xml", "-Dout=" + out, "compile"}, network...)
-		if text, err = exec.Command("mvn", line...).CombinedOutput(); err == nil {
-			return out, nil
-		}
-	}
-	return "", fmt.Errorf("fetch Apache Synapse with Maven: %w\n%s", err, text)
-})
-
-func fetchSynapse(t *testing.T) synapse {
+func fetchSynapse(t *testing.T) synapseServer {
 	t.Helper()
 	needs(t, "maven", "mvn")
 	needs(t, "default-jdk-headless", "javac")
@@ -99,11 +77,11 @@ func fetchSynapse(t *testing.T) synapse {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return synapse{java: java, out: out}
+	return synapseServer{java: java, out: out}
 }
 
 // start starts a Synapse whose synapse-config is dir.
-func (s synapse) start(t *testing.T, home, dir string) *gateway {
+func (s synapseServer) start(t *testing.T, home, dir string) *gateway {
 	t.Helper()
 	g := s.launch(t, home, dir)
 	g.deploys()
@@ -111,24 +89,10 @@ func (s synapse) start(t *testing.T, home, dir string) *gateway {
 }
 
 // launch is start without the wait.
-func (s synapse) launch(t *testing.T, home, dir string) *gateway {
+func (s synapseServer) launch(t *testing.T, home, dir string) *gateway {
 	t.Helper()
 	port := freePort(t)
-	conf := filepath.Join(home, "conf")
-	for _, d := range []string{conf, home + "/temp", home + "/services", home + "/modules", dir + "/api"} {
-		if err := os.MkdirAll(d, 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	settings, err := os.ReadFile("synapse/axis2.xml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	axis2 := filepath.Join(home, "axis2.xml")
-	if err := os.WriteFile(axis2, []byte(strings.ReplaceAll(string(settings), "PORT", fmt.Sprint(port))), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(dir, conf+"/synapse-config"); err != nil && !os.IsExist(err) {
+	if err := errors.Join(os.MkdirAll(dir+"/api", 0o755), synapse.WriteHome(home, dir, port)); err != nil {
 		t.Fatal(err)
 	}
 	classes := s.out + "/classes"
@@ -141,12 +105,7 @@ func (s synapse) launch(t *testing.T, home, dir string) *gateway {
 		}
 		classes = home + "/classes"
 	}
-	log4j, err := filepath.Abs("synapse")
-	if err != nil {
-		t.Fatal(err)
-	}
-	line := append(jvm(s.java, home+"/temp"), "-Dhttp.socket.reuseaddr=true", "-cp", strings.Join([]string{classes, log4j, s.out + "/lib/*"}, ":"),
-		"org.apache.synapse.SynapseServer", home, axis2, home, conf+"/synapse-config", home)
+	line := append(jvm(s.java, home+"/temp"), synapse.Arguments(home, classes, s.out+"/lib/*")...)
 	return &gateway{process: launch(t, "synapse in "+home, home+"/log", home, line...), dir: dir, base: "http://" + loopback(port)}
 }
 
@@ -154,7 +113,7 @@ func (s synapse) launch(t *testing.T, home, dir string) *gateway {
 func (g *gateway) deploys() {
 	g.t.Helper()
 	eventually(g.t, patience, g.name+" is ready", func() error {
-		if text, err := os.ReadFile(g.log); err != nil || !strings.Contains(string(text), "Server ready") {
+		if text, err := os.ReadFile(g.log); err != nil || !strings.Contains(string(text), synapse.Ready) {
 			return fmt.Errorf("it does not say so: %v", err)
 		}
 		return nil
@@ -163,10 +122,8 @@ func (g *gateway) deploys() {
 
 // synapseSite is an Apache Synapse with an API. It finds changed files by itself.
 func synapseSite(t *testing.T) site {
-	synapse, xmllint := fetchSynapse(t), needs(t, "libxml2-utils", "xmllint")
-	api := func(version int, more string) string {
-		return fmt.Sprintf(`<api %s name="shop" context="/shop"><resource methods="GET"><inSequence>%s%s</inSequence></resource></api>`, synapseNamespace, more, answer(version, ""))
-	}
+	server, xmllint := fetchSynapse(t), needs(t, "libxml2-utils", "xmllint")
+	api := func(version int, more string) string { return synapse.API("shop", more+synapse.Answer(version)) }
 	return site{
 		name: "synapse", tree: "wso2", page: "api/shop.xml", reads: true, ready: (*gateway).deploys,
 		good:   func(version int) string { return api(version, "") },
@@ -177,7 +134,7 @@ func synapseSite(t *testing.T) site {
 			if err := os.MkdirAll(home, 0o755); err != nil {
 				t.Fatal(err)
 			}
-			return synapse.launch(t, home, n.tree), fmt.Sprintf(`check: "sh -c 'find {dir} -name \"*.xml\" -exec %s --noout {} +'"`, xmllint)
+			return server.launch(t, home, n.tree), fmt.Sprintf(`check: "sh -c 'find {dir} -name \"*.xml\" -exec %s --noout {} +'"`, xmllint)
 		},
 	}
 }
