@@ -48,7 +48,11 @@ listen: {{q .Listen}}
     {{if .Edits}}edits: {{.Edits}}{{else}}# edits: repair{{end}}
     {{if .Nudge}}nudge: true{{else}}# nudge: true{{end}}   # wake local file watchers when another node has changed a file there
     # mode_mask: 0002   # permission bits to take away
-    # hooks: {check: "nginx -t -c {dir}/nginx.conf", apply: "nginx -s reload"}   # programs that run around changes
+    {{- if .Owner}}
+    owner: {{q .Owner}}   # of everything that gatesync writes{{end}}
+    {{with .Hooks.Settings}}hooks:   # programs that run around changes{{range .}}
+      {{.}}{{end}}{{else -}}
+    # hooks: {check: "nginx -t -c {dir}/nginx.conf", apply: "nginx -s reload"}   # programs that run around changes{{end}}
     # rollout: {canary: 1, step: 25%}   # changes of this node go to a few nodes first{{end}}{{else}}trees: []   # none: this node is a witness{{end}}
 
 # A directory on a mount (NFS) that other members name too. Content is exchanged

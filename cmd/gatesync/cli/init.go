@@ -24,14 +24,24 @@ The settings are written to gatesync.yaml in the data directory.`,
 		Args: noArgs,
 	}
 	f.add(cmd)
+	f.addGateway(cmd)
 	secretFileFlag(cmd, &secretFile)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := f.readGateways(cmd, a); err != nil {
+			return err
+		}
+		if f.dryRun {
+			return a.dryRun(cmd, &f)
+		}
 		made, err := a.init(cmd, &f, secretFile)
+		if err == nil {
+			err = f.ownCreated(made)
+		}
 		if err != nil {
 			return err
 		}
 		if a.json {
-			return a.printJSON(made)
+			return a.printJSON(jsonMade{made, f.jsonGateways()})
 		}
 		a.printCreated(made)
 		fmt.Fprintf(a.Stdout, `

@@ -21,6 +21,7 @@ type joinFlags struct {
 
 func (f *joinFlags) add(cmd *cobra.Command) {
 	f.nodeFlags.add(cmd)
+	f.addGateway(cmd)
 	cmd.Flags().StringVar(&f.token, "token", "", "join token (GATESYNC_TOKEN keeps it out of the process list)")
 	secretFileFlag(cmd, &f.secretFile)
 	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "replicate files that exist only on this node")
@@ -46,8 +47,9 @@ to 7946. ` + "`gatesync up`" + ` does the same and also runs the daemon.
 Get the token from ` + "`gatesync token`" + ` on a member, or give the cluster's secret with
 --secret-file. This node's private key is created here and never leaves this machine.
 
-Without --tree, this node gets the cluster's trees and ignore rules, at the same
-paths as on that member.
+With --gateway, this node finds its trees and hooks in its own installation. Without
+--gateway and --tree, it gets the cluster's trees and ignore rules, at the same paths
+as on that member, and no hooks.
 
 Files that exist only on this node are held: they are neither deleted nor
 replicated until you run ` + "`gatesync approve`" + ` or ` + "`gatesync restore`" + `. With --adopt
@@ -82,12 +84,21 @@ member's place. A member that answers is never replaced.`,
 	f.add(cmd)
 	cmd.Flags().BoolVar(&f.again, "again", false, "rejoin as a new member with this data directory")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := f.readGateways(cmd, a); err != nil {
+			return err
+		}
+		if f.dryRun {
+			return a.dryRun(cmd, &f.nodeFlags)
+		}
 		made, err := a.join(cmd, &f, args[0])
+		if err == nil {
+			err = f.ownCreated(made)
+		}
 		if err != nil {
 			return err
 		}
 		if a.json {
-			return a.printJSON(made)
+			return a.printJSON(jsonMade{made, f.jsonGateways()})
 		}
 		what := "the trees"
 		if f.witness {
@@ -129,6 +140,12 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 func (a *app) joinConfig(cmd *cobra.Command, f *joinFlags, o offline.JoinOptions) (cfg config.Config, err error) {
 	if f.witness && len(f.trees) > 0 {
 		return cfg, usage(cmd, errors.New("a witness has no tree: omit --witness or --tree"))
+	}
+	if f.witness && len(f.requests) > 0 {
+		return cfg, usage(cmd, errors.New("a witness has no gateway: omit --witness, or --gateway and GATESYNC_GATEWAY"))
+	}
+	if o.Again && len(f.gateways) > 0 {
+		return cfg, usage(cmd, errors.New("--again keeps the node's settings: omit --gateway"))
 	}
 	f.treeless = true // a witness has none, and other nodes find them
 	if o.Again {

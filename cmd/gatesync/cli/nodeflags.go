@@ -21,6 +21,7 @@ import (
 
 // nodeFlags are the flags of init, join and restore-cluster about the new node.
 type nodeFlags struct {
+	gatewayFlags
 	name, listen, advertise, http string
 	trees                         []string
 	zone                          string
@@ -80,7 +81,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	if len(f.trees) == 0 {
 		f.trees = strings.Fields(a.env("TREE", ""))
 	}
-	if len(f.trees) == 0 && !f.treeless {
+	if len(f.trees) == 0 && len(f.requests) == 0 && !f.treeless {
 		return cfg, treeMissing(cmd)
 	}
 	for _, s := range f.trees {
@@ -90,10 +91,19 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		}
 		cfg.Trees = append(cfg.Trees, t)
 	}
+	var err error
+	if cfg.Trees, err = f.findGateways(cmd, a, cfg.Trees); err != nil {
+		return cfg, err
+	}
+	for _, p := range f.plans {
+		cfg.GatewayRole = cmp.Or(cfg.GatewayRole, p.Role)
+	}
 	if err := errors.Join(cfg.Complete(), cfg.Validate()); err != nil {
 		return cfg, usage(cmd, err)
 	}
+	a.printPlans(f.plans, cfg.GatewayRole)
 	switch chosen := cmd.Flags().Changed("listen") || a.env("LISTEN", "") != ""; {
+	case f.dryRun: // opens no port
 	case !chosen:
 		cfg.Listen = a.freeListen(cfg.Listen)
 	case f.startsNow && inUse(cfg.Listen):
@@ -106,6 +116,9 @@ func treeMissing(cmd *cobra.Command) error {
 	hint := ""
 	if cmd.Flags().Lookup("witness") != nil {
 		hint = " (or --witness: a voter without a tree)"
+	}
+	if cmd.Flags().Lookup("gateway") != nil {
+		hint += "; --gateway finds the trees of wso2, nginx, haproxy and tomcat"
 	}
 	return usage(cmd, fmt.Errorf("--tree is missing: a directory to keep in sync, for example --tree server=/opt/gateway/conf%s", hint))
 }

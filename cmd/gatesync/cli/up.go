@@ -34,12 +34,17 @@ answers /healthz meanwhile. Once the node exists, the settings count: the comman
 names the setup flags that differ from them, and uses HOST:PORT only to find members.
 So you can always start the node with the same command.
 
+With --gateway it sets up an installed WSO2 API Manager, nginx, HAProxy or Tomcat. It
+finds the trees, their preset and owner, and the hooks, prints them, and writes them
+to gatesync.yaml. Give it on every node. --dry-run only prints.
+
 With --service the daemon runs as a systemd service, and the command returns when the
 daemon responds. The service is given access to the tree directories.
 
-In containers you can use variables instead: GATESYNC_TREE (separated by spaces),
-GATESYNC_JOIN for HOST:PORT, GATESYNC_SECRET, GATESYNC_SECRET_FILE, GATESYNC_TOKEN,
-GATESYNC_TOKEN_FILE, and GATESYNC_NAME, _LISTEN, _ADVERTISE and _HTTP.
+In containers you can use variables instead: GATESYNC_TREE and GATESYNC_GATEWAY
+(separated by spaces), GATESYNC_JOIN for HOST:PORT, GATESYNC_SECRET,
+GATESYNC_SECRET_FILE, GATESYNC_TOKEN, GATESYNC_TOKEN_FILE, and GATESYNC_NAME, _LISTEN,
+_ADVERTISE and _HTTP.
 
 To use the same command on all nodes, give HOST:PORT as a comma-separated list of
 nodes, or as a DNS name with several addresses. A node finds itself in the list by its
@@ -51,7 +56,10 @@ with the same secret. Make it in advance with ` + "`gatesync secret new`" + `.
 
 With --token-file the first node of the list creates the cluster and writes a token to
 the file. The others wait for that file, and all keep its token valid.`,
-		Example: `  # a new cluster
+		Example: `  # a new cluster for an installed gateway
+  sudo gatesync up --service --gateway wso2=/opt/apim
+
+  # a new cluster for any directory
   gatesync up --tree server=/opt/gateway/repository/deployment/server,preset=wso2
 
   # another node, with a token from ` + "`gatesync token`" + `
@@ -70,6 +78,12 @@ the file. The others wait for that file, and all keep its token valid.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := f.complete(a, args); err != nil {
 			return usage(cmd, err)
+		}
+		if err := f.readGateways(cmd, a); err != nil {
+			return err
+		}
+		if f.dryRun {
+			return a.dryRun(cmd, &f.nodeFlags)
 		}
 		if f.service {
 			if err := a.checkService(cmd, &f); err != nil {
@@ -116,7 +130,6 @@ type upFlags struct {
 	members   []string // addresses of the cluster's nodes, perhaps with this one
 	tokenFile string
 	secret    transport.Secret // read once, because the file may be a pipe
-	service   bool             // systemd runs the daemon
 }
 
 // complete reads the list, and the variables for flags that are not set.
@@ -158,6 +171,9 @@ func (f *upFlags) credential() (node.Credential, error) {
 func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 	f.startsNow = true
 	res, err := a.foundOrJoin(cmd, f)
+	if err == nil {
+		err = f.ownCreated(res.Made)
+	}
 	switch {
 	case errors.Is(err, up.ErrNoToken), errors.Is(err, up.ErrNoMember):
 		return usage(cmd, err)
@@ -166,6 +182,9 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 	case res.Founded:
 		a.printCreated(res.Made)
 		fmt.Fprintf(a.Stdout, "for the next node: gatesync token%s\n", a.dataDirFlag())
+		if len(f.plans) > 0 {
+			fmt.Fprintln(a.Stdout, "give that node --gateway too, because hooks are never taken from another node")
+		}
 	default:
 		a.printJoined(res.Made)
 	}
@@ -216,6 +235,7 @@ func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
 	if f.service && a.seedFlags(f) != nil { // the service reads only the settings
 		lines = append(lines, "the list "+strings.Join(f.members, ",")+" has addresses that `seeds` lacks")
 	}
+	lines = append(lines, a.gatewayDifferences(cmd, &f.gatewayFlags, trees)...)
 	differences, _ := up.Differences(a.dataDir, a.Environ, flags, trees) // the start of the daemon reports bad settings
 	if lines = append(lines, differences...); len(lines) > 0 {
 		fmt.Fprintf(a.Stderr, "this node exists already, so these flags are ignored; to change the node, edit %s:\n  %s\n",

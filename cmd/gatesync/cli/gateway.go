@@ -1,0 +1,207 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/node/offline"
+)
+
+// gatewayFlags are the flags of up, init and join that set up an installed gateway.
+type gatewayFlags struct {
+	gateways []string
+	health   string
+	dryRun   bool
+	service  bool // systemd runs the daemon; only up has this flag
+
+	requests []setup.Request // set by readGateways
+	plans    []setup.Plan    // set by findGateways
+}
+
+func (f *gatewayFlags) addGateway(cmd *cobra.Command) {
+	fl := cmd.Flags()
+	fl.StringArrayVar(&f.gateways, "gateway", nil,
+		"KIND[=DIR]: find the trees and hooks of an installed wso2, nginx, haproxy or tomcat (repeatable)")
+	fl.StringVar(&f.health, "health", "", "URL or command that replaces the health hook that --gateway finds")
+	fl.BoolVar(&f.dryRun, "dry-run", false, "only print what --gateway finds")
+}
+
+// readGateways reads --gateway, or its variable.
+func (f *gatewayFlags) readGateways(cmd *cobra.Command, a *app) error {
+	typed := f.gateways
+	if len(typed) == 0 {
+		typed = strings.Fields(a.env("GATEWAY", ""))
+	}
+	for _, s := range typed {
+		r, err := setup.ParseRequest(s)
+		if err != nil {
+			return usage(cmd, err)
+		}
+		if !slices.Contains(f.requests, r) {
+			f.requests = append(f.requests, r)
+		}
+	}
+	f.health = config.Typed(f.health)
+	switch {
+	case f.dryRun && len(f.requests) == 0:
+		return usage(cmd, errors.New("--dry-run shows what --gateway finds: add one, like --gateway nginx"))
+	case f.health != "" && len(f.requests) != 1:
+		return usage(cmd, errors.New("--health belongs to exactly one --gateway; otherwise set `hooks.health` in gatesync.yaml"))
+	}
+	return nil
+}
+
+// findGateways makes the plans, and returns their trees together with the typed ones.
+func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed []config.Tree) (trees []config.Tree, err error) {
+	m := setup.Machine{Environ: a.Environ, Proc: "/proc"}
+	o := setup.Options{Service: f.service, Root: os.Geteuid() == 0, Program: m.Program(f.service), Health: f.health, DryRun: f.dryRun}
+	for _, r := range f.requests {
+		p, err := m.Find(cmd.Context(), r, o)
+		if err != nil {
+			return nil, err
+		}
+		f.plans = append(f.plans, p)
+	}
+	others, err := setup.Merge(f.plans, typed)
+	if err != nil {
+		return nil, usage(cmd, err)
+	}
+	for _, p := range f.plans {
+		trees = append(trees, p.Trees...)
+	}
+	return append(trees, others...), nil
+}
+
+// dryRun prints what --gateway finds.
+func (a *app) dryRun(cmd *cobra.Command, f *nodeFlags) error {
+	if _, err := f.config(cmd, a); err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(struct {
+			Gateways []jsonGateway `json:"gateways"`
+		}{f.jsonGateways()})
+	}
+	fmt.Fprintln(a.Stdout, "nothing was changed: run the command without --dry-run")
+	return nil
+}
+
+// printPlans prints the settings of the gateways. With --json it prints only the warnings.
+func (a *app) printPlans(plans []setup.Plan, role string) {
+	for _, p := range plans {
+		if !a.json {
+			fmt.Fprintf(a.Stdout, "found %s in %s\n", strings.TrimSpace(p.Kind+" "+p.Version), p.Dir)
+			for _, t := range p.Trees {
+				fmt.Fprintf(a.Stdout, "  tree %s\n    %s\n", t.Name, strings.Join(t.Settings(), "\n    "))
+			}
+			if p.Kind == "wso2" {
+				fmt.Fprintf(a.Stdout, "  gateway_role: %s\n", cmp.Or(role, config.WSO2Manager))
+			}
+			for _, note := range p.Notes {
+				fmt.Fprintf(a.Stdout, "  note: %s\n", note)
+			}
+			fmt.Fprintln(a.Stdout)
+		}
+		for _, warning := range p.Warnings {
+			fmt.Fprintf(a.Stderr, "warning: %s\n", warning)
+		}
+	}
+}
+
+// gatewayDifferences returns lines about what an existing node lacks of the settings of its gateways.
+func (a *app) gatewayDifferences(cmd *cobra.Command, f *gatewayFlags, typed []config.Tree) (lines []string) {
+	cfg, err := a.load(nil)
+	if err != nil || len(f.requests) == 0 {
+		return nil // the start of the daemon reports bad settings
+	}
+	if _, err := f.findGateways(cmd, a, typed); err != nil {
+		return []string{err.Error()}
+	}
+	for _, p := range f.plans {
+		lines = append(lines, setup.Missing(p, cfg.Trees)...)
+	}
+	if f.health != "" && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks.Health == f.health }) {
+		lines = append(lines, fmt.Sprintf("--health is %q, and no tree has that as `hooks.health`", f.health))
+	}
+	return lines
+}
+
+// ownCreated gives the directories that were created for gateways to the owner of their trees.
+func (f *gatewayFlags) ownCreated(made offline.Made) error {
+	for _, p := range f.plans {
+		for _, t := range p.Trees {
+			if t.Owner == "" || !slices.Contains(made.Created, t.Path) {
+				continue
+			}
+			uid, gid, err := config.ParseOwner(t.Owner)
+			if err == nil {
+				err = os.Lchown(t.Path, idOrUnchanged(uid), idOrUnchanged(gid))
+			}
+			if err != nil {
+				return fmt.Errorf("the node was created, but %s must still be given to %s: %w", t.Path, t.Owner, err)
+			}
+		}
+	}
+	return nil
+}
+
+func idOrUnchanged(id *uint32) int {
+	if id == nil {
+		return -1
+	}
+	return int(*id)
+}
+
+// jsonMade is a new node in JSON.
+type jsonMade struct {
+	offline.Made
+	Gateways []jsonGateway `json:"gateways,omitempty"`
+}
+
+// jsonGateway is what --gateway has found, in JSON.
+type jsonGateway struct {
+	Kind     string            `json:"kind"`
+	Version  string            `json:"version,omitempty"`
+	Dir      string            `json:"dir"`
+	Role     string            `json:"gateway_role,omitempty"`
+	Trees    []jsonGatewayTree `json:"trees"`
+	Notes    []string          `json:"notes,omitempty"`
+	Warnings []string          `json:"warnings,omitempty"`
+}
+
+type jsonGatewayTree struct {
+	Name   string   `json:"name"`
+	Path   string   `json:"path"`
+	Preset string   `json:"preset"`
+	Ignore []string `json:"ignore,omitempty"`
+	Owner  string   `json:"owner,omitempty"`
+	Hooks  struct {
+		Check       string  `json:"check,omitempty"`
+		Apply       string  `json:"apply,omitempty"`
+		Health      string  `json:"health,omitempty"`
+		PIDFile     string  `json:"pid_file,omitempty"`
+		HealthAfter float64 `json:"health_after_seconds,omitempty"`
+	} `json:"hooks"`
+}
+
+func (f *gatewayFlags) jsonGateways() (gateways []jsonGateway) {
+	for _, p := range f.plans {
+		g := jsonGateway{Kind: p.Kind, Version: p.Version, Dir: p.Dir, Role: p.Role, Notes: p.Notes, Warnings: p.Warnings}
+		for _, t := range p.Trees {
+			j := jsonGatewayTree{Name: t.Name, Path: t.Path, Preset: t.Preset, Ignore: t.Ignore, Owner: t.Owner}
+			j.Hooks.Check, j.Hooks.Apply, j.Hooks.Health = t.Hooks.Check, t.Hooks.Apply, t.Hooks.Health
+			j.Hooks.PIDFile, j.Hooks.HealthAfter = t.Hooks.PIDFile, t.Hooks.HealthAfter.Std().Seconds()
+			g.Trees = append(g.Trees, j)
+		}
+		gateways = append(gateways, g)
+	}
+	return gateways
+}

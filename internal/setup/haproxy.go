@@ -1,0 +1,173 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+// haproxyFacts describe an installed HAProxy.
+type haproxyFacts struct {
+	program, version string
+	dir              string
+	args             []string // with which it is started, without the program
+	conf             haproxyConf
+	unit             unit
+	running          bool
+	endpoints        []endpoint
+}
+
+// haproxyConf is what the plan needs of HAProxy's configuration.
+type haproxyConf struct {
+	pidFile      string
+	masterWorker bool
+	urls         []string // each monitor-uri comes before the others
+}
+
+// parseHAProxy reads a configuration.
+func parseHAProxy(text string) (conf haproxyConf) {
+	type proxy struct {
+		mode, monitor string
+		binds         [][]string
+	}
+	var proxies []*proxy
+	defaults := &proxy{}
+	current := &proxy{}
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#")
+		words := append(strings.Fields(line), "", "")
+		switch value := strings.Trim(words[1], `"'`); words[0] {
+		case "defaults":
+			defaults = &proxy{}
+			current = defaults
+		case "frontend", "listen":
+			current = &proxy{mode: defaults.mode, monitor: defaults.monitor}
+			proxies = append(proxies, current)
+		case "global", "backend", "peers", "log-forward":
+			current = &proxy{}
+		case "mode":
+			current.mode = value
+		case "monitor-uri":
+			current.monitor = value
+		case "bind":
+			current.binds = append(current.binds, words[1:])
+		case "pidfile":
+			conf.pidFile = value
+		case "master-worker":
+			conf.masterWorker = true
+		}
+	}
+	var roots []string
+	for _, p := range proxies {
+		for _, bind := range p.binds {
+			if p.mode != "http" || slices.Contains(bind, "accept-proxy") {
+				continue
+			}
+			address, _, _ := strings.Cut(bind[0], ",")
+			host, port := splitAddress(strings.TrimPrefix(strings.TrimPrefix(address, "ipv4@"), "ipv6@"))
+			if strings.HasPrefix(p.monitor, "/") {
+				conf.urls = append(conf.urls, localURL(slices.Contains(bind, "ssl"), host, port, p.monitor))
+			}
+			roots = append(roots, localURL(slices.Contains(bind, "ssl"), host, port, "/"))
+		}
+	}
+	conf.urls = append(conf.urls, roots...)
+	return conf
+}
+
+// haproxyFiles returns the files that HAProxy reads for an option -f, which may name a directory.
+func haproxyFiles(path string) []string {
+	if files, _ := filepath.Glob(filepath.Join(path, "*.cfg")); len(files) > 0 {
+		return files
+	}
+	return []string{path}
+}
+
+// findHAProxy plans for the HAProxy whose configuration is in dir, or for the usual one.
+func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, error) {
+	f := haproxyFacts{unit: m.unit(ctx, "haproxy")}
+	if f.program = m.program("haproxy", filepath.Join(dir, "sbin")); f.program == "" {
+		return Plan{}, errors.New("HAProxy is not installed: install it, or add its directory to PATH")
+	}
+	shown, err := run(ctx, f.program, "-v")
+	if err != nil {
+		return Plan{}, err
+	}
+	f.version = submatch(`version (\S+)`, shown)
+	dirs := []string{dir}
+	if dir == "" {
+		dirs = []string{"/etc/haproxy", "/usr/local/etc/haproxy"}
+	}
+	mainFile := func(args []string) string { return haproxyFiles(cmp.Or(optionValues(args, "-f")...))[0] }
+	within := func(dirs []string, args []string) bool {
+		return filepath.IsAbs(mainFile(args)) && exists(mainFile(args)) && slices.ContainsFunc(dirs, func(dir string) bool {
+			_, inside := below(resolved(dir), resolved(mainFile(args)))
+			return inside
+		})
+	}
+	starts := slices.DeleteFunc(m.processes(), func(args []string) bool { return filepath.Base(args[0]) != "haproxy" })
+	if within([]string{cmp.Or(dir, "/")}, f.unit.args) {
+		starts, dirs = [][]string{f.unit.args}, []string{"/"}
+	} else {
+		f.unit = unit{} // it runs another HAProxy
+	}
+	for _, dir := range dirs {
+		starts = append(starts, []string{f.program, "-W", "-f", filepath.Join(dir, "haproxy.cfg")})
+	}
+	i := slices.IndexFunc(starts, func(args []string) bool { return within(dirs, args) })
+	if i < 0 {
+		return Plan{}, fmt.Errorf("%s has no haproxy.cfg: name its directory, like --gateway haproxy=/etc/haproxy", dirs[0])
+	}
+	f.args, f.dir = starts[i][1:], cmp.Or(dir, filepath.Dir(mainFile(starts[i])))
+	var text strings.Builder
+	for _, path := range optionValues(f.args, "-f") {
+		for _, file := range haproxyFiles(path) {
+			text.WriteString(contentOf(file) + "\n")
+		}
+	}
+	f.conf = parseHAProxy(text.String())
+	f.running, f.endpoints = ProbePID(f.pidFile()) == nil, endpoints(ctx, f.conf.urls, o)
+	p := planHAProxy(f, o)
+	if !o.DryRun {
+		p.warnOfCheck(tryCheck(ctx, p.Trees[0]))
+	}
+	return p, nil
+}
+
+// usualHAProxyPIDFile is the pid file of Debian's and Red Hat's packages.
+const usualHAProxyPIDFile = "/run/haproxy.pid"
+
+// namedPIDFile returns the pid file that HAProxy is told to write, or "".
+func (f haproxyFacts) namedPIDFile() string {
+	return cmp.Or(append(optionValues(f.args, "-p"), f.conf.pidFile)...)
+}
+
+func (f haproxyFacts) pidFile() string {
+	return absolute(f.dir, cmp.Or(f.namedPIDFile(), usualHAProxyPIDFile))
+}
+
+func planHAProxy(f haproxyFacts, o Options) Plan {
+	p := Plan{Kind: "haproxy", Version: f.version, Dir: f.dir}
+	check, restart := []string{f.program, "-c", "-q"}, []string{f.program, "-D", "-p", f.pidFile()}
+	for _, path := range optionValues(f.args, "-f") {
+		check, restart = append(check, "-f", inCopy(f.dir, path)), append(restart, "-f", path)
+	}
+	hooks := config.Hooks{Check: command(check...), PIDFile: f.pidFile()}
+	direct := command("sh", "-c", `kill -USR2 "$(cat "$0")"`, f.pidFile())
+	if !f.conf.masterWorker && !slices.Contains(f.args, "-W") && !slices.Contains(f.args, "-Ws") {
+		// Without a master, a new process takes over, and its exit code tells the result.
+		direct, hooks.PIDFile = command(append([]string{"sh", "-c", `exec "$@" -sf $(cat "$0")`, f.pidFile()}, restart...)...), ""
+	}
+	if f.namedPIDFile() == "" && !f.running {
+		p.warn("the hooks need HAProxy's pid file: start it with -W -p %s", f.pidFile())
+	}
+	hooks.Apply, hooks.Health = p.reloadHook(f.unit, f.running, direct, o), p.healthHook(f.endpoints, f.pidFile(), o)
+	p.Trees = []config.Tree{{Name: "haproxy", Path: f.dir, Preset: "haproxy", Ignore: ownFiles(f.dir, f.pidFile()), Hooks: hooks}}
+	return p
+}

@@ -1,0 +1,136 @@
+package setup
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+// commandTimeout bounds each program that is asked for facts.
+const commandTimeout = 20 * time.Second
+
+// Machine collects facts about the installed gateways.
+type Machine struct {
+	Environ []string // PATH and the gateways' variables are read from it
+	Proc    string   // where the proc file system is mounted
+}
+
+func (m Machine) env(name string) string {
+	for _, kv := range m.Environ {
+		if value, ok := strings.CutPrefix(kv, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+// program returns the path of a program, or "". It looks in dirs, in PATH, and in the directories that only root has in PATH.
+func (m Machine) program(name string, dirs ...string) string {
+	for _, dir := range slices.Concat(dirs, filepath.SplitList(m.env("PATH")), []string{"/usr/local/sbin", "/usr/sbin", "/sbin"}) {
+		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil && filepath.IsAbs(path) {
+			return path
+		}
+	}
+	return ""
+}
+
+// Program returns how a hook starts gatesync. The installed program is preferred, because its path survives an upgrade.
+func (m Machine) Program(service bool) string {
+	own, err := os.Executable()
+	if installed := m.program("gatesync"); installed != "" && (service || err != nil || resolved(installed) == own) {
+		return installed
+	}
+	if err != nil {
+		return "gatesync"
+	}
+	return own
+}
+
+// run returns the output of a program.
+func run(ctx context.Context, words ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, words[0], words[1:]...).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w: %s", filepath.Base(words[0]), err, bytes.ReplaceAll(bytes.TrimSpace(out), []byte("\n"), []byte("; ")))
+	}
+	return string(out), nil
+}
+
+// tryCheck runs a check on the live tree.
+func tryCheck(ctx context.Context, t config.Tree) error {
+	words, err := config.CommandWords(t.Hooks.Check)
+	if err == nil {
+		_, err = run(ctx, config.CommandArgs(words, t.Path)...)
+	}
+	return err
+}
+
+// processes returns the arguments of each visible process.
+func (m Machine) processes() (all [][]string) {
+	files, _ := filepath.Glob(filepath.Join(m.Proc, "[0-9]*", "cmdline")) // the pattern is valid
+	for _, file := range files {
+		if line := strings.TrimRight(contentOf(file), "\x00"); line != "" {
+			all = append(all, strings.Split(line, "\x00"))
+		}
+	}
+	return all
+}
+
+// contentOf returns the text of a file, or "" if it cannot be read.
+func contentOf(path string) string {
+	b, _ := os.ReadFile(path)
+	return string(b)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// resolved returns a path without symbolic links, or the path itself if it does not exist.
+func resolved(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	return path
+}
+
+// ownerOf returns the user and group of a directory as the setting `owner` has them, or "" if it belongs to root.
+func ownerOf(dir string) string {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return ""
+	}
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || stat.Uid == 0 {
+		return ""
+	}
+	name, group := strconv.Itoa(int(stat.Uid)), strconv.Itoa(int(stat.Gid))
+	if u, err := user.LookupId(name); err == nil {
+		name = u.Username
+	}
+	if g, err := user.LookupGroupId(group); err == nil {
+		group = g.Name
+	}
+	return name + ":" + group
+}
+
+// owner returns the setting `owner`, which needs a daemon that may give files away.
+func (o Options) owner(name string) string {
+	if o.Service || o.Root {
+		return name
+	}
+	return ""
+}

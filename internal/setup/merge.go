@@ -1,0 +1,69 @@
+package setup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+// Merge gives the trees of plans the names and options of the typed trees that have the same
+// directory. It returns the other typed trees.
+func Merge(plans []Plan, typed []config.Tree) (others []config.Tree, err error) {
+	others = slices.Clone(typed)
+	var all []config.Tree
+	for _, p := range plans {
+		for i, found := range p.Trees {
+			if at := indexOfPath(others, found.Path); at >= 0 {
+				t := others[at]
+				t.Preset, t.Ignore = cmp.Or(t.Preset, found.Preset), slices.Concat(found.Ignore, t.Ignore)
+				t.Owner, t.Hooks = found.Owner, found.Hooks
+				p.Trees[i], others = t, slices.Delete(others, at, at+1)
+			}
+		}
+		all = append(all, p.Trees...)
+	}
+	for i, t := range all {
+		if slices.ContainsFunc(slices.Concat(all[:i], others), func(o config.Tree) bool { return o.Name == t.Name }) {
+			return nil, fmt.Errorf("two trees are called %s: omit one, or give one another name with --tree NAME=%s", t.Name, t.Path)
+		}
+	}
+	return others, nil
+}
+
+func indexOfPath(trees []config.Tree, path string) int {
+	return slices.IndexFunc(trees, func(t config.Tree) bool { return resolved(t.Path) == resolved(path) })
+}
+
+// Missing returns lines that say what the trees of an existing node lack of a plan. A hook that the
+// node has is never reported, because the operator may have chosen it.
+func Missing(p Plan, trees []config.Tree) (lines []string) {
+	indented := func(indent string, settings []string) {
+		for _, line := range settings {
+			lines = append(lines, indent+line)
+		}
+	}
+	for _, want := range p.Trees {
+		at := indexOfPath(trees, want.Path)
+		if at < 0 {
+			lines = append(lines, fmt.Sprintf("--gateway %s has a tree that `trees` lacks:", p.Kind), "  - name: "+want.Name)
+			indented("    ", want.Settings())
+			continue
+		}
+		have := trees[at]
+		if have.Preset != want.Preset {
+			lines = append(lines, fmt.Sprintf("--gateway %s has another preset: run `gatesync preset %s --tree %s`", p.Kind, want.Preset, have.Name))
+		}
+		h := have.Hooks
+		h.Check, h.Apply, h.Health = cmp.Or(h.Check, want.Hooks.Check), cmp.Or(h.Apply, want.Hooks.Apply), cmp.Or(h.Health, want.Hooks.Health)
+		if h != have.Hooks {
+			h.Timeout, h.HealthAfter = cmp.Or(h.Timeout, want.Hooks.Timeout), cmp.Or(h.HealthAfter, want.Hooks.HealthAfter)
+			h.PIDFile = cmp.Or(h.PIDFile, want.Hooks.PIDFile)
+			lines = append(lines, fmt.Sprintf("--gateway %s has hooks that tree %s lacks; write this there, and run the command again:",
+				p.Kind, have.Name), "  hooks:")
+			indented("    ", h.Settings())
+		}
+	}
+	return lines
+}
