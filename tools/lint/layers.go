@@ -70,6 +70,7 @@ var level = map[string]int{
 	"node/report":         11,
 	"internal/client":     9,
 	"internal/demo":       8,
+	"internal/setup":      3,
 	"internal/up":         11,
 	"internal/top":        11,
 	"node":                12,
