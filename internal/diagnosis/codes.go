@@ -68,6 +68,7 @@ const (
 	EditsReadOnly     Code = "edits-read-only"
 	EditsRefused      Code = "edits-refused"
 	RevisionRefused   Code = "revision-refused"
+	CheckReadsTree    Code = "check-reads-tree"
 	ApplyWaits        Code = "apply-waits"
 	ApplyFailed       Code = "apply-failed"
 	HealthFailed      Code = "health-failed"

@@ -33,6 +33,14 @@ func hooks(t status.TreeStatus) (out []Finding) {
 			Command: showLog, Advice: "The log lists the newer revisions. `gatesync hold --end` lets the tree receive them.",
 		})
 	}
+	if r.CheckReadsTree != "" {
+		out = append(out, Finding{
+			Code: CheckReadsTree, Severity: Warning, Title: "the check reads the tree instead of the change, so it can pass a bad change",
+			Detail: "The reason: " + r.CheckReadsTree + ".",
+			Advice: "Under systemd, run `sudo gatesync up --service` again. Otherwise run the daemon as root, " +
+				"or let the check read {dir} and use relative paths in the files.",
+		})
+	}
 	if r.Refused != nil {
 		out = append(out, Finding{
 			Code: RevisionRefused, Severity: Problem,

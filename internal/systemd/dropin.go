@@ -19,6 +19,8 @@ type Layout struct {
 	Share  *Place   // nil if the node has none
 	Homes  []string // the home directories of users who can log in
 	Remote []string // the mount points of file systems that can hang
+	// Units are further files to install, by their paths below /etc/systemd/system.
+	Units map[string][]byte
 }
 
 // TreesDropIn returns the part of the unit that says where the daemon may write. Every path is

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"os/user"
@@ -20,8 +21,10 @@ import (
 const (
 	// Unit is the name of the service.
 	Unit = "gatesync.service"
+	// unitDir is where `up --service` writes its files.
+	unitDir = "/etc/systemd/system"
 	// treesFile is the part of the unit that depends on this node's trees.
-	treesFile = "/etc/systemd/system/" + Unit + ".d/trees.conf"
+	treesFile = Unit + ".d/trees.conf"
 )
 
 // CheckBooted returns an error that says what to do if systemd does not manage this machine.
@@ -90,11 +93,37 @@ func HandOver(dir, name string) error {
 	})
 }
 
+// Program returns the path of gatesync in the installed unit.
+func Program(ctx context.Context) (string, error) {
+	out, err := Systemctl(ctx, "show", "--property=ExecStart", Unit)
+	if err != nil {
+		return "", err
+	}
+	_, path, _ := strings.Cut(out, " path=")
+	if path, _, _ = strings.Cut(path, " ; "); filepath.Base(path) == "gatesync" {
+		return path, nil
+	}
+	return os.Executable() // the unit starts a wrapper
+}
+
+// files returns what Install writes, by the paths below unitDir.
+func (l Layout) files() (map[string][]byte, error) {
+	dropIn, err := TreesDropIn(l)
+	files := map[string][]byte{treesFile: dropIn}
+	maps.Copy(files, l.Units)
+	return files, err
+}
+
 // RunsWith reports whether the service is enabled and active, with the drop-in for l.
 func RunsWith(ctx context.Context, l Layout) bool {
-	want, wantErr := TreesDropIn(l)
-	if have, err := os.ReadFile(treesFile); err != nil || wantErr != nil || !bytes.Equal(have, want) {
+	files, err := l.files()
+	if err != nil {
 		return false
+	}
+	for name, want := range files {
+		if have, err := os.ReadFile(filepath.Join(unitDir, name)); err != nil || !bytes.Equal(have, want) {
+			return false
+		}
 	}
 	out, err := Systemctl(ctx, "show", "--property=ActiveState", "--property=UnitFileState", "--property=NeedDaemonReload", Unit)
 	state := strings.Fields(out)
@@ -104,15 +133,18 @@ func RunsWith(ctx context.Context, l Layout) bool {
 
 // Install writes the drop-in for l, enables the service, and starts or restarts it.
 func Install(ctx context.Context, l Layout) error {
-	dropIn, err := TreesDropIn(l)
+	files, err := l.files()
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(treesFile), 0o755); err != nil {
-		return err
-	}
-	if err := os.WriteFile(treesFile, dropIn, 0o644); err != nil {
-		return err
+	for name, content := range files {
+		path := filepath.Join(unitDir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, content, 0o644); err != nil {
+			return err
+		}
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", "--quiet", Unit}} {
 		if _, err := Systemctl(ctx, args...); err != nil {

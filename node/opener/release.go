@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/release"
@@ -38,8 +39,13 @@ func (o *Opener) release(t config.Tree) (*release.Gate, error) {
 		return nil, err
 	}
 	recordFile := datadir.Dir(o.Config.DataDir).GatewayPath(t.Name)
+	hookSocket := ""
+	if o.Config.DataDir == config.ServiceDataDir {
+		hookSocket = hookservice.Socket
+	}
 	return release.New(release.Config{
-		Record: o.readRecord(recordFile), SaveRecord: func(r gateway.Record) error { return datadir.WriteJSON(recordFile, r) },
+		HookSocket: hookSocket,
+		Record:     o.readRecord(recordFile), SaveRecord: func(r gateway.Record) error { return datadir.WriteJSON(recordFile, r) },
 		Hold: hold, SaveHold: func(h *release.Hold) error { return saveHold(file, h) },
 		Self: string(o.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
 		Log: o.Counted, Has: o.Blobs.Has, Fetch: o.Carrier.Fetch, Ignore: o.Ignores[t.Name], Logger: o.Logger,

@@ -18,6 +18,7 @@ import (
 type checker struct {
 	cfg     Config
 	program program
+	starter *checkStarter
 	turn    chan struct{} // has a token while no check runs
 
 	mu    sync.Mutex // of copy
@@ -27,8 +28,9 @@ type checker struct {
 
 func newJudge(cfg Config) *checker {
 	words, _ := config.CommandWords(cfg.Hooks.Check) // validated
-	j := &checker{cfg: cfg, program: program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit()}, turn: make(chan struct{}, 1)}
-	j.local = localFiles{path: cfg.Path, ignore: cfg.Ignore}
+	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), turn: make(chan struct{}, 1)}
+	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
+	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore}
 	j.turn <- struct{}{}
 	return j
 }
@@ -49,7 +51,37 @@ func (j *checker) try(ctx context.Context, m *manifest.Manifest) (Outcome, error
 		err = fmt.Errorf("cannot make the copy for the check: %w", err)
 		return Outcome{At: time.Now(), Why: err.Error()}, err
 	}
+	j.starter.checked = m
 	return j.program.run(ctx)
+}
+
+// probe finds out before the first change whether the check would read the tree instead of the copy.
+func (j *checker) probe(ctx context.Context, m *manifest.Manifest) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-j.turn:
+	}
+	defer func() { j.turn <- struct{}{} }()
+	ctx, cancel := context.WithTimeout(ctx, j.program.limit)
+	defer cancel()
+	j.mu.Lock()
+	err := j.open()
+	j.mu.Unlock()
+	if err == nil { // else the first check reports it
+		j.starter.checked = m
+		j.starter.probe(ctx)
+	}
+}
+
+// open makes the copy if there is none. The caller holds the lock.
+func (j *checker) open() (err error) {
+	if j.copy == nil {
+		if j.copy, err = checkout.OpenCopy(j.cfg.Copy); err != nil {
+			return err
+		}
+	}
+	return j.starter.view.Link()
 }
 
 // prepare makes the copy equal to a tree. Missing content is fetched first.
@@ -77,7 +109,7 @@ func (j *checker) close() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.copy != nil {
-		_ = j.copy.Close() // the next start removes what is left
+		_ = errors.Join(j.starter.view.Unlink(), j.copy.Close()) // the next start removes what is left
 		j.copy = nil
 	}
 }
@@ -89,10 +121,8 @@ var errClosed = errors.New("the tree is closed")
 func (j *checker) missing(m *manifest.Manifest) (blobs []manifest.BlobRef, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.copy == nil {
-		if j.copy, err = checkout.OpenCopy(j.cfg.Copy); err != nil {
-			return nil, err
-		}
+	if err := j.open(); err != nil {
+		return nil, err
 	}
 	j.copy.Lacks(m, func(b manifest.BlobRef) {
 		if !j.cfg.Has(b.Digest) {

@@ -119,7 +119,7 @@ func TestCheckedCopyEqualsAnyTree(t *testing.T) {
 		want := describeTree(t, expected)
 		disk.All(func(p manifest.Path, n manifest.Node) bool {
 			if ignore.Match(p, n.Entry.IsDir()) && next.Entry(p).Absent() && (p.Dir() == "" || next.Entry(p.Dir()).IsDir()) {
-				want[p] = "link to " + filepath.Join(root, string(p))
+				want[p] = "link to " + filepath.Join(dir, "check", ".original", "tree", string(p))
 			}
 			return true
 		})

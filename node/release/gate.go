@@ -31,7 +31,9 @@ type Config struct {
 	Path  string // of the tree on this machine; absolute, like Copy
 	Hooks config.Hooks
 	Copy  string // where the copy for the check is made
-	Log   Log
+	// HookSocket is where the hook service listens if it is installed; "" outside of the systemd service.
+	HookSocket string
+	Log        Log
 	// Content opens a blob of this node. Fetch brings missing ones here, and calls done
 	// once for each.
 	Content func(manifest.Digest) (io.ReadCloser, error)
@@ -156,7 +158,12 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer stop()
 	begun, retries, again := false, 0, false
 	for {
-		begun = begun || g.begin(s.Floor())
+		if !begun {
+			if begun = g.begin(s.Floor()); begun {
+				newest, _ := g.Log.View(g.cfg.Tree)
+				g.judge.probe(ctx, newest.Manifest)
+			}
+		}
 		var retry <-chan time.Time
 		if begun && !g.advance(ctx, again) {
 			retry = time.After(backoff.Delay(firstRecheckDelay, maxRecheckDelay, retries))
@@ -323,6 +330,8 @@ type Status struct {
 	Hold *Hold `json:"hold,omitempty"`
 	// Refused is set while the check refuses the committed revision.
 	Refused *Refused `json:"refused,omitempty"`
+	// CheckReadsTree says why the check judges the files in the tree instead of a change.
+	CheckReadsTree string `json:"check_reads_tree,omitempty"`
 	// The last runs; nil: none was yet.
 	Check  *Outcome `json:"check,omitempty"`
 	Apply  *Outcome `json:"apply,omitempty"`
@@ -364,6 +373,9 @@ func (g *Gate) Status() (s Status) {
 	g.mu.Lock()
 	s.Hold, s.Refused, s.Check = g.hold, g.refused, g.checked
 	g.mu.Unlock()
+	if g.judge != nil {
+		s.CheckReadsTree = g.judge.starter.readsTree()
+	}
 	if g.hooks != nil {
 		r, waits := g.hooks.state()
 		s.Apply, s.Health, s.Busy, s.Waits = outcomeOf(r.Apply), outcomeOf(r.Health), r.Busy(), waits

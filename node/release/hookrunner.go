@@ -199,8 +199,8 @@ func (r *hookRunner) runProgram(ctx context.Context, hook gateway.Hook) Outcome 
 			return get(ctx, command, r.cfg.Hooks.Limit())
 		}
 	}
-	words, _ := config.CommandWords(command)                                            // validated
-	o, _ := program{words: words, dir: r.cfg.Path, limit: r.cfg.Hooks.Limit()}.run(ctx) // o has the error, too
+	words, _ := config.CommandWords(command)                                                                       // validated
+	o, _ := program{words: words, dir: r.cfg.Path, limit: r.cfg.Hooks.Limit(), start: hookStarter(r.cfg)}.run(ctx) // o has the error, too
 	return o
 }
 

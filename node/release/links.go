@@ -17,15 +17,16 @@ import (
 // replicated: ignored files, such as keys, and links that lead out of the tree. It reads a
 // directory again only after names in it have changed. One goroutine at a time uses it.
 type localFiles struct {
-	path   string // of the tree
-	ignore *manifest.Ignore
-	dirs   map[manifest.Path]localNames
+	path     string // of the tree
+	original string // leads to the tree also while the copy covers its path
+	ignore   *manifest.Ignore
+	dirs     map[manifest.Path]localNames
 }
 
 // localNames are the names in one directory that are not replicated.
 type localNames struct {
-	stamp dirStamp
-	names []string
+	stamp   dirStamp
+	targets map[string]string // where the link in the copy leads, by name
 }
 
 // dirStamp changes when names in a directory do.
@@ -49,9 +50,9 @@ func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, erro
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, fs.ErrPermission) {
 			return nil // it is new, it replaces a file or a link, or the check could not read it either
 		}
-		for _, name := range is.names {
+		for name, target := range is.targets {
 			if p := dir.Join(name); m.Entry(p).Absent() { // else it is copied
-				links[p] = filepath.Join(l.path, string(p))
+				links[p] = target
 			}
 		}
 		dirs[dir] = is
@@ -88,7 +89,7 @@ func (l *localFiles) read(dir manifest.Path) (localNames, error) {
 		return known, nil
 	}
 	entries, err := os.ReadDir(at)
-	is := localNames{}
+	is := localNames{targets: map[string]string{}}
 	if time.Since(time.Unix(st.Ctim.Unix())) > minCacheAge {
 		is.stamp = now
 	}
@@ -97,15 +98,30 @@ func (l *localFiles) read(dir manifest.Path) (localNames, error) {
 		if strings.HasPrefix(e.Name(), manifest.MarkerDir) {
 			continue // gatesync's own files
 		}
-		if l.ignore.Match(p, e.IsDir()) || e.Type() == fs.ModeSymlink && l.leadsOut(p) {
-			is.names = append(is.names, e.Name())
+		if target := l.outsideTarget(p, e); target != "" {
+			is.targets[e.Name()] = target
+		} else if l.ignore.Match(p, e.IsDir()) {
+			is.targets[e.Name()] = filepath.Join(l.original, string(p))
 		}
 	}
 	return is, err
 }
 
-// leadsOut reports whether a link cannot be replicated.
-func (l *localFiles) leadsOut(p manifest.Path) bool {
+// outsideTarget returns the absolute target of a link that leads out of the tree, and "" for anything else.
+func (l *localFiles) outsideTarget(p manifest.Path, e fs.DirEntry) string {
+	if e.Type() != fs.ModeSymlink {
+		return ""
+	}
 	target, err := os.Readlink(filepath.Join(l.path, string(p)))
-	return err == nil && manifest.CheckLink(p, manifest.RelativeTarget(l.path, p, target)) != nil
+	if err != nil || manifest.CheckLink(p, manifest.RelativeTarget(l.path, p, target)) == nil {
+		return ""
+	}
+	if filepath.IsAbs(target) {
+		return target
+	}
+	root, err := filepath.EvalSymlinks(l.path)
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(root, string(p.Dir()), target)
 }

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/sandbox"
 )
 
 // Outcome is the result of the last run of a program.
@@ -37,20 +36,19 @@ func (o Outcome) text() string {
 	return o.Why + ": " + strings.Join(lines[max(0, len(lines)-maxReasonLines):], "; ")
 }
 
-const (
-	// maxOutput is how much of a program's output is kept.
-	maxOutput = 4 << 10
-	// pipeTimeout is how long the output of a program may stay open after its end, because
-	// a daemon that it has started has inherited it.
-	pipeTimeout = 500 * time.Millisecond
-)
+// maxOutput is how much of a program's output is kept.
+const maxOutput = 4 << 10
 
 // program is a command of the settings.
 type program struct {
 	words []string
-	dir   string // replaces config.CopyDir, and is the working directory
+	dir   string // replaces config.CopyDir
 	limit time.Duration
+	start starter
 }
+
+// starter runs a command line, as sandbox.Run does.
+type starter func(ctx context.Context, args []string, output *tail) (sandbox.Result, error)
 
 // errNotRun means that a program could not be started, so there is no verdict.
 var errNotRun = errors.New("cannot be run")
@@ -62,21 +60,16 @@ func (p program) run(ctx context.Context) (Outcome, error) {
 	defer cancel()
 	words := config.CommandArgs(p.words, p.dir)
 	var out tail
-	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p.dir, &out, &out, pipeTimeout
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	o := Outcome{At: time.Now()}
-	err := cmd.Run()
+	result, err := p.start(ctx, words, &out)
 	o.Seconds, o.Output = time.Since(o.At).Seconds(), out.String()
-	var exit *exec.ExitError
 	switch {
-	case err == nil, errors.Is(err, exec.ErrWaitDelay) && ctx.Err() == nil:
+	case err == nil && result.Exit == "":
 		o.OK = true
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		o.Why = fmt.Sprintf("%s did not end within %s", words[0], p.limit)
-	case errors.As(err, &exit):
-		o.Why = fmt.Sprintf("%s: %s", words[0], exit)
+	case err == nil:
+		o.Why = fmt.Sprintf("%s: %s", words[0], result.Exit)
 	default:
 		o.Why = fmt.Sprintf("%s %v: %v", words[0], errNotRun, err)
 		return o, fmt.Errorf("%s %w: %w", words[0], errNotRun, err)
@@ -98,6 +91,12 @@ func (t *tail) Write(b []byte) (int, error) {
 		t.buf = append(t.buf[:0], t.buf[more:]...)
 	}
 	return len(b), nil
+}
+
+func (t *tail) reset() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.buf = nil
 }
 
 // String returns the text with line breaks and without other control characters.

@@ -18,7 +18,8 @@ import (
 
 func sh(t *testing.T, script string) program {
 	t.Helper()
-	return program{words: []string{"sh", "-c", script}, dir: t.TempDir(), limit: time.Minute}
+	dir := t.TempDir()
+	return program{words: []string{"sh", "-c", script}, dir: dir, limit: time.Minute, start: hookStarter(Config{Path: dir})}
 }
 
 func TestProgram(t *testing.T) {
@@ -72,7 +73,7 @@ func zombie(pid int) bool {
 }
 
 func TestProgramThatIsMissing(t *testing.T) {
-	p := program{words: []string{"/no/such/program"}, dir: t.TempDir(), limit: time.Second}
+	p := program{words: []string{"/no/such/program"}, dir: t.TempDir(), limit: time.Second, start: hookStarter(Config{})}
 	if o, err := p.run(t.Context()); !errors.Is(err, errNotRun) || o.OK || !strings.Contains(o.Why, "/no/such/program cannot be run") {
 		t.Errorf("%+v, %v", o, err)
 	}

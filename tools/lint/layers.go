@@ -81,6 +81,8 @@ var level = map[string]int{
 	"internal/deploy":     3,
 
 	"internal/booted":       0,
+	"internal/sandbox":      0,
+	"internal/hookservice":  2,
 	"internal/daemontest":   1,
 	"internal/samedeletion": 7,
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
@@ -38,7 +39,12 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	if err := systemd.HandOver(a.dataDir, name); err != nil {
 		return fmt.Errorf("the service's user %s must own %s: %w", name, a.dataDir, err)
 	}
-	layout := systemd.Inspect(cfg)
+	program, err := systemd.Program(ctx)
+	if err != nil {
+		return err
+	}
+	layout, policy := systemd.Inspect(cfg), hookservice.PolicyOf(cfg)
+	layout.Units = hookservice.Units(policy, program, name)
 	if a.serviceIsCurrent(ctx, layout) {
 		fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
 		return nil
@@ -48,6 +54,9 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	}
 	if err := a.awaitDaemon(ctx); err != nil {
 		return err
+	}
+	for _, reload := range policy.Reloads {
+		fmt.Fprintf(a.Stdout, "the apply hook may run: systemctl %s\n", reload)
 	}
 	offer, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()

@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"errors"
+	"net"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/internal/hookservice"
+)
+
+// hookServiceCmd is what systemd starts for each check and reload. Its standard input is the connection.
+func (a *app) hookServiceCmd() *cobra.Command {
+	var trees, reloads []string
+	cmd := &cobra.Command{Use: hookservice.Command, Short: "Run one check or reload for the service", Hidden: true, Args: noArgs}
+	cmd.Flags().StringArrayVar(&trees, "tree", nil, "NAME=PATH: a tree that may be checked (repeatable)")
+	cmd.Flags().StringArrayVar(&reloads, "allow", nil, "arguments of a systemctl command that may be run (repeatable)")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		policy := hookservice.Policy{DataDir: a.dataDir, Trees: map[string]string{}, Reloads: reloads}
+		for _, tree := range trees {
+			name, path, _ := strings.Cut(tree, "=")
+			policy.Trees[name] = path
+		}
+		if stdin, ok := a.Stdin.(*os.File); ok {
+			conn, _ := net.FileConn(stdin) // nil if it is no socket
+			if conn, ok := conn.(*net.UnixConn); ok {
+				return hookservice.Serve(cmd.Context(), conn, policy)
+			}
+		}
+		return usage(cmd, errors.New("only systemd runs this command: `gatesync up --service` sets that up"))
+	}
+	return cmd
+}

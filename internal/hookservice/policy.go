@@ -1,0 +1,52 @@
+package hookservice
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+// Policy is what root allows the daemon to ask for.
+type Policy struct {
+	DataDir string
+	// Trees has the path of each tree, by name.
+	Trees map[string]string
+	// Reloads are arguments of systemctl, like "reload nginx.service".
+	Reloads []string
+}
+
+// PolicyOf allows what the settings need. A tree with the preset nginx or haproxy may also reload
+// that gateway, so that its hook can be added later.
+func PolicyOf(cfg config.Config) Policy {
+	p := Policy{DataDir: cfg.DataDir, Trees: map[string]string{}}
+	for _, t := range cfg.Trees {
+		p.Trees[t.Name] = t.Path
+		if t.Preset == "nginx" || t.Preset == "haproxy" {
+			p.Reloads = append(p.Reloads, "reload "+t.Preset+".service")
+		}
+		if words, err := config.CommandWords(t.Hooks.Apply); err == nil && ReloadOf(words) != "" {
+			p.Reloads = append(p.Reloads, ReloadOf(words))
+		}
+	}
+	slices.Sort(p.Reloads)
+	p.Reloads = slices.Compact(p.Reloads)
+	return p
+}
+
+var reloadPattern = regexp.MustCompile(`^(reload|restart|try-restart|reload-or-restart|try-reload-or-restart) \w[\w:.@-]*$`)
+
+// ReloadOf returns the verb and the unit of a command like `systemctl reload nginx`. It returns ""
+// for any other command.
+func ReloadOf(args []string) string {
+	if len(args) != 3 || filepath.Base(args[0]) != "systemctl" {
+		return ""
+	}
+	reload := args[1] + " " + strings.TrimSuffix(args[2], ".service") + ".service"
+	if !reloadPattern.MatchString(reload) {
+		return ""
+	}
+	return reload
+}

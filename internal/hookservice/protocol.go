@@ -1,0 +1,30 @@
+package hookservice
+
+import "encoding/gob"
+
+// request is what the daemon sends, once for each connection. Closing the connection ends the work.
+type request struct {
+	// Check asks for a check. Without it, Args is a systemctl command.
+	Check bool
+	Tree  string
+	// Args is empty to ask whether a check could run.
+	Args, Env []string
+	// Logs are directories outside of /var/log in which the gateway opens log files.
+	Logs []string
+}
+
+// reply is a piece of the program's output, or the last message, which has Done.
+type reply struct {
+	Output []byte
+	Done   bool
+	Exit   string
+	// One of these says why the program has not run.
+	NotAllowed, Unavailable, NotStarted string
+}
+
+// outputWriter sends what a program prints.
+type outputWriter struct{ to *gob.Encoder }
+
+func (w outputWriter) Write(b []byte) (int, error) {
+	return len(b), w.to.Encode(reply{Output: b})
+}

@@ -1,0 +1,137 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync/atomic"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/hookservice"
+	"github.com/gatesync/gatesync/internal/sandbox"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// checkStarter starts the check so that it sees the copy at the tree's own path. Where that is
+// impossible, it finds out whether the check reads the tree instead. One goroutine at a time uses
+// it; readsTree is safe for concurrent use.
+type checkStarter struct {
+	cfg        Config
+	view       sandbox.View
+	service    hookservice.Client
+	references references
+	checked    *manifest.Manifest // what the copy contains
+	namespace  namespaceEffect
+	warning    atomic.Pointer[string]
+}
+
+// namespaceEffect is what a user namespace does to this check.
+type namespaceEffect int
+
+const (
+	effectUnknown namespaceEffect = iota
+	effectNone
+	effectBreaks // as with sudo, or with capabilities that an operator has given the daemon
+)
+
+var errNamespaceBreaks = fmt.Errorf("%w: the check fails in a user namespace", sandbox.ErrUnavailable)
+
+func newCheckStarter(cfg Config) *checkStarter {
+	return &checkStarter{
+		cfg: cfg, view: sandbox.View{Tree: cfg.Path, Copy: cfg.Copy},
+		service: hookservice.Client{Socket: cfg.HookSocket}, references: references{path: cfg.Path},
+	}
+}
+
+// start implements starter.
+func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
+	result, err := s.inView(ctx, args, output)
+	if ctx.Err() != nil || !s.judge(err) {
+		return result, err
+	}
+	output.reset()
+	return sandbox.Run(ctx, sandbox.Command{Args: args, Dir: s.cfg.Copy}, output)
+}
+
+// probe finds out what start would, without running the check.
+func (s *checkStarter) probe(ctx context.Context) {
+	_, err := s.inView(ctx, nil, io.Discard)
+	s.judge(err)
+}
+
+func (s *checkStarter) inView(ctx context.Context, args []string, output io.Writer) (sandbox.Result, error) {
+	if s.service.Installed() && !s.cfg.Hooks.Privileged {
+		s.references.update(s.checked, s.cfg.Content)
+		return s.service.Check(ctx, s.cfg.Tree, args, s.references.logDirs(), output)
+	}
+	c := sandbox.Command{Args: args, Dir: s.cfg.Copy, Env: os.Environ(), View: &s.view, UserNamespace: !sandbox.CanMount()}
+	if s.namespace == effectBreaks {
+		return sandbox.Result{}, errNamespaceBreaks
+	}
+	result, err := sandbox.Run(ctx, c, output)
+	if err == nil && len(args) > 0 && c.UserNamespace && s.namespace == effectUnknown {
+		if s.namespace = effectOn(ctx, c, result); s.namespace == effectBreaks {
+			return result, errNamespaceBreaks
+		}
+	}
+	return result, err
+}
+
+// effectOn tells a check that refuses the files from one that cannot work in a user namespace. After
+// a failure it runs the check on the same files with and without the namespace.
+func effectOn(ctx context.Context, c sandbox.Command, result sandbox.Result) namespaceEffect {
+	passes := func(namespace bool) bool {
+		c.View, c.UserNamespace = nil, namespace
+		result, err := sandbox.Run(ctx, c, io.Discard)
+		return err == nil && result.Exit == ""
+	}
+	switch {
+	case result.Exit == "":
+		return effectNone
+	case !passes(false):
+		return effectUnknown
+	case passes(true):
+		return effectNone
+	case ctx.Err() != nil:
+		return effectUnknown
+	}
+	return effectBreaks
+}
+
+// judge reports whether an error of inView means that the check must run without the view. It
+// updates the warning.
+func (s *checkStarter) judge(err error) (without bool) {
+	warning := ""
+	if without = errors.Is(err, sandbox.ErrUnavailable) || errors.Is(err, hookservice.ErrNotAllowed); without {
+		s.references.update(s.checked, s.cfg.Content)
+		if how := howCheckReadsTree(s.cfg.Hooks.Check, s.cfg.Path, s.references.firstToTree()); how != "" {
+			warning = fmt.Sprintf("%s, and the change cannot be shown at that path (%v)", how, err)
+		}
+	}
+	if before := s.warning.Swap(&warning); warning != "" && (before == nil || *before == "") {
+		s.cfg.Logger.Warn("the check reads the tree instead of the change", "tree", s.cfg.Tree, "why", warning)
+	}
+	return without
+}
+
+// howCheckReadsTree returns "" if the check reads only the copy. file is one that names the tree's path.
+func howCheckReadsTree(command, tree string, file manifest.Path) string {
+	switch {
+	case strings.Contains(command, tree+"/") || !strings.Contains(command, config.CopyDir):
+		return "the command reads " + tree + " instead of " + config.CopyDir
+	case file != "":
+		return fmt.Sprintf("%s refers to files in %s by absolute path", file, tree)
+	}
+	return ""
+}
+
+// readsTree says why the check judges the tree instead of a change. It returns "" if it does not.
+func (s *checkStarter) readsTree() string {
+	if warning := s.warning.Load(); warning != nil {
+		return *warning
+	}
+	return ""
+}

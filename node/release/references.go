@@ -1,0 +1,90 @@
+package release
+
+import (
+	"bytes"
+	"io"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// maxConfigSize is the size above which a file is not taken for a gateway's configuration.
+const maxConfigSize = 1 << 20
+
+// references finds the absolute paths in a tree's files that matter to a check. It reads only the
+// files that have changed since the last update. One goroutine at a time uses it.
+type references struct {
+	path  string // of the tree
+	read  *manifest.Manifest
+	files map[manifest.Path]fileReferences // only those that have any
+}
+
+type fileReferences struct {
+	tree bool     // the file names something in the tree by its absolute path
+	logs []string // directories of log files
+}
+
+func (r *references) update(m *manifest.Manifest, content func(manifest.Digest) (io.ReadCloser, error)) {
+	if r.read == nil {
+		r.read, r.files = manifest.New(), map[manifest.Path]fileReferences{}
+	}
+	complete := true
+	manifest.Diff(r.read, m, func(p manifest.Path, _, is manifest.Node) {
+		delete(r.files, p)
+		if !is.Entry.HasContent() || is.Entry.Size > maxConfigSize {
+			return
+		}
+		text, err := readAll(content(is.Entry.Digest))
+		complete = complete && err == nil
+		if found := referencesIn(text, r.path); found.tree || len(found.logs) > 0 {
+			r.files[p] = found
+		}
+	})
+	if r.read = m; !complete {
+		r.read = manifest.New()
+	}
+}
+
+func readAll(from io.ReadCloser, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	defer from.Close()
+	return io.ReadAll(from)
+}
+
+// logDirective matches nginx's access_log and error_log.
+var logDirective = regexp.MustCompile(`_log\s+["']?(/[^\s;"']+)`)
+
+// referencesIn leaves out comments that begin with #.
+func referencesIn(text []byte, tree string) (found fileReferences) {
+	for line := range bytes.Lines(text) {
+		line, _, _ = bytes.Cut(line, []byte("#"))
+		found.tree = found.tree || bytes.Contains(line, []byte(tree+"/"))
+		for _, match := range logDirective.FindAllSubmatch(line, -1) {
+			found.logs = append(found.logs, filepath.Dir(string(match[1])))
+		}
+	}
+	return found
+}
+
+// firstToTree returns the first file that names the tree's own path, or "".
+func (r *references) firstToTree() manifest.Path {
+	for _, p := range slices.Sorted(maps.Keys(r.files)) {
+		if r.files[p].tree {
+			return p
+		}
+	}
+	return ""
+}
+
+func (r *references) logDirs() (dirs []string) {
+	for _, f := range r.files {
+		dirs = append(dirs, f.logs...)
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
