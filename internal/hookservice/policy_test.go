@@ -1,0 +1,59 @@
+package hookservice
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+func policy() Policy {
+	return PolicyOf(config.Config{DataDir: "/var/lib/gatesync", Trees: []config.Tree{
+		{Name: "site", Path: "/etc/nginx", Preset: "nginx"},
+		{Name: "app", Path: `/srv/50% "$x`, Hooks: config.Hooks{Apply: "/usr/bin/systemctl restart app@1"}},
+	}})
+}
+
+func TestOnlyTheReloadsOfTheSettingsAreAllowed(t *testing.T) {
+	for command, want := range map[string]string{
+		"systemctl reload nginx":          "systemctl reload nginx.service",
+		"/tmp/systemctl reload nginx":     "systemctl reload nginx.service",
+		"systemctl restart app@1.service": "systemctl restart app@1.service",
+		"systemctl restart nginx":         "",
+		"systemctl reload haproxy":        "",
+		"systemctl reload nginx ssh":      "",
+		"systemctl reload --all":          "",
+		"touch reload nginx":              "",
+		"":                                "",
+	} {
+		c, refusal := policy().command(request{Args: strings.Fields(command), Env: []string{"FROM=daemon"}}, unix.Ucred{Uid: 999})
+		if got := strings.Join(c.Args, " "); got != want || (refusal == "") == (want == "") || slices.Contains(c.Env, "FROM=daemon") {
+			t.Errorf("%q: runs %q, refusal %q", command, got, refusal)
+		}
+	}
+}
+
+func TestCheckRunsAsItsCallerOnAKnownTree(t *testing.T) {
+	req := request{Check: true, Tree: "site", Args: []string{"nginx", "-t"}, Logs: []string{"/srv/logs", "/dev", "/", "logs", "/a/../proc"}}
+	c, refusal := policy().command(req, unix.Ucred{Uid: 999, Gid: 998})
+	if refusal != "" || c.View.Tree != "/etc/nginx" || c.View.Copy != "/var/lib/gatesync/check/site" {
+		t.Fatalf("%+v, %q", c, refusal)
+	}
+	if is := c.Confinement; is.UID != 999 || is.GID != 998 || !slices.Equal(is.Logs, []string{"/srv/logs", "/var/log"}) {
+		t.Errorf("%+v", is)
+	}
+	req.Tree = "../site"
+	if _, refusal := policy().command(req, unix.Ucred{}); refusal == "" {
+		t.Error("an unknown tree is checked")
+	}
+}
+
+func TestUnitQuotesPaths(t *testing.T) {
+	unit := string(Units(policy(), "/usr/bin/gatesync", "gatesync")["gatesync-hooks@.service"])
+	if want := `"--tree" "app=/srv/50%% \"$$x" "--tree" "site=/etc/nginx" "--allow" "reload nginx.service"`; !strings.Contains(unit, want) {
+		t.Error(unit)
+	}
+}

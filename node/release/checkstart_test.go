@@ -1,0 +1,61 @@
+package release
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/gatesync/gatesync/internal/sandbox"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+func TestReferencesIn(t *testing.T) {
+	for text, want := range map[string]fileReferences{
+		"include /etc/nginx/conf.d/*.conf;":                     {tree: true},
+		"include conf.d/*.conf; # was /etc/nginx/conf.d":        {},
+		"include /etc/nginx-old/a;":                             {},
+		"access_log /srv/a/x.log main; error_log \"/b/e.log\";": {logs: []string{"/srv/a", "/b"}},
+		"access_log off;":                                       {},
+	} {
+		if got := referencesIn([]byte(text), "/etc/nginx"); got.tree != want.tree || !slices.Equal(got.logs, want.logs) {
+			t.Errorf("%s: %+v", text, got)
+		}
+	}
+}
+
+func TestHowCheckReadsTree(t *testing.T) {
+	for _, c := range []struct {
+		command string
+		file    manifest.Path
+		want    string
+	}{
+		{"nginx -t -c {dir}/nginx.conf", "", ""},
+		{"nginx -t -c {dir}/nginx.conf", "nginx.conf", "nginx.conf refers to files in /etc/nginx by absolute path"},
+		{"nginx -t", "", "the command reads /etc/nginx instead of {dir}"},
+		{"nginx -t -p {dir} -c /etc/nginx/nginx.conf", "", "the command reads /etc/nginx instead of {dir}"},
+	} {
+		if got := howCheckReadsTree(c.command, "/etc/nginx", c.file); got != c.want {
+			t.Errorf("%s: %q", c.command, got)
+		}
+	}
+}
+
+func TestCheckThatCannotWorkInAUserNamespaceIsFound(t *testing.T) {
+	own, err := os.Readlink("/proc/self/ns/user")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := sandbox.Run(t.Context(), sandbox.Command{UserNamespace: true}, &tail{}); err != nil {
+		t.Skip(err)
+	}
+	for script, want := range map[string]namespaceEffect{
+		`test "$(readlink /proc/self/ns/user)" = "` + own + `"`: effectBreaks,
+		"true":  effectNone, // it has refused the change, and passes the tree
+		"false": effectUnknown,
+	} {
+		c := sandbox.Command{Args: []string{"sh", "-c", script}, Env: os.Environ()}
+		if got := effectOn(t.Context(), c, sandbox.Result{Exit: "exit status 1"}); got != want {
+			t.Errorf("%s: effect %d, want %d", script, got, want)
+		}
+	}
+}
