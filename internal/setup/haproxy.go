@@ -155,12 +155,16 @@ func (f haproxyFacts) pidFile() string {
 func planHAProxy(f haproxyFacts, o Options) Plan {
 	p := Plan{Kind: "haproxy", Version: f.version, Dir: f.dir}
 	check, restart := []string{f.program, "-c", "-q"}, []string{f.program, "-D", "-p", f.pidFile()}
+	masterOption := slices.Contains(f.args, "-W") || slices.Contains(f.args, "-Ws")
+	if masterOption { // some sections are valid only with a master
+		check = append(check, "-W")
+	}
 	for _, path := range optionValues(f.args, "-f") {
 		check, restart = append(check, "-f", inCopy(f.dir, path)), append(restart, "-f", path)
 	}
 	hooks := config.Hooks{Check: command(check...), PIDFile: f.pidFile()}
 	direct := command("sh", "-c", `kill -USR2 "$(cat "$0")"`, f.pidFile())
-	if !f.conf.masterWorker && !slices.Contains(f.args, "-W") && !slices.Contains(f.args, "-Ws") {
+	if !f.conf.masterWorker && !masterOption {
 		// Without a master, a new process takes over, and its exit code tells the result.
 		direct, hooks.PIDFile = command(append([]string{"sh", "-c", `exec "$@" -sf $(cat "$0")`, f.pidFile()}, restart...)...), ""
 	}

@@ -46,7 +46,7 @@ func parseUnit(name, shown string, read func(string) string) unit {
 	}
 	state := properties["ActiveState"]
 	u := unit{name: name, active: state == "active" || state == "reloading", user: properties["User"], env: map[string]string{}}
-	assignments, _ := config.CommandWords(properties["Environment"]) // systemd has quoted them
+	assignments, _ := config.CommandWords("env " + properties["Environment"]) // systemd has quoted them
 	for _, line := range append(assignments, fromFiles...) {
 		if key, value, ok := strings.Cut(line, "="); ok {
 			u.env[strings.TrimSpace(key)] = strings.Trim(strings.TrimSpace(value), `"'`)

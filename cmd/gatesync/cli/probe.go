@@ -14,7 +14,7 @@ import (
 const probeTimeout = 10 * time.Second
 
 func (a *app) probeCmd() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "probe KIND TARGET",
 		Short: "Test a gateway or its files, as a hook",
 		Long: `Run one of the tests that --gateway writes into the hooks. It needs no daemon, and
@@ -27,20 +27,33 @@ prints nothing if the test passes.
 		Example: `  gatesync probe wars /var/lib/tomcat10/webapps
   gatesync probe http http://127.0.0.1:8280/`,
 		Args: exactArgs("KIND", "TARGET"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			switch target := args[1]; args[0] {
-			case "synapse":
-				return setup.ProbeSynapse(target)
-			case "wars":
-				return setup.ProbeWARs(target)
-			case "pid":
-				return setup.ProbePID(target)
-			case "http":
-				ctx, cancel := context.WithTimeout(cmd.Context(), probeTimeout)
-				defer cancel()
-				return setup.ProbeHTTP(ctx, target)
-			}
-			return usage(cmd, errors.New("name one probe: synapse, wars, http or pid"))
-		},
 	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		switch target := args[1]; args[0] {
+		case "synapse":
+			err = setup.ProbeSynapse(target)
+		case "wars":
+			err = setup.ProbeWARs(target)
+		case "pid":
+			err = setup.ProbePID(target)
+		case "http":
+			ctx, cancel := context.WithTimeout(cmd.Context(), probeTimeout)
+			defer cancel()
+			err = setup.ProbeHTTP(ctx, target)
+		default:
+			return usage(cmd, errors.New("name one probe: synapse, wars, http or pid"))
+		}
+		if !a.json {
+			return err
+		}
+		result := struct {
+			OK  bool   `json:"ok"`
+			Why string `json:"why,omitempty"`
+		}{OK: err == nil}
+		if err != nil {
+			result.Why = err.Error()
+		}
+		return errors.Join(err, a.printJSON(result))
+	}
+	return a.jsonFlag(cmd)
 }
