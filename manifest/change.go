@@ -93,6 +93,9 @@ type Changeset struct {
 	Changes  []Change
 	Receipts []Receipt
 	Rollout  *RolloutRules // nil: all nodes take the changes at once
+	// Unchecked is true if all nodes take the resulting files without their check hook. Such a
+	// changeset makes a revision even if it has no changes.
+	Unchecked bool
 }
 
 // Reason is why a change was refused.
@@ -157,6 +160,8 @@ type Commit struct {
 	// TakesBack is set at the end of a rollout that has failed or was aborted. All revisions of
 	// the tree from it up to this one are taken back.
 	TakesBack Revision
+	// Unchecked is true if all nodes take the files of this revision without their check hook.
+	Unchecked bool
 }
 
 // Committed is one change of a Commit, with the node before and the entry after it.

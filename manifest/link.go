@@ -55,6 +55,18 @@ func CheckLink(p Path, target string) error {
 	return nil
 }
 
+// IsLinkOut reports whether e, at p, is a symlink that plainly leads out of the tree. Its target
+// is the result of RelativeTarget. Such a link belongs to its machine, and is not replicated.
+func (e Entry) IsLinkOut(p Path) bool {
+	switch {
+	case e.Kind != Symlink:
+		return false
+	case path.IsAbs(e.Target):
+		return !strings.Contains(e.Target+"/", "/../") // otherwise it may be meant to lead into the tree
+	}
+	return strings.HasPrefix(path.Join(string(p.Dir()), e.Target)+"/", "../")
+}
+
 // LeadsTo returns the path that a symlink at p with this target names, "" for the root.
 // CheckLink has accepted the target.
 func LeadsTo(p Path, target string) Path {
@@ -68,10 +80,10 @@ func LeadsTo(p Path, target string) Path {
 // absolute path. A target that is the absolute path of something in the tree becomes
 // relative, and any other one stays. Only the text of the paths counts.
 func RelativeTarget(root string, p Path, target string) string {
-	if !path.IsAbs(target) || target != root && !strings.HasPrefix(target, strings.TrimSuffix(root, "/")+"/") {
+	if clean := path.Clean(target); !path.IsAbs(target) || clean != root && !strings.HasPrefix(clean, strings.TrimSuffix(root, "/")+"/") {
 		return target
 	}
-	if path.Clean(target) != strings.TrimSuffix(target, "/") {
+	if strings.Contains(target+"/", "/../") {
 		return target // "x/.." need not lead back
 	}
 	relative, err := filepath.Rel(path.Join(root, string(p.Dir())), target)

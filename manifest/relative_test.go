@@ -15,6 +15,7 @@ func TestRelativeTarget(t *testing.T) {
 		{"l", "/srv/tree/x/../../../etc", "/srv/tree/x/../../../etc"},
 		{"l", "/etc/passwd", "/etc/passwd"},
 		{"l", "x", "x"},
+		{"a/l", "/srv//tree/./b//c", "../b/c"},
 	} {
 		if got := RelativeTarget("/srv/tree", c.path, c.target); got != c.want {
 			t.Errorf("%s -> %s becomes %q, want %q", c.path, c.target, got, c.want)

@@ -94,7 +94,7 @@ func ToID(m *pb.ChangesetID) manifest.ChangesetID {
 func FromChangeset(c manifest.Changeset) *pb.Changeset {
 	m := &pb.Changeset{
 		Id: fromID(c.ID), Tree: c.Tree, Mode: uint32(c.Mode), Origin: fromOrigin(c.Origin),
-		TimeNs: c.Time, Message: c.Message,
+		TimeNs: c.Time, Message: c.Message, Unchecked: c.Unchecked,
 		Changes: make([]*pb.Change, len(c.Changes)), Receipts: make([]*pb.Receipt, len(c.Receipts)),
 	}
 	for i, ch := range c.Changes {
@@ -134,6 +134,7 @@ func FromCommit(c manifest.Commit) *pb.Commit {
 	m := &pb.Commit{
 		Revision: uint64(c.Revision), Id: fromID(c.ID), Tree: c.Tree, Origin: fromOrigin(c.Origin),
 		TimeNs: c.Time, Message: c.Message, Changes: make([]*pb.Committed, len(c.Changes)), TakesBack: uint64(c.TakesBack),
+		Unchecked: c.Unchecked,
 	}
 	for i, ch := range c.Changes {
 		m.Changes[i] = &pb.Committed{Path: []byte(ch.Path), Old: FromNode(ch.Old), New: FromEntry(ch.New)}
@@ -147,6 +148,7 @@ func ToCommit(m *pb.Commit) (manifest.Commit, error) {
 		Revision: manifest.Revision(m.GetRevision()), ID: ToID(m.GetId()), Tree: m.GetTree(),
 		Origin: toOrigin(m.GetOrigin()), Time: m.GetTimeNs(), Message: m.GetMessage(),
 		Changes: make([]manifest.Committed, len(m.GetChanges())), TakesBack: manifest.Revision(m.GetTakesBack()),
+		Unchecked: m.GetUnchecked(),
 	}
 	if m.GetOrigin().GetKind() > 0xff {
 		return c, fmt.Errorf("commit of unknown origin %d", m.GetOrigin().GetKind())

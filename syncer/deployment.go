@@ -122,7 +122,7 @@ func (v surveyedPath) edit(notes map[manifest.Path]loop.Note) (e deploy.Edit, di
 		return e, true
 	case loop.Unfit:
 		e.Problem, e.Held = v.obs.Why, note.Guard == loop.GuardUnfit
-		return e, true
+		return e, !v.isLocalLink()
 	case loop.Seen:
 		e.Disk = v.obs.Entry
 		if e.Disk.IsDir() && v.anc.Entry.IsDir() && !v.obs.Stamp.SameVolume(v.anc.Stamp) {

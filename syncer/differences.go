@@ -79,6 +79,11 @@ type surveyedPath struct {
 	rested time.Time // when the file will have rested, if it only has to rest
 }
 
+// isLocalLink reports whether the path is a link out of the tree that hides no committed entry.
+func (v surveyedPath) isLocalLink() bool {
+	return v.obs.Result == loop.Unfit && v.obs.Entry.IsLinkOut(v.path) && v.node.Entry.Absent()
+}
+
 func (v surveyedPath) difference(st loop.Status) (d Difference, differs bool) {
 	disk := v.obs.Entry
 	if v.obs.Result == loop.Gone {
@@ -98,7 +103,7 @@ func (v surveyedPath) difference(st loop.Status) (d Difference, differs bool) {
 		return d, true
 	case loop.Unfit:
 		d.What = "held"
-		return d, true
+		return d, !v.isLocalLink()
 	}
 	if n, held := st.Notes[v.path]; held && n.Entry.Same(disk) {
 		d.What, d.Why = "held", n.Why

@@ -188,7 +188,7 @@ func TestUnfitThingsAreHeldAndHoldNobodyUp(t *testing.T) {
 	st, err := b.s.Status(ctxOf(t))
 	must(t, err)
 	for _, p := range []manifest.Path{"fifo", "absolute", "out"} {
-		if st.Loop.Notes[p].Guard != loop.GuardUnfit {
+		if held := st.Loop.Notes[p].Guard == loop.GuardUnfit; held != (p == "fifo") { // links out of the tree just stay here
 			t.Errorf("%s: %+v", p, st.Loop.Notes[p])
 		}
 		if !h.tree.Entry(p).Absent() {

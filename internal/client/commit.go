@@ -24,6 +24,8 @@ type CommitOptions struct {
 	Wait            string // none, live or all
 	Timeout         time.Duration
 	DryRun          bool
+	NoCheck         bool // no node runs its check hook
+	IfChanged       bool // if nothing differs, commit nothing and do not wait for the nodes
 }
 
 // Edit is a changeset that is committed completely or not at all. Publish, Rollback and Revert prepare one.
@@ -60,7 +62,8 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 	}
 	for attempt := 1; ; attempt++ {
 		changes, err := e.plan(ctx)
-		if err != nil || o.DryRun || len(changes) == 0 {
+		// With NoCheck, a revision without changes makes nodes take the files that they have refused.
+		if err != nil || o.DryRun || len(changes) == 0 && (!o.NoCheck || o.IfChanged) {
 			return Result{Changes: changes}, err
 		}
 		res, err := c.propose(ctx, e, o, changes)
@@ -80,7 +83,7 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 func (c Client) propose(ctx context.Context, e Edit, o CommitOptions, changes []manifest.Committed) (manifest.Result, error) {
 	proposal := local.Proposal{
 		Tree: e.Tree, Atomic: true, Message: cmp.Or(o.Message, e.Summary), Author: o.Author, Timeout: o.Timeout,
-		Rollout: e.rollout.Rules, AtOnce: e.rollout.AtOnce,
+		Rollout: e.rollout.Rules, AtOnce: e.rollout.AtOnce || len(changes) == 0, Unchecked: o.NoCheck,
 	}
 	for _, ch := range changes {
 		change := local.Change{Change: manifest.Change{Path: ch.Path, Expect: ch.Old.Revision, New: ch.New}}

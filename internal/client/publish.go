@@ -53,6 +53,8 @@ type sourceFile struct {
 	path manifest.Path // in the tree
 	name string        // on this machine
 	info fs.FileInfo
+	// target is that of a link, as it is replicated.
+	target string
 }
 
 func (p *publisher) prepare(ctx context.Context, args []string) (err error) {
@@ -65,8 +67,44 @@ func (p *publisher) prepare(ctx context.Context, args []string) (err error) {
 	if len(p.Remove) > 0 && len(p.in.Paths) == 0 {
 		return fmt.Errorf("--remove %s is the whole tree %s: name the files or folders to delete", text.Path(p.Remove[0]), p.in.Tree)
 	}
-	p.files, err = p.collect(args)
-	return err
+	if p.files, err = p.collect(args); err != nil {
+		return err
+	}
+	return p.readLinks(ctx)
+}
+
+// readLinks reads the targets of the links. An absolute target in the tree becomes relative. A link
+// out of the tree is left out if the tree of this node has the same one, as in a copy of /etc/nginx.
+func (p *publisher) readLinks(ctx context.Context) error {
+	if !slices.ContainsFunc(p.files, func(f sourceFile) bool { return f.info.Mode().Type() == fs.ModeSymlink }) {
+		return nil
+	}
+	dirs, err := p.daemon.treeDirs(ctx)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(dirs, func(d treeDir) bool { return d.name == p.in.Tree })
+	var files []sourceFile
+	for _, f := range p.files {
+		if f.info.Mode().Type() == fs.ModeSymlink {
+			if f.target, err = os.Readlink(f.name); err != nil {
+				return err
+			}
+		}
+		if f.target != "" && i >= 0 {
+			f.target = manifest.RelativeTarget(dirs[i].path, f.path, f.target)
+			local, _ := os.Readlink(filepath.Join(dirs[i].path, string(f.path))) // "" if there is none
+			if local == f.target && (manifest.Entry{Kind: manifest.Symlink, Target: local}).IsLinkOut(f.path) {
+				continue
+			}
+		}
+		files = append(files, f)
+	}
+	if left := len(p.files) - len(files); left > 0 {
+		p.daemon.Notice(fmt.Sprintf("skipped %s out of the tree; such links stay on their node", text.Plural(left, "link")))
+	}
+	p.files = files
+	return nil
 }
 
 // resolveDots gives --to and the files the meaning that they have in the shell, inside a tree. A
@@ -142,7 +180,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 				return nil
 			}
 			info, err := d.Info()
-			found = append(found, sourceFile{at, file, info})
+			found = append(found, sourceFile{path: at, name: file, info: info})
 			return err
 		})
 		if err != nil {
@@ -238,9 +276,8 @@ func (f sourceFile) entry(before manifest.Entry) (manifest.Entry, error) {
 	case fs.ModeDir:
 		return manifest.Entry{Kind: manifest.Dir, Mode: e.Mode}, nil
 	case fs.ModeSymlink:
-		target, err := os.Readlink(f.name)
-		digest := manifest.DigestOf([]byte(target))
-		return manifest.Entry{Kind: manifest.Symlink, Mode: 0o777, Target: target, Size: int64(len(target)), Digest: digest}, err
+		digest := manifest.DigestOf([]byte(f.target))
+		return manifest.Entry{Kind: manifest.Symlink, Mode: 0o777, Target: f.target, Size: int64(len(f.target)), Digest: digest}, nil
 	}
 	return e, fmt.Errorf("%s is neither a file, a directory nor a link", f.name)
 }

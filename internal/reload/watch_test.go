@@ -24,10 +24,7 @@ func installed(t *testing.T, name string) string {
 			return path
 		}
 	}
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%s is not installed", name)
-	}
-	t.Skipf("%s is not installed", name)
+	t.Fatalf("%s is not installed: apt-get install %[1]s", name)
 	return ""
 }
 

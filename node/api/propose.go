@@ -105,7 +105,7 @@ func (p *proposal) receive(ctx context.Context) error {
 		}
 	}
 	switch {
-	case len(p.changes) == 0:
+	case len(p.changes) == 0 && !p.header.GetUnchecked():
 		return badProposal("a proposal without changes")
 	case len(p.unsent) > 0:
 		for i := range p.unsent {
@@ -322,13 +322,13 @@ func (p *proposal) digests() [][]byte {
 func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 	set := manifest.Changeset{
 		Tree: p.header.GetTree(), Mode: manifest.PerPath, Origin: manifest.Origin{Kind: manifest.FromAPI, ID: cluster.PlainText(p.header.GetAuthor(), maxAuthor)},
-		Time: time.Now().UnixNano(), Message: p.header.GetMessage(), Changes: p.changes, Rollout: p.rules,
+		Time: time.Now().UnixNano(), Message: p.header.GetMessage(), Changes: p.changes, Rollout: p.rules, Unchecked: p.header.GetUnchecked(),
 	}
 	if p.header.GetAtomic() {
 		set.Mode = manifest.Atomic
 	}
 	refs := p.refs()
-	if err := p.tree.Release.Permit(ctx, p.changes); err != nil {
+	if err := p.permit(ctx); err != nil {
 		return manifest.Result{}, cluster.NotCommitted(err)
 	}
 	for {
@@ -351,6 +351,22 @@ func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 		case <-time.After(firstReceiptDelay):
 		}
 	}
+}
+
+// permit runs the check hook, or makes sure that all nodes can skip it.
+func (p *proposal) permit(ctx context.Context) error {
+	if p.header.GetUnchecked() {
+		if p.of.cfg.Log.Format() < machine.UnattendedFormat {
+			return errors.New("--no-check needs this version on all members: upgrade those that `gatesync status` names, " +
+				"or remove `check` from the settings of each node for now")
+		}
+		return nil
+	}
+	err := p.tree.Release.Permit(ctx, p.changes)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w (if the check is wrong, `publish`, `rollback` and `revert` skip it with --no-check)", err)
+	}
+	return err
 }
 
 // spread replicates the blobs to a majority and returns the receipts. It retries until ctx ends.

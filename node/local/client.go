@@ -25,6 +25,8 @@ type Proposal struct {
 	// AtOnce is set.
 	Rollout *manifest.RolloutRules
 	AtOnce  bool
+	// Unchecked is true if no node runs its check hook on the result. Changes may then be empty.
+	Unchecked bool
 }
 
 // Change is one change of a Proposal. Content has the bytes of a new file and is read once.
@@ -69,6 +71,7 @@ func Propose(ctx context.Context, c pb.LocalClient, p Proposal) (manifest.Result
 
 func sendProposal(send func(*pb.ProposeChangesetRequest) error, p Proposal) error {
 	header := &pb.ProposalHeader{Tree: p.Tree, Atomic: p.Atomic, Message: p.Message, Author: p.Author, TimeoutNs: int64(p.Timeout), AtOnce: p.AtOnce}
+	header.Unchecked = p.Unchecked
 	if p.Rollout != nil {
 		header.Rollout = proto.FromRolloutRules(*p.Rollout)
 	}

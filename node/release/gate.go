@@ -249,15 +249,23 @@ func (g *Gate) showOwn(ctx context.Context, newest, from manifest.View) {
 	}
 }
 
-// advance releases the newest view if its content is already released or passes the check. It
-// returns false if that must be tried again later. A refused view is only checked again if again is
-// set.
+// advance releases the newest view if its content is already released, was committed with
+// --no-check or passes the check. It returns false if that must be tried again later. A refused view
+// is only checked again if again is set.
 func (g *Gate) advance(ctx context.Context, again bool) bool {
 	g.mu.Lock()
 	newest, ok := g.newest()
-	from, passed, failed := g.released, g.passed, g.failed
+	from, passed, failed, refused := g.released, g.passed, g.failed, g.refused
 	g.mu.Unlock()
 	if !ok || from.Manifest != nil && newest.Revision <= from.Revision {
+		return true
+	}
+	judged := from.Revision // no revision up to this one waits to be taken without a check
+	if refused != nil {
+		judged = refused.upTo
+	}
+	if judged > 0 && g.isWaived(newest, judged) { // the whole history is read only if the check fails
+		g.release(newest)
 		return true
 	}
 	if failed != nil && !again && same(failed, newest.Manifest) {
@@ -279,6 +287,14 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 		g.note(o, newest.Manifest)
 		g.release(newest)
 		return true
+	}
+	if unchecked, found := g.lastUnchecked(newest, judged); found {
+		if same(unchecked.Manifest, newest.Manifest) {
+			g.release(newest)
+			return true
+		}
+		g.release(unchecked)
+		from = unchecked
 	}
 	g.refuse(o, newest, from)
 	if err == nil {

@@ -104,7 +104,7 @@ func (g *Gate) Obstacle() (manifest.Revision, string) {
 	case g.hold != nil && g.hold.Deployment == nil: // a deployment ends by itself
 		why := fmt.Sprintf("it is held at revision %d; `gatesync hold --end` on that node ends the hold", g.hold.Revision)
 		return manifest.Revision(g.hold.Revision + 1), why
-	case g.refused != nil && same(g.failed, newest.Manifest): // otherwise the newest files are being checked
+	case g.refused != nil && same(g.failed, newest.Manifest) && !g.isWaived(newest, g.refused.upTo): // otherwise the gate is at work
 		return manifest.Revision(g.refused.Revision), fmt.Sprintf("its check refuses revision %d: %s", g.refused.Revision, g.refused.Why)
 	}
 	return 0, ""

@@ -144,7 +144,9 @@ func held(f Facts, say explainer) {
 		say("held", time.Time{}, "the whole tree is held: %s", f.Loop.RootLost)
 		return
 	}
-	if n := f.Loop.Note; n.Guard != "" {
+	if n := f.Loop.Note; n.Guard == loop.GuardUnfit && n.Entry.IsLinkOut(f.Path) && f.Loop.Committed.Entry.Absent() {
+		say("unfit", time.Time{}, "it is a link out of the tree, to %q, so it stays on this node and is not replicated", n.Entry.Target)
+	} else if n.Guard != "" {
 		kind := "held"
 		switch n.Guard {
 		case loop.GuardRewritten, loop.GuardRejected:

@@ -58,11 +58,13 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 		return &pb.Outcome{Result: proto.FromResult(manifest.Result{Refused: abort(t.nodes, changes, w.refused), AsOf: s.revision})}
 	}
 	result := manifest.Result{Refused: w.refused}
-	if len(w.committed) > 0 {
+	unchecked := c.GetUnchecked() && s.has(UnattendedFormat)
+	if len(w.committed) > 0 || unchecked && len(c.GetChanges()) == 0 {
 		result.Revision = w.revision
 		t.nodes, t.shared = w.nodes, nil
 		commit := s.worded(manifest.Commit{
 			Revision: w.revision, ID: id, Tree: c.GetTree(), Origin: originOf(c), Time: c.GetTimeNs(), Message: c.GetMessage(),
+			Unchecked: unchecked,
 		})
 		s.commit(commit, w.committed)
 		s.rollOut(t, commit, c.GetRollout())

@@ -35,8 +35,12 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 	s := &noteSum{notes: maps.Clone(m.byPath), byGuard: map[Guard][]manifest.Path{}}
 	for p := range m.paths.all() {
 		n := m.byPath[p]
-		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)
 		c, _ := committed.Get(p)
+		if n.Guard == GuardUnfit && n.Entry.IsLinkOut(p) && c.Entry.Absent() {
+			delete(s.notes, p) // the link stays on this node and hides nothing, so no operator has to act
+			continue
+		}
+		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)
 		if a, _ := anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) {
 			s.unplaced = max(s.unplaced, c.Revision)
 		}

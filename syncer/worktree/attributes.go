@@ -3,6 +3,7 @@ package worktree
 import (
 	"errors"
 	"io/fs"
+	"path/filepath"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -15,7 +16,14 @@ func withOwnBits(st vfs.Stat, mode uint32) uint32 { return st.Mode&^0o777 | mode
 // linkTarget returns the target of a symlink as it is replicated: relative, if it is the
 // absolute path of something in the tree, because each node may have its tree elsewhere.
 func (t *Tree) linkTarget(root vfs.FS, p manifest.Path, target string) string {
-	return manifest.RelativeTarget(root.Path(), p, target)
+	if target = manifest.RelativeTarget(root.Path(), p, target); !filepath.IsAbs(target) {
+		return target
+	}
+	resolved, err := filepath.EvalSymlinks(root.Path()) // the tree may be behind a link
+	if err != nil {
+		return target
+	}
+	return manifest.RelativeTarget(resolved, p, target)
 }
 
 // writable runs a change of the directory that contains p. If the mode of that directory

@@ -24,6 +24,7 @@ func (o *commitFlags) flags(cmd *cobra.Command) {
 	o.Timeout = 30 * time.Second
 	fl := cmd.Flags()
 	fl.BoolVar(&o.DryRun, "dry-run", false, "only list what would change")
+	fl.BoolVar(&o.NoCheck, "no-check", false, "skip the check hook on all nodes, and record that in the log")
 	fl.StringVarP(&o.Message, "message", "m", "", "message to record in the log")
 	fl.StringVar(&o.Author, "author", "", "author to record in the log (default: the login name)")
 	fl.StringVar(&o.Wait, "wait", "live", "which nodes to wait for: live, all (including offline nodes), none")
@@ -55,13 +56,12 @@ func (a *app) person() string {
 
 // editCommand commits an edit, waits for the nodes, and prints the result.
 type editCommand struct {
-	app       *app
-	daemon    client.Client
-	edit      client.Edit
-	how       client.CommitOptions
-	differs   string         // follows "nothing" if there are no changes: "differs from revision 7"
-	revert    *client.Revert // nil for other edits
-	ifChanged bool           // if nothing differs, do not wait for the nodes
+	app     *app
+	daemon  client.Client
+	edit    client.Edit
+	how     client.CommitOptions
+	differs string         // follows "nothing" if there are no changes: "differs from revision 7"
+	revert  *client.Revert // nil for other edits
 }
 
 func (e editCommand) run(ctx context.Context) error {
@@ -76,7 +76,7 @@ func (e editCommand) run(ctx context.Context) error {
 // report prints the result of a commit, and waits for the nodes.
 func (e editCommand) report(ctx context.Context, res client.Result) error {
 	switch {
-	case e.how.DryRun, res.Revision == 0 && (e.ifChanged || e.how.Wait == "none"):
+	case e.how.DryRun, res.Revision == 0 && (e.how.IfChanged || e.how.Wait == "none"):
 		return e.preview(res.Changes)
 	case res.Revision == 0:
 		return e.unchanged(ctx)

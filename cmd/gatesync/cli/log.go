@@ -137,6 +137,9 @@ func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool)
 	if who := c.Origin.Person(); who != "" {
 		fmt.Fprintf(a.Stdout, "  by %s", text.Path(who))
 	}
+	if c.Unchecked {
+		fmt.Fprint(a.Stdout, "  with --no-check")
+	}
 	fmt.Fprintln(a.Stdout)
 	if paths {
 		for _, ch := range c.Changes {
@@ -200,6 +203,7 @@ type jsonCommit struct {
 	Origin   string       `json:"origin"`
 	Message  string       `json:"message,omitempty"`
 	Author   string       `json:"author,omitempty"` // the person, if the change came by a command
+	NoCheck  bool         `json:"no_check,omitempty"`
 	Changes  []jsonChange `json:"changes"`
 }
 
@@ -222,7 +226,7 @@ func newJSONCommit(c manifest.Commit, names map[string]string) jsonCommit {
 	j := jsonCommit{
 		Revision: uint64(c.Revision), Time: time.Unix(0, c.Time).UTC(), Node: c.ID.Node, Name: nameOr(names, c.ID.Node),
 		Tree: c.Tree, Origin: c.Origin.Kind.String(), Message: c.Message,
-		Author: c.Origin.Person(), Changes: []jsonChange{},
+		Author: c.Origin.Person(), NoCheck: c.Unchecked, Changes: []jsonChange{},
 	}
 	for _, ch := range c.Changes {
 		j.Changes = append(j.Changes, newJSONChange(ch))

@@ -13,7 +13,6 @@ import (
 func (a *app) publishCmd() *cobra.Command {
 	var p client.PublishOptions
 	var how commitFlags
-	var ifChanged bool
 	cmd := &cobra.Command{
 		Use:   "publish FILE…",
 		Short: "Commit files to a tree on all nodes, as one revision",
@@ -25,10 +24,10 @@ Identical files are skipped. Files that differ are overwritten and keep their mo
 If nothing differs, no revision is created. With --expect, nothing is committed if
 one of the files has changed after the given revision.
 
-If the tree has a check hook, the files must pass it first. The command waits until
-every live node has the files and has run its hooks, then lists the nodes. It also
-waits if nothing differs, so you can repeat it after an interruption. --if-changed
-skips that wait.`,
+If the tree has a check hook, the files must pass it first, unless you add --no-check.
+The command waits until every live node has the files and has run its hooks, then
+lists the nodes. It also waits if nothing differs, so you can repeat it after an
+interruption. --if-changed skips that wait.`,
 		Example: `  gatesync publish --data-dir /var/lib/gatesync --from build .
   gatesync publish --data-dir /var/lib/gatesync --tree server --to conf routes.xml --remove conf/old.xml
   gatesync publish --data-dir /var/lib/gatesync --from build --wait all --timeout 2m --json .`,
@@ -42,7 +41,7 @@ skips that wait.`,
 	var rollout string
 	fl.StringVar(&rollout, "rollout", "",
 		"rollout rules, like canary=1,step=25%,health_for=30s, or off for all nodes at once (default: the tree's setting)")
-	fl.BoolVar(&ifChanged, "if-changed", false, "do not wait for the nodes if nothing differs")
+	fl.BoolVar(&how.IfChanged, "if-changed", false, "do not wait for the nodes if nothing differs")
 	how.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && len(p.Remove) == 0 {
@@ -61,7 +60,7 @@ skips that wait.`,
 					p.Ignores = rules
 				}
 			}
-			e := editCommand{app: a, daemon: a.client(c), how: how.CommitOptions, ifChanged: ifChanged, differs: "differs from what the tree has"}
+			e := editCommand{app: a, daemon: a.client(c), how: how.CommitOptions, differs: "differs from what the tree has"}
 			if e.edit, err = e.daemon.Publish(cmd.Context(), args, p); err != nil {
 				return err
 			}

@@ -86,6 +86,9 @@ func (a *app) showRevision(ctx context.Context, c client.Client, at history.Poin
 	if row.Message != "" {
 		fmt.Fprintf(a.Stdout, "message: %s\n", text.Path(row.Message))
 	}
+	if row.NoCheck {
+		fmt.Fprintln(a.Stdout, "check:   skipped with --no-check")
+	}
 	fmt.Fprintf(a.Stdout, "changes: %s\n\n", summarize(commit.Changes, true))
 	return c.Compare(ctx, commit.Changes, a.diffPrinter().show)
 }

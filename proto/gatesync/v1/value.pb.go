@@ -397,7 +397,8 @@ type Changeset struct {
 	// 0 to parts-1. The last part commits it. With 0 parts it is whole.
 	Part          uint32        `protobuf:"varint,9,opt,name=part,proto3" json:"part,omitempty"`
 	Parts         uint32        `protobuf:"varint,10,opt,name=parts,proto3" json:"parts,omitempty"`
-	Rollout       *RolloutRules `protobuf:"bytes,120,opt,name=rollout,proto3" json:"rollout,omitempty"` // absent: all nodes take it at once. Since format 4
+	Rollout       *RolloutRules `protobuf:"bytes,120,opt,name=rollout,proto3" json:"rollout,omitempty"`      // absent: all nodes take it at once. Since format 4
+	Unchecked     bool          `protobuf:"varint,200,opt,name=unchecked,proto3" json:"unchecked,omitempty"` // no node runs its check hook on the result. Since format 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -507,6 +508,13 @@ func (x *Changeset) GetRollout() *RolloutRules {
 		return x.Rollout
 	}
 	return nil
+}
+
+func (x *Changeset) GetUnchecked() bool {
+	if x != nil {
+		return x.Unchecked
+	}
+	return false
 }
 
 // RolloutRules say how the nodes get a change, one group after the other.
@@ -777,6 +785,7 @@ type Commit struct {
 	Message       string                 `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
 	Changes       []*Committed           `protobuf:"bytes,7,rep,name=changes,proto3" json:"changes,omitempty"`
 	TakesBack     uint64                 `protobuf:"varint,120,opt,name=takes_back,json=takesBack,proto3" json:"takes_back,omitempty"` // the end of a rollout that failed: the first of the revisions that it takes back
+	Unchecked     bool                   `protobuf:"varint,200,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // as in Changeset
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -865,6 +874,13 @@ func (x *Commit) GetTakesBack() uint64 {
 		return x.TakesBack
 	}
 	return 0
+}
+
+func (x *Commit) GetUnchecked() bool {
+	if x != nil {
+		return x.Unchecked
+	}
+	return false
 }
 
 // Member is a node that the log lists.
@@ -1028,7 +1044,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"3\n" +
 	"\aReceipt\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05store\x18\x02 \x01(\tR\x05store\"\xfd\x02\n" +
+	"\x05store\x18\x02 \x01(\tR\x05store\"\x9c\x03\n" +
 	"\tChangeset\x12(\n" +
 	"\x02id\x18\x01 \x01(\v2\x18.gatesync.v1.ChangesetIDR\x02id\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x12\n" +
@@ -1041,7 +1057,8 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x04part\x18\t \x01(\rR\x04part\x12\x14\n" +
 	"\x05parts\x18\n" +
 	" \x01(\rR\x05parts\x123\n" +
-	"\arollout\x18x \x01(\v2\x19.gatesync.v1.RolloutRulesR\arollout\"\xa2\x01\n" +
+	"\arollout\x18x \x01(\v2\x19.gatesync.v1.RolloutRulesR\arollout\x12\x1d\n" +
+	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\"\xa2\x01\n" +
 	"\fRolloutRules\x12\x16\n" +
 	"\x06canary\x18\x01 \x01(\rR\x06canary\x12!\n" +
 	"\fstep_percent\x18\x02 \x01(\rR\vstepPercent\x12\x1d\n" +
@@ -1060,7 +1077,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\tCommitted\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12#\n" +
 	"\x03old\x18\x02 \x01(\v2\x11.gatesync.v1.NodeR\x03old\x12$\n" +
-	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\"\x93\x02\n" +
+	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\"\xb2\x02\n" +
 	"\x06Commit\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12(\n" +
 	"\x02id\x18\x02 \x01(\v2\x18.gatesync.v1.ChangesetIDR\x02id\x12\x12\n" +
@@ -1070,7 +1087,8 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\amessage\x18\x06 \x01(\tR\amessage\x120\n" +
 	"\achanges\x18\a \x03(\v2\x16.gatesync.v1.CommittedR\achanges\x12\x1d\n" +
 	"\n" +
-	"takes_back\x18x \x01(\x04R\ttakesBack\"\xc3\x02\n" +
+	"takes_back\x18x \x01(\x04R\ttakesBack\x12\x1d\n" +
+	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\"\xc3\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +

@@ -1,0 +1,33 @@
+package release
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// lastUnchecked returns the tree as of its last revision that was committed with --no-check, and
+// reports whether there is one above after and up to newest.
+func (g *Gate) lastUnchecked(newest manifest.View, after manifest.Revision) (manifest.View, bool) {
+	commits, whole := g.Log.Since(g.cfg.Tree, after)
+	if !whole && after < newest.Revision { // use the part of the history that is kept
+		after += manifest.Revision(sort.Search(int(newest.Revision-after), func(n int) bool {
+			_, whole := g.Log.Since(g.cfg.Tree, after+manifest.Revision(n))
+			return whole
+		}))
+		commits, _ = g.Log.Since(g.cfg.Tree, after)
+	}
+	for _, c := range slices.Backward(commits) {
+		if c.Unchecked && c.Revision <= newest.Revision {
+			return newest.Before(c.Revision, commits), true
+		}
+	}
+	return manifest.View{}, false
+}
+
+// isWaived reports whether the newest files were committed with --no-check after a revision.
+func (g *Gate) isWaived(newest manifest.View, after manifest.Revision) bool {
+	unchecked, found := g.lastUnchecked(newest, after)
+	return found && same(unchecked.Manifest, newest.Manifest)
+}
