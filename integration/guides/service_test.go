@@ -41,6 +41,10 @@ func TestService(t *testing.T) {
 	host.Must(t, `systemctl restart gatesync; systemctl reload gatesync; gatesync members
 		systemctl show -p StatusText gatesync | grep running; test "$(systemctl show --value -p NRestarts gatesync)" = 0`)
 
+	t.Log("it is restarted after the watchdog's signal")
+	host.Must(t, `systemctl kill --signal=ABRT gatesync`)
+	host.Await(t, `test "$(systemctl show --value -p NRestarts gatesync)" = 1; gatesync members`)
+
 	t.Log("it starts with a share that hangs and without two trees, and uses these when they appear")
 	host.Must(t, `systemctl stop gatesync; mv /etc/site /etc/away; mkdir /run/disk; mount --bind /opt/disk /run/disk; umount /opt/disk
 		test -e /dev/fuse || mknod /dev/fuse c 10 229; exec 3<>/dev/fuse

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"syscall"
@@ -104,6 +105,8 @@ func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
 		a.daemon = daemonLinks{reload: make(chan struct{}, 1), notifier: systemd.NewNotifier(a.Environ)}
 		defer onHangup(a.daemon.reload)()
 		if a.daemon.notifier != nil {
+			// By default, Go exits with 2 after a panic or the watchdog's SIGABRT, and the unit takes that for wrong usage.
+			debug.SetTraceback("crash")
 			ctx, stop := context.WithCancel(cmd.Context())
 			var notifying sync.WaitGroup
 			notifying.Go(func() { a.daemon.notifier.Run(ctx) })
