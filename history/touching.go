@@ -7,7 +7,8 @@ import (
 )
 
 // Touching returns a commit with only the changes at or below the paths. It reports
-// whether there are any. Without paths, all changes count.
+// whether there are any. Without paths, all changes count, and so does a revision that only
+// records --no-check.
 func Touching(c manifest.Commit, paths []manifest.Path) (manifest.Commit, bool) {
 	if len(paths) > 0 {
 		var changes []manifest.Committed
@@ -18,7 +19,7 @@ func Touching(c manifest.Commit, paths []manifest.Path) (manifest.Commit, bool) 
 		}
 		c.Changes = changes
 	}
-	return c, len(c.Changes) > 0
+	return c, len(c.Changes) > 0 || len(paths) == 0 && c.Unchecked
 }
 
 // Within reports whether p is one of the paths or below one.

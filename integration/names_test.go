@@ -89,17 +89,22 @@ func TestPromise_OwnTree_UnfitEntries(t *testing.T) {
 	if err := syscall.Mkfifo(filepath.Join(a.tree, "pipe"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 30*time.Second, "three unfit entries are told", func() error {
-		if n := a.held(); n != 3 {
+	eventually(t, 30*time.Second, "the FIFO is held", func() error {
+		if n := a.held(); n != 1 {
 			return fmt.Errorf("held: %d", n)
 		}
 		return nil
 	})
-	out := a.must("held")
-	for _, name := range []string{"absolute", "outside", "pipe"} {
-		if !strings.Contains(out, name) {
-			t.Errorf("held does not name %s:\n%s", name, out)
-		}
+	if out := a.must("held"); !strings.Contains(out, "pipe") {
+		t.Errorf("held does not name the FIFO:\n%s", out)
+	}
+	for _, name := range []string{"absolute", "outside"} {
+		eventually(t, 30*time.Second, "why explains the link "+name, func() error {
+			if out := a.ask("why", name); !strings.Contains(fmt.Sprint(out), "stays on this node") {
+				return fmt.Errorf("%v", out)
+			}
+			return nil
+		})
 	}
 	// They do not affect the replication of other files.
 	write(t, a.tree, "next.xml", "next\n")

@@ -104,7 +104,7 @@ func (s *Syncer) Edits(ctx context.Context, base manifest.View) (edits []deploy.
 		return nil, err
 	}
 	err = s.survey(ctx, anc, base, false, s.cfg.Blobs, func(v surveyedPath) error {
-		if e, differs := v.edit(status.Notes); differs {
+		if e, differs := v.edit(status.Notes); differs && (!v.isLocalLink() || !status.LocalLinks[v.path]) { // a new link is an edit
 			edits = append(edits, e)
 		}
 		return nil
@@ -122,7 +122,7 @@ func (v surveyedPath) edit(notes map[manifest.Path]loop.Note) (e deploy.Edit, di
 		return e, true
 	case loop.Unfit:
 		e.Problem, e.Held = v.obs.Why, note.Guard == loop.GuardUnfit
-		return e, !v.isLocalLink()
+		return e, true
 	case loop.Seen:
 		e.Disk = v.obs.Entry
 		if e.Disk.IsDir() && v.anc.Entry.IsDir() && !v.obs.Stamp.SameVolume(v.anc.Stamp) {

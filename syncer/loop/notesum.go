@@ -9,8 +9,9 @@ import (
 // noteSum is what Status says about the notes. It is cached until a path with a note changes, because
 // a mass deletion may wait for an operator all night. It is immutable.
 type noteSum struct {
-	notes   map[manifest.Path]Note
-	byGuard map[Guard][]manifest.Path // in path order
+	notes      map[manifest.Path]Note
+	byGuard    map[Guard][]manifest.Path // in path order
+	localLinks map[manifest.Path]bool    // these are in neither of the two
 
 	edited    []Trouble // the first edits that are held because the tree takes none
 	editedAll int
@@ -32,12 +33,13 @@ func (l *Loop) noteSum() *noteSum {
 }
 
 func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *noteSum {
-	s := &noteSum{notes: maps.Clone(m.byPath), byGuard: map[Guard][]manifest.Path{}}
+	s := &noteSum{notes: maps.Clone(m.byPath), byGuard: map[Guard][]manifest.Path{}, localLinks: map[manifest.Path]bool{}}
 	for p := range m.paths.all() {
 		n := m.byPath[p]
 		c, _ := committed.Get(p)
 		if n.Guard == GuardUnfit && n.Entry.IsLinkOut(p) && c.Entry.Absent() {
 			delete(s.notes, p) // the link stays on this node and hides nothing, so no operator has to act
+			s.localLinks[p] = true
 			continue
 		}
 		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)

@@ -37,6 +37,9 @@ type Status struct {
 	EditedAll int                       // the number of all of them
 	Repaired  uint64                    // edits that were undone in this run
 
+	// LocalLinks has the links out of the tree that hide no committed entry. They are not in Notes.
+	LocalLinks map[manifest.Path]bool
+
 	committed *manifest.Manifest // for CurrentNotes
 
 	// LastMissing is when a file was last found missing. BeforeMissing is the newest revision before
@@ -86,7 +89,7 @@ func (l *Loop) Status() Status {
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
-	s.Starting = l.root.start != started
+	s.Starting, s.LocalLinks = l.root.start != started, sum.localLinks
 	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
 	s.HoldsChanged = l.deletions.holds.touched
 	if len(sum.byGuard[GuardMassDelete]) > 0 {
