@@ -35,6 +35,8 @@ func presets() map[string]preset {
 			renders: []string{
 				"SecureWebSocketInboundEndpoint.xml", "HTTP-recommendationEventPublisher.xml",
 				"jmsEventPublisher2.xml", "jmsEventPublisher_1.10.0_2.xml", "tokenRevokeEventJMSPublisher_2.xml",
+				// In repository/tenants, each tenant has these two below its number.
+				"/[0-9]*/webapps/", "/[0-9]*/jaggeryapps/",
 			},
 			order: Order{synapseRank, synapseClashes}, refuses: true,
 		},

@@ -154,7 +154,7 @@ func (f haproxyFacts) pidFile() string {
 
 func planHAProxy(f haproxyFacts, o Options) Plan {
 	p := Plan{Kind: "haproxy", Version: f.version, Dir: f.dir}
-	check, restart := []string{f.program, "-c", "-q"}, []string{f.program, "-D", "-p", f.pidFile()}
+	check, restart := []string{f.program, "-c"}, []string{f.program, "-D", "-p", f.pidFile()}
 	masterOption := slices.Contains(f.args, "-W") || slices.Contains(f.args, "-Ws")
 	if masterOption { // some sections are valid only with a master
 		check = append(check, "-W")

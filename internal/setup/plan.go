@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/text"
 )
 
 // Request names a gateway, as the flag --gateway does.
@@ -83,11 +83,14 @@ func (m Machine) Find(ctx context.Context, r Request, o Options) (Plan, error) {
 	return p, nil
 }
 
+// plainWord matches a word of a hook that needs no quotation marks.
+var plainWord = regexp.MustCompile(`^(\{dir\}|[\w./:+-])+$`)
+
 // command writes words as a hook.
 func command(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {
-		if quoted[i] = w; text.Quote(strings.ReplaceAll(w, config.CopyDir, "dir")) != strings.ReplaceAll(w, config.CopyDir, "dir") {
+		if quoted[i] = w; !plainWord.MatchString(w) {
 			quoted[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
 		}
 	}
