@@ -91,7 +91,8 @@ func keepMount(g *guide) {
 
 func migrateFromRsync(g *guide) {
 	t, gw1, gw2 := g.t, g.Hosts[0], g.Hosts[1]
-	g.Must(t, fmt.Sprintf("systemctl stop apim; rm %s; rsync -a --exclude=.gatesync /mnt/gw/server-new/ %[1]s; systemctl start apim", apimServer))
+	g.Must(t, fmt.Sprintf(`systemctl stop apim; rm %[1]s; rsync -a --exclude=.gatesync /mnt/gw/server-new/ %[1]s
+		systemctl start apim`, apimServer))
 	gw1.Must(t, writeAPI(apimAPIs, "afterrsync", 1))
 	g.run("2. Create the cluster on the manager", "3. Add a worker")
 	for _, h := range g.Hosts {

@@ -31,6 +31,7 @@ func TestWSO2Guide(t *testing.T) {
 	g.Must(t, "hostname >"+apimServer+"/webapps/own")
 
 	g.run("3. Share the directories", "5. Start the gateways", "Verify")
+	gw1.Must(t, "gatesync token 2>&1 | grep 'use --gateway in place of --tree'")
 	g.everywhere(apiVersion("ping"), "version 1.")
 	g.everywhere("stat -c %U "+apimRepository+"/tenants/1/synapse-configs/default/api/shop.xml", "wso2")
 	g.everywhere(`test "$(cat `+apimServer+`/webapps/own)" = "$(hostname)"`, "")
@@ -134,9 +135,10 @@ func installAPIManager(g *guide) {
 	if err := synapse.WriteHome(home, apimServer+"/synapse-configs/default", 8280); err != nil {
 		t.Fatal(err)
 	}
+	arguments := synapse.Arguments("/opt/apim", booted.SharedDir+"/synapse/*")
 	const server, artifacts = "repository/deployment/server/", "repository/deployment/server/synapse-configs/default/"
 	for name, text := range map[string]string{
-		"apim.service": fmt.Sprintf(apimUnit, strings.Join(synapse.Arguments("/opt/apim", booted.SharedDir+"/synapse/*"), " "), synapse.Ready),
+		"apim.service": fmt.Sprintf(apimUnit, strings.Join(arguments, " "), synapse.Ready),
 
 		"bin/wso2server.sh":                           "",
 		"bin/version.txt":                             "WSO2 API Manager v3.1.0\n",

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,6 +65,9 @@ standard error. --json prints both.`,
 				line = strings.Replace(line, "gatesync join", "sudo gatesync up --service", 1)
 				then = "It runs there as a service, with its directories at the same paths as here."
 			}
+			if a.hasHooks() {
+				then += "\nIt does not get this node's hooks. For a known gateway, use --gateway in place of --tree."
+			}
 			fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
 				text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
 			return nil
@@ -71,6 +75,12 @@ standard error. --json prints both.`,
 	}
 	cmd.AddCommand(a.tokenListCmd(), a.tokenRevokeCmd())
 	return a.jsonFlag(cmd)
+}
+
+// hasHooks reports whether a tree of this node has hooks. Settings that cannot be read have none.
+func (a *app) hasHooks() bool {
+	cfg, err := a.load(nil)
+	return err == nil && slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks != config.Hooks{} })
 }
 
 // joinLine returns the command with which another machine joins. It assumes that the
