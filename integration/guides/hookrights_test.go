@@ -25,13 +25,14 @@ systemctl start nginx
 gatesync init --name gw1 --listen 127.0.0.1:7946 --tree site=/etc/nginx,preset=nginx,ignore=private
 cat >/usr/local/bin/rights <<'END'
 #!/bin/sh
-for f in /etc/cron.d/new /srv/new; do touch $f 2>/dev/null && echo "can write $f"; done
-systemd-run true >/dev/null 2>&1 && echo "can start units"
+for f in /etc/cron.d/new /srv/new; do touch $f 2>/dev/null && echo "forbidden: write $f"; done
+systemd-run true >/dev/null 2>&1 && echo "forbidden: start units"
+echo "rights were tried"
 if [ $1 = check ]; then
-  cat /var/lib/gatesync/node.json >/dev/null 2>&1 && echo "can read the data directory"
+  cat /var/lib/gatesync/node.json >/dev/null 2>&1 && echo "forbidden: read the data directory"
   touch /var/log/new /run/new && nginx -t -q
 else
-  touch /etc/nginx/new 2>/dev/null && echo "can write the tree"
+  touch /etc/nginx/new 2>/dev/null && echo "forbidden: write the tree"
   cat /etc/nginx/private/answer >/dev/null
 fi
 END
@@ -44,7 +45,8 @@ gatesync publish --from /root/release .`)
 	if got := h.Must(t, "curl -s http://127.0.0.1:81/"); got != "private" {
 		t.Errorf("nginx answers %q", got)
 	}
-	if status := h.Must(t, "gatesync status --json"); strings.Contains(status, `"output": "can `) || !strings.Contains(status, `"check"`) {
+	status := h.Must(t, "gatesync status --json")
+	if strings.Contains(status, "forbidden: ") || strings.Count(status, "rights were tried") != 2 {
 		t.Errorf("a hook has too many rights:\n%s", status)
 	}
 	h.Must(t, "test ! -e /var/log/new && test ! -e /run/new && test ! -e /etc/cron.d/new && test ! -e /srv/new && test ! -e /etc/nginx/new")
