@@ -112,10 +112,11 @@ func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, 
 		})
 	}
 	starts := slices.DeleteFunc(m.processes(), func(args []string) bool { return filepath.Base(args[0]) != "haproxy" })
-	if within([]string{cmp.Or(dir, "/")}, f.unit.args) {
+	byHand := !f.unit.active && slices.ContainsFunc(starts, func(args []string) bool { return within(dirs, args) })
+	if !byHand && within([]string{cmp.Or(dir, "/")}, f.unit.args) {
 		starts, dirs = [][]string{f.unit.args}, []string{"/"}
 	} else {
-		f.unit = unit{} // it runs another HAProxy
+		f.unit = unit{} // it does not run this HAProxy
 	}
 	for _, dir := range dirs {
 		starts = append(starts, []string{f.program, "-W", "-f", filepath.Join(dir, "haproxy.cfg")})

@@ -93,6 +93,18 @@ func TestHAProxyFollowsItsUnit(t *testing.T) {
 		"health: gatesync probe pid @/pid", "pid_file: @/pid")
 }
 
+func TestHAProxyThatWasStartedByHand(t *testing.T) {
+	root := install(t, map[string]string{
+		"bin/haproxy":     "#!/bin/sh\n",
+		"bin/systemctl":   "#!/bin/sh\necho 'LoadState=loaded\nExecStart=argv[]=haproxy -Ws -f @/etc/haproxy.cfg -p /unit.pid'",
+		"proc/7/cmdline":  "haproxy\x00-f\x00@/etc/haproxy.cfg\x00-p\x00@/pid\x00",
+		"etc/haproxy.cfg": "global\n",
+	})
+	p, err := find(t, root, "haproxy="+root+"/etc", Options{Root: true})
+	wantHooks(t, p, err, root, "check: @/bin/haproxy -c -f {dir}/haproxy.cfg",
+		`apply: sh -c 'exec "$@" -sf $(cat "$0")' @/pid @/bin/haproxy -D -p @/pid -f @/etc/haproxy.cfg`, "health: gatesync probe pid @/pid")
+}
+
 func TestHAProxyURLs(t *testing.T) {
 	got := parseHAProxy("defaults\n mode http\nfrontend db\n mode tcp\n bind :5432\nfrontend a\n bind *:80\n bind :81 accept-proxy\n" +
 		"listen b\n bind :::443 ssl crt x\n monitor-uri /up\n").urls
