@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -63,7 +62,8 @@ func run(ctx context.Context, words ...string) (string, error) {
 	defer cancel()
 	out, err := exec.CommandContext(ctx, words[0], words[1:]...).CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s", filepath.Base(words[0]), err, bytes.ReplaceAll(bytes.TrimSpace(out), []byte("\n"), []byte("; ")))
+		return "", fmt.Errorf("%s: %w: %s", filepath.Base(words[0]), err,
+			strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "; "))
 	}
 	return string(out), nil
 }

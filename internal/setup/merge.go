@@ -53,10 +53,12 @@ func Missing(p Plan, trees []config.Tree) (lines []string) {
 		}
 		have := trees[at]
 		if have.Preset != want.Preset {
-			lines = append(lines, fmt.Sprintf("--gateway %s has another preset: run `gatesync preset %s --tree %s`", p.Kind, want.Preset, have.Name))
+			lines = append(lines, fmt.Sprintf("--gateway %s has another preset: run `gatesync preset %s --tree %s`",
+				p.Kind, want.Preset, have.Name))
 		}
 		h := have.Hooks
-		h.Check, h.Apply, h.Health = cmp.Or(h.Check, want.Hooks.Check), cmp.Or(h.Apply, want.Hooks.Apply), cmp.Or(h.Health, want.Hooks.Health)
+		h.Check, h.Apply = cmp.Or(h.Check, want.Hooks.Check), cmp.Or(h.Apply, want.Hooks.Apply)
+		h.Health = cmp.Or(h.Health, want.Hooks.Health)
 		if h != have.Hooks {
 			h.Timeout, h.HealthAfter = cmp.Or(h.Timeout, want.Hooks.Timeout), cmp.Or(h.HealthAfter, want.Hooks.HealthAfter)
 			h.PIDFile = cmp.Or(h.PIDFile, want.Hooks.PIDFile)

@@ -82,7 +82,8 @@ func TestNginx(t *testing.T) {
 func TestHAProxyFollowsItsUnit(t *testing.T) {
 	root := install(t, map[string]string{
 		"bin/haproxy": "#!/bin/sh\necho HAProxy version 2.6.12",
-		"bin/systemctl": "#!/bin/sh\necho 'LoadState=loaded\nActiveState=active\nEnvironment=CONFIG=/old PIDFILE=@/pid \"MORE=-S @/sock\"\n" +
+		"bin/systemctl": "#!/bin/sh\necho 'LoadState=loaded\nActiveState=active\n" +
+			"Environment=CONFIG=/old PIDFILE=@/pid \"MORE=-S @/sock\"\n" +
 			"EnvironmentFiles=@/default (ignore_errors=yes)\n" +
 			"ExecStart={ path=haproxy ; argv[]=haproxy -Ws -f $CONFIG -f @/etc/conf.d -p $PIDFILE $MORE ; ignore_errors=no }'",
 		"default":    "#CONFIG=/comment\nCONFIG=\"@/etc/lb.cfg\"\n",
@@ -159,7 +160,8 @@ func TestWSO2(t *testing.T) {
 	p, err := find(t, root, "wso2", Options{DryRun: true})
 	wantHooks(t, p, err, root, "check: gatesync probe synapse {dir}", "health: http://127.0.0.1:8282/services/Version",
 		"health_after: 20s", "timeout: "+config.Duration(wso2CheckTimeout).String())
-	if p.Role != config.WSO2Worker || p.Trees[1].Path != root+"/repository/tenants" || !strings.Contains(fmt.Sprint(p.Warnings), "key-manager") {
+	if p.Role != config.WSO2Worker || p.Trees[1].Path != root+"/repository/tenants" ||
+		!strings.Contains(fmt.Sprint(p.Warnings), "key-manager") {
 		t.Errorf("%+v", p)
 	}
 	files["bin/version.txt"] = "WSO2 API Manager v4.2.0"
@@ -182,7 +184,8 @@ func TestWhatIsNotThereIsRefused(t *testing.T) {
 
 func TestProbeSynapse(t *testing.T) {
 	for doc, good := range map[string]bool{
-		"<a/>\n": true, `<?xml version="1.0" encoding="ISO-8859-1"?><a>` + "\xe4</a>": true, `<!DOCTYPE a [<!ENTITY e "x">]><a>&e;</a>`: true,
+		"<a/>\n": true, `<?xml version="1.0" encoding="ISO-8859-1"?><a>` + "\xe4</a>": true,
+		`<!DOCTYPE a [<!ENTITY e "x">]><a>&e;</a>`: true,
 		"": false, "<a>": false, "<a></b>": false, "<a/><a/>": false, "<a/>x": false, `<a b="1" b="2"/>`: false, "<a>&</a>": false,
 	} {
 		dir := install(t, map[string]string{
@@ -200,7 +203,8 @@ func TestProbeWARs(t *testing.T) {
 	_, err := w.Create("index.html")
 	dir := t.TempDir()
 	err = errors.Join(err, w.Close())
-	err = errors.Join(err, os.WriteFile(dir+"/whole.war", war.Bytes(), 0o644), os.WriteFile(dir+"/cut.war", war.Bytes()[:war.Len()-30], 0o644))
+	err = errors.Join(err, os.WriteFile(dir+"/whole.war", war.Bytes(), 0o644),
+		os.WriteFile(dir+"/cut.war", war.Bytes()[:war.Len()-30], 0o644))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -82,7 +82,8 @@ func parseTomcat(serverXML []byte, properties map[string]string) (conf tomcatCon
 	conf.host = hosts[max(0, slices.IndexFunc(hosts, func(h tomcatHost) bool { return h.Name == service.Engine.DefaultHost }))]
 	conf.host.AppBase, conf.others = expand(cmp.Or(conf.host.AppBase, "webapps")), len(hosts)-1
 	if strings.Contains(conf.host.AppBase, "${") {
-		return conf, fmt.Errorf("the appBase %s has a variable that catalina.properties lacks: name the directory with --tree", conf.host.AppBase)
+		return conf, fmt.Errorf("the appBase %s has a variable that catalina.properties lacks: name the directory with --tree",
+			conf.host.AppBase)
 	}
 	for _, c := range service.Connectors {
 		if !strings.Contains(strings.ToLower(c.Protocol), "ajp") {

@@ -23,7 +23,8 @@ func (m Machine) unit(ctx context.Context, name string) unit {
 	if systemctl == "" {
 		return unit{}
 	}
-	shown, err := run(ctx, systemctl, "show", "--property=LoadState,ActiveState,User,Environment,EnvironmentFiles,ExecStart", name+".service")
+	shown, err := run(ctx, systemctl, "show",
+		"--property=LoadState,ActiveState,User,Environment,EnvironmentFiles,ExecStart", name+".service")
 	if err != nil { // systemd does not run
 		return unit{}
 	}

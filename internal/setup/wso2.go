@@ -112,7 +112,8 @@ func (f wso2Facts) urls() []string {
 	port, _ := strconv.Atoi(cmp.Or(number("transport.passthru_http.listener.parameters", "port"),
 		submatch(`name="port"[^>]*>\s*(\d+)`, receiver), "8280"))
 	offset, _ := strconv.Atoi(cmp.Or(f.property("portOffset"), number("server", "offset"), submatch(`<Offset>\s*(\d+)`, f.carbonXML)))
-	return []string{localURL(false, "", strconv.Itoa(port+offset), "/services/Version"), localURL(false, "", strconv.Itoa(port+offset), "/")}
+	return []string{localURL(false, "", strconv.Itoa(port+offset), "/services/Version"),
+		localURL(false, "", strconv.Itoa(port+offset), "/")}
 }
 
 func planWSO2(f wso2Facts, o Options) (Plan, error) {
@@ -125,11 +126,12 @@ func planWSO2(f wso2Facts, o Options) (Plan, error) {
 	_, fromDatabase := tomlTable(f.deploymentTOML, "apim.sync_runtime_artifacts.gateway")
 	switch {
 	case major >= 4 && !otherProduct:
-		return Plan{}, fmt.Errorf("API Manager %s gets its APIs from the control plane and not from files, so gatesync cannot replicate them; "+
-			"to share tenants and user stores, use --tree tenants=%s,preset=wso2 and a --tree for userstores",
+		return Plan{}, fmt.Errorf("API Manager %s gets its APIs from the control plane and not from files, "+
+			"so gatesync cannot replicate them; to share tenants and user stores, use --tree tenants=%s,preset=wso2 and a --tree for userstores",
 			p.Version, filepath.Join(f.home, "repository/tenants"))
 	case fromDatabase:
-		p.warn("deployment.toml has [apim.sync_runtime_artifacts.gateway], so APIs come from the database and gatesync does not replicate them")
+		p.warn("deployment.toml has [apim.sync_runtime_artifacts.gateway], " +
+			"so APIs come from the database and gatesync does not replicate them")
 	case p.Version == "":
 		p.note("the version is unknown; API Manager deploys APIs from files up to 3.2")
 	}

@@ -36,7 +36,8 @@ func TestGatewayWritesOrdinarySettings(t *testing.T) {
 	if err != nil || len(cfg.Trees) != 2 {
 		t.Fatalf("%+v, %v", cfg.Trees, err)
 	}
-	if got := cfg.Trees[0]; got.Name != "apis" || got.Preset != "wso2" || !slices.Contains(got.Ignore, "*.tmp") || got.Hooks.Health != health {
+	if got := cfg.Trees[0]; got.Name != "apis" || got.Preset != "wso2" || !slices.Contains(got.Ignore, "*.tmp") ||
+		got.Hooks.Health != health {
 		t.Errorf("the first tree is %+v", got)
 	}
 	p := setup.Plan{Kind: "wso2", Trees: slices.Clone(cfg.Trees)}
