@@ -19,7 +19,7 @@ link set eth0 up"
   mount -t overlay -o "lowerdir=/,upperdir=$disk/upper,workdir=$disk/work" overlay "$disk/root"
   chroot "$disk/root" bash -eu -s "$name" "$count" <<'PREPARE'
 rm -rf /etc/systemd/system/* /etc/fstab /usr/sbin/policy-rc.d /.dockerenv /var/log/journal /var/lib/gatesync /usr/local/bin/gatesync
-rm -f /etc/rc?.d/S* /etc/hostname /etc/hosts /etc/resolv.conf /etc/machine-id /var/lib/dbus/machine-id
+rm -f /etc/init.d/* /etc/rc?.d/* /etc/hostname /etc/hosts /etc/resolv.conf /etc/machine-id /var/lib/dbus/machine-id
 mkdir -p /shared /etc/sudoers.d
 echo "$1" >/etc/hostname
 printf '%032x\n' "$SRANDOM" >/etc/machine-id
