@@ -292,9 +292,14 @@ func (a *applier) replaceLinked(j *stepJob, h *openedFile) (out string, err erro
 	if err != nil {
 		return "", err
 	}
-	if !a.isExpected(j, h, st, out) { // an edit of this moment: it stays in the tree
+	if !a.isExpected(j, h, st, out) {
 		j.secondName = a.fs.RemoveStaged(out) != nil
-		return "", vfs.ErrChanged
+		// On overlayfs, the second name of a file from a lower layer has another inode
+		// number, so it proves nothing.
+		if st, err := a.fs.Lstat(j.step.Path); err == nil && h != nil && !j.secondName && a.isExpected(j, h, st, "") {
+			return "", vfs.ErrNoLink
+		}
+		return "", vfs.ErrChanged // an edit of this moment: it stays in the tree
 	}
 	j.moveTried = true
 	return out, a.writable(j.step.Path, func() error { return a.fs.Replace(j.name, j.step.Path) })
