@@ -35,7 +35,7 @@ for unit in systemd-{sysctl,binfmt,modules-load,random-seed,logind}.service syst
 done
 
 # apt asks no questions, and spends no time on lists of packages and the index of the manual.
-rm -rf /var/lib/apt/lists/* /var/lib/man-db/auto-update
+rm -rf /var/lib/apt/lists/* /var/lib/man-db/auto-update /etc/apt/apt.conf.d/*packagekit
 echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/90yes
 
 grep -q '^admin:' /etc/passwd || useradd --create-home --no-user-group --no-log-init --shell /bin/bash admin
