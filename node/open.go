@@ -78,6 +78,8 @@ type Options struct {
 	// Supervise runs while the node answers commands. stuck lists the stuck loops that a restart may
 	// help. An error stops the node. It may be nil.
 	Supervise func(ctx context.Context, stuck func() []string) error
+	// Launcher is the path of a gatesync program. Without it, a check sees a change only in {dir}.
+	Launcher string
 }
 
 // Node is one gatesync daemon. Open builds it, and Run runs and closes it. Close is for a
@@ -382,6 +384,7 @@ func (n *Node) wire() {
 	n.opener = &opener.Opener{
 		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, Ignores: n.ignores, BootID: bootID(), DryRun: n.opts.DryRun,
 		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.logger,
+		Launcher: n.opts.Launcher,
 	}
 	n.fillReport()
 	n.push.Observe(fallback.Observer{

@@ -16,11 +16,12 @@ import (
 
 // ResyncOptions has the options of a resync without a daemon.
 type ResyncOptions struct {
-	DryRun  bool
-	Trees   []string
-	From    string // host:port of a member to begin with
-	Version string
-	Log     *slog.Logger
+	DryRun   bool
+	Trees    []string
+	From     string // host:port of a member to begin with
+	Version  string
+	Log      *slog.Logger
+	Launcher string // see Options
 }
 
 // Resync brings the trees and the cluster together without a daemon. It runs the node until
@@ -39,7 +40,7 @@ func Resync(ctx context.Context, cfg config.Config, o ResyncOptions, take func(*
 
 // visit runs the node for one resync.
 func visit(ctx context.Context, cfg config.Config, o ResyncOptions, take func(*pb.ResyncEvent) error) error {
-	n, err := Open(cfg, Options{Version: o.Version, Log: o.Log, Visit: true, DryRun: o.DryRun})
+	n, err := Open(cfg, Options{Version: o.Version, Log: o.Log, Visit: true, DryRun: o.DryRun, Launcher: o.Launcher})
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/cli"
+	"github.com/gatesync/gatesync/internal/sandbox"
 	"github.com/gatesync/gatesync/internal/systemd"
 )
 
@@ -17,10 +18,13 @@ import (
 var version string
 
 func main() {
+	if sandbox.IsLauncher(os.Args) {
+		os.Exit(sandbox.Launch())
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	program := cli.Program{
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		Environ: os.Environ(), Version: version,
+		Environ: os.Environ(), Version: version, Launcher: sandbox.Self,
 	}
 	_ = os.Unsetenv("GATESYNC_SECRET") // hooks must not inherit it, because status shows their output
 	systemd.Unsetenv()

@@ -75,7 +75,7 @@ func (p Policy) command(req request, peer unix.Ucred) (c sandbox.Command, refusa
 	}
 	copied := filepath.Join(p.DataDir, "check", req.Tree)
 	return sandbox.Command{
-		Args: req.Args, Env: req.Env, Dir: copied, View: &sandbox.View{Tree: path, Copy: copied},
+		Launcher: sandbox.Self, Args: req.Args, Env: req.Env, Dir: copied, View: &sandbox.View{Tree: path, Copy: copied},
 		Confinement: &sandbox.Confinement{
 			UID: peer.Uid, GID: peer.Gid, Hide: p.DataDir,
 			Scratch: []string{"/run", "/tmp", "/var/tmp", "/var/cache", "/var/lib/nginx"},

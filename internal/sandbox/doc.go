@@ -2,8 +2,8 @@
 // than the caller has.
 //
 // Go cannot mount anything between fork and exec. So Run starts this program again under
-// another name, and the package's init function prepares the process and replaces it with
-// the command. That works in every program that imports the package.
+// another name. Its main function calls Launch, which prepares the process and replaces it
+// with the command.
 //
 // The hooks of a tree and the hook service call it. Run is safe for concurrent use.
 package sandbox

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -16,11 +17,17 @@ const (
 	exchangeFD = 3
 )
 
-// Init functions run on the main thread. That matters, because capabilities belong to a thread.
-func init() {
-	if len(os.Args) != 1 || os.Args[0] != launcherName {
-		return
-	}
+// Self is the Launcher of a program whose main function calls Launch. It stays valid when the
+// program's file is replaced.
+const Self = "/proc/self/exe"
+
+// IsLauncher reports whether Run has started this process, whose arguments are args.
+func IsLauncher(args []string) bool { return len(args) == 1 && args[0] == launcherName }
+
+// Launch replaces a process for which IsLauncher holds with its command. It returns an exit code
+// if there is no command, or if that fails.
+func Launch() int {
+	runtime.LockOSThread() // capabilities belong to a thread
 	unix.CloseOnExec(exchangeFD)
 	exchange := os.NewFile(exchangeFD, launcherName)
 	m, err := readMessage(exchange)
@@ -28,7 +35,7 @@ func init() {
 		if err = prepare(m.Command); err != nil {
 			m = message{NotPrepared: err.Error()}
 		} else if len(m.Command.Args) == 0 {
-			os.Exit(0)
+			return 0
 		} else {
 			m = message{NotStarted: execute(m.Command).Error()}
 		}
@@ -37,7 +44,7 @@ func init() {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, launcherName+":", err)
 	}
-	os.Exit(1)
+	return 1
 }
 
 // prepare gives this process the mounts and the rights of a command.

@@ -20,6 +20,8 @@ type Command struct {
 	Args []string
 	Dir  string
 	Env  []string
+	// Launcher is a program that calls Launch. The conditions below need one.
+	Launcher string
 	// UserNamespace gives an ordinary user the right to make the View. The program then has no
 	// capabilities on this machine, and setuid programs such as sudo do not work.
 	UserNamespace bool
@@ -96,6 +98,9 @@ func resultOf(cmd *exec.Cmd) (Result, error) {
 // launch runs a command through the launcher. They talk through a file in memory, so that the
 // command's environment neither reaches the launcher, which may be root, nor the process list.
 func launch(ctx context.Context, c Command, output io.Writer) (Result, error) {
+	if c.Launcher == "" {
+		return Result{}, fmt.Errorf("%w: this program cannot make one", ErrUnavailable)
+	}
 	fd, err := unix.MemfdCreate(launcherName, unix.MFD_CLOEXEC)
 	if err != nil {
 		return Result{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
@@ -105,7 +110,7 @@ func launch(ctx context.Context, c Command, output io.Writer) (Result, error) {
 	if err := writeMessage(exchange, message{Command: c}); err != nil {
 		return Result{}, err
 	}
-	cmd := newCmd(ctx, []string{"/proc/self/exe"}, output)
+	cmd := newCmd(ctx, []string{c.Launcher}, output)
 	cmd.Args[0], cmd.Env, cmd.ExtraFiles = launcherName, []string{}, []*os.File{exchange}
 	if c.View != nil {
 		cmd.SysProcAttr.Cloneflags = unix.CLONE_NEWNS

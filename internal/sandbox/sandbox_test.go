@@ -10,6 +10,13 @@ import (
 	"time"
 )
 
+func TestMain(m *testing.M) {
+	if IsLauncher(os.Args) {
+		os.Exit(Launch())
+	}
+	os.Exit(m.Run())
+}
+
 // view returns a tree and a copy whose file "a" differs. Only the tree has "key".
 func view(t *testing.T) *View {
 	t.Helper()
@@ -29,7 +36,7 @@ func view(t *testing.T) *View {
 func run(t *testing.T, c Command) (string, Result, error) {
 	t.Helper()
 	var out strings.Builder
-	c.Env, c.UserNamespace = os.Environ(), !CanMount()
+	c.Launcher, c.Env, c.UserNamespace = Self, os.Environ(), !CanMount()
 	result, err := Run(t.Context(), c, &out)
 	if errors.Is(err, ErrUnavailable) {
 		t.Skip(err)
@@ -67,7 +74,8 @@ func TestViewThatCannotBeMadeRunsNothing(t *testing.T) {
 	v := view(t)
 	v.Copy += "-missing"
 	var out strings.Builder
-	_, err := Run(t.Context(), Command{Args: []string{"echo", "ran"}, Env: os.Environ(), View: v, UserNamespace: !CanMount()}, &out)
+	c := Command{Launcher: Self, Args: []string{"echo", "ran"}, Env: os.Environ(), View: v, UserNamespace: !CanMount()}
+	_, err := Run(t.Context(), c, &out)
 	if !errors.Is(err, ErrUnavailable) || out.Len() > 0 {
 		t.Errorf("%q, %v", out.String(), err)
 	}
@@ -76,7 +84,7 @@ func TestViewThatCannotBeMadeRunsNothing(t *testing.T) {
 func TestEndOfContextKillsTheProgram(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	result, err := Run(ctx, Command{Args: []string{"sleep", "600"}, Env: os.Environ(), NoFileRights: true}, &strings.Builder{})
+	result, err := Run(ctx, Command{Launcher: Self, Args: []string{"sleep", "600"}, Env: os.Environ(), NoFileRights: true}, &strings.Builder{})
 	if result.Exit != "signal: killed" && !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%v, %v", result, err)
 	}

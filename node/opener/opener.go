@@ -45,6 +45,8 @@ type Opener struct {
 	Carrier *content.Carrier
 	Trees   *trees.Set // each tree is added here once it is open
 	Logger  *slog.Logger
+	// Launcher starts hooks with their own mounts and rights. It may be empty.
+	Launcher string
 
 	gates []*vfs.Gate // one for each tree's path
 }

@@ -44,8 +44,8 @@ func (o *Opener) release(t config.Tree) (*release.Gate, error) {
 		hookSocket = hookservice.Socket
 	}
 	return release.New(release.Config{
-		HookSocket: hookSocket,
-		Record:     o.readRecord(recordFile), SaveRecord: func(r gateway.Record) error { return datadir.WriteJSON(recordFile, r) },
+		HookSocket: hookSocket, Launcher: o.Launcher,
+		Record: o.readRecord(recordFile), SaveRecord: func(r gateway.Record) error { return datadir.WriteJSON(recordFile, r) },
 		Hold: hold, SaveHold: func(h *release.Hold) error { return saveHold(file, h) },
 		Self: string(o.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
 		Log: o.Counted, Has: o.Blobs.Has, Fetch: o.Carrier.Fetch, Ignore: o.Ignores[t.Name], Logger: o.Logger,

@@ -67,7 +67,10 @@ func (s *checkStarter) inView(ctx context.Context, args []string, output io.Writ
 		s.references.update(s.checked, s.cfg.Content)
 		return s.service.Check(ctx, s.cfg.Tree, args, s.references.logDirs(), output)
 	}
-	c := sandbox.Command{Args: args, Dir: s.cfg.Copy, Env: os.Environ(), View: &s.view, UserNamespace: !sandbox.CanMount()}
+	c := sandbox.Command{
+		Args: args, Dir: s.cfg.Copy, Env: os.Environ(),
+		Launcher: s.cfg.Launcher, View: &s.view, UserNamespace: !sandbox.CanMount(),
+	}
 	if s.namespace == effectBreaks {
 		return sandbox.Result{}, errNamespaceBreaks
 	}

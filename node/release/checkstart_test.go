@@ -45,7 +45,7 @@ func TestCheckThatCannotWorkInAUserNamespaceIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := sandbox.Run(t.Context(), sandbox.Command{UserNamespace: true}, &tail{}); err != nil {
+	if _, err := sandbox.Run(t.Context(), sandbox.Command{Launcher: sandbox.Self, UserNamespace: true}, &tail{}); err != nil {
 		t.Skip(err)
 	}
 	for script, want := range map[string]namespaceEffect{
@@ -53,7 +53,7 @@ func TestCheckThatCannotWorkInAUserNamespaceIsFound(t *testing.T) {
 		"true":  effectNone, // it has refused the change, and passes the tree
 		"false": effectUnknown,
 	} {
-		c := sandbox.Command{Args: []string{"sh", "-c", script}, Env: os.Environ()}
+		c := sandbox.Command{Launcher: sandbox.Self, Args: []string{"sh", "-c", script}, Env: os.Environ()}
 		if got := effectOn(t.Context(), c, sandbox.Result{Exit: "exit status 1"}); got != want {
 			t.Errorf("%s: effect %d, want %d", script, got, want)
 		}

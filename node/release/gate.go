@@ -33,7 +33,9 @@ type Config struct {
 	Copy  string // where the copy for the check is made
 	// HookSocket is where the hook service listens if it is installed; "" outside of the systemd service.
 	HookSocket string
-	Log        Log
+	// Launcher starts hooks with their own mounts and rights. It may be empty.
+	Launcher string
+	Log      Log
 	// Content opens a blob of this node. Fetch brings missing ones here, and calls done
 	// once for each.
 	Content func(manifest.Digest) (io.ReadCloser, error)

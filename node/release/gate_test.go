@@ -13,13 +13,19 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/sandbox"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/testkit/leaks"
 	"github.com/gatesync/gatesync/testkit/poll"
 	"github.com/gatesync/gatesync/wait"
 )
 
-func TestMain(m *testing.M) { os.Exit(leaks.Run(m)) }
+func TestMain(m *testing.M) {
+	if sandbox.IsLauncher(os.Args) {
+		os.Exit(sandbox.Launch())
+	}
+	os.Exit(leaks.Run(m))
+}
 
 const tree = "site"
 

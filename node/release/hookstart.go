@@ -15,7 +15,10 @@ import (
 func hookStarter(cfg Config) starter {
 	service := hookservice.Client{Socket: cfg.HookSocket}
 	return func(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
-		c := sandbox.Command{Args: args, Dir: cfg.Path, Env: os.Environ(), NoFileRights: service.Installed() && !cfg.Hooks.Privileged}
+		c := sandbox.Command{
+			Args: args, Dir: cfg.Path, Env: os.Environ(),
+			Launcher: cfg.Launcher, NoFileRights: service.Installed() && !cfg.Hooks.Privileged,
+		}
 		if !service.Installed() || hookservice.ReloadOf(args) == "" {
 			return sandbox.Run(ctx, c, output)
 		}

@@ -22,6 +22,7 @@ type Program struct {
 	Environ        []string
 	Version        string   // "" when the build has not set one
 	Executable     []string // the command line with which the demo starts further nodes; nil is this program
+	Launcher       string   // see node.Options
 }
 
 // app is one run of a Program, with the flags that several commands have.

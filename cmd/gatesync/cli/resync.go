@@ -90,7 +90,7 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, from string, ta
 		logger = a.logger(cfg.Log, &slog.LevelVar{})
 	}
 	return node.Resync(ctx, cfg, node.ResyncOptions{
-		DryRun: req.GetDryRun(), Trees: req.GetTrees(), From: from, Version: a.Version, Log: logger,
+		DryRun: req.GetDryRun(), Trees: req.GetTrees(), From: from, Version: a.Version, Log: logger, Launcher: a.Launcher,
 	}, take)
 }
 

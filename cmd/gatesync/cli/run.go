@@ -84,7 +84,7 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
 	return node.Serve(cmd.Context(), cfg, node.Options{
 		Version: a.Version, Log: logger, Reload: a.daemon.reload, Settings: settings, LogLevel: level, Credential: credential,
-		Supervise: a.supervisor(cfg),
+		Supervise: a.supervisor(cfg), Launcher: a.Launcher,
 	})
 }
 
