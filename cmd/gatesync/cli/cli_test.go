@@ -86,7 +86,10 @@ func TestHelpOfEveryCommand(t *testing.T) {
 				t.Error("its help does not explain it (Long)")
 			}
 			// These print no facts: a daemon, a show, a file's content.
-			facts := !slices.Contains([]string{"gatesync", "gatesync_run", "gatesync_up", "gatesync_drain", "gatesync_demo", "gatesync_top", "gatesync_conflicts_show", "gatesync_cat"}, name)
+			facts := !slices.Contains([]string{
+				"gatesync", "gatesync_run", "gatesync_up", "gatesync_drain", "gatesync_demo", "gatesync_top", "gatesync_conflicts_show",
+				"gatesync_cat", "gatesync_hook-service",
+			}, name)
 			if facts && c.Flags().Lookup("json") == nil {
 				t.Error("prints facts and has no --json")
 			}

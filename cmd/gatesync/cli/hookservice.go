@@ -14,7 +14,12 @@ import (
 // hookServiceCmd is what systemd starts for each check and reload. Its standard input is the connection.
 func (a *app) hookServiceCmd() *cobra.Command {
 	var trees, reloads []string
-	cmd := &cobra.Command{Use: hookservice.Command, Short: "Run one check or reload for the service", Hidden: true, Args: noArgs}
+	cmd := &cobra.Command{
+		Use: hookservice.Command, Short: "Run one check or reload for the service", Hidden: true, Args: noArgs,
+		Long: `Run one check or one reload that the daemon asks for. systemd starts this command from
+gatesync-hooks@.service, with the connection as its standard input. You do not run it.`,
+		Example: "  systemctl cat gatesync-hooks@",
+	}
 	cmd.Flags().StringArrayVar(&trees, "tree", nil, "NAME=PATH: a tree that may be checked (repeatable)")
 	cmd.Flags().StringArrayVar(&reloads, "allow", nil, "arguments of a systemctl command that may be run (repeatable)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
