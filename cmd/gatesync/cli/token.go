@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -65,9 +66,8 @@ standard error. --json prints both.`,
 				line = strings.Replace(line, "gatesync join", "sudo gatesync up --service", 1)
 				then = "It runs there as a service, with its directories at the same paths as here."
 			}
-			if a.hasHooks() {
-				then += "\nIt does not get this node's hooks. For a known gateway, use --gateway in place of --tree."
-			}
+			line, note := a.withGateways(line)
+			then += note
 			fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
 				text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
 			return nil
@@ -77,10 +77,22 @@ standard error. --json prints both.`,
 	return a.jsonFlag(cmd)
 }
 
-// hasHooks reports whether a tree of this node has hooks. Settings that cannot be read have none.
-func (a *app) hasHooks() bool {
+// withGateways replaces the --tree flags of a join command with --gateway if that has made this node's
+// trees. Otherwise note says if the new node will lack hooks. Settings that cannot be read change nothing.
+func (a *app) withGateways(line string) (changed, note string) {
 	cfg, err := a.load(nil)
-	return err == nil && slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks != config.Hooks{} })
+	if err != nil {
+		return line, ""
+	}
+	if requests := setup.Requests(cfg.Trees); requests != nil {
+		line, _, _ = strings.Cut(line, " \\\n")
+		for _, request := range requests {
+			line += " --gateway " + text.Quote(request)
+		}
+	} else if slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks != config.Hooks{} }) {
+		note = "\nIt does not get this node's hooks. For a known gateway, use --gateway in place of --tree."
+	}
+	return line, note
 }
 
 // joinLine returns the command with which another machine joins. It assumes that the
