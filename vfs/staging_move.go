@@ -28,7 +28,7 @@ func MoveStagingInside(real string) error {
 	if err != nil {
 		return err
 	}
-	defer parent.Close() //nolint:errcheck // a directory has no unwritten data
+	defer parent.Close()
 	beside := filepath.Base(stagingBeside(real))
 	parts, err := fs.ReadDir(parent.FS(), beside)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 func TestRightsOfHooks(t *testing.T) {
 	t.Parallel()
 	needs(t, "nginx-light", "/usr/sbin/nginx")
+	needs(t, "haproxy", "/usr/sbin/haproxy")
 	network := booted.Start(t, 1)
 	h := network.Hosts[0]
 	if out, err := exec.Command("cp", debianPackage, network.Shared).CombinedOutput(); err != nil {
@@ -56,7 +57,12 @@ gatesync publish --from /root/release .`)
 		t.Errorf("a typo: %s", typo)
 	}
 
+	// A second gateway is added to the node, and may be reloaded.
+	h.Must(t, `systemctl start haproxy; gatesync up --service --gateway haproxy; echo '# new' >>/etc/haproxy/haproxy.cfg
+gatesync wait --timeout 2m; gatesync cat --tree haproxy haproxy.cfg | grep '# new'`)
+
 	// Without the hook service the daemon cannot make the namespace, and says so before any change.
-	h.Must(t, "rm /etc/systemd/system/gatesync.service.d/hooks.conf; systemctl daemon-reload; systemctl stop gatesync; systemctl start gatesync")
+	h.Must(t, "rm /etc/systemd/system/gatesync.service.d/hooks.conf; systemctl daemon-reload")
+	h.Must(t, "systemctl stop gatesync; systemctl start gatesync")
 	h.Await(t, "gatesync status | grep 'the check reads the tree instead of the change'")
 }

@@ -36,6 +36,11 @@ func indexOfPath(trees []config.Tree, path string) int {
 	return slices.IndexFunc(trees, func(t config.Tree) bool { return resolved(t.Path) == resolved(path) })
 }
 
+// IsNew reports whether an existing node has none of the directories of a plan.
+func (p Plan) IsNew(trees []config.Tree) bool {
+	return !slices.ContainsFunc(p.Trees, func(t config.Tree) bool { return indexOfPath(trees, t.Path) >= 0 })
+}
+
 // Missing returns lines that say what the trees of an existing node lack of a plan. A hook that the
 // node has is never reported, because the operator may have chosen it.
 func Missing(p Plan, trees []config.Tree) (lines []string) {

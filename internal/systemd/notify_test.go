@@ -68,7 +68,8 @@ func TestNotifierFollowsTheDaemon(t *testing.T) {
 
 func TestCheckBootedSaysWhatToDo(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	if err := CheckBooted(); err == nil || !strings.Contains(err.Error(), "no systemctl") || !strings.Contains(err.Error(), "without --service") {
+	err := CheckBooted()
+	if err == nil || !strings.Contains(err.Error(), "no systemctl") || !strings.Contains(err.Error(), "without --service") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -23,7 +23,7 @@ type commitFlags struct{ client.CommitOptions }
 func (o *commitFlags) flags(cmd *cobra.Command) {
 	o.Timeout = 30 * time.Second
 	fl := cmd.Flags()
-	fl.BoolVar(&o.DryRun, "dry-run", false, "only list what would change")
+	fl.BoolVar(&o.DryRun, "dry-run", false, "only list what would change; the check does not run")
 	fl.BoolVar(&o.NoCheck, "no-check", false, "skip the check hook on all nodes, and record that in the log")
 	fl.StringVarP(&o.Message, "message", "m", "", "message to record in the log")
 	fl.StringVar(&o.Author, "author", "", "author to record in the log (default: the login name)")

@@ -116,8 +116,9 @@ func (a *app) printPlans(plans []setup.Plan, role string) {
 	}
 }
 
-// gatewayDifferences returns lines about what an existing node lacks of the settings of its gateways.
-func (a *app) gatewayDifferences(cmd *cobra.Command, f *gatewayFlags, typed []config.Tree) (lines []string) {
+// addGateways gives an existing node the gateways of which it has no tree. It returns lines about what
+// the node lacks of the settings of the others.
+func (a *app) addGateways(cmd *cobra.Command, f *gatewayFlags, typed []config.Tree) (lines []string) {
 	cfg, err := a.load(nil)
 	if err != nil || len(f.requests) == 0 {
 		return nil // the start of the daemon reports bad settings
@@ -126,6 +127,14 @@ func (a *app) gatewayDifferences(cmd *cobra.Command, f *gatewayFlags, typed []co
 		return []string{err.Error()}
 	}
 	for _, p := range f.plans {
+		if p.IsNew(cfg.Trees) {
+			if err := config.AddTrees(a.dataDir, p.Trees); err != nil {
+				lines = append(lines, fmt.Sprintf("--gateway %s cannot be added: %v", p.Kind, err))
+			} else {
+				a.printPlans([]setup.Plan{p}, cfg.GatewayRole)
+				cfg.Trees = append(cfg.Trees, p.Trees...)
+			}
+		}
 		lines = append(lines, setup.Missing(p, cfg.Trees)...)
 	}
 	if f.health != "" && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks.Health == f.health }) {

@@ -212,7 +212,7 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 	return up.Make(cmd.Context(), o)
 }
 
-// printDifferences names the flags that an existing node does not follow.
+// printDifferences names the flags that an existing node does not follow. It follows only a new --gateway.
 func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
 	flags := map[string]string{}
 	cmd.Flags().Visit(func(flag *pflag.Flag) { flags[flag.Name] = flag.Value.String() })
@@ -235,7 +235,7 @@ func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
 	if f.service && a.seedFlags(f) != nil { // the service reads only the settings
 		lines = append(lines, "the list "+strings.Join(f.members, ",")+" has addresses that `seeds` lacks")
 	}
-	lines = append(lines, a.gatewayDifferences(cmd, &f.gatewayFlags, trees)...)
+	lines = append(lines, a.addGateways(cmd, &f.gatewayFlags, trees)...)
 	differences, _ := up.Differences(a.dataDir, a.Environ, flags, trees) // the start of the daemon reports bad settings
 	if lines = append(lines, differences...); len(lines) > 0 {
 		fmt.Fprintf(a.Stderr, "this node exists already, so these flags are ignored; to change the node, edit %s:\n  %s\n",

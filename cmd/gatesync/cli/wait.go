@@ -124,7 +124,7 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 	}
 	if held := res.GetHeld(); len(held) > 0 {
 		fmt.Fprintf(a.Stderr, "held back by guards:\n  %s\n"+
-			"on that node, `gatesync held` lists the changes, and `gatesync approve` or `gatesync restore` resolves them\n",
+			"on that node, `gatesync held` lists the changes, with the reason and the command that resolves each\n",
 			strings.Join(held, "\n  "))
 	}
 	return nil

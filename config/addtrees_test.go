@@ -1,0 +1,29 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestWithTrees(t *testing.T) {
+	added := Tree{Name: "lb", Path: "/etc/ha proxy", Preset: "haproxy", Hooks: Hooks{Apply: "systemctl reload haproxy"}}
+	for _, file := range []string{
+		"name: gw1\ntrees:\n  # the site\n  - name: site\n    path: /etc/nginx\n    # hooks:\nlisten: 0.0.0.0:1\n",
+		"trees:\n- {name: site, path: /etc/nginx} # the site",
+	} {
+		text, err := withTrees([]byte(file), []Tree{added})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := Parse(text)
+		if err != nil || len(c.Trees) != 2 || !strings.Contains(string(text), "# the site") {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		if c.Trees[0].Path != added.Path || c.Trees[0].Hooks != added.Hooks || c.Trees[1].Path != "/etc/nginx" {
+			t.Errorf("%+v", c.Trees)
+		}
+	}
+	if _, err := withTrees([]byte("trees: []"), []Tree{added}); err == nil {
+		t.Error("a list in one line was changed")
+	}
+}
