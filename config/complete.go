@@ -51,6 +51,8 @@ func (c *Config) Complete() error {
 	for i := range c.Trees {
 		c.Trees[i].complete()
 		paths[fmt.Sprintf("trees[%d].path", i)] = &c.Trees[i].Path
+		paths[fmt.Sprintf("trees[%d].link", i)] = &c.Trees[i].Link
+		paths[fmt.Sprintf("trees[%d].standby", i)] = &c.Trees[i].Standby
 	}
 	var errs []error
 	for key, p := range paths {

@@ -99,6 +99,14 @@ type Tree struct {
 	Hooks Hooks  `yaml:"hooks"`
 	// Rollout says which nodes get the changes first that are made on this one.
 	Rollout Rollout `yaml:"rollout"`
+	// Link is the symbolic link through which the gateway reads the tree, if that is not Path.
+	Link string `yaml:"link"`
+	// Standby is a local directory with a copy of the tree, to which the node switches when the mount fails.
+	Standby string `yaml:"standby"`
+	// StandbyAfter is for how long the mount must have failed before that. 0 is the default.
+	StandbyAfter Duration `yaml:"standby_after"`
+	// StandbyReturn is for how long the mount must have answered before the node goes back. 0 is never.
+	StandbyReturn Duration `yaml:"standby_return"`
 }
 
 // Guard holds the settings of the guards.

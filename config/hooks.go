@@ -19,6 +19,8 @@ type Hooks struct {
 	// Health runs after that: a command or a URL. It is repeated until it succeeds, or
 	// until HealthWithin has passed.
 	Health string `yaml:"health"`
+	// Switch makes the gateway's path lead to the directory {dir}, where no link can be replaced.
+	Switch string `yaml:"switch"`
 	// Timeout bounds each run. HealthWithin bounds all runs of Health. 0 is the default.
 	Timeout      Duration `yaml:"timeout"`
 	HealthWithin Duration `yaml:"health_within"`
@@ -48,7 +50,7 @@ func IsURL(health string) bool {
 
 // checkHooks refuses commands that cannot run.
 func checkHooks(f *valueErrors, key string, h Hooks) {
-	for _, hook := range []struct{ name, command string }{{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}} {
+	for _, hook := range []struct{ name, command string }{{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}, {"switch", h.Switch}} {
 		if hook.command == "" {
 			continue
 		}
@@ -61,6 +63,9 @@ func checkHooks(f *valueErrors, key string, h Hooks) {
 		if _, err := CommandWords(hook.command); err != nil {
 			f.bad(key+hook.name, hook.command, err.Error())
 		}
+	}
+	if h.Switch != "" && !strings.Contains(h.Switch, CopyDir) {
+		f.bad(key+"switch", h.Switch, "does not name the new directory: write it like mount --bind {dir} /opt/gateway/conf")
 	}
 	if h.PIDFile != "" && !filepath.IsAbs(h.PIDFile) {
 		f.bad(key+"pid_file", h.PIDFile, "is not an absolute path: write it like /run/nginx.pid")

@@ -41,6 +41,9 @@ func (c Config) settings(at keyPlaces) (list []Setting) {
 	for i, t := range c.Trees {
 		for _, l := range leaves(reflect.TypeOf(t), "", nil) {
 			s := Setting{Key: "trees." + t.Name + "." + l.key, From: at.origin(fmt.Sprintf("trees[%d].%s", i, l.key))}
+			if l.key == "standby_after" && t.Standby != "" {
+				s.Default, t.StandbyAfter = Duration(DefaultStandbyAfter).String(), Duration(t.StandbyDelay())
+			}
 			s.Value, s.raw = text(s.Key, reflect.ValueOf(t).FieldByIndex(l.index))
 			list = append(list, s)
 		}

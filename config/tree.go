@@ -1,13 +1,15 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 )
 
 // ParseTree reads the --tree flag:
-// NAME=PATH[,preset=P][,ignore=GLOB]…[,storage=S][,write=W][,edits=E][,nudge=true].
+// NAME=PATH[,preset=P][,ignore=GLOB]…[,storage=S][,write=W][,edits=E][,nudge=true]
+// [,standby=DIR][,standby_after=D][,standby_return=D][,link=PATH].
 // A relative path belongs to the working directory.
 func ParseTree(s string) (Tree, error) {
 	parts := splitOptions(s)
@@ -34,17 +36,34 @@ func ParseTree(s string) (Tree, error) {
 		case "edits":
 			t.Edits = v
 		case "nudge":
-			if err := setField(reflect.ValueOf(&t.Nudge).Elem(), v); err != nil {
-				return Tree{}, fmt.Errorf("--tree %q: nudge: %w", s, err)
-			}
+			err = setField(reflect.ValueOf(&t.Nudge).Elem(), v)
+		case "link":
+			t.Link, err = optionPath(v)
+		case "standby":
+			t.Standby, err = optionPath(v)
+		case "standby_after":
+			err = setField(reflect.ValueOf(&t.StandbyAfter).Elem(), v)
+		case "standby_return":
+			err = setField(reflect.ValueOf(&t.StandbyReturn).Elem(), v)
 		default:
-			known := []string{"preset", "ignore", "storage", "write", "edits", "nudge"}
+			known := []string{"preset", "ignore", "storage", "write", "edits", "nudge", "link", "standby", "standby_after", "standby_return"}
 			e := &UnknownKeyError{Key: k, Nearest: nearest(k, known, "")}
 			return Tree{}, fmt.Errorf("--tree %q: %w", s, e)
+		}
+		if err != nil {
+			return Tree{}, fmt.Errorf("--tree %q: %s: %w", s, k, err)
 		}
 	}
 	t.complete()
 	return t, nil
+}
+
+// optionPath reads the value of an option that names a path.
+func optionPath(typed string) (string, error) {
+	if typed == "" {
+		return "", errors.New("write a path after =")
+	}
+	return TypedPath(typed)
 }
 
 // splitOptions splits at commas, but not within the braces of a glob such as

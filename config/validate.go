@@ -22,6 +22,7 @@ func (c Config) Validate() error {
 	c.checkAddresses(&f)
 	for i := range c.Trees {
 		c.checkTree(&f, i)
+		c.checkStandby(&f, i)
 	}
 	c.checkDirection(&f)
 	c.checkShare(&f)

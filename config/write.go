@@ -50,6 +50,9 @@ listen: {{q .Listen}}
     # mode_mask: 0002   # permission bits to take away
     {{- if .Owner}}
     owner: {{q .Owner}}   # of everything that gatesync writes{{end}}
+    {{- range .StandbySettings}}
+    {{.}}{{else}}
+    # standby: /srv/standby/{{.Name}}   # a local copy that the gateway gets when the tree's mount fails{{end}}
     {{with .Hooks.Settings}}hooks:   # programs that run around changes{{range .}}
       {{.}}{{end}}{{else -}}
     # hooks: {check: "nginx -t -c {dir}/nginx.conf", apply: "nginx -s reload"}   # programs that run around changes{{end}}

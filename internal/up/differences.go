@@ -61,6 +61,14 @@ func treeDifferences(cfg config.Config, want config.Tree) (lines []string) {
 	compare("storage", want.Storage, cmp.Or(have.Storage, "auto"))
 	compare("write", want.Write, write)
 	compare("edits", want.Edits, edits)
+	compare("link", want.Link, cmp.Or(have.Link, "none"))
+	compare("standby", want.Standby, cmp.Or(have.Standby, "none"))
+	if want.StandbyAfter != 0 {
+		compare("standby_after", want.StandbyDelay().String(), have.StandbyDelay().String())
+	}
+	if want.StandbyReturn != 0 {
+		compare("standby_return", want.StandbyReturn.String(), have.StandbyReturn.String())
+	}
 	if want.Nudge {
 		compare("nudge", "true", fmt.Sprint(have.Nudge))
 	}

@@ -1,0 +1,74 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"time"
+)
+
+// DefaultStandbyAfter is the default of a tree's standby_after.
+const DefaultStandbyAfter = 15 * time.Second
+
+// StandbyDelay returns for how long the mount must have failed before the tree switches to its standby copy.
+func (t Tree) StandbyDelay() time.Duration { return cmp.Or(t.StandbyAfter.Std(), DefaultStandbyAfter) }
+
+// StandbySettings returns the link and the standby settings that are set, as lines of a settings file.
+func (t Tree) StandbySettings() (lines []string) {
+	if t.Link != "" {
+		lines = append(lines, "link: "+quote(t.Link))
+	}
+	if t.Standby != "" {
+		lines = append(lines, "standby: "+quote(t.Standby))
+	}
+	if t.StandbyAfter != 0 {
+		lines = append(lines, "standby_after: "+t.StandbyAfter.String())
+	}
+	if t.StandbyReturn != 0 {
+		lines = append(lines, "standby_return: "+t.StandbyReturn.String())
+	}
+	return lines
+}
+
+// checkStandby checks the link and the standby settings of the i-th tree. It compares paths as text,
+// because a mount may hang.
+func (c Config) checkStandby(f *valueErrors, i int) {
+	t := c.Trees[i]
+	key := fmt.Sprintf("trees[%d].", i)
+	for _, d := range []struct {
+		name  string
+		value Duration
+	}{{"standby_after", t.StandbyAfter}, {"standby_return", t.StandbyReturn}} {
+		switch {
+		case d.value == 0:
+		case d.value.Std() < time.Second:
+			f.bad(key+d.name, d.value.String(), "is less than a second: write it like 15s or 10m")
+		case t.Standby == "":
+			f.bad(key+d.name, d.value.String(), "has no effect without standby: name a local directory for the copy")
+		}
+	}
+	if t.Link != "" && t.Path != "" && Nested(t.Link, t.Path) {
+		f.bad(key+"link", t.Link, "and the tree's path lie in one another: leave link out if the gateway reads the path itself")
+	}
+	if t.Standby == "" {
+		return
+	}
+	if filepath.Clean(t.Standby) == "/" {
+		f.bad(key+"standby", t.Standby, "is the whole file system")
+		return
+	}
+	apart := func(what, dir string) {
+		if dir != "" && Nested(t.Standby, dir) {
+			f.bad(key+"standby", t.Standby, "and "+what+" ("+dir+") lie in one another: name a directory of its own on a local disk")
+		}
+	}
+	apart("the data directory", c.DataDir)
+	apart("the share", c.Share)
+	for n, o := range c.Trees {
+		apart("tree "+o.Name, o.Path)
+		apart("the link of tree "+o.Name, o.Link)
+		if n < i {
+			apart("the standby copy of tree "+o.Name, o.Standby)
+		}
+	}
+}
