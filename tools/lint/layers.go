@@ -85,6 +85,7 @@ var level = map[string]int{
 	"internal/hookservice":  2,
 	"internal/daemontest":   1,
 	"internal/samedeletion": 7,
+	"internal/relocate":     6,
 	"internal/standby":      7,
 }
 
