@@ -137,7 +137,13 @@ func TestARemovedNodeRejoinsWithAValidToken(t *testing.T) {
 	waitForFile(t, "a.xml", "edited outside", a)
 	waitForFile(t, "b.xml", "new", a)
 
-	// A node that has lost its log takes its own place.
+	// A node that has lost its log takes its own place. It must have recorded its own commit before,
+	// because otherwise its next edit of that file is a conflict.
+	committed, err := a.status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.awaitStatus(func(s status.Status) bool { return len(s.Trees) == 1 && s.Trees[0].Applied >= committed.Revision })
 	b.stop()
 	if err := os.RemoveAll(datadir.Dir(b.cfg.DataDir).Raft()); err != nil {
 		t.Fatal(err)
