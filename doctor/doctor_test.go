@@ -156,6 +156,12 @@ func TestFindings(t *testing.T) {
 			f.User.UID = 0
 			f.Trees[0].Trial = &Trial{Steps: []Step{{Op: "make a directory", Err: "no", Errno: syscall.EACCES}}, Leases: true, Locks: true}
 		}, "file operations", Problem, "no_root_squash"},
+		{"trees: closed by the file server", func(f *Facts) {
+			onNFS("")(f)
+			f.User.UID, f.Trees[0].UID, f.Trees[0].Err, f.Trees[0].Denied = 0, 1000, "no", true
+		}, "trees", Problem, "run the daemon as user 1000"},
+		{"trees: closed to the gateway", tree(func(t *Tree) { t.OwnerDenied = &Denial{Count: 2, First: "a.xml"} }),
+			"trees", Problem, "cannot write to 2 paths, such as a.xml"},
 		{"trial: mapped users", trial(func(x *Trial) { x.Owner = 99 }), "file operations", Problem, "maps users"},
 		{"trial: not writable", trial(func(x *Trial) { x.Steps = []Step{{Op: "create", Err: "/opt/space: permission denied"}} }),
 			"file operations", Problem, "make /opt/gw writable"},

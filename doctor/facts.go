@@ -199,6 +199,20 @@ type Tree struct {
 	Trial    *Trial   `json:"trial,omitempty"`
 	// Lacks names the directories that the gateway needs, that the preset ignores, and that are missing.
 	Lacks []string `json:"lacks,omitempty"`
+	// Denied is set if Err is a lack of permission.
+	Denied bool `json:"denied,omitempty"`
+	// As is the daemon's user, if root has examined a tree on NFS as that user.
+	As *User `json:"as,omitempty"`
+	// DaemonDenied is what the daemon cannot replicate, and OwnerDenied is what the tree's owner, usually
+	// the gateway, cannot change. They are tried on NFS only.
+	DaemonDenied *Denial `json:"daemon_denied,omitempty"`
+	OwnerDenied  *Denial `json:"owner_denied,omitempty"`
+}
+
+// Denial counts the paths of a tree that the file server refuses to a user.
+type Denial struct {
+	Count int    `json:"count"`
+	First string `json:"first"`
 }
 
 // Marker is the result of comparing the root marker with what this node expects.

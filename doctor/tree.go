@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"strings"
 	"syscall"
@@ -23,6 +22,10 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	if t.Hung != "" {
 		s.problem(t.Name, "check the file server and the network to it; meanwhile `gatesync materialize --tree "+t.Name+" --to DIR` gives the gateway a local copy",
 			"%s does not answer (%s hangs)", t.Path, t.Hung)
+		return
+	}
+	if t.Denied && t.Mount.NFS() {
+		s.problem(t.Name, accessRemedy(f, t), "%s cannot be read: %s%s", t.Path, t.Err, whyDenied(f, t))
 		return
 	}
 	if t.Err != "" {
@@ -48,6 +51,7 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	}
 	treeMarker(s, f, t)
 	treeUser(s, f.Data, t)
+	treeAccess(s, f, t)
 	if !t.Beside {
 		s.note(t.Name, "new files are staged inside the root for a moment (.gatesync/staging), "+
 			"because the daemon cannot write beside it; the gateway must not deploy names that begin with a dot")
@@ -73,6 +77,8 @@ func treeMarker(s *checkBuilder, f Facts, t Tree) {
 	switch {
 	case t.ReadOnly:
 		s.problem(t.Name, "`gatesync up --service` gives the service access to all trees; or remount it writable", "the daemon may not write to %s", t.Path)
+	case !t.Marker.There && t.Mount.NFS() && trialDenied(t):
+		s.problem(t.Name, accessRemedy(f, t), "the daemon (user %d) may not write to %s, so it cannot use the tree", triedAs(f, t), t.Path)
 	case !t.Marker.There && f.Cluster.Running:
 		s.problem(t.Name, "mount what belongs there; or `gatesync restore --tree "+t.Name+"` to fill it again, or `gatesync approve --tree "+t.Name+"` to take it as it is",
 			"its root has no marker, so it was emptied or replaced, or nothing is mounted there")
@@ -95,16 +101,16 @@ func checkTrials(s *checkBuilder, f Facts) {
 func checkTrial(s *checkBuilder, f Facts, t Tree, x Trial) {
 	squash := squashed(f, t, x)
 	if squash != "" {
-		s.problem(t.Name, unsquash, "%s", squash)
+		s.problem(t.Name, accessRemedy(f, t), "%s", squash)
 	}
 	if bad, failed := x.Failed("make a directory", "create", "write", "flush", "read back"); failed {
 		remedy := "make " + t.Path + " writable for the daemon's user (chown, chmod, mount options)"
 		switch {
 		case bad.Errno == syscall.ENOSPC || bad.Errno == syscall.EDQUOT:
 			remedy = "make room there"
-		case f.User.UID == 0 && t.Mount.NFS() && errors.Is(bad.Errno, fs.ErrPermission): // only root squashing stops root
-			remedy = unsquash
-			bad.Err += " (the server treats root as nobody: root_squash)"
+		case t.Mount.NFS() && errors.Is(bad.Errno, fs.ErrPermission):
+			remedy = accessRemedy(f, t)
+			bad.Err += whyDenied(f, t)
 		}
 		s.problem(t.Name, remedy, "%s: %s", bad.Op, bad.Err)
 		return
@@ -137,20 +143,4 @@ func checkTrial(s *checkBuilder, f Facts, t Tree, x Trial) {
 	if x.Left != "" {
 		s.note(t.Name, "the files of this trial could not be removed now; a later run removes them after an hour: %s", x.Left)
 	}
-}
-
-const unsquash = "export it with no_root_squash (or anonuid= of the gateway's user), or run daemon and gateway as the ordinary user that owns it"
-
-// nobodyUID is the user to which file servers map users that they do not trust.
-const nobodyUID = 65534
-
-func squashed(f Facts, t Tree, x Trial) string {
-	switch {
-	case len(x.Steps) == 0 || x.Owner == f.User.UID:
-		return ""
-	case x.Owner == nobodyUID && f.User.UID == 0:
-		return fmt.Sprintf("the server treats root as nobody (root_squash): what the daemon writes to %s belongs to user %d, "+
-			"and it may not change files of other users", t.Path, nobodyUID)
-	}
-	return fmt.Sprintf("files that user %d creates there belong to user %d: the server maps users (all_squash, or other id numbers)", f.User.UID, x.Owner)
 }

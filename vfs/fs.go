@@ -231,4 +231,7 @@ type Capabilities struct {
 	Exchange bool // RENAME_EXCHANGE; without it Exchange is ErrNoExchange
 	Leases   bool // read leases on files of our own
 	Reflink  bool // FICLONE: copies that share their blocks
+	// GroupWrite is set for a root on a shared mount that belongs to another user, and to which the daemon
+	// writes as a member of its group. The daemon cannot give files to that user.
+	GroupWrite bool
 }

@@ -85,7 +85,17 @@ func OpenRoot(path string, o Options) (*Root, error) {
 		_ = r.Close()
 		return nil, fmt.Errorf("try out the staging directory %s: %w", r.stage.name, err)
 	}
+	r.caps.GroupWrite = r.sharedByGroup()
 	return r, nil
+}
+
+// sharedByGroup reports whether the root has Capabilities.GroupWrite.
+func (r *Root) sharedByGroup() bool {
+	var st Stat
+	if r.mount.Local() || os.Geteuid() == 0 || r.root.do(func(fd int) (err error) { st, err = fstat(fd); return err }) != nil {
+		return false
+	}
+	return int(st.UID) != os.Geteuid() && st.Mode&0o020 != 0
 }
 
 // paused lets a test act between a look and a change.

@@ -7,7 +7,9 @@ units=/etc/systemd/system
 # which may have the only copy of the cluster's key and history, and the user who owns it.
 purge() {
   rm -f "$units/gatesync.service.d/trees.conf" "$units/gatesync.service.d/hooks.conf" \
-    "$units/gatesync-hooks.socket" "$units/gatesync-hooks@.service"
+    "$units/gatesync-hooks.socket" "$units/gatesync-hooks@.service" \
+    "$units/gatesync-switch.socket" "$units/gatesync-switch@.service" \
+    "$units/gatesync.service.d/account.conf" "$units/gatesync.service.d/places.json"
   rmdir "$units/gatesync.service.d" /var/lib/gatesync 2>/dev/null || true
   if [ -e /var/lib/gatesync/node.json ]; then
     echo "gatesync: /var/lib/gatesync was kept. It has this node's settings, keys and history; delete it if you no longer need them."

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -24,6 +25,7 @@ type Visit struct {
 
 	made  bool // the visit has created .gatesync itself
 	limit time.Duration
+	as    fsuser.User // whose rights root takes; the zero value takes none
 }
 
 // Asked describes the tree that a Visit examines.
@@ -35,6 +37,10 @@ type Asked struct {
 	UID uint32
 	// Preset is the name of the tree's preset.
 	Preset string
+	// Daemon is the daemon's user. Root examines a tree on NFS as that user, because the server does not trust root.
+	Daemon fsuser.User
+	// Ignore has the tree's rules. It is nil for a directory that is no tree.
+	Ignore *manifest.Ignore
 }
 
 // Visit examines a tree's directory and tries out file operations in it.
@@ -42,14 +48,32 @@ func (m Machine) Visit(ask Asked) *Visit {
 	v := &Visit{limit: m.limit(), Tree: doctor.Tree{Name: ask.Name, Path: ask.Path, Storage: ask.Storage}}
 	t := &v.Tree
 	step := func(name string, fn func() error) bool {
-		_, err := within(v.limit, func() (struct{}, error) { return struct{}{}, fn() })
+		err := v.run(fn)
 		switch {
 		case errors.Is(err, errHung):
 			t.Hung = name
 		case err != nil && t.Err == "":
-			t.Err = err.Error()
+			t.Err, t.Denied = err.Error(), errors.Is(err, fs.ErrPermission)
 		}
 		return err == nil
+	}
+	nfs, err := within(v.limit, func() (*fsuser.Dir, error) {
+		if d, ok := fsuser.OnNFS(ask.Path); ok {
+			return &d, nil
+		}
+		return nil, nil
+	})
+	if err != nil {
+		t.Hung = "looking at it"
+		return v
+	}
+	mounts, _ := m.Mounts() // without the list, the mount stays unknown
+	if nfs != nil {
+		t.UID, t.GID, t.Mount = uint32(nfs.Owner.UID), uint32(nfs.GID), mountOf(mounts, nfs.Path)
+		if ask.UID == 0 && ask.Daemon.UID != 0 {
+			v.as, t.As = ask.Daemon, &doctor.User{UID: uint32(ask.Daemon.UID), GID: uint32(ask.Daemon.GID)}
+			ask.UID = t.As.UID
+		}
 	}
 	// Each step fills a value of its own, because a step that hangs may go on later.
 	looked := &look{}
@@ -58,9 +82,7 @@ func (m Machine) Visit(ask Asked) *Visit {
 	}
 	t.Real, t.Mode, t.UID, t.GID, t.Beside = looked.real, looked.mode, looked.uid, looked.gid, looked.beside
 	t.Free, t.Size = looked.free, looked.size
-	if mounts, err := m.Mounts(); err == nil {
-		t.Mount, t.Inner = mountOf(mounts, t.Real), inside(mounts, t.Real)
-	}
+	t.Mount, t.Inner = mountOf(mounts, t.Real), inside(mounts, t.Real)
 	listed := &listing{limit: v.limit / 2}
 	if !step("listing it", func() error { return listed.of(t.Real) }) {
 		return v
@@ -82,7 +104,17 @@ func (m Machine) Visit(ask Asked) *Visit {
 		}
 	}
 	v.try(ask)
+	if nfs != nil && ask.Ignore != nil && t.Hung == "" {
+		v.tryAccess(*nfs, ask)
+	}
 	return v
+}
+
+// run calls fn with the rights of the visit and within its deadline.
+func (v *Visit) run(fn func() error) error {
+	as := v.as
+	_, err := within(v.limit, func() (struct{}, error) { return struct{}{}, as.Do(fn) })
+	return err
 }
 
 type look struct {
@@ -165,12 +197,12 @@ func (v *Visit) Close() {
 		return
 	}
 	dir := filepath.Join(v.Tree.Real, manifest.MarkerDir)
-	_, err := within(v.limit, func() (struct{}, error) {
+	err := v.run(func() error {
 		err := os.RemoveAll(filepath.Join(dir, v.Nonce))
 		if v.made && err == nil {
 			_ = os.Remove(dir) // fails when the daemon has written its marker into it by now
 		}
-		return struct{}{}, err
+		return err
 	})
 	if err != nil && v.Tree.Trial != nil {
 		v.Tree.Trial.Left = filepath.Join(dir, v.Nonce) + ": " + err.Error()

@@ -66,7 +66,7 @@ func (v *Visit) step(op string, fn func() error) bool {
 		return false
 	}
 	begun := time.Now()
-	_, err := within(v.limit, func() (struct{}, error) { return struct{}{}, fn() })
+	err := v.run(fn)
 	s := newStep(op, begun, err)
 	if errors.Is(err, errHung) {
 		v.Tree.Hung = op
@@ -131,7 +131,7 @@ func (x trial) features(a string) {
 		v.Tree.Trial.Exchange, v.Tree.Trial.Leases = caps.Exchange, caps.Leases
 	}
 	begun := time.Now()
-	_, err := within(v.limit, func() (struct{}, error) { return struct{}{}, lock(a) })
+	err := v.run(func() error { return lock(a) })
 	// A lock that is not granted does not mean that the tree hangs, because a file
 	// server that has just started grants none for a while.
 	v.Tree.Trial.Locks = err == nil

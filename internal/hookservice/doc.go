@@ -5,5 +5,7 @@
 // can open. That process trusts no request: the trees and the systemctl commands that it allows
 // are in its unit, which belongs to root, and a check runs as the user who has connected.
 //
+// A second socket runs the switch hooks that root has listed. Their unit has the rights of root.
+//
 // `up --service` writes the Units, the hooks of a tree use the Client, and a hidden command calls Serve.
 package hookservice

@@ -1,6 +1,7 @@
 package hookservice
 
 import (
+	"cmp"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,14 +17,19 @@ type Policy struct {
 	Trees map[string]string
 	// Reloads are arguments of systemctl, like "reload nginx.service".
 	Reloads []string
+	// Switches has the switch hooks, by the name of the tree.
+	Switches map[string]Switch
 }
 
 // PolicyOf allows what the settings need. A tree with the preset nginx or haproxy may also reload
-// that gateway, so that its hook can be added later.
-func PolicyOf(cfg config.Config) Policy {
-	p := Policy{DataDir: cfg.DataDir, Trees: map[string]string{}}
+// that gateway, so that its hook can be added later. places has the directories to which each tree may move.
+func PolicyOf(cfg config.Config, places map[string][]string) Policy {
+	p := Policy{DataDir: cfg.DataDir, Trees: map[string]string{}, Switches: map[string]Switch{}}
 	for _, t := range cfg.Trees {
-		p.Trees[t.Name] = t.Path
+		p.Trees[t.Name] = cmp.Or(t.Link, t.Path)
+		if t.Hooks.Switch != "" {
+			p.Switches[t.Name] = Switch{Command: t.Hooks.Switch, Dirs: places[t.Name]}
+		}
 		if t.Preset == "nginx" || t.Preset == "haproxy" {
 			p.Reloads = append(p.Reloads, "reload "+t.Preset+".service")
 		}

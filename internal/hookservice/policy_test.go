@@ -14,7 +14,21 @@ func policy() Policy {
 	return PolicyOf(config.Config{DataDir: "/var/lib/gatesync", Trees: []config.Tree{
 		{Name: "site", Path: "/etc/nginx", Preset: "nginx"},
 		{Name: "app", Path: `/srv/50% "$x`, Hooks: config.Hooks{Apply: "/usr/bin/systemctl restart app@1"}},
-	}})
+		{Name: "bound", Path: "/opt/conf", Hooks: config.Hooks{Switch: "mount --bind {dir} /opt/conf"}},
+	}}, map[string][]string{"bound": {"/srv/standby"}, "site": {"/srv/site"}})
+}
+
+func TestOnlyListedSwitchesAreAllowed(t *testing.T) {
+	for _, c := range []struct{ tree, dir, want string }{
+		{"bound", "/srv/standby", "mount --bind /srv/standby /opt/conf"},
+		{"bound", "/srv/site", ""},
+		{"site", "/srv/site", ""},
+	} {
+		command, refusal := policy().command(request{Tree: c.tree, SwitchTo: c.dir, Args: []string{"true"}}, unix.Ucred{Uid: 999})
+		if got := strings.Join(command.Args, " "); got != c.want || (refusal == "") == (c.want == "") {
+			t.Errorf("%+v: runs %q, refusal %q", c, got, refusal)
+		}
+	}
 }
 
 func TestOnlyTheReloadsOfTheSettingsAreAllowed(t *testing.T) {
@@ -53,7 +67,7 @@ func TestCheckRunsAsItsCallerOnAKnownTree(t *testing.T) {
 
 func TestUnitQuotesPaths(t *testing.T) {
 	unit := string(Units(policy(), "/usr/bin/gatesync", "gatesync")["gatesync-hooks@.service"])
-	if want := `"--tree" "app=/srv/50%% \"$$x" "--tree" "site=/etc/nginx" "--allow" "reload nginx.service"`; !strings.Contains(unit, want) {
+	if want := `"--tree" "app=/srv/50%% \"$$x" "--tree" "bound=/opt/conf" "--tree" "site=/etc/nginx" "--allow" "reload nginx.service"`; !strings.Contains(unit, want) {
 		t.Error(unit)
 	}
 }

@@ -7,6 +7,8 @@ type request struct {
 	// Check asks for a check. Without it, Args is a systemctl command.
 	Check bool
 	Tree  string
+	// SwitchTo asks for the switch hook of Tree, with this directory.
+	SwitchTo string
 	// Args is empty to ask whether a check could run.
 	Args, Env []string
 	// Logs are directories outside of /var/log in which the gateway opens log files.

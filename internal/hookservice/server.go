@@ -62,6 +62,9 @@ func Serve(ctx context.Context, conn *net.UnixConn, p Policy) error {
 
 // command returns what a request may run, or why it is not allowed.
 func (p Policy) command(req request, peer unix.Ucred) (c sandbox.Command, refusal string) {
+	if req.SwitchTo != "" {
+		return p.switchCommand(req)
+	}
 	if !req.Check {
 		reload := ReloadOf(req.Args)
 		if reload == "" || !slices.Contains(p.Reloads, reload) {

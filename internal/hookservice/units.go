@@ -13,7 +13,7 @@ const Command = "hook-service"
 const header = "# Written by `gatesync up --service`. Run it again after a change of the trees or of `apply`.\n"
 
 const socketUnit = header + `[Unit]
-Description=gatesync's checks and reloads
+Description=gatesync's %s
 PartOf=gatesync.service
 
 [Socket]
@@ -48,13 +48,25 @@ CapabilityBoundingSet=CAP_SYS_ADMIN CAP_SETUID CAP_SETGID CAP_KILL CAP_NET_BIND_
 CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_CHOWN CAP_FOWNER CAP_FSETID
 `
 
+const switchUnit = header + `[Unit]
+Description=A switch hook for gatesync
+CollectMode=inactive-or-failed
+
+[Service]
+ExecStart=%s
+StandardInput=socket
+StandardOutput=journal
+LogLevelMax=notice
+SyslogLevel=warning
+`
+
 const dropIn = header + `[Unit]
-Wants=gatesync-hooks.socket
-After=gatesync-hooks.socket
+Wants=%s
+After=%[1]s
 `
 
 // Units returns the files that install the service, by their paths below /etc/systemd/system.
-// program is the path of gatesync, and user is the daemon's.
+// program is the path of gatesync, and user is the daemon's. A file that is not needed is nil.
 func Units(p Policy, program, user string) map[string][]byte {
 	args := []string{program, Command, "--data-dir", p.DataDir}
 	for _, name := range slices.Sorted(maps.Keys(p.Trees)) {
@@ -63,14 +75,36 @@ func Units(p Policy, program, user string) map[string][]byte {
 	for _, reload := range p.Reloads {
 		args = append(args, "--allow", reload)
 	}
+	sockets := "gatesync-hooks.socket"
+	units := map[string][]byte{
+		"gatesync-hooks.socket":    fmt.Appendf(nil, socketUnit, "checks and reloads", Socket, user),
+		"gatesync-hooks@.service":  fmt.Appendf(nil, serviceUnit, commandLine(args), quote(p.DataDir)),
+		"gatesync-switch.socket":   nil,
+		"gatesync-switch@.service": nil,
+	}
+	if len(p.Switches) > 0 {
+		args = []string{program, Command}
+		for _, name := range slices.Sorted(maps.Keys(p.Switches)) {
+			args = append(args, "--switch", name+"="+p.Switches[name].Command)
+			for _, dir := range p.Switches[name].Dirs {
+				args = append(args, "--switch-to", name+"="+dir)
+			}
+		}
+		sockets += " gatesync-switch.socket"
+		units["gatesync-switch.socket"] = fmt.Appendf(nil, socketUnit, "switch hooks", SwitchSocket, user)
+		units["gatesync-switch@.service"] = fmt.Appendf(nil, switchUnit, commandLine(args))
+	}
+	units["gatesync.service.d/hooks.conf"] = fmt.Appendf(nil, dropIn, sockets)
+	return units
+}
+
+// commandLine writes the value of ExecStart.
+func commandLine(args []string) string {
+	words := make([]string, len(args))
 	for i, arg := range args {
-		args[i] = quote(strings.ReplaceAll(arg, "$", "$$"))
+		words[i] = quote(strings.ReplaceAll(arg, "$", "$$"))
 	}
-	return map[string][]byte{
-		"gatesync-hooks.socket":         fmt.Appendf(nil, socketUnit, Socket, user),
-		"gatesync-hooks@.service":       fmt.Appendf(nil, serviceUnit, strings.Join(args, " "), quote(p.DataDir)),
-		"gatesync.service.d/hooks.conf": []byte(dropIn),
-	}
+	return strings.Join(words, " ")
 }
 
 // quote makes one word of a unit file.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/fsuser"
 )
 
 // commandTimeout bounds each program that is asked for facts.
@@ -95,7 +96,7 @@ func contentOf(path string) string {
 }
 
 func exists(path string) bool {
-	_, err := os.Stat(path)
+	_, err := fsuser.Stat(path)
 	return err == nil
 }
 
@@ -109,7 +110,7 @@ func resolved(path string) string {
 
 // ownerOf returns the user and group of a directory as the setting `owner` has them, or "" if it belongs to root.
 func ownerOf(dir string) string {
-	info, err := os.Stat(dir)
+	info, err := fsuser.Stat(dir)
 	if err != nil {
 		return ""
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/fsuser"
 )
 
 const (
@@ -69,7 +70,11 @@ func (m Machine) findWSO2(ctx context.Context, home string, o Options) (Plan, er
 	p, err := planWSO2(f, o)
 	for _, t := range p.Trees {
 		if exists(t.Path) {
-			p.warnOfCheck(ProbeSynapse(t.Path))
+			p.warnOfCheck(fsuser.Try(t.Path, func() error { return ProbeSynapse(t.Path) }))
+		}
+		if _, onNFS := fsuser.OnNFS(t.Path); onNFS {
+			p.note("tree %s is on NFS, so the gateway loses its files with the file server; to switch to a local copy then, "+
+				"give the tree a `standby` directory (docs/shared-mounts.md)", t.Name)
 		}
 	}
 	return p, err

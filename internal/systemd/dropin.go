@@ -19,7 +19,9 @@ type Layout struct {
 	Share  *Place   // nil if the node has none
 	Homes  []string // the home directories of users who can log in
 	Remote []string // the mount points of file systems that can hang
-	// Units are further files to install, by their paths below /etc/systemd/system.
+	// Switched has the directories in which a move or a switch replaces a link. They are writable in any case.
+	Switched []string
+	// Units are further files to install, by their paths below /etc/systemd/system. A nil content removes the file.
 	Units map[string][]byte
 }
 
@@ -57,6 +59,7 @@ func (l Layout) writable() []string {
 			}
 		}
 	}
+	paths = append(paths, l.Switched...)
 	if l.Share != nil {
 		paths = append(paths, l.Share.Real)
 	}
@@ -74,6 +77,20 @@ func (l Layout) writable() []string {
 		}
 	}
 	return outermost
+}
+
+// Warnings names the directories that are open although they are not harmless, and the mounts that
+// can block the start.
+func (l Layout) Warnings() (warnings []string) {
+	for _, path := range l.writable() {
+		switch {
+		case len(l.Switched) > 0 && withinAny(path, l.Remote...):
+			warnings = append(warnings, fmt.Sprintf("the service cannot start while %s hangs: mount it below /mnt or /srv instead", path))
+		case slices.Contains(l.Switched, path) && !l.harmless(path):
+			warnings = append(warnings, fmt.Sprintf("the service may write to all of %s, because it replaces a link there", path))
+		}
+	}
+	return warnings
 }
 
 // parentOr returns the parent of dir if that is harmless, and otherwise dir.
@@ -118,7 +135,7 @@ func (l Layout) harmless(dir string) bool {
 func (l Layout) usesTmp() bool {
 	inTmp := func(path string) bool { return withinAny(path, tmpDirs()...) }
 	hidden := func(p Place) bool { return inTmp(p.Real) || slices.ContainsFunc(p.Links, inTmp) }
-	return slices.ContainsFunc(l.Trees, hidden) || l.Share != nil && hidden(*l.Share)
+	return slices.ContainsFunc(l.Trees, hidden) || slices.ContainsFunc(l.Switched, inTmp) || l.Share != nil && hidden(*l.Share)
 }
 
 func tmpDirs() []string { return []string{"/tmp", "/var/tmp"} }

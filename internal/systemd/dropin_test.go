@@ -46,6 +46,16 @@ func TestWritableForATree(t *testing.T) {
 	}
 }
 
+func TestASwitchedLinkOpensItsDirectory(t *testing.T) {
+	l := Layout{Trees: []Place{{Real: "/nfs/conf"}, {Real: "/var/lib/copy"}}, Switched: []string{"/etc"}, Remote: []string{"/nfs"}}
+	if got := strings.Join(l.writable(), " "); got != "/etc /nfs /var/lib/copy" {
+		t.Errorf("opens %s", got)
+	}
+	if got := strings.Join(l.Warnings(), "\n"); !strings.Contains(got, "all of /etc") || !strings.Contains(got, "while /nfs hangs") {
+		t.Errorf("warns of %s", got)
+	}
+}
+
 func TestTreesDropIn(t *testing.T) {
 	for name, c := range map[string]struct {
 		layout Layout

@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,8 +14,14 @@ import (
 // maxLinks is how many symlinks a path may have, as in Linux.
 const maxLinks = 40
 
-// Inspect finds the directories of the settings on this machine. They may be missing or hang.
-func Inspect(cfg config.Config) Layout {
+// Move is a move that is about to begin.
+type Move struct {
+	Tree config.Tree
+	Dir  string // empty for a move back
+}
+
+// Inspect finds the directories of the settings on this machine. They may be missing or hang. move may be nil.
+func Inspect(cfg config.Config, places Places, move *Move) Layout {
 	read := func(path string) string {
 		b, _ := os.ReadFile(path) // a missing list is an empty one
 		return string(b)
@@ -22,6 +29,14 @@ func Inspect(cfg config.Config) Layout {
 	l := Layout{Homes: homes(read("/etc/passwd")), Remote: remoteMounts(read("/proc/self/mountinfo"), read("/etc/fstab"))}
 	for _, t := range cfg.Trees {
 		l.Trees = append(l.Trees, locate(t.Path))
+		for _, dir := range places[t.Name] {
+			l.Trees = append(l.Trees, locate(dir))
+		}
+		if t.Hooks.Switch == "" && (t.Standby != "" || move != nil && move.Tree.Name == t.Name) {
+			if dir := locate(filepath.Dir(cmp.Or(t.Link, t.Path))).Real; dir != "/" {
+				l.Switched = append(l.Switched, dir)
+			}
+		}
 	}
 	if cfg.Share != "" {
 		share := locate(cfg.Share)

@@ -114,6 +114,12 @@ func (l Layout) files() (map[string][]byte, error) {
 	return files, err
 }
 
+// Active reports whether the service runs.
+func Active(ctx context.Context) bool {
+	_, err := Systemctl(ctx, "is-active", "--quiet", Unit)
+	return err == nil
+}
+
 // RunsWith reports whether the service is enabled and active, with the drop-in for l.
 func RunsWith(ctx context.Context, l Layout) bool {
 	files, err := l.files()
@@ -121,7 +127,7 @@ func RunsWith(ctx context.Context, l Layout) bool {
 		return false
 	}
 	for name, want := range files {
-		if have, err := os.ReadFile(filepath.Join(unitDir, name)); err != nil || !bytes.Equal(have, want) {
+		if have, _ := os.ReadFile(filepath.Join(unitDir, name)); !bytes.Equal(have, want) { // a missing file is empty
 			return false
 		}
 	}
@@ -139,6 +145,12 @@ func Install(ctx context.Context, l Layout) error {
 	}
 	for name, content := range files {
 		path := filepath.Join(unitDir, name)
+		if content == nil {
+			if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			continue
+		}
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -90,7 +91,7 @@ func realOf(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	real, err := filepath.EvalSymlinks(path)
+	real, err := fsuser.Retry(path, func() (string, error) { return filepath.EvalSymlinks(path) })
 	if !errors.Is(err, fs.ErrNotExist) || filepath.Dir(path) == path {
 		return real, err
 	}

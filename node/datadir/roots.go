@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -43,7 +44,7 @@ func CompileIgnores(cfg config.Config) (map[string]*manifest.Ignore, error) {
 func CheckRoots(cfg config.Config) (missing, clusters []string, err error) {
 	for _, t := range cfg.Trees {
 		gate := vfs.NewGate(t.Path) // it may lie on a mount that hangs
-		info, err := vfs.Pass(gate, "stat", func() (os.FileInfo, error) { return os.Stat(t.Path) }, nil)
+		info, err := vfs.Pass(gate, "stat", func() (os.FileInfo, error) { return fsuser.Stat(t.Path) }, nil)
 		if errors.Is(err, fs.ErrNotExist) {
 			missing = append(missing, t.Path)
 			continue
@@ -67,7 +68,7 @@ func CheckRoots(cfg config.Config) (missing, clusters []string, err error) {
 
 // markedFor reads which cluster a directory belongs to, "" if none.
 func markedFor(root string) (string, error) {
-	b, err := vfs.MarkerOf(root)
+	b, err := fsuser.Retry(root, func() ([]byte, error) { return vfs.MarkerOf(root) })
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -86,7 +87,7 @@ func markedFor(root string) (string, error) {
 // MakeRoots makes the directories that did not exist.
 func MakeRoots(missing []string) error {
 	for _, dir := range missing {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := fsuser.Try(dir, func() error { return os.MkdirAll(dir, 0o755) }); err != nil {
 			return fmt.Errorf("make the tree's directory: %w", err)
 		}
 	}

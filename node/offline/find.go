@@ -57,12 +57,17 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 	if err != nil {
 		return cfg, nil, err
 	}
-	if err := checkFound(cfg, found); err != nil {
-		return cfg, nil, err
-	}
 	cfg.Trees = slices.Clone(cfg.Trees)
 	for _, t := range found {
 		cfg.Trees = append(cfg.Trees, config.Tree{Name: t.Name, Path: t.Path})
+	}
+	if o.CheckFound != nil {
+		if err := o.CheckFound(cfg.Trees); err != nil {
+			return cfg, nil, err
+		}
+	}
+	if err := checkFound(cfg, found); err != nil {
+		return cfg, nil, err
 	}
 	return cfg, found, cfg.Validate()
 }

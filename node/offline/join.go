@@ -44,8 +44,10 @@ type JoinOptions struct {
 	FindName bool
 	// Witness means that the new node has no tree, and must not share a machine with another member.
 	Witness bool
-	Version string
-	Now     func() time.Time // nil: time.Now
+	// CheckFound may refuse the trees after FindTrees has added some. It may be nil.
+	CheckFound func([]config.Tree) error
+	Version    string
+	Now        func() time.Time // nil: time.Now
 }
 
 // Join makes a new node in cfg.DataDir a member of an existing cluster.

@@ -17,7 +17,7 @@ type Arrived map[manifest.Path]string
 func (a *applier) stageFile(j *stepJob) (vfs.WFile, error) {
 	e := j.step.New.Entry
 	if file, ok := a.arrived[j.step.Path]; ok && !a.t.cfg.Blobs.Has(e.Digest) {
-		w, err := a.fs.Adopt(j.name, e.Mode, file)
+		w, err := a.fs.Adopt(j.name, a.t.diskMode(e), file)
 		if !errors.Is(err, errors.ErrUnsupported) {
 			j.adopted = err == nil
 			return w, err
@@ -26,7 +26,7 @@ func (a *applier) stageFile(j *stepJob) (vfs.WFile, error) {
 			return nil, err
 		}
 	}
-	return a.fs.Create(j.name, e.Mode)
+	return a.fs.Create(j.name, a.t.diskMode(e))
 }
 
 // dropArrived removes the first name of an adopted file that is in the tree now. That changes its

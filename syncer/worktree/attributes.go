@@ -9,10 +9,6 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// withOwnBits adds the bits to a replicated mode that are not replicated: setuid, setgid
-// and sticky stay on each node as they are.
-func withOwnBits(st vfs.Stat, mode uint32) uint32 { return st.Mode&^0o777 | mode }
-
 // linkTarget returns the target of a symlink as it is replicated: relative, if it is the
 // absolute path of something in the tree, because each node may have its tree elsewhere.
 func (t *Tree) linkTarget(root vfs.FS, p manifest.Path, target string) string {

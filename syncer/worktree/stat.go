@@ -33,10 +33,11 @@ func (t *Tree) modeOf(st vfs.Stat, was manifest.Entry) uint32 {
 	if st.Kind == manifest.Symlink {
 		return 0o777
 	}
-	if st.Kind == was.Kind && st.Mode&0o777 == was.Mode {
+	mode := t.plainMode(st) & 0o777
+	if st.Kind == was.Kind && mode == was.Mode {
 		return was.Mode
 	}
-	return st.Mode & t.cfg.ModeMask & 0o777
+	return mode & t.cfg.ModeMask
 }
 
 // dirStamp is the stamp of a directory. It leaves out the times, because every

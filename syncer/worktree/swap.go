@@ -394,7 +394,7 @@ func (a *applier) putDir(j *stepJob) error {
 		return a.makeDir(j)
 	}
 	if a.t.modeOf(st, e) != e.Mode {
-		if err := a.fs.Chmod(p, st, withOwnBits(st, e.Mode)); err != nil {
+		if err := a.chmod(p, st, e); err != nil {
 			return err
 		}
 		j.treeChanged = true
@@ -404,7 +404,7 @@ func (a *applier) putDir(j *stepJob) error {
 }
 
 func (a *applier) makeDir(j *stepJob) error {
-	err := a.writable(j.step.Path, func() error { return a.fs.Mkdir(j.step.Path, j.step.New.Entry.Mode) })
+	err := a.writable(j.step.Path, func() error { return a.fs.Mkdir(j.step.Path, a.t.diskMode(j.step.New.Entry)) })
 	if err != nil {
 		return err
 	}
@@ -430,7 +430,7 @@ func (a *applier) setMode(j *stepJob) error {
 		return err
 	}
 	defer h.release()
-	if err := a.fs.Chmod(p, h.st, withOwnBits(h.st, e.Mode)); err != nil {
+	if err := a.chmod(p, h.st, e); err != nil {
 		return err
 	}
 	j.treeChanged = true

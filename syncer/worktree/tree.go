@@ -149,6 +149,7 @@ type Tree struct {
 	rests      *quietTracker
 
 	neverMarked atomic.Bool            // the root has never had a marker of this node
+	groupWrite  atomic.Bool            // of the root that was opened last
 	reached     atomic.Uint64          // State.Reached, as saved
 	begun       atomic.Pointer[string] // marker of the root for which State.Begun was saved
 	stagedCount atomic.Uint64          // number of staged names in this run
@@ -181,7 +182,7 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 		return nil, Opened{}, fmt.Errorf("tree %s: %w", cfg.Tree, err)
 	}
 	t.records = read.records
-	t.root = newRootKeeper(cfg.OpenRoot, Marker{
+	t.root = newRootKeeper(t.openRoot, Marker{
 		Format: markerFormat, Cluster: cfg.ClusterID, Tree: cfg.TreeID, Generation: cfg.Generation,
 	}, t.logger)
 	t.cfg.Ignore = cfg.Ignore.Unpacked((&unpackedDirs{root: t.root, seen: map[manifest.Path]bool{}}).has)
@@ -195,6 +196,14 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 		return nil, opened, fmt.Errorf("tree %s: %w", cfg.Tree, errors.Join(err, t.Close()))
 	}
 	return t, opened, nil
+}
+
+func (t *Tree) openRoot() (vfs.FS, error) {
+	root, err := t.cfg.OpenRoot()
+	if err == nil {
+		t.groupWrite.Store(root.Capabilities().GroupWrite)
+	}
+	return root, err
 }
 
 // resume goes on from what the records say, and looks for the root.

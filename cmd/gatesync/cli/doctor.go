@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -98,17 +99,24 @@ func (a *app) gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Fact
 			f.Ports = append(f.Ports, machine.Port(ctx, "http", cfg.HTTP))
 		}
 	}
+	daemon := machine.DaemonUser(s.DaemonPID, f.Data.UID)
+	ignores, err := datadir.CompileIgnores(cfg)
+	if err != nil {
+		return f, nil, err
+	}
 	visits := make([]*probe.Visit, len(cfg.Trees))
 	var under sync.WaitGroup
 	for i, t := range cfg.Trees {
 		under.Go(func() {
 			visits[i] = machine.Visit(probe.Asked{Name: t.Name, Path: t.Path, Storage: t.Storage, Preset: t.Preset, UID: f.User.UID,
+				Daemon: daemon, Ignore: ignores[t.Name],
 				Judge: func(marker []byte) error { return s.JudgeMarker(t.Name, marker) }})
 		})
 	}
 	if cfg.Share != "" {
 		under.Go(func() {
-			v := machine.Visit(probe.Asked{Name: "share", Path: cfg.Share, UID: f.User.UID, Judge: func([]byte) error { return nil }})
+			v := machine.Visit(probe.Asked{Name: "share", Path: cfg.Share, UID: f.User.UID, Daemon: daemon,
+				Judge: func([]byte) error { return nil }})
 			v.Close()
 			f.Share = &v.Tree
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/node/offline"
 )
@@ -152,7 +153,7 @@ func (f *gatewayFlags) ownCreated(made offline.Made) error {
 			}
 			uid, gid, err := config.ParseOwner(t.Owner)
 			if err == nil {
-				err = os.Lchown(t.Path, idOrUnchanged(uid), idOrUnchanged(gid))
+				err = fsuser.Try(t.Path, func() error { return os.Lchown(t.Path, idOrUnchanged(uid), idOrUnchanged(gid)) })
 			}
 			if err != nil {
 				return fmt.Errorf("the node was created, but %s must still be given to %s: %w", t.Path, t.Owner, err)

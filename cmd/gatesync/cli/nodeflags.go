@@ -103,6 +103,9 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		return cfg, usage(cmd, err)
 	}
 	a.printPlans(f.plans, cfg.GatewayRole)
+	if err := a.checkTreeAccess(cmd.Context(), f, cfg.Trees); err != nil {
+		return cfg, err
+	}
 	switch chosen := cmd.Flags().Changed("listen") || a.env("LISTEN", "") != ""; {
 	case f.dryRun: // opens no port
 	case !chosen:

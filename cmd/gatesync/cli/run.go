@@ -127,6 +127,9 @@ func (a *app) supervisor(cfg config.Config) func(context.Context, func() []strin
 	if config.HasService(a.dataDir) { // another unit may not restart the daemon
 		for _, t := range cfg.Trees {
 			dirs = append(dirs, t.Path)
+			if t.Standby != "" {
+				dirs = append(dirs, t.Standby)
+			}
 		}
 		if cfg.Share != "" {
 			dirs = append(dirs, cfg.Share)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -32,19 +33,10 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	if err != nil {
 		return err
 	}
-	name, err := systemd.User(ctx)
+	layout, policy, err := a.serviceLayout(ctx, cfg, nil)
 	if err != nil {
 		return err
 	}
-	if err := systemd.HandOver(a.dataDir, name); err != nil {
-		return fmt.Errorf("the service's user %s must own %s: %w", name, a.dataDir, err)
-	}
-	program, err := systemd.Program(ctx)
-	if err != nil {
-		return err
-	}
-	layout, policy := systemd.Inspect(cfg), hookservice.PolicyOf(cfg)
-	layout.Units = hookservice.Units(policy, program, name)
 	if a.serviceIsCurrent(ctx, layout) {
 		fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
 		return nil
@@ -58,6 +50,9 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	for _, reload := range policy.Reloads {
 		fmt.Fprintf(a.Stdout, "the apply hook may run: systemctl %s\n", reload)
 	}
+	for _, name := range slices.Sorted(maps.Keys(policy.Switches)) {
+		fmt.Fprintf(a.Stdout, "the switch hook of tree %s runs as root: %s\n", name, policy.Switches[name].Command)
+	}
 	offer, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
 	if a.offerSecret(offer, secret); offer.Err() != nil {
@@ -66,6 +61,47 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())
 	return nil
+}
+
+// serviceLayout prepares the service's user and directories, and returns what its units must allow. move may be nil.
+func (a *app) serviceLayout(ctx context.Context, cfg config.Config, move *systemd.Move) (l systemd.Layout, p hookservice.Policy, err error) {
+	places, err := systemd.ReadPlaces(cfg.Trees)
+	if err != nil {
+		return l, p, err
+	}
+	used := slices.Clone(cfg.Trees)
+	if move != nil && move.Dir != "" {
+		used = append(used, config.Tree{Path: move.Dir})
+	}
+	user, err := a.chooseServiceUser(ctx, used)
+	if err != nil {
+		return l, p, err
+	}
+	if err := systemd.HandOver(a.dataDir, user.Name); err != nil {
+		return l, p, fmt.Errorf("the service's user %s must own %s: %w", user, a.dataDir, err)
+	}
+	for _, t := range cfg.Trees {
+		if t.Standby != "" {
+			err = errors.Join(err, systemd.MakePlace(t, t.Standby, user))
+		}
+	}
+	if move != nil && move.Dir != "" {
+		places.Add(move.Tree, move.Dir)
+		err = errors.Join(err, systemd.MakePlace(move.Tree, move.Dir, user))
+	}
+	if err != nil {
+		return l, p, err
+	}
+	program, err := systemd.Program(ctx)
+	if err != nil {
+		return l, p, err
+	}
+	l, p = systemd.Inspect(cfg, places, move), hookservice.PolicyOf(cfg, places)
+	l.Units = hookservice.Units(p, program, user.Name)
+	for _, warning := range l.Warnings() {
+		fmt.Fprintf(a.Stderr, "warning: %s\n", warning)
+	}
+	return l, p, places.Save()
 }
 
 // serviceIsCurrent reports whether the service is enabled, and runs this version with the present settings

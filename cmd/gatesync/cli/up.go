@@ -209,6 +209,7 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 		return res, err
 	}
 	o.Join.Witness, o.Join.FindTrees, o.Join.FindName = f.witness, !f.witness && len(o.Config.Trees) == 0, !f.named
+	o.Join.CheckFound = func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) }
 	return up.Make(cmd.Context(), o)
 }
 
