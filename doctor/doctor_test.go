@@ -159,6 +159,7 @@ func TestFindings(t *testing.T) {
 		{"trees: closed by the file server", func(f *Facts) {
 			onNFS("")(f)
 			f.User.UID, f.Trees[0].UID, f.Trees[0].Err, f.Trees[0].Denied = 0, 1000, "no", true
+			f.Trees[0].Trial = nil
 		}, "trees", Problem, "run the daemon as user 1000"},
 		{"trees: closed to the gateway", tree(func(t *Tree) { t.OwnerDenied = &Denial{Count: 2, First: "a.xml"} }),
 			"trees", Problem, "cannot write to 2 paths, such as a.xml"},

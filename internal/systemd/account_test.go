@@ -17,6 +17,7 @@ func TestChoose(t *testing.T) {
 	for want, dirs := range map[string][]fsuser.Dir{
 		"gatesync <nil>":                      {of(wso2, 0o777), of(service, 0o755)},
 		"wso2 <nil>":                          {of(service, 0o777), of(wso2, 0o750)},
+		"--groups 50 gatesync":                {of(fsuser.User{Name: "root"}, 0o2775)},
 		"chown -R USER:":                      {of(fsuser.User{Name: "root"}, 0o755)},
 		"useradd --uid 1234 --gid 50 NAME":    {of(fsuser.User{UID: 1234}, 0o755)},
 		"who cannot write to /mnt/gatesync: ": {of(wso2, 0o755), of(service, 0o755)},

@@ -16,8 +16,9 @@ func (a *app) hookServiceCmd() *cobra.Command {
 	var trees, reloads, switches, switchDirs []string
 	cmd := &cobra.Command{
 		Use: hookservice.Command, Short: "Run one check or reload for the service", Hidden: true, Args: noArgs,
-		Long: `Run one check or one reload that the daemon asks for. systemd starts this command from
-gatesync-hooks@.service, with the connection as its standard input. You do not run it.`,
+		Long: `Run one check, reload or switch that the daemon asks for. systemd starts this command
+from gatesync-hooks@.service or gatesync-switch@.service, with the connection as its
+standard input. You do not run it.`,
 		Example: "  systemctl cat gatesync-hooks@",
 	}
 	cmd.Flags().StringArrayVar(&trees, "tree", nil, "NAME=PATH: a tree that may be checked (repeatable)")
