@@ -22,6 +22,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/api"
@@ -115,6 +116,7 @@ type Node struct {
 	deletions    *samedeletion.Watcher
 	opener       *opener.Opener
 	ahead        opener.Ahead
+	movers       relocate.Movers
 	apart        *datadir.OverlapGuard
 	counted      *opener.CountedLog
 	carrier      *content.Carrier
@@ -384,7 +386,7 @@ func (n *Node) wire() {
 	n.opener = &opener.Opener{
 		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, Ignores: n.ignores, BootID: bootID(), DryRun: n.opts.DryRun,
 		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.logger,
-		Launcher: n.opts.Launcher,
+		Launcher: n.opts.Launcher, Movers: &n.movers, Alive: n.peers.Alive,
 	}
 	n.fillReport()
 	n.push.Observe(fallback.Observer{

@@ -257,7 +257,7 @@ func (n *Node) localConfig() api.LocalConfig {
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
 		Diverged: n.report.Diverged,
 		Explain:  n.explainer(), Settings: n.settings.report, Drain: n.drain, Work: &n.work,
-		Leaving: n.leaving, Logger: n.logger,
+		Leaving: n.leaving, Movers: &n.movers, Logger: n.logger,
 	}
 }
 

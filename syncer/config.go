@@ -61,6 +61,9 @@ type Config struct {
 	// Storage is the setting for that: StorageAuto (""), StorageLocal or
 	// StorageDirect.
 	Storage string
+	// Announce reports this node's nonce to the log even if no other node sees it. That tells the
+	// others that the nonce in a directory which this node has left is void.
+	Announce bool
 	// Nudge wakes programs that watch a shared tree on this machine when another
 	// node has changed a file.
 	Nudge bool

@@ -41,6 +41,9 @@ type Mounts interface {
 	Heard() time.Time
 }
 
+// NoncePrefix and a node's id are the name of the note that has the node's nonce.
+const NoncePrefix = noncePrefix
+
 const (
 	noncePrefix = "nonce-"
 	// reportTimeout bounds one attempt to inform the log. reportRetryInterval is the pause after
@@ -92,7 +95,7 @@ func newMountDetector(s *Syncer) *mountDetector {
 	}
 	p.location.Unknown, p.location.Why = true, "the root was not opened yet"
 	p.view = mountView{
-		self: cluster.NodeID(s.cfg.Self), storage: s.cfg.Storage, mount: cluster.NewMountID(),
+		self: cluster.NodeID(s.cfg.Self), storage: s.cfg.Storage, mount: cluster.NewMountID(), announce: s.cfg.Announce,
 		member: func(id cluster.NodeID) bool { _, ok := s.cfg.Mounts.Member(id); return ok },
 		name: func(id cluster.NodeID) string {
 			name, _ := s.cfg.Mounts.Member(id)

@@ -35,11 +35,12 @@ type Location struct {
 
 // mountView holds the facts from which a node decides whether its tree is on a shared mount.
 type mountView struct {
-	self    cluster.NodeID
-	storage string // of the settings
-	joiner  bool
-	mount   string // id that this node would give to a new mount
-	nonce   string // this node's own, beside the tree
+	self     cluster.NodeID
+	storage  string // of the settings
+	joiner   bool
+	announce bool   // see Config.Announce
+	mount    string // id that this node would give to a new mount
+	nonce    string // this node's own, beside the tree
 	// found has the nonces of other members that were read beside the tree.
 	// missed has the ones that were looked for and not found, although their
 	// nodes report to see this node's nonce.
@@ -90,7 +91,7 @@ func (s mountView) decide() mountDecision {
 		}
 	}
 	want := s.report()
-	if said || claimed || len(want.Sees) > 0 || s.storage == StorageDirect {
+	if said || claimed || s.announce || len(want.Sees) > 0 || s.storage == StorageDirect {
 		if !same(want, mine) {
 			n.report = &want
 		}

@@ -93,6 +93,8 @@ func (sc *scanner) wait(ctx context.Context, ticket uint64) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-sc.s.closed:
+			return ErrClosed
 		case <-next:
 		}
 	}

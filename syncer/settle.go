@@ -93,6 +93,8 @@ func (s *Syncer) until(ctx context.Context, ok func(*loop.Loop) bool) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-s.closed:
+			return ErrClosed
 		case <-next:
 		}
 	}

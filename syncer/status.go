@@ -2,6 +2,7 @@ package syncer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -78,6 +79,9 @@ type cachedStatus struct {
 func (s *Syncer) StatusOrLast(ctx context.Context) (Status, error) {
 	st, err := s.Status(ctx)
 	last := s.lastStatus.Load()
+	if errors.Is(err, ErrClosed) && last != nil { // its successor is about to be opened
+		return last.Status, nil
+	}
 	if lost, _ := s.tree.Root().State(); err == nil || lost != "" || last == nil || time.Since(last.at) > statusCacheTTL {
 		return st, err
 	}

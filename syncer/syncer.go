@@ -50,6 +50,8 @@ type Syncer struct {
 
 	newMarkerAllowed atomic.Bool // the next look for the root may make a new marker
 	running          atomic.Bool
+	closed           chan struct{} // closed by Close
+	closing          sync.Once
 	starting         atomic.Bool                  // loop.Status.Starting
 	started          wait.Signal                  // sent when that ends
 	caughtUp         atomic.Bool                  // the log has been, in this run
@@ -68,6 +70,9 @@ type Syncer struct {
 // ErrRunning means that Run was called twice, or Close during Run.
 var ErrRunning = errors.New("the syncer is running")
 
+// ErrClosed is the answer of a Syncer that was closed before or during a call.
+var ErrClosed = errors.New("the tree was closed, because it has moved or the daemon stops: try again")
+
 // Open loads the records of the tree, and recovers from an unfinished plan. A missing root is no
 // error, because Run waits for it.
 func Open(cfg Config) (*Syncer, error) {
@@ -75,6 +80,7 @@ func Open(cfg Config) (*Syncer, error) {
 	s := &Syncer{
 		cfg: cfg, logger: cfg.Logger.With("tree", cfg.Tree), inbox: newInbox(), openedAt: time.Now(), loggedEdits: map[manifest.Path]bool{},
 		proposals: make(chan struct{}, 8), bigProposals: make(chan struct{}, 2), lanes: newLanes(), started: wait.NewSignal(),
+		closed: make(chan struct{}),
 	}
 	s.mounts = newMountDetector(s)
 	tree, opened, err := worktree.Open(cfg.Config, worktree.Hooks{
@@ -121,6 +127,15 @@ func (s *Syncer) RestoreConflict(ctx context.Context, id string) error {
 	}
 	if err == nil {
 		s.inbox.hintWitnessed([]manifest.Path{c.Path}, nil)
+	}
+	return err
+}
+
+// Carry is worktree.Tree.Carry. The edit is then proposed like any other.
+func (s *Syncer) Carry(ctx context.Context, p manifest.Path, edit manifest.Entry, replaces func(manifest.Entry) bool) error {
+	err := s.tree.Carry(ctx, p, edit, replaces)
+	if err == nil {
+		s.inbox.hintWitnessed([]manifest.Path{p}, nil)
 	}
 	return err
 }
@@ -189,7 +204,18 @@ func (s *Syncer) Close() error {
 	if s.running.Load() {
 		return ErrRunning
 	}
+	s.closing.Do(func() { close(s.closed) })
 	return errors.Join(s.watcher.close(), s.tree.Close())
+}
+
+// Closed reports whether Close was called.
+func (s *Syncer) Closed() bool {
+	select {
+	case <-s.closed:
+		return true
+	default:
+		return false
+	}
 }
 
 // sweepInterval is how often an idle loop is told the time, so that it can free what its deletion
@@ -331,6 +357,8 @@ func ask[T any](ctx context.Context, s *Syncer, fn func(*loop.Loop) T) (answer T
 	select {
 	case <-ctx.Done():
 		return answer, ctx.Err()
+	case <-s.closed:
+		return answer, ErrClosed
 	case answer = <-answers:
 		return answer, nil
 	}

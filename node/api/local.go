@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback"
+	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/export"
@@ -62,6 +63,7 @@ type LocalConfig struct {
 	Explain       *Explainer
 	Drain         *Drain
 	Leaving       *Leaving
+	Movers        *relocate.Movers
 	Logger        *slog.Logger
 
 	// WaitApplied waits until this node has applied a revision, and returns the

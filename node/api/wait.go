@@ -69,7 +69,7 @@ func (s *localService) newest(ctx context.Context) (manifest.Revision, error) {
 	for _, t := range open {
 		g.Go(func() error {
 			find := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
-			err := untilObstacle(gctx, find, t.Syncer.Settle)
+			err := untilObstacle(gctx, find, t.Settle)
 			if err == nil || errors.Is(err, worktree.ErrRootLost) {
 				return nil
 			}

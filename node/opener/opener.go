@@ -1,7 +1,6 @@
 package opener
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -22,9 +22,6 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
-	"github.com/gatesync/gatesync/syncer"
-	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -48,7 +45,12 @@ type Opener struct {
 	// Launcher starts hooks with their own mounts and rights. It may be empty.
 	Launcher string
 
-	gates []*vfs.Gate // one for each tree's path
+	// Movers gets the Mover of each tree once that is open. It may be nil.
+	Movers *relocate.Movers
+	// Alive reports whether another member runs. nil means that all do.
+	Alive func(cluster.NodeID) bool
+
+	runners []*treeRunner
 }
 
 // Start opens every tree and passes a function to run that works on it until its context
@@ -56,28 +58,33 @@ type Opener struct {
 // already.
 func (o *Opener) Start(run func(tree string, fn func(context.Context) error)) error {
 	for _, t := range o.Config.Trees {
-		gate := vfs.NewGate(t.Path)
-		o.gates = append(o.gates, gate)
+		r := &treeRunner{Opener: o, settings: t, mounts: &treeMounts{tree: t.Name, log: o.Log}, requests: make(chan reopening)}
+		o.runners = append(o.runners, r)
 		f, known := o.Record.Tree(t.Name)
 		if !known || f.New {
 			run(t.Name, func(ctx context.Context) error {
 				f, err := o.agree(ctx, t.Name)
+				if err == nil {
+					err = r.prepare(f)
+				}
 				if err != nil {
 					return err
 				}
-				return o.openAndRun(ctx, t, f, gate)
+				return r.openAndRun(ctx)
 			})
 			continue
 		}
-		if mount, err := gate.Mount(); err != nil || !mount.Local() { // it may hang, and must not delay the start
-			run(t.Name, func(ctx context.Context) error { return o.openAndRun(ctx, t, f, gate) })
-			continue
-		}
-		tree, err := o.open(t, f, gate)
-		if err != nil {
+		if err := r.prepare(f); err != nil {
 			return err
 		}
-		run(t.Name, func(ctx context.Context) error { return o.runTree(ctx, tree) })
+		if r.mayHang() { // it must not delay the start
+			run(t.Name, r.openAndRun)
+			continue
+		}
+		if err := r.open(context.Background()); err != nil {
+			return err
+		}
+		run(t.Name, r.run)
 	}
 	return nil
 }
@@ -85,77 +92,9 @@ func (o *Opener) Start(run func(tree string, fn func(context.Context) error)) er
 // Hurry makes all trees give up on mounts that hang. Call it before the trees stop, because
 // they stop one after another.
 func (o *Opener) Hurry() {
-	for _, g := range o.gates {
-		g.Hurry()
+	for _, r := range o.runners {
+		r.gate.Load().Hurry()
 	}
-}
-
-func (o *Opener) openAndRun(ctx context.Context, t config.Tree, f datadir.TreeFile, gate *vfs.Gate) error {
-	defer context.AfterFunc(ctx, gate.Hurry)()
-	tree, err := o.open(t, f, gate)
-	if err != nil {
-		return err
-	}
-	return o.runTree(ctx, tree)
-}
-
-// open opens a tree. It uses the gate of the tree's path, so that a mount that hangs does
-// not delay other trees.
-func (o *Opener) open(t config.Tree, f datadir.TreeFile, gate *vfs.Gate) (*trees.Tree, error) {
-	var mask uint32
-	if t.ModeMask != 0 {
-		mask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
-	}
-	edits, err := manifest.ParseEdits(o.Config.Direction(t))
-	if err != nil {
-		return nil, fmt.Errorf("tree %s: %w", t.Name, err)
-	}
-	uid, gid, err := config.ParseOwner(t.Owner)
-	if err != nil {
-		return nil, fmt.Errorf("tree %s: owner %q: %w", t.Name, t.Owner, err)
-	}
-	var earlier func(manifest.Path) []manifest.Entry
-	if manifest.Refuses(t.Preset) {
-		earlier = (&versionHistory{tree: t.Name, log: o.Log}).Earlier
-	}
-	self, mounts := string(o.File.Node), &treeMounts{tree: t.Name, log: o.Log}
-	released, err := o.release(t)
-	if err != nil {
-		return nil, err
-	}
-	clusterWins := o.Config.ClusterWins && t.Storage != syncer.StorageDirect && !o.DryRun
-	if clusterWins {
-		o.makeMissingRoot(t, gate)
-	}
-	sy, err := syncer.Open(syncer.Config{
-		Config: worktree.Config{
-			Tree: t.Name, ClusterID: o.File.Cluster, TreeID: f.ID,
-			Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits, ClusterWins: clusterWins,
-			Unmarked: func() bool { return o.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
-			OpenRoot: func() (vfs.FS, error) {
-				return o.Guard.OpenRoot(t.Name, gate, t.Path, vfs.Options{Node: self, Owner: vfs.Owner{UID: uid, GID: gid}})
-			},
-			Records: datadir.Dir(o.Config.DataDir).Records(t.Name), Ahead: o.Ahead[t.Name], Blobs: o.Blobs,
-			Ignore: o.Ignores[t.Name], ModeMask: mask, Reserve: int64(o.Config.FreeReserve),
-			Earlier: earlier, Evidence: evidenceOf(cmp.Or(o.Config.GatewayRole, o.File.GatewayRole), edits),
-			InHistory: mounts.InHistory, BootID: o.BootID, Logger: o.Logger,
-		},
-		Self: self, Carrier: o.Carrier, Log: released, Check: checkOf(released),
-		MakeRoot: func() error { return makeRoot(t.Path) },
-		Loop: loop.Config{
-			Adopt:     o.File.Adopt,
-			Order:     manifest.OrderOf(t.Preset),
-			MaxDelete: manifest.DeleteLimit{Count: o.Config.Guard.MaxDelete.Count, Percent: o.Config.Guard.MaxDelete.Percent},
-		},
-		Mounts: mounts, Storage: t.Storage, Nudge: t.Nudge,
-		ScanInterval: o.Config.Scan.Std(),
-	})
-	if err != nil {
-		return nil, err
-	}
-	tree := &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released, Deployer: o.deployer(t, released, sy)}
-	o.Trees.Add(tree)
-	return tree, nil
 }
 
 // makeRoot makes the directory of a tree that is gone, with those above it.
@@ -167,23 +106,11 @@ func makeRoot(path string) error {
 }
 
 // makeMissingRoot makes the directory of a tree on a new volume. If that fails, the root is reported as lost.
-func (o *Opener) makeMissingRoot(t config.Tree, gate *vfs.Gate) {
-	_, err := vfs.Pass(gate, "mkdir", func() (struct{}, error) { return struct{}{}, makeRoot(t.Path) }, nil)
+func (o *Opener) makeMissingRoot(tree, path string, gate *vfs.Gate) {
+	_, err := vfs.Pass(gate, "mkdir", func() (struct{}, error) { return struct{}{}, makeRoot(path) }, nil)
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		o.Logger.Warn("cannot make the tree's directory", "tree", t.Name, "err", err)
+		o.Logger.Warn("cannot make the tree's directory", "tree", tree, "err", err)
 	}
-}
-
-// runTree runs a tree until ctx ends. In a dry run the tree is only open.
-func (o *Opener) runTree(ctx context.Context, t *trees.Tree) error {
-	defer context.AfterFunc(ctx, t.Gate.Hurry)()
-	var err error
-	if o.DryRun {
-		<-ctx.Done()
-	} else {
-		err = runReleased(ctx, t)
-	}
-	return errors.Join(err, t.Syncer.Close())
 }
 
 // agree waits until the cluster knows a tree, and returns the values for the marker of its

@@ -12,17 +12,23 @@ const CatchingUp = "bring up to date"
 // longWork is how many paths are worth a job of their own. Fewer are done in a moment.
 const longWork = 200
 
+// catchUpJob is the job of a tree on the board. Its fields are nil while there is none.
+type catchUpJob struct {
+	ctx context.Context
+	end func()
+}
+
 // catchUp says on the board how far a tree is that has many paths to compare, to propose or
 // to write, as after a join. Only the goroutine of Observe calls it.
 func (t *Tree) catchUp(board *work.Board, left int) {
 	switch {
-	case left == 0 && t.endWork != nil:
-		t.endWork()
-		t.working, t.endWork = nil, nil
-	case left >= longWork && t.endWork == nil:
-		t.working, t.endWork = board.Begin(context.Background(), CatchingUp, t.Config.Name)
+	case left == 0 && t.job.end != nil:
+		t.job.end()
+		t.job.ctx, t.job.end = nil, nil
+	case left >= longWork && t.job.end == nil:
+		t.job.ctx, t.job.end = board.Begin(context.Background(), CatchingUp, t.Config.Name)
 	}
-	if t.working != nil {
-		work.Left(t.working, work.Amount{Items: uint64(left)})
+	if t.job.ctx != nil {
+		work.Left(t.job.ctx, work.Amount{Items: uint64(left)})
 	}
 }

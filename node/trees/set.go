@@ -32,10 +32,11 @@ type Tree struct {
 	// Deployer runs the deployments of `gatesync deploy`.
 	Deployer *deploy.Deployer
 
-	working context.Context // of the job on the board; nil if there is none
-	endWork func()
-
+	job     *catchUpJob
 	digests digests
+
+	replaced chan struct{} // closed when the Set has another Tree for this name
+	next     *Tree         // that Tree
 }
 
 // Relative returns an absolute path relative to the tree's directory, and reports whether it is in
@@ -52,14 +53,52 @@ func (t *Tree) Relative(path string) (rel string, inside bool) {
 
 // WaitLoaded waits until the disk has a revision, and the hooks have a result for the files.
 func (t *Tree) WaitLoaded(ctx context.Context, rev manifest.Revision) error {
-	if err := t.Syncer.WaitPlaced(ctx, rev); err != nil {
-		return err
+	return t.Follow(ctx, func(ctx context.Context, t *Tree) error {
+		if err := t.Syncer.WaitPlaced(ctx, rev); err != nil {
+			return err
+		}
+		return t.Release.WaitFollowed(ctx, rev)
+	})
+}
+
+// Settle is Syncer.Settle, and continues if the tree moves meanwhile.
+func (t *Tree) Settle(ctx context.Context) error {
+	return t.Follow(ctx, func(ctx context.Context, t *Tree) error { return t.Syncer.Settle(ctx) })
+}
+
+// Follow calls fn with the tree. If the tree is replaced before fn has succeeded, Follow cancels fn
+// and calls it with the successor.
+func (t *Tree) Follow(ctx context.Context, fn func(context.Context, *Tree) error) error {
+	for ; ; t = t.next {
+		err := t.untilReplaced(ctx, fn)
+		if err == nil || ctx.Err() != nil || !t.Syncer.Closed() {
+			return err
+		}
+		select {
+		case <-t.replaced:
+		case <-ctx.Done():
+			return err
+		}
 	}
-	return t.Release.WaitFollowed(ctx, rev)
+}
+
+func (t *Tree) untilReplaced(ctx context.Context, fn func(context.Context, *Tree) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() {
+		select {
+		case <-t.replaced:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return fn(ctx, t)
 }
 
 // Set has the trees of this node, in the order of the settings. A tree is added once the
-// cluster knows it, and is never removed. A Set is safe for concurrent use.
+// cluster knows it, and is replaced when it moves to another directory. A Set is safe for concurrent use.
 type Set struct {
 	logger *slog.Logger
 	lag    lagTracker
@@ -83,9 +122,18 @@ func NewSet(names []string, logger *slog.Logger) *Set {
 	return s
 }
 
+// Add adds a tree that was opened. It takes the place of a tree with the same name, which must be closed.
 func (s *Set) Add(t *Tree) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	t.replaced = make(chan struct{})
+	if old, ok := Find(s.list, t.Config.Name); ok {
+		s.list[slices.Index(s.list, old)], old.next = t, t
+		t.job = old.job
+		close(old.replaced)
+		return
+	}
+	t.job = &catchUpJob{}
 	s.list = append(s.list, t)
 	if len(s.list) == len(s.names) {
 		close(s.whole)
@@ -224,7 +272,7 @@ func (s *Set) Settle(ctx context.Context, trees []*Tree) error {
 	g, gctx := errgroup.WithContext(ctx)
 	for _, t := range trees {
 		g.Go(func() error {
-			if err := t.Syncer.Settle(gctx); err != nil {
+			if err := t.Settle(gctx); err != nil {
 				return fmt.Errorf("tree %s: %w", t.Config.Name, err)
 			}
 			return nil

@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -131,23 +132,30 @@ func (t *Tree) RestoreConflict(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	j := &stepJob{step: loop.Step{
-		Path: c.Path, Op: loop.PutFile, Expect: loop.Ancestor{Entry: obs.Entry, Stamp: obs.Stamp},
-		New: manifest.Node{Entry: c.Lost}, Ordered: true, // it counts as an edit
-	}}
+	op := loop.PutFile
 	if c.Lost.Kind == manifest.Symlink {
-		j.step.Op = loop.PutSymlink
+		op = loop.PutSymlink
 	}
-	if obs.Result == loop.Gone {
-		j.step.Expect = loop.Ancestor{}
+	if err := t.edit(ctx, g.FS, obs, c.Lost, op); err != nil {
+		return fmt.Errorf("%q was not restored: %w; try again", c.Path, err)
 	}
-	a := &applier{t: t, ctx: ctx, fs: g.FS, jobs: []*stepJob{j}}
+	return t.DropConflict(id)
+}
+
+// edit replaces what a look has seen, and leaves the ancestor as it is. So the change counts as an edit.
+func (t *Tree) edit(ctx context.Context, root vfs.FS, obs loop.Observation, to manifest.Entry, op loop.Op) error {
+	j := &stepJob{step: loop.Step{Path: obs.Path, Op: op, New: manifest.Node{Entry: to}, Ordered: true}}
+	if obs.Result != loop.Gone {
+		j.step.Expect = loop.Ancestor{Entry: obs.Entry, Stamp: obs.Stamp}
+	}
+	a := &applier{t: t, ctx: ctx, fs: root, jobs: []*stepJob{j}}
 	a.stage()
 	if j.outcome == 0 {
 		a.step(j)
 	}
+	a.removeOutdated()
 	if j.treeChanged {
-		if err := g.FS.SyncDir(c.Path.Dir()); err != nil {
+		if err := root.SyncDir(obs.Path.Dir()); err != nil {
 			return fmt.Errorf("flush: %w", err)
 		}
 	}
@@ -156,9 +164,9 @@ func (t *Tree) RestoreConflict(ctx context.Context, id string) error {
 		t.persister.add(Job{donePlans: []string{j.name}})
 	}
 	if j.outcome != loop.StepDone {
-		return fmt.Errorf("%q was not restored: %w; try again", c.Path, j.err)
+		return cmp.Or(j.err, errOvertaken)
 	}
-	return t.DropConflict(id)
+	return nil
 }
 
 // settledLook looks at a path until no program writes there.

@@ -33,5 +33,5 @@
 // recognizes it, marker.go reads and writes its marker, and beat.go repairs that.
 // record.go, persist.go and codec.go save the records, and ahead.go reads them early.
 // target.go is for pushes, lister.go lists the tree for them, and arrived.go
-// takes in their large files.
+// takes in their large files. copy.go is for the directories that a tree moves between.
 package worktree

@@ -38,9 +38,19 @@ var ErrRootBare = errors.New("the root has no marker")
 // counts as unknown. order is the one in which files come and go.
 func OpenTarget(cfg Config, order manifest.Order, fresh bool) (*Target, error) {
 	cfg.Generation, cfg.Since = 1, 1
-	tree, opened, err := Open(cfg, NoHooks())
+	tree, state, err := openWithRoot(cfg, NoHooks(), fresh)
 	if err != nil {
 		return nil, err
+	}
+	tree.root.tendTarget()
+	return newTarget(tree, order, state), nil
+}
+
+// openWithRoot is Open, and fails if the root cannot be used.
+func openWithRoot(cfg Config, hooks Hooks, fresh bool) (*Tree, loop.State, error) {
+	tree, opened, err := Open(cfg, hooks)
+	if err != nil {
+		return nil, loop.State{}, err
 	}
 	if lost, bare := tree.root.State(); lost != "" {
 		if _, err = tree.FindRoot(context.Background(), bare && fresh); errors.Is(err, ErrNoMarker) {
@@ -53,14 +63,17 @@ func OpenTarget(cfg Config, order manifest.Order, fresh bool) (*Target, error) {
 		}
 	}
 	if err != nil {
-		return nil, errors.Join(err, tree.Close())
+		return nil, loop.State{}, errors.Join(err, tree.Close())
 	}
-	tree.root.tendTarget()
-	t := &Target{tree: tree, order: order, ancestors: opened.State.Ancestors, revision: opened.State.Floor()}
+	return tree, opened.State, nil
+}
+
+func newTarget(tree *Tree, order manifest.Order, state loop.State) *Target {
+	t := &Target{tree: tree, order: order, ancestors: state.Ancestors, revision: state.Floor()}
 	ctx, end := context.WithCancel(context.Background())
 	t.stopRecords = end
 	t.background.Go(func() { tree.RunRecords(ctx) })
-	return t, nil
+	return t
 }
 
 // tendTarget removes the .gatesync directory of a target that needs none. The lock of a push makes one

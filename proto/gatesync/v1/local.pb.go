@@ -4613,6 +4613,142 @@ func (x *LeaveResponse) GetConflicts() uint64 {
 	return 0
 }
 
+type MoveTreeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tree          string                 `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"` // may be empty if there is only one
+	Dir           string                 `protobuf:"bytes,2,opt,name=dir,proto3" json:"dir,omitempty"`   // absolute, like link
+	Back          bool                   `protobuf:"varint,3,opt,name=back,proto3" json:"back,omitempty"`
+	Link          string                 `protobuf:"bytes,4,opt,name=link,proto3" json:"link,omitempty"`
+	DryRun        bool                   `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	TimeoutNs     int64                  `protobuf:"varint,6,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveTreeRequest) Reset() {
+	*x = MoveTreeRequest{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveTreeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveTreeRequest) ProtoMessage() {}
+
+func (x *MoveTreeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveTreeRequest.ProtoReflect.Descriptor instead.
+func (*MoveTreeRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *MoveTreeRequest) GetTree() string {
+	if x != nil {
+		return x.Tree
+	}
+	return ""
+}
+
+func (x *MoveTreeRequest) GetDir() string {
+	if x != nil {
+		return x.Dir
+	}
+	return ""
+}
+
+func (x *MoveTreeRequest) GetBack() bool {
+	if x != nil {
+		return x.Back
+	}
+	return false
+}
+
+func (x *MoveTreeRequest) GetLink() string {
+	if x != nil {
+		return x.Link
+	}
+	return ""
+}
+
+func (x *MoveTreeRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *MoveTreeRequest) GetTimeoutNs() int64 {
+	if x != nil {
+		return x.TimeoutNs
+	}
+	return 0
+}
+
+type MoveTreeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`       // of `move --json`, which package internal/relocate defines
+	Failure       string                 `protobuf:"bytes,2,opt,name=failure,proto3" json:"failure,omitempty"` // what went wrong after the switch
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveTreeResponse) Reset() {
+	*x = MoveTreeResponse{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveTreeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveTreeResponse) ProtoMessage() {}
+
+func (x *MoveTreeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveTreeResponse.ProtoReflect.Descriptor instead.
+func (*MoveTreeResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *MoveTreeResponse) GetJson() []byte {
+	if x != nil {
+		return x.Json
+	}
+	return nil
+}
+
+func (x *MoveTreeResponse) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
 var File_gatesync_v1_local_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_local_proto_rawDesc = "" +
@@ -4918,7 +5054,18 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\n" +
 	"timeout_ns\x18\x02 \x01(\x03R\ttimeoutNs\"-\n" +
 	"\rLeaveResponse\x12\x1c\n" +
-	"\tconflicts\x18\x01 \x01(\x04R\tconflicts2\xe6\x15\n" +
+	"\tconflicts\x18\x01 \x01(\x04R\tconflicts\"\x97\x01\n" +
+	"\x0fMoveTreeRequest\x12\x12\n" +
+	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x10\n" +
+	"\x03dir\x18\x02 \x01(\tR\x03dir\x12\x12\n" +
+	"\x04back\x18\x03 \x01(\bR\x04back\x12\x12\n" +
+	"\x04link\x18\x04 \x01(\tR\x04link\x12\x17\n" +
+	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x1d\n" +
+	"\n" +
+	"timeout_ns\x18\x06 \x01(\x03R\ttimeoutNs\"@\n" +
+	"\x10MoveTreeResponse\x12\x12\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\x12\x18\n" +
+	"\afailure\x18\x02 \x01(\tR\afailure2\xaf\x16\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -4948,7 +5095,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\tAddTarget\x12\x1d.gatesync.v1.AddTargetRequest\x1a\x1e.gatesync.v1.AddTargetResponse\x12S\n" +
 	"\fRemoveTarget\x12 .gatesync.v1.RemoveTargetRequest\x1a!.gatesync.v1.RemoveTargetResponse\x128\n" +
 	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse\x12G\n" +
-	"\bHoldTree\x12\x1c.gatesync.v1.HoldTreeRequest\x1a\x1d.gatesync.v1.HoldTreeResponse\x12>\n" +
+	"\bHoldTree\x12\x1c.gatesync.v1.HoldTreeRequest\x1a\x1d.gatesync.v1.HoldTreeResponse\x12G\n" +
+	"\bMoveTree\x12\x1c.gatesync.v1.MoveTreeRequest\x1a\x1d.gatesync.v1.MoveTreeResponse\x12>\n" +
 	"\x05Drain\x12\x19.gatesync.v1.DrainRequest\x1a\x1a.gatesync.v1.DrainResponse\x12>\n" +
 	"\x05Leave\x12\x19.gatesync.v1.LeaveRequest\x1a\x1a.gatesync.v1.LeaveResponse\x12A\n" +
 	"\x06Locate\x12\x1a.gatesync.v1.LocateRequest\x1a\x1b.gatesync.v1.LocateResponse\x12S\n" +
@@ -4971,7 +5119,7 @@ func file_gatesync_v1_local_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_local_proto_rawDescData
 }
 
-var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
+var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
 var file_gatesync_v1_local_proto_goTypes = []any{
 	(*StatusRequest)(nil),            // 0: gatesync.v1.StatusRequest
 	(*StatusResponse)(nil),           // 1: gatesync.v1.StatusResponse
@@ -5049,27 +5197,29 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*DrainResponse)(nil),            // 73: gatesync.v1.DrainResponse
 	(*LeaveRequest)(nil),             // 74: gatesync.v1.LeaveRequest
 	(*LeaveResponse)(nil),            // 75: gatesync.v1.LeaveResponse
-	(*HookRun)(nil),                  // 76: gatesync.v1.HookRun
-	(*BlobInfo)(nil),                 // 77: gatesync.v1.BlobInfo
-	(*Entry)(nil),                    // 78: gatesync.v1.Entry
-	(*RolloutRules)(nil),             // 79: gatesync.v1.RolloutRules
-	(*Change)(nil),                   // 80: gatesync.v1.Change
-	(*Result)(nil),                   // 81: gatesync.v1.Result
-	(*Node)(nil),                     // 82: gatesync.v1.Node
-	(*PutTarget)(nil),                // 83: gatesync.v1.PutTarget
-	(*RenewFileTokenRequest)(nil),    // 84: gatesync.v1.RenewFileTokenRequest
-	(*SecretStatusRequest)(nil),      // 85: gatesync.v1.SecretStatusRequest
-	(*PutSecret)(nil),                // 86: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),            // 87: gatesync.v1.RevokeSecrets
-	(*WhyRequest)(nil),               // 88: gatesync.v1.WhyRequest
-	(*RenewFileTokenResponse)(nil),   // 89: gatesync.v1.RenewFileTokenResponse
-	(*SecretStatusResponse)(nil),     // 90: gatesync.v1.SecretStatusResponse
-	(*Commit)(nil),                   // 91: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 92: gatesync.v1.WhyResponse
+	(*MoveTreeRequest)(nil),          // 76: gatesync.v1.MoveTreeRequest
+	(*MoveTreeResponse)(nil),         // 77: gatesync.v1.MoveTreeResponse
+	(*HookRun)(nil),                  // 78: gatesync.v1.HookRun
+	(*BlobInfo)(nil),                 // 79: gatesync.v1.BlobInfo
+	(*Entry)(nil),                    // 80: gatesync.v1.Entry
+	(*RolloutRules)(nil),             // 81: gatesync.v1.RolloutRules
+	(*Change)(nil),                   // 82: gatesync.v1.Change
+	(*Result)(nil),                   // 83: gatesync.v1.Result
+	(*Node)(nil),                     // 84: gatesync.v1.Node
+	(*PutTarget)(nil),                // 85: gatesync.v1.PutTarget
+	(*RenewFileTokenRequest)(nil),    // 86: gatesync.v1.RenewFileTokenRequest
+	(*SecretStatusRequest)(nil),      // 87: gatesync.v1.SecretStatusRequest
+	(*PutSecret)(nil),                // 88: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),            // 89: gatesync.v1.RevokeSecrets
+	(*WhyRequest)(nil),               // 90: gatesync.v1.WhyRequest
+	(*RenewFileTokenResponse)(nil),   // 91: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 92: gatesync.v1.SecretStatusResponse
+	(*Commit)(nil),                   // 93: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 94: gatesync.v1.WhyResponse
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
 	4,  // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
-	76, // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
+	78, // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
 	9,  // 2: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
 	14, // 3: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
 	15, // 4: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
@@ -5077,24 +5227,24 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	14, // 6: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
 	15, // 7: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
 	16, // 8: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
-	77, // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
-	78, // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
+	79, // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
+	80, // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
 	24, // 11: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
 	27, // 12: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
 	15, // 13: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
 	45, // 14: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
 	48, // 15: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
 	49, // 16: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	79, // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	80, // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	81, // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	81, // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	82, // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	83, // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
 	53, // 20: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	82, // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	84, // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
 	56, // 22: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
 	57, // 23: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
 	53, // 24: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	78, // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	83, // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	80, // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	85, // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
 	45, // 27: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
 	45, // 28: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
 	0,  // 29: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
@@ -5102,10 +5252,10 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	5,  // 31: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
 	7,  // 32: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
 	10, // 33: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	84, // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
-	85, // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
-	86, // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
-	87, // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	86, // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	87, // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	88, // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	89, // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
 	12, // 38: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
 	17, // 39: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
 	19, // 40: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
@@ -5123,56 +5273,58 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	54, // 52: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
 	58, // 53: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
 	60, // 54: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	88, // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	90, // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
 	64, // 56: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	72, // 57: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	74, // 58: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
-	20, // 59: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	22, // 60: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	62, // 61: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	46, // 62: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	66, // 63: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	68, // 64: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	70, // 65: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	1,  // 66: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,  // 67: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,  // 68: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,  // 69: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11, // 70: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	89, // 71: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	90, // 72: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	90, // 73: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	90, // 74: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	13, // 75: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18, // 76: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	91, // 77: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26, // 78: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29, // 79: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31, // 80: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33, // 81: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35, // 82: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37, // 83: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39, // 84: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41, // 85: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43, // 86: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50, // 87: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52, // 88: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55, // 89: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59, // 90: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61, // 91: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	92, // 92: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	65, // 93: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	73, // 94: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	75, // 95: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	21, // 96: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23, // 97: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63, // 98: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	47, // 99: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	67, // 100: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	69, // 101: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	71, // 102: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	66, // [66:103] is the sub-list for method output_type
-	29, // [29:66] is the sub-list for method input_type
+	76, // 57: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
+	72, // 58: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	74, // 59: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	20, // 60: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	22, // 61: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	62, // 62: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	46, // 63: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	66, // 64: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	68, // 65: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	70, // 66: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	1,  // 67: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	3,  // 68: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	6,  // 69: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	8,  // 70: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	11, // 71: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	91, // 72: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	92, // 73: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	92, // 74: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	92, // 75: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	13, // 76: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	18, // 77: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	93, // 78: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	26, // 79: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	29, // 80: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	31, // 81: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	33, // 82: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	35, // 83: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	37, // 84: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	39, // 85: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	41, // 86: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	43, // 87: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	50, // 88: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	52, // 89: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	55, // 90: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	59, // 91: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	61, // 92: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	94, // 93: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	65, // 94: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	77, // 95: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	73, // 96: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	75, // 97: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	21, // 98: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	23, // 99: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	63, // 100: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	47, // 101: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	67, // 102: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	69, // 103: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	71, // 104: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	67, // [67:105] is the sub-list for method output_type
+	29, // [29:67] is the sub-list for method input_type
 	29, // [29:29] is the sub-list for extension type_name
 	29, // [29:29] is the sub-list for extension extendee
 	0,  // [0:29] is the sub-list for field type_name
@@ -5217,7 +5369,7 @@ func file_gatesync_v1_local_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_local_proto_rawDesc), len(file_gatesync_v1_local_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   76,
+			NumMessages:   78,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

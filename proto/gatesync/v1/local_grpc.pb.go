@@ -47,6 +47,7 @@ const (
 	Local_RemoveTarget_FullMethodName     = "/gatesync.v1.Local/RemoveTarget"
 	Local_Why_FullMethodName              = "/gatesync.v1.Local/Why"
 	Local_HoldTree_FullMethodName         = "/gatesync.v1.Local/HoldTree"
+	Local_MoveTree_FullMethodName         = "/gatesync.v1.Local/MoveTree"
 	Local_Drain_FullMethodName            = "/gatesync.v1.Local/Drain"
 	Local_Leave_FullMethodName            = "/gatesync.v1.Local/Leave"
 	Local_Locate_FullMethodName           = "/gatesync.v1.Local/Locate"
@@ -103,6 +104,8 @@ type LocalClient interface {
 	Why(ctx context.Context, in *WhyRequest, opts ...grpc.CallOption) (*WhyResponse, error)
 	// HoldTree keeps a tree of this node at a revision, or ends that.
 	HoldTree(ctx context.Context, in *HoldTreeRequest, opts ...grpc.CallOption) (*HoldTreeResponse, error)
+	// MoveTree moves a tree of this node to another directory.
+	MoveTree(ctx context.Context, in *MoveTreeRequest, opts ...grpc.CallOption) (*MoveTreeResponse, error)
 	// Drain makes /readyz answer 503, waits, and stops the daemon. If the call ends early, the
 	// node goes on as before.
 	Drain(ctx context.Context, in *DrainRequest, opts ...grpc.CallOption) (*DrainResponse, error)
@@ -479,6 +482,16 @@ func (c *localClient) HoldTree(ctx context.Context, in *HoldTreeRequest, opts ..
 	return out, nil
 }
 
+func (c *localClient) MoveTree(ctx context.Context, in *MoveTreeRequest, opts ...grpc.CallOption) (*MoveTreeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MoveTreeResponse)
+	err := c.cc.Invoke(ctx, Local_MoveTree_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *localClient) Drain(ctx context.Context, in *DrainRequest, opts ...grpc.CallOption) (*DrainResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DrainResponse)
@@ -614,6 +627,8 @@ type LocalServer interface {
 	Why(context.Context, *WhyRequest) (*WhyResponse, error)
 	// HoldTree keeps a tree of this node at a revision, or ends that.
 	HoldTree(context.Context, *HoldTreeRequest) (*HoldTreeResponse, error)
+	// MoveTree moves a tree of this node to another directory.
+	MoveTree(context.Context, *MoveTreeRequest) (*MoveTreeResponse, error)
 	// Drain makes /readyz answer 503, waits, and stops the daemon. If the call ends early, the
 	// node goes on as before.
 	Drain(context.Context, *DrainRequest) (*DrainResponse, error)
@@ -727,6 +742,9 @@ func (UnimplementedLocalServer) Why(context.Context, *WhyRequest) (*WhyResponse,
 }
 func (UnimplementedLocalServer) HoldTree(context.Context, *HoldTreeRequest) (*HoldTreeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method HoldTree not implemented")
+}
+func (UnimplementedLocalServer) MoveTree(context.Context, *MoveTreeRequest) (*MoveTreeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method MoveTree not implemented")
 }
 func (UnimplementedLocalServer) Drain(context.Context, *DrainRequest) (*DrainResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Drain not implemented")
@@ -1220,6 +1238,24 @@ func _Local_HoldTree_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Local_MoveTree_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MoveTreeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).MoveTree(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_MoveTree_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).MoveTree(ctx, req.(*MoveTreeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Local_Drain_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DrainRequest)
 	if err := dec(in); err != nil {
@@ -1468,6 +1504,10 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "HoldTree",
 			Handler:    _Local_HoldTree_Handler,
+		},
+		{
+			MethodName: "MoveTree",
+			Handler:    _Local_MoveTree_Handler,
 		},
 		{
 			MethodName: "Drain",

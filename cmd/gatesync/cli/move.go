@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/relocate"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) moveCmd() *cobra.Command {
+	req, timeout := &pb.MoveTreeRequest{}, 30*time.Minute
+	cmd := &cobra.Command{
+		Use:   "move DIR",
+		Short: "Move a tree of this node to another directory, while the daemon runs",
+		Long: `Move a tree of this node to another directory: from a mount to a local disk, to
+another disk, or to a mount. DIR is new or empty, a directory that the tree has
+left, or a directory that other nodes of the cluster share.
+
+The node fills DIR from its own content, brings ignored files and local links
+along, switches the gateway's path in one step, and runs apply. Writes made
+meanwhile are carried over, or saved as conflicts. The old directory is kept.
+
+If the gateway's path is a symbolic link, the link is replaced. A plain directory
+is exchanged with a link. A mount point needs the tree's hooks.switch.`,
+		Example: `  gatesync move --data-dir /var/lib/gatesync --dry-run /srv/gateway/server
+  gatesync move --data-dir /var/lib/gatesync --link /opt/apim/server /srv/gateway/server
+  gatesync move --data-dir /var/lib/gatesync --back`,
+		Args: atMostOne("DIR"),
+	}
+	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree's `NAME`, if this node has several")
+	cmd.Flags().StringVar(&req.Link, "link", "", "`PATH` of the symbolic link through which the gateway reads the tree")
+	cmd.Flags().BoolVar(&req.Back, "back", false, "return to the directory that the tree has left last, as from the standby copy")
+	cmd.Flags().BoolVar(&req.DryRun, "dry-run", false, "say what would happen, and change nothing")
+	durationVar(cmd.Flags(), &timeout, "timeout", "give up after this time")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		switch {
+		case req.Back == (len(args) == 1), len(args) == 1 && args[0] == "":
+			return usage(cmd, errors.New("expected either DIR or --back"))
+		case timeout <= 0:
+			return usage(cmd, errors.New("--timeout must be more than 0"))
+		case !req.Back:
+			req.Dir, err = config.TypedPath(args[0])
+		}
+		if err == nil && req.Link != "" {
+			req.Link, err = config.TypedPath(req.Link)
+		}
+		if err != nil {
+			return usage(cmd, err)
+		}
+		req.TimeoutNs = int64(timeout)
+		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+			res, err := c.MoveTree(cmd.Context(), req)
+			if err != nil {
+				return err
+			}
+			return a.reportMove(res)
+		})
+	}
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) reportMove(answer *pb.MoveTreeResponse) error {
+	var res relocate.Result
+	if err := json.Unmarshal(answer.GetJson(), &res); err != nil {
+		return err
+	}
+	if !a.json {
+		fmt.Fprint(a.Stdout, describeMove(res))
+	} else if err := a.printJSON(res); err != nil {
+		return err
+	}
+	if why := answer.GetFailure(); why != "" {
+		return fmt.Errorf("the gateway's path leads to %s now, but %s; see `gatesync status`", res.To, why)
+	}
+	return nil
+}
+
+func describeMove(res relocate.Result) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	moved, is := "has moved", "is"
+	if res.DryRun {
+		moved, is = "would move", "would be"
+	}
+	line("tree %s %s to %s, at revision %d", res.Tree, moved, res.To, res.Revision)
+	if res.Method == relocate.ByHook {
+		line("  the gateway's path %s switched by hooks.switch", is)
+	} else {
+		line("  %s %s a link to it", res.Link, is)
+	}
+	line("  the old directory %s kept as %s", is, res.From)
+	if len(res.SharedWith) > 0 {
+		line("  the new directory %s shared with %s", is, strings.Join(res.SharedWith, ", "))
+	}
+	if !res.DryRun {
+		line("  entries written: %d, removed: %d; ignored files and local links brought along: %d; edits carried over: %d",
+			res.Written, res.Removed, res.Local, res.Carried)
+	}
+	if len(res.Conflicts) > 0 {
+		line("  saved as conflicts: %d, such as %q; `gatesync conflicts` lists them", len(res.Conflicts), res.Conflicts[0])
+	}
+	for _, w := range res.Warnings {
+		line("  warning: %s", w)
+	}
+	return b.String()
+}

@@ -1,0 +1,234 @@
+package relocate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	pollInterval = 100 * time.Millisecond
+	// sharedTimeout is how long the steward of a shared directory gets to place the tree's files there.
+	sharedTimeout = 15 * time.Second
+)
+
+// destination is what was found at a directory that is to be filled or joined.
+type destination struct {
+	marked bool     // it has the tree's marker
+	users  []string // the other running nodes whose tree it is
+}
+
+// checkApart refuses a directory that overlaps with another one of this node.
+func (m *Mover) checkApart(dir string) error {
+	s := m.State()
+	if dir == s.Directory || dir == bindSource(s.Directory) {
+		return refuse("tree %s is in %s already", m.cfg.Tree.Name, dir)
+	}
+	if m.hidden(dir) {
+		return refuse("hooks.switch has mounted another directory at %s: mount the former one somewhere else, and move the tree there", dir)
+	}
+	taken := m.cfg.Reserved()
+	taken["the tree's directory"] = s.Directory
+	for what, other := range taken {
+		if other != "" && config.Nested(dir, Resolve(other)) {
+			return refuse("%s and %s (%s) lie in one another: name another directory", dir, what, other)
+		}
+	}
+	if s.Places[dir].Remote && !remote(dir) {
+		return refuse("%s was on a file server and is on a local disk now: mount it first", dir)
+	}
+	return nil
+}
+
+// hidden reports whether hooks.switch has mounted another directory over this one.
+func (m *Mover) hidden(dir string) bool {
+	s := m.journal.get()
+	return s.Covered && dir == Resolve(s.Path)
+}
+
+// inspect refuses a directory that cannot take a tree of this size. It writes nothing.
+func (m *Mover) inspect(dir string, gate *vfs.Gate, tree *manifest.Manifest) (destination, error) {
+	if err := m.checkApart(dir); err != nil {
+		return destination{}, err
+	}
+	d, err := vfs.Pass(gate, "inspect", func() (destination, error) { return m.inspectFiles(dir, tree) }, nil)
+	var refused *RefusedError
+	if err != nil && !errors.As(err, &refused) {
+		err = refuse("%s cannot be used: %v", dir, err)
+	}
+	return d, err
+}
+
+func (m *Mover) inspectFiles(dir string, tree *manifest.Manifest) (d destination, err error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		above := filepath.Dir(dir)
+		for _, err := os.Stat(above); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(above) {
+			above = filepath.Dir(above)
+		}
+		if err := m.checkWritable(above, "the new directory "+dir); err != nil {
+			return d, err
+		}
+		return d, m.checkSpace(above, tree)
+	}
+	if err != nil {
+		return d, err
+	}
+	if err := m.checkWritable(dir, "the tree's files"); err != nil {
+		return d, err
+	}
+	marker, err := vfs.MarkerOf(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		for _, e := range entries {
+			if e.Name() != "lost+found" && e.Name() != manifest.MarkerDir {
+				return d, refuse("%s has files that are not known to belong to tree %s, such as %q, and nothing is overwritten: "+
+					"name a directory that is empty or does not exist", dir, m.cfg.Tree.Name, e.Name())
+			}
+		}
+		return d, m.checkSpace(dir, tree)
+	}
+	if err == nil {
+		w := m.cfg.Worktree
+		err = worktree.CheckMarker(marker, w.ClusterID, w.TreeID, w.Generation, 1)
+	}
+	if err != nil {
+		return d, err
+	}
+	d.marked = true
+	d.users, err = m.usersOf(dir)
+	return d, err
+}
+
+func (m *Mover) checkSpace(dir string, tree *manifest.Manifest) error {
+	var st unix.Statfs_t
+	if err := unix.Statfs(dir, &st); err != nil {
+		return err
+	}
+	need := m.cfg.Worktree.Reserve
+	tree.All(func(_ manifest.Path, n manifest.Node) bool { need += n.Entry.Size; return true })
+	if free := int64(st.Bavail) * st.Bsize; st.Blocks > 0 && free < need {
+		return refuse("%s has %d MiB free, and the tree needs %d MiB with free_reserve: make room, or name another directory",
+			dir, free>>20, need>>20+1)
+	}
+	return nil
+}
+
+// usersOf names the other running nodes whose tree a directory is. A node that has left it has announced another nonce.
+func (m *Mover) usersOf(dir string) (names []string, err error) {
+	nonces, err := vfs.NotesOf(dir, syncer.NoncePrefix)
+	shares := m.cfg.Shares()
+	for note, nonce := range nonces {
+		id := cluster.NodeID(strings.TrimPrefix(note, syncer.NoncePrefix))
+		report, announced := shares.Of(id)
+		if name, runs := m.cfg.Running(id); runs && id != m.cfg.Self && (!announced || report.Nonce == strings.TrimSpace(string(nonce))) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+// makeDir makes a directory with the owner and the mode of the tree's present one, which is nil if it does not answer.
+// Files get the owner of their directory. A directory with a marker stays as it is.
+func (m *Mover) makeDir(dir string, gate *vfs.Gate, like fs.FileInfo) error {
+	return gate.Do("mkdir", func() error {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+		uid, gid := -1, -1
+		if like != nil {
+			uid, gid = ownerOf(like)
+		}
+		if owner := m.cfg.RootOptions.Owner; owner.UID != nil {
+			uid = int(*owner.UID)
+		}
+		if owner := m.cfg.RootOptions.Owner; owner.GID != nil {
+			gid = int(*owner.GID)
+		}
+		if os.Chown(dir, uid, gid) != nil { // only root gives files away
+			_ = os.Chown(dir, -1, gid)
+		}
+		if like != nil {
+			_ = os.Chmod(dir, like.Mode()|0o700) // it may belong to another user
+		}
+		return nil
+	})
+}
+
+// lock keeps other nodes from filling a directory at the same time. A kill releases it.
+func (m *Mover) lock(ctx context.Context, dir string, gate *vfs.Gate) (unlock func(), err error) {
+	path, flags := dir, os.O_RDONLY
+	if remote(dir) { // NFS locks only files that are open for writing
+		path, flags = filepath.Join(dir, manifest.MarkerDir, "move.lock"), os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW
+		root, err := gate.OpenRoot(m.cfg.RootOptions)
+		if err != nil {
+			return nil, err
+		}
+		_, err = root.MarkerIdentity() // makes the directory
+		if err = errors.Join(err, root.Close()); err != nil {
+			return nil, err
+		}
+	}
+	f, err := vfs.Pass(gate, "open", func() (*os.File, error) { return os.OpenFile(path, flags, 0o666) }, func(f *os.File) { _ = f.Close() })
+	if errors.Is(err, fs.ErrPermission) {
+		return func() {}, nil // the lock file is another user's
+	} else if err != nil {
+		return nil, err
+	}
+	unlock = func() { _ = gate.Close("close", f.Close) }
+	for errors.Is(gate.Do("lock", func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }), unix.EWOULDBLOCK) {
+		if err := wait.For(ctx, pollInterval); err != nil {
+			unlock()
+			return nil, fmt.Errorf("another node is moving to %s: %w", dir, err)
+		}
+	}
+	return unlock, nil // a file system without locks is no obstacle
+}
+
+// awaitShared waits until a shared directory has had each of the tree's entries. Only its steward writes there.
+func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, view manifest.View) error {
+	t := m.cfg.Current()
+	var missing []manifest.Path
+	view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
+		if !t.Syncer.Worktree().Ignores(p, n.Entry.IsDir()) {
+			missing = append(missing, p)
+		}
+		return true
+	})
+	for deadline := time.Now().Add(sharedTimeout); ; {
+		if newer, ok := t.Release.View(t.Config.Name); ok {
+			view = newer
+		}
+		missing = slices.DeleteFunc(missing, func(p manifest.Path) bool {
+			want := view.Manifest.Entry(p)
+			info, err := vfs.Pass(gate, "lstat", func() (fs.FileInfo, error) { return os.Lstat(filepath.Join(dir, string(p))) }, nil)
+			return want.Absent() || err == nil && (want.Kind != manifest.File || info.Size() == want.Size)
+		})
+		switch {
+		case len(missing) == 0:
+			return nil
+		case time.Now().After(deadline):
+			return refuse("other nodes use %s, and it lacks the committed version of %d paths, such as %q: `gatesync status` there says why",
+				dir, len(missing), missing[0])
+		}
+		if err := wait.For(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+}

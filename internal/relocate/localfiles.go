@@ -1,0 +1,286 @@
+package relocate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+const (
+	// maxWarnings is how many files that could not be brought along are named.
+	maxWarnings = 10
+	// bringName is the name of a file while it is copied. No tree replicates it.
+	bringName = manifest.MarkerDir + "-bring.tmp"
+)
+
+// sourceDir is a directory from which local files are brought along.
+type sourceDir struct {
+	dir  string
+	gate *vfs.Gate
+	info fs.FileInfo // nil if it does not answer
+}
+
+// source returns the tree's present directory.
+func (m *Mover) source(ctx context.Context) sourceDir {
+	dir := m.State().Directory
+	s := sourceDir{dir: dir, gate: m.gate(ctx, dir)}
+	if !m.rootLost() {
+		s.info, _ = vfs.Pass(s.gate, "stat", func() (fs.FileInfo, error) { return os.Stat(dir) }, nil)
+	}
+	return s
+}
+
+func (m *Mover) rootLost() bool {
+	t := m.cfg.Current()
+	lost, _ := t.Syncer.Worktree().Root().State()
+	return lost != "" || t.Gate.Hung() != nil
+}
+
+// bringPolicy says which local files of the destination are replaced.
+type bringPolicy struct {
+	owners  bool      // the tree's own entries get the owners that they have in the source
+	newer   bool      // a newer file replaces an older one
+	mirror  bool      // any other file replaces it, and what the source lacks is removed
+	written time.Time // only files that were written after this are brought
+}
+
+// bringer copies what is not replicated: ignored files, links that leave the tree, and owners.
+type bringer struct {
+	bringPolicy
+	source   sourceDir
+	toGate   *vfs.Gate
+	from, to *os.Root
+	ignores  func(p manifest.Path, isDir bool) bool
+	res      *Result
+	failures int
+	stale    []manifest.Path // of the destination, and gone from the source
+}
+
+// bring copies the local files. What it cannot bring is a warning and no error.
+func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *vfs.Gate, policy bringPolicy, res *Result) {
+	tree := m.cfg.Current().Syncer.Worktree()
+	b := &bringer{bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
+	if owner := m.cfg.RootOptions.Owner; owner.UID != nil || owner.GID != nil {
+		b.owners = false
+	}
+	err := errors.New("it does not answer")
+	if source.info != nil {
+		err = b.run(ctx, dir, func() bool { // an emptied directory must not empty the copy
+			g, done, err := tree.Root().Borrow()
+			if err != nil {
+				return false
+			}
+			defer done()
+			return tree.Root().Verify(g) == nil
+		})
+	}
+	if err != nil && ctx.Err() == nil {
+		res.warn("ignored files and local links were not brought from %s: %v", source.dir, err)
+	}
+	if b.failures > maxWarnings {
+		res.warn("%d more files were not brought along", b.failures-maxWarnings)
+	}
+}
+
+func (b *bringer) run(ctx context.Context, dir string, sourceIsTree func() bool) (err error) {
+	open := func(gate *vfs.Gate, dir string) (*os.Root, error) {
+		return vfs.Pass(gate, "open", func() (*os.Root, error) { return os.OpenRoot(dir) }, func(r *os.Root) { _ = r.Close() })
+	}
+	if b.from, err = open(b.source.gate, b.source.dir); err != nil {
+		return err
+	}
+	defer b.source.gate.Close("close", b.from.Close) //nolint:errcheck // a directory has no unwritten data
+	if b.to, err = open(b.toGate, dir); err != nil {
+		return err
+	}
+	defer b.toGate.Close("close", b.to.Close) //nolint:errcheck // likewise
+	if err := b.walk(ctx, ""); err != nil || len(b.stale) == 0 || !sourceIsTree() {
+		return err
+	}
+	for _, p := range b.stale {
+		b.note(p, b.toGate.Long("remove", func() error { return b.to.RemoveAll(string(p)) }))
+	}
+	return nil
+}
+
+// entry is a name in a directory.
+type entry struct {
+	fs.FileInfo
+	target string // of a link
+}
+
+// list reads a directory. It leaves out the files of gatesync and of the NFS client.
+func list(gate *vfs.Gate, root *os.Root, dir manifest.Path) (map[string]entry, error) {
+	return vfs.PassLong(gate, "list", func() (map[string]entry, error) {
+		found, err := fs.ReadDir(root.FS(), filepath.Clean(string(dir)))
+		entries := map[string]entry{}
+		for _, d := range found {
+			p := dir.Join(d.Name())
+			if strings.HasPrefix(d.Name(), manifest.MarkerDir) || manifest.SillyRenamed(p) || p == "lost+found" {
+				continue
+			}
+			if info, err := root.Lstat(string(p)); err == nil {
+				e := entry{FileInfo: info}
+				if info.Mode()&fs.ModeSymlink != 0 {
+					e.target, _ = root.Readlink(string(p))
+				}
+				entries[d.Name()] = e
+			}
+		}
+		return entries, err
+	}, nil)
+}
+
+func (b *bringer) walk(ctx context.Context, dir manifest.Path) error {
+	theirs, err := list(b.source.gate, b.from, dir)
+	if err != nil {
+		return err
+	}
+	ours, err := list(b.toGate, b.to, dir)
+	if err != nil {
+		return err
+	}
+	for name, e := range ours {
+		if _, stays := theirs[name]; b.mirror && !stays && b.local(dir.Join(name), e) {
+			b.stale = append(b.stale, dir.Join(name))
+		}
+	}
+	for name, e := range theirs {
+		p := dir.Join(name)
+		there, err := b.entry(p, e, ours[name])
+		if err == nil && there && e.IsDir() {
+			err = b.walk(ctx, p)
+		}
+		if errors.Is(err, vfs.ErrHung) || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+		b.note(p, err)
+	}
+	return nil
+}
+
+func (b *bringer) note(p manifest.Path, err error) {
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	if b.failures++; b.failures <= maxWarnings {
+		b.res.warn("%q was not brought along: %v", p, err)
+	}
+}
+
+// local reports whether an entry is not replicated.
+func (b *bringer) local(p manifest.Path, e entry) bool {
+	return b.ignores(p, e.IsDir()) || !e.IsDir() && !e.Mode().IsRegular() &&
+		(e.target == "" || manifest.CheckLink(p, manifest.RelativeTarget(b.source.dir, p, e.target)) != nil)
+}
+
+// entry brings one entry if that is due, and reports whether the destination has one of its kind afterwards.
+func (b *bringer) entry(p manifest.Path, e, has entry) (there bool, err error) {
+	exists := has.FileInfo != nil
+	there = exists && has.Mode().Type() == e.Mode().Type()
+	if !b.local(p, e) {
+		if there && b.owners && !sameOwner(e, has) {
+			_ = b.toGate.Do("chown", func() error { b.chown(string(p), e); return nil })
+		}
+		return there, nil
+	}
+	if e.target != "" && !filepath.IsAbs(e.target) && !filepath.IsLocal(filepath.Join(string(p.Dir()), e.target)) {
+		e.target = filepath.Join(b.source.dir, string(p.Dir()), e.target) // it must lead to the same file from elsewhere
+	}
+	switch same := has.target == e.target && there && (e.target != "" || has.Size() == e.Size() && has.ModTime().Equal(e.ModTime())); {
+	case same, there && e.IsDir(), e.ModTime().Before(b.written):
+		return there, nil
+	case exists && (!b.local(p, has) || has.IsDir()):
+		return false, errors.New("the new directory has something else at that path")
+	case exists && !b.mirror && (!b.newer || !e.ModTime().After(has.ModTime())):
+		return there, nil
+	}
+	err = b.source.gate.Long("copy", func() error { return b.toGate.Long("copy", func() error { return b.copy(p, e) }) })
+	if err == nil && !e.IsDir() {
+		b.res.Local++
+	}
+	return err == nil, err
+}
+
+// copy puts an entry into the destination in one step.
+func (b *bringer) copy(p manifest.Path, e entry) (err error) {
+	if e.IsDir() {
+		if err := b.to.Mkdir(string(p), 0o700); err != nil {
+			return err
+		}
+		b.chown(string(p), e)
+		return b.to.Chmod(string(p), e.Mode()|0o700)
+	}
+	temp := string(p.Dir().Join(bringName))
+	_ = b.to.Remove(temp) // a kill may have left it
+	switch {
+	case e.target != "":
+		err = b.to.Symlink(e.target, temp)
+	case e.Mode().IsRegular():
+		err = b.copyFile(string(p), temp, e)
+	default:
+		return errors.New("it is a device, a FIFO or a socket")
+	}
+	if err == nil {
+		b.chown(temp, e)
+		err = b.to.Rename(temp, string(p))
+	}
+	if err != nil {
+		_ = b.to.Remove(temp)
+	}
+	return err
+}
+
+func (b *bringer) copyFile(from, to string, e entry) error {
+	in, err := b.from.OpenFile(from, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := b.to.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	if err = errors.Join(err, out.Chmod(e.Mode().Perm()), out.Sync(), out.Close()); err != nil {
+		return err
+	}
+	return b.to.Chtimes(to, e.ModTime(), e.ModTime())
+}
+
+// chown gives an entry of the destination the owner of another one, as far as the daemon may.
+func (b *bringer) chown(name string, like fs.FileInfo) {
+	if uid, gid := ownerOf(like); b.to.Lchown(name, uid, gid) != nil {
+		_ = b.to.Lchown(name, -1, gid)
+	}
+}
+
+func ownerOf(info fs.FileInfo) (uid, gid int) {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return int(st.Uid), int(st.Gid)
+	}
+	return -1, -1
+}
+
+func sameOwner(a, b fs.FileInfo) bool {
+	uidA, gidA := ownerOf(a)
+	uidB, gidB := ownerOf(b)
+	return uidA == uidB && gidA == gidB
+}
+
+func (r *Result) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(r.Warnings, text) {
+		r.Warnings = append(r.Warnings, text)
+	}
+}

@@ -1,0 +1,268 @@
+package relocate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// settleTimeout bounds each wait for edits to be committed. Those that are left are carried over.
+	settleTimeout = 10 * time.Second
+	// refreshTimeout bounds the last update of a filled directory before an immediate switch.
+	refreshTimeout = 3 * time.Second
+	// announceTimeout bounds the wait until the log knows that this node uses a directory on a file server.
+	announceTimeout = 5 * time.Second
+)
+
+// move is one call of Move.
+type move struct {
+	*Mover
+	opts   Options
+	sw     pathSwitch
+	toGate *vfs.Gate
+	res    Result
+}
+
+// Move moves the tree. Without an error the gateway's path leads to the new directory and the tree is open
+// there. Unless the move is immediate, the hooks have also succeeded. Result.Moved says whether an
+// error came after the switch.
+func (m *Mover) Move(ctx context.Context, o Options) (Result, error) {
+	ctx, release, err := m.take(ctx, !o.DryRun)
+	if err != nil {
+		return Result{}, err
+	}
+	defer release()
+	mv := &move{Mover: m, opts: o, res: Result{Tree: m.cfg.Tree.Name, DryRun: o.DryRun}}
+	err = mv.run(ctx)
+	if mv.res.Moved {
+		m.moved.Send()
+	}
+	return mv.res, err
+}
+
+func (mv *move) run(ctx context.Context) error {
+	view, err := mv.plan(ctx)
+	if err != nil {
+		return err
+	}
+	d, err := mv.check(view)
+	if err != nil || mv.opts.DryRun {
+		return err
+	}
+	source := sourceDir{dir: mv.State().Directory}
+	if !mv.sw.Immediate {
+		source = mv.source(ctx)
+	}
+	if !d.marked {
+		if err := mv.makeDir(mv.sw.To, mv.toGate, source.info); err != nil {
+			return err
+		}
+	}
+	unlock, err := mv.lock(ctx, mv.sw.To, mv.toGate)
+	if err != nil {
+		return err
+	}
+	err = mv.enter(ctx, view, source)
+	unlock()
+	if err != nil || mv.opts.Immediate {
+		return err
+	}
+	return mv.finish(ctx)
+}
+
+// plan decides where the tree goes, and how.
+func (mv *move) plan(ctx context.Context) (view manifest.View, err error) {
+	s, dir := mv.State(), mv.opts.Dir
+	switch {
+	case mv.opts.Back && s.Previous == "":
+		return view, refuse("tree %s has never moved, so there is no directory to go back to", mv.res.Tree)
+	case mv.opts.Back:
+		dir = s.Previous
+	case !filepath.IsAbs(dir):
+		return view, refuse("%q is no absolute path", dir)
+	}
+	dir = Resolve(dir)
+	mv.res.From, mv.res.To = s.Directory, dir
+	if r := mv.cfg.Current().Release.Deployment(); r != nil && !mv.opts.Immediate {
+		return view, refuse("a deployment is in progress: `gatesync deploy commit` or `gatesync deploy abort` ends it")
+	}
+	if err := mv.checkApart(dir); err != nil {
+		return view, err
+	}
+	if mv.sw, err = mv.chooseMethod(dir, mv.opts.Link); err != nil {
+		return view, err
+	}
+	mv.sw.Immediate, mv.sw.Standby, mv.sw.Why = mv.opts.Immediate || mv.rootLost(), mv.opts.Standby, mv.opts.Why
+	mv.res.From, mv.res.Method, mv.res.Link = mv.sw.From, mv.sw.Method, mv.sw.Link
+	mv.toGate = mv.gate(ctx, dir)
+	if view, err = mv.view(); err != nil && mv.sw.Immediate && s.Places[dir].Filled {
+		view, err = manifest.View{Manifest: manifest.New(), Revision: s.Places[dir].Revision}, nil // the copy is all there is
+	}
+	mv.res.Revision = view.Revision
+	return view, err
+}
+
+// check refuses a destination that does not fit, and finds out who else uses it.
+func (mv *move) check(view manifest.View) (destination, error) {
+	d, err := mv.inspect(mv.sw.To, mv.toGate, view.Manifest)
+	mv.sw.Shared, mv.res.SharedWith = len(d.users) > 0, d.users
+	if err != nil || !mv.sw.Shared {
+		return d, err
+	}
+	shared := fmt.Sprintf("%s is shared with %s", mv.sw.To, strings.Join(d.users, ", "))
+	switch stays := mv.cfg.Current().Release.Stays(); {
+	case mv.cfg.Worktree.Edits != manifest.EditsOffered:
+		return d, refuse("%s, where write: never does not work: set write: any first", shared)
+	case mv.cfg.Tree.Storage == syncer.StorageLocal:
+		return d, refuse("%s, and the tree has storage: local: set it to auto first", shared)
+	case stays != "":
+		return d, refuse("%s, and may have newer files than this node's tree is to get, because %s: move it afterwards", shared, stays)
+	}
+	return d, nil
+}
+
+// enter prepares the new directory, and continues the tree there. The caller has its lock.
+func (mv *move) enter(ctx context.Context, view manifest.View, source sourceDir) error {
+	if _, err := mv.check(view); err != nil { // another node may have come first
+		return err
+	}
+	if err := mv.prepare(ctx, view, source); err != nil {
+		return err
+	}
+	mv.sw.Immediate = mv.sw.Immediate || mv.rootLost()
+	if mv.sw.Method == ByHook && mountID(mv.sw.From) != 0 && !mv.sw.Immediate {
+		mv.pin(mv.sw.From)
+	}
+	before, _ := mv.cfg.Shares().Of(mv.cfg.Self)
+	since := mv.journal.get().Since
+	err := mv.cfg.Reopen(ctx, func() error { return runSteps(mv.journal.steps(ctx, mv.sw)) })
+	if mv.res.Moved = !mv.journal.get().Since.Equal(since); !mv.res.Moved || !mv.hidden(mv.sw.From) {
+		mv.unpin()
+	}
+	if err != nil {
+		return err
+	}
+	mv.cfg.Logger.Info("the tree has moved", "tree", mv.res.Tree, "from", mv.sw.From, "to", mv.sw.To, "shared_with", mv.res.SharedWith)
+	if !mv.sw.Immediate {
+		mv.takeOver(ctx)
+	}
+	if !mv.opts.Immediate { // a node that waits for the lock must find this one there
+		mv.poll(ctx, announceTimeout, func() bool { now, _ := mv.cfg.Shares().Of(mv.cfg.Self); return now.Nonce != before.Nonce })
+	}
+	return nil
+}
+
+// prepare gives the new directory the files that the gateway is to find there.
+func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDir) error {
+	to := mv.sw.To
+	if mv.sw.Shared {
+		mv.settle(ctx)
+		if err := mv.awaitShared(ctx, to, mv.toGate, view); err != nil {
+			return err
+		}
+		mv.bring(ctx, source, to, mv.toGate, bringPolicy{}, &mv.res)
+		return nil
+	}
+	if mv.sw.Immediate && mv.journal.get().Places[to].Filled {
+		refreshing, cancel := context.WithTimeout(ctx, refreshTimeout)
+		defer cancel()
+		if err := mv.fill(refreshing, to, mv.toGate, &mv.res); err == nil || mv.stillFilled(to) {
+			return ctx.Err() // the tree does the rest
+		}
+	}
+	if err := mv.fill(ctx, to, mv.toGate, &mv.res); err != nil {
+		return err
+	}
+	mv.bring(ctx, source, to, mv.toGate, bringPolicy{owners: true, newer: true}, &mv.res)
+	if mv.sw.Immediate {
+		return nil
+	}
+	mv.settle(ctx)
+	return mv.fill(ctx, to, mv.toGate, &mv.res) // short, so that little is left to carry over
+}
+
+// stillFilled reports whether a directory that could not be brought up to date is the one that was filled.
+func (mv *move) stillFilled(dir string) bool {
+	_, err := vfs.Pass(mv.toGate, "read the marker", func() ([]byte, error) { return vfs.MarkerOf(dir) }, nil)
+	return err == nil && mv.journal.get().Places[dir].Filled
+}
+
+// settle gives the tree some time to commit its edits, and to judge the files that it has displaced.
+func (mv *move) settle(ctx context.Context) {
+	if mv.sw.Immediate {
+		return
+	}
+	t := mv.cfg.Current()
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	if t.Release.Status().Hold == nil { // edits wait for the end of a hold
+		_ = t.Syncer.Settle(ctx)
+	}
+	mv.poll(ctx, settleTimeout, func() bool { return t.Syncer.Worktree().Displaced() == 0 })
+}
+
+// poll waits until done returns true, at most for some time.
+func (mv *move) poll(ctx context.Context, limit time.Duration, done func() bool) {
+	for deadline := time.Now().Add(limit); !done() && time.Now().Before(deadline); {
+		if wait.For(ctx, pollInterval/5) != nil {
+			return
+		}
+	}
+}
+
+// takeOver carries over what was written to the old directory after the last fill.
+func (mv *move) takeOver(ctx context.Context) {
+	open, err := mv.sweep(ctx, mv.sw.From, &mv.res)
+	switch {
+	case err != nil:
+		mv.res.warn("%s could not be read after the switch (%v): keep it, the daemon tries again", mv.sw.From, err)
+	case len(open) > 0:
+		mv.res.warn("%d files in %s are still open or cannot be read, such as %q: keep that directory, the daemon takes them over later",
+			len(open), mv.sw.From, open[0])
+	}
+}
+
+// finish waits until the tree works in the new directory, and the gateway has loaded it.
+func (mv *move) finish(ctx context.Context) error {
+	t := mv.cfg.Current()
+	if mv.sw.Immediate {
+		mv.res.warn("%s could not be read, so writes there that no node had read are not in the new directory", mv.sw.From)
+	}
+	for {
+		st, err := t.Syncer.Status(ctx)
+		if err != nil {
+			return fmt.Errorf("the tree has not begun to work there: %w", err)
+		}
+		if lost, _ := t.Syncer.Worktree().Root().State(); lost != "" {
+			return fmt.Errorf("the tree cannot work there: %s", lost)
+		}
+		if disk, err := t.Syncer.Placement(ctx); err == nil && disk.Known && !st.Location.Unknown {
+			break
+		}
+		if err := wait.For(ctx, pollInterval/5); err != nil {
+			return fmt.Errorf("the tree has not begun to work there (%s): %w", st.Location.Why, err)
+		}
+	}
+	if mv.res.Carried > 0 {
+		mv.settle(ctx)
+	}
+	if err := t.Release.WaitFollowed(ctx, 0); err != nil {
+		return fmt.Errorf("the hooks have not ended: %w", err)
+	}
+	if why := t.Release.Failed(); why != "" {
+		return errors.New(why)
+	}
+	if why := t.Release.Status().Waits; why != "" {
+		return errors.New("apply cannot run, because " + why)
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package relocate
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// maxLinks is the kernel's limit for the links in one path.
+const maxLinks = 40
+
+// Resolve follows the symbolic links of a path as far as it exists on local file systems. It touches
+// no other mount, so it cannot hang.
+func Resolve(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		path = abs
+	}
+	done, rest, links := "/", strings.Split(path, "/"), 0
+	for len(rest) > 0 {
+		next := filepath.Join(done, rest[0])
+		if rest = rest[1:]; remote(next) {
+			return filepath.Join(next, filepath.Join(rest...))
+		}
+		target, err := os.Readlink(next)
+		if err != nil || links == maxLinks {
+			done = next
+			continue
+		}
+		if links++; filepath.IsAbs(target) {
+			done = "/"
+		}
+		rest = append(strings.Split(target, "/"), rest...)
+	}
+	return done
+}
+
+// resolveParent is Resolve for all but the last element.
+func resolveParent(path string) string {
+	return filepath.Join(Resolve(filepath.Dir(path)), filepath.Base(path))
+}
+
+// remote reports whether a resolved path is on a file system that may hang.
+func remote(path string) bool {
+	m, err := vfs.MountOf(path)
+	return err == nil && !m.Local()
+}
+
+// mountID identifies the mount at a resolved path. It is 0 unless the path is a mount point.
+func mountID(path string) int {
+	if m, err := vfs.MountOf(path); err == nil && m.Point == path {
+		return m.ID
+	}
+	return 0
+}
+
+// bindSource returns another path of the directory that is mounted at a path, or that path if there is none.
+func bindSource(path string) string {
+	at, err := vfs.MountOf(path)
+	table, readErr := os.ReadFile("/proc/self/mountinfo")
+	if err != nil || readErr != nil || at.Point != path {
+		return path
+	}
+	for line := range strings.Lines(string(table)) {
+		m, err := vfs.ParseMount(line)
+		if err != nil || m.Point == path || m.Major != at.Major || m.Minor != at.Minor {
+			continue
+		}
+		if rel, err := filepath.Rel(m.Root, at.Root); err == nil && filepath.IsLocal(rel) {
+			source := filepath.Join(m.Point, rel)
+			if visible, err := vfs.MountOf(source); err == nil && visible.ID == m.ID {
+				return source
+			}
+		}
+	}
+	return path
+}

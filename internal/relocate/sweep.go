@@ -1,0 +1,268 @@
+package relocate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+const (
+	// followPeriod is for how long after a move writes to the old directory are carried over. A file that
+	// is known to be open extends it.
+	followPeriod = 10 * time.Minute
+	// The pause between two sweeps is a tenth of the time since the move, within these bounds.
+	minSweepInterval = time.Second
+	maxSweepInterval = 30 * time.Second
+
+	whyHeld      = "it was held or refused when the tree moved to another directory"
+	whyOvertaken = "it was written to the old directory during a move, and the path has changed since"
+)
+
+// Run carries writes to directories that the tree has left over to the tree, until ctx ends.
+func (m *Mover) Run(ctx context.Context) {
+	defer func() {
+		<-m.turn
+		m.unpin()
+		m.turn <- struct{}{}
+	}()
+	for {
+		var due <-chan time.Time
+		for _, p := range m.journal.get().Places {
+			if p.Followed {
+				due = time.After(min(max(time.Since(m.journal.get().Since)/10, minSweepInterval), maxSweepInterval))
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.moved:
+		case <-due:
+			m.follow(ctx)
+		}
+	}
+}
+
+// follow sweeps each directory that is followed.
+func (m *Mover) follow(ctx context.Context) {
+	ctx, release, err := m.take(ctx, false)
+	if err != nil {
+		return
+	}
+	defer release()
+	for dir, p := range m.journal.get().Places {
+		if !p.Followed {
+			continue
+		}
+		var res Result
+		open, err := m.sweep(ctx, dir, &res)
+		if res.Carried > 0 || len(res.Conflicts) > 0 {
+			m.cfg.Logger.Info("took over writes to the directory that the tree has left", "tree", m.cfg.Tree.Name, "dir", dir,
+				"carried", res.Carried, "conflicts", res.Conflicts)
+		}
+		if ctx.Err() == nil && len(open) == 0 && time.Since(p.Left) > followPeriod {
+			m.unpin()
+			err = errors.Join(err, m.journal.updatePlace(dir, func(p *Place) { p.Followed = false }))
+		}
+		if err != nil {
+			m.cfg.Logger.Debug("cannot read the directory that the tree has left", "tree", m.cfg.Tree.Name, "dir", dir, "err", err)
+		}
+	}
+}
+
+// Collect saves what a directory that the tree has left has, and the history lacks, as conflicts. It
+// changes no file there. Nodes that still use the directory propose its edits themselves.
+func (m *Mover) Collect(ctx context.Context, dir string) (Result, error) {
+	ctx, release, err := m.take(ctx, false)
+	if err != nil {
+		return Result{}, err
+	}
+	defer release()
+	dir = Resolve(dir)
+	res := Result{Tree: m.cfg.Tree.Name, From: dir, To: m.State().Directory}
+	if m.journal.get().Places[dir].Left.IsZero() {
+		return res, refuse("tree %s has not been in %s", m.cfg.Tree.Name, dir)
+	}
+	open, err := m.sweep(ctx, dir, &res)
+	if err == nil && len(open) > 0 {
+		err = fmt.Errorf("%q cannot be read yet", open[0])
+	}
+	return res, err
+}
+
+// sweep takes over what has changed in a directory since the tree left it, or since the last sweep. It
+// carries edits over while the directory is followed, and otherwise saves them as conflicts. It returns
+// the paths that could not be read, mostly because a program has them open.
+func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []manifest.Path, err error) {
+	s := sweeper{m: m, place: m.journal.get().Places[dir], res: res}
+	gate := m.gate(ctx, dir)
+	switch hidden := m.hidden(dir); {
+	case hidden && m.pinned == nil, !hidden && s.place.Remote && !remote(dir):
+		return nil, fmt.Errorf("%s is not mounted", dir)
+	case !hidden:
+		users, err := vfs.Pass(gate, "read the nonces", func() ([]string, error) { return m.usersOf(dir) }, nil)
+		if errors.Is(err, fs.ErrNotExist) && !s.place.Remote { // the operator has removed it
+			return nil, errors.Join(m.journal.update(func(s *saved) { delete(s.Places, dir) }), removeFile(m.journal.recordsOf(dir)))
+		} else if err != nil {
+			return nil, err
+		}
+		s.shared = len(users) > 0
+	}
+	if s.copy, err = m.openCopy(dir, gate, false); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s.copy.Close()) }()
+	if !s.place.Swept {
+		_ = s.copy.RemoveNote(syncer.NoncePrefix + string(m.cfg.Self)) // the log says, too, that it is void
+	}
+	if err := s.run(ctx); err != nil {
+		return nil, err
+	}
+	if s.place.Followed && !s.shared && !m.hidden(dir) {
+		source, to := sourceDir{dir: dir, gate: gate}, m.State().Directory
+		source.info, _ = vfs.Pass(gate, "stat", func() (fs.FileInfo, error) { return os.Stat(dir) }, nil)
+		m.bring(ctx, source, to, m.gate(ctx, to), bringPolicy{newer: true, written: s.place.Left.Add(-settleTimeout)}, res)
+	}
+	return s.open, m.journal.updatePlace(dir, func(p *Place) {
+		p.Swept, p.Unread, p.Followed = true, len(s.open) > 0, p.Followed && !s.shared
+	})
+}
+
+// sweeper is one sweep.
+type sweeper struct {
+	m      *Mover
+	copy   *worktree.Copy
+	place  Place
+	shared bool // other nodes use the directory, and propose what is left there
+	res    *Result
+	open   []manifest.Path
+}
+
+func (s *sweeper) run(ctx context.Context) error {
+	if s.shared && !s.place.Followed {
+		return nil
+	}
+	var edits, deletions []worktree.Surveyed
+	var read []loop.Update
+	err := s.copy.Survey(ctx, func(v worktree.Surveyed) error {
+		switch {
+		case v.Result == loop.Busy, v.Result == loop.Unreadable:
+			s.open = append(s.open, v.Path)
+		case v.Result == loop.Gone:
+			deletions = append(deletions, v)
+		case v.Result != loop.Seen:
+		case !v.Entry.Same(v.Was.Entry):
+			edits = append(edits, v)
+		case v.Stamp != v.Was.Stamp:
+			v.Was.Stamp = v.Stamp
+			read = append(read, loop.Update{Path: v.Path, Ancestor: &v.Was})
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if s.shared {
+		s.open = nil
+	}
+	// Later deletions are somebody's clean-up, and so are many at once.
+	deletions = slices.DeleteFunc(deletions, func(v worktree.Surveyed) bool { return s.copy.Held(v.Path) })
+	mass := len(deletions) > 1 && len(deletions) == s.copy.Known() || s.m.cfg.MaxDelete.Exceeded(len(deletions), s.copy.Known())
+	if s.place.Followed && !s.place.Swept && !s.shared && !mass {
+		slices.Reverse(deletions) // a directory after what is in it
+		edits = append(deletions, edits...)
+	}
+	for _, v := range edits {
+		if u, done := s.takeOver(ctx, v); done {
+			read = append(read, u)
+		} else if !s.shared {
+			s.open = append(s.open, v.Path)
+		}
+	}
+	return s.copy.Record(ctx, read)
+}
+
+// takeOver carries one difference over to the tree, or saves it as a conflict.
+func (s *sweeper) takeOver(ctx context.Context, v worktree.Surveyed) (u loop.Update, done bool) {
+	cfg, t := s.m.cfg, s.m.cfg.Current()
+	if v.Entry.HasContent() {
+		obs, err := s.copy.Keep(ctx, v.Path)
+		if err != nil || obs.Result != loop.Seen {
+			return u, false
+		}
+		v.Observation = obs
+	}
+	if u.Path = v.Path; !v.Entry.Absent() {
+		u.Ancestor = &loop.Ancestor{Entry: v.Entry, Stamp: v.Stamp}
+	}
+	var committed manifest.Node
+	if view, ok := t.Release.View(t.Config.Name); ok {
+		committed, _ = view.Manifest.Get(v.Path)
+	}
+	why := whyUnread
+	switch held := s.copy.Held(v.Path) || cfg.Worktree.Edits != manifest.EditsOffered; {
+	case s.shared && (held || v.Entry.IsLeaf() && !s.m.unread(v)):
+		return u, true
+	case held:
+		why = whyHeld
+	case s.place.Followed:
+		err := t.Syncer.Carry(ctx, v.Path, v.Entry, func(there manifest.Entry) bool {
+			ownEarlier := committed.Author == string(cfg.Self) && there.Same(committed.Entry) && committed.Entry.MTime < v.Entry.MTime
+			return there.Same(v.Was.Entry) || ownEarlier // that edit was on its way when the tree was closed
+		})
+		if err == nil {
+			s.res.Carried++
+			return u, true
+		}
+		why = whyOvertaken
+	}
+	if ctx.Err() != nil {
+		return u, false
+	}
+	if s.shared || !s.m.unread(v) {
+		return u, true
+	}
+	c, err := t.Syncer.Worktree().KeepAside(loop.Keep{Path: v.Path, Aside: loop.Aside{Lost: v.Entry, Winner: committed.Revision, Why: why}})
+	if err == nil && c.ID != "" {
+		s.res.Conflicts = append(s.res.Conflicts, string(v.Path))
+	}
+	return u, err == nil
+}
+
+// pinnedRoot is a directory that stays open because hooks.switch may mount another one over it.
+type pinnedRoot struct {
+	vfs.FS
+	vfs.Labeler
+	dir string
+}
+
+// Check accepts that the path leads elsewhere.
+func (*pinnedRoot) Check() error { return nil }
+
+// Close leaves the directory open for the next sweep.
+func (*pinnedRoot) Close() error { return nil }
+
+// pin opens a directory for later sweeps. If that fails, they report it.
+func (m *Mover) pin(dir string) {
+	m.unpin()
+	if root, err := vfs.NewGate(dir).OpenRoot(m.cfg.RootOptions); err == nil {
+		m.pinned = &pinnedRoot{FS: root, Labeler: vfs.LabelerOf(root), dir: dir}
+	}
+}
+
+func (m *Mover) unpin() {
+	if m.pinned != nil {
+		vfs.GateOf(m.pinned.FS).Hurry()
+		_ = m.pinned.FS.Close()
+		m.pinned = nil
+	}
+}

@@ -1,0 +1,239 @@
+package opener
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/trees"
+	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// treeRunner opens one tree and runs it. It closes the tree and opens it again when it moves.
+type treeRunner struct {
+	*Opener
+	settings config.Tree
+	mounts   *treeMounts
+	requests chan reopening
+
+	// prepare sets these.
+	worktree    worktree.Config // without a root and records
+	rootOptions vfs.Options
+	mover       *relocate.Mover
+
+	gate atomic.Pointer[vfs.Gate] // of the root's path
+	tree atomic.Pointer[trees.Tree]
+}
+
+// reopening asks to close the tree, to call between, and to open the tree again.
+type reopening struct {
+	between func() error
+	done    chan error
+}
+
+// prepare reads the settings of a tree that the cluster knows, and where it is.
+func (r *treeRunner) prepare(f datadir.TreeFile) error {
+	t := r.settings
+	edits, err := manifest.ParseEdits(r.Config.Direction(t))
+	if err != nil {
+		return fmt.Errorf("tree %s: %w", t.Name, err)
+	}
+	uid, gid, err := config.ParseOwner(t.Owner)
+	if err != nil {
+		return fmt.Errorf("tree %s: owner %q: %w", t.Name, t.Owner, err)
+	}
+	r.rootOptions = vfs.Options{Node: string(r.File.Node), Owner: vfs.Owner{UID: uid, GID: gid}}
+	r.worktree = worktree.Config{
+		Tree: t.Name, ClusterID: r.File.Cluster, TreeID: f.ID,
+		Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits,
+		Unmarked: func() bool { return r.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
+		Blobs: r.Blobs, Ignore: r.Ignores[t.Name], Reserve: int64(r.Config.FreeReserve),
+		Evidence:  evidenceOf(cmp.Or(r.Config.GatewayRole, r.File.GatewayRole), edits),
+		InHistory: r.mounts.InHistory, BootID: r.BootID, Logger: r.Logger,
+	}
+	if t.ModeMask != 0 {
+		r.worktree.ModeMask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
+	}
+	if manifest.Refuses(t.Preset) {
+		r.worktree.Earlier = (&versionHistory{tree: t.Name, log: r.Log}).Earlier
+	}
+	r.mover, err = relocate.New(relocate.Config{
+		Tree: t, DataDir: r.Config.DataDir, Self: r.File.Node, Worktree: r.worktree, RootOptions: r.rootOptions,
+		MaxDelete: cmp.Or(r.maxDelete(), manifest.DefaultDeleteLimit()), Launcher: r.Launcher,
+		Current: r.tree.Load, Reopen: r.reopen, Reserved: r.reserved, Shares: r.mounts.Shares, Running: r.running,
+		Carrier: r.Carrier, Logger: r.Logger,
+	})
+	return err
+}
+
+func (r *treeRunner) maxDelete() manifest.DeleteLimit {
+	return manifest.DeleteLimit{Count: r.Config.Guard.MaxDelete.Count, Percent: r.Config.Guard.MaxDelete.Percent}
+}
+
+// reserved returns the directories of this node that the tree must not move into.
+func (r *treeRunner) reserved() map[string]string {
+	dirs := map[string]string{"the data directory": r.Config.DataDir, "the share": r.Config.Share}
+	for _, t := range r.Config.Trees {
+		if t.Name == r.settings.Name {
+			continue
+		}
+		dirs["the path of tree "+t.Name], dirs["the standby copy of tree "+t.Name] = t.Path, t.Standby
+		if m, ok := r.Movers.Of(t.Name); ok {
+			dirs["the directory of tree "+t.Name] = m.State().Directory
+		}
+	}
+	return dirs
+}
+
+func (r *treeRunner) running(id cluster.NodeID) (name string, ok bool) {
+	name, ok = r.Log.Member(id)
+	return name, ok && (r.Alive == nil || r.Alive(id))
+}
+
+// mayHang reports whether opening the tree may take long.
+func (r *treeRunner) mayHang() bool {
+	mount, err := vfs.MountOf(relocate.Resolve(r.mover.Location().Root))
+	return err != nil || !mount.Local() || r.mover.Interrupted() || r.settings.Hooks.Switch != ""
+}
+
+func (r *treeRunner) openAndRun(ctx context.Context) error {
+	if err := r.open(ctx); err != nil {
+		return err
+	}
+	return r.run(ctx)
+}
+
+// open opens the tree where it is now. It uses a gate for that path, so that a mount that hangs does
+// not delay other trees.
+func (r *treeRunner) open(ctx context.Context) error {
+	t, first := r.settings, r.tree.Load() == nil
+	if err := r.recoverMove(ctx); err != nil {
+		return err
+	}
+	at := r.mover.Location()
+	gate := vfs.NewGate(at.Root)
+	r.gate.Store(gate)
+	defer context.AfterFunc(ctx, gate.Hurry)()
+	hooked := t
+	hooked.Path = at.HookPath
+	released, err := r.release(hooked)
+	if err != nil {
+		return err
+	}
+	cfg := r.worktree
+	cfg.Records, cfg.Ahead = datadir.Dir(r.Config.DataDir).Records(t.Name), r.Ahead[t.Name]
+	cfg.OpenRoot = func() (vfs.FS, error) { return r.Guard.OpenRoot(t.Name, gate, at.Root, r.rootOptions) }
+	if cfg.ClusterWins = first && r.Config.ClusterWins && t.Storage != syncer.StorageDirect && !r.DryRun; cfg.ClusterWins {
+		r.makeMissingRoot(t.Name, at.Root, gate)
+	}
+	storage := t.Storage
+	if at.Away && storage == syncer.StorageDirect { // the setting describes the directory that the tree has left
+		storage = syncer.StorageAuto
+	}
+	sy, err := syncer.Open(syncer.Config{
+		Config: cfg, Self: string(r.File.Node), Carrier: r.Carrier, Log: released, Check: checkOf(released),
+		MakeRoot: func() error { return makeRoot(at.Root) },
+		Loop:     loop.Config{Adopt: r.File.Adopt, Order: manifest.OrderOf(t.Preset), MaxDelete: r.maxDelete()},
+		Mounts:   r.mounts, Storage: storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: r.Config.Scan.Std(),
+	})
+	if err != nil {
+		return err
+	}
+	tree := &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released, Deployer: r.deployer(hooked, released, sy)}
+	r.tree.Store(tree)
+	if r.Movers != nil {
+		r.Movers.Add(r.mover)
+	}
+	r.Trees.Add(tree)
+	return nil
+}
+
+// recoverMove completes or undoes a move that was interrupted.
+func (r *treeRunner) recoverMove(ctx context.Context) error {
+	switch interrupted := r.mover.Interrupted(); {
+	case r.DryRun && interrupted:
+		return fmt.Errorf("a move of tree %s was interrupted, and a dry run cannot complete it: run this without --dry-run", r.settings.Name)
+	case r.DryRun:
+		return nil
+	case interrupted:
+		if err := r.Ahead[r.settings.Name].Close(); err != nil {
+			return err
+		}
+	}
+	return r.mover.Recover(ctx)
+}
+
+// run runs the tree, which is open, until ctx ends. In a dry run the tree is only open.
+func (r *treeRunner) run(ctx context.Context) error {
+	if r.DryRun {
+		<-ctx.Done()
+		r.gate.Load().Hurry()
+		return r.tree.Load().Syncer.Close()
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	defer following.Wait()
+	defer cancel()
+	following.Go(func() { r.mover.Run(ctx) })
+	for {
+		request, err := r.runOnce(ctx)
+		if request == nil {
+			return err
+		}
+		if err != nil { // as after a crash, the records say what is left to do
+			r.Logger.Warn("the tree did not close without an error", "tree", r.settings.Name, "err", err)
+		}
+		moveErr := request.between()
+		err = r.open(ctx)
+		request.done <- errors.Join(moveErr, err)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// runOnce runs the tree until ctx ends or a request comes, and closes it.
+func (r *treeRunner) runOnce(ctx context.Context) (request *reopening, err error) {
+	t := r.tree.Load()
+	ctx, cancel := context.WithCancel(ctx)
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		select {
+		case <-ctx.Done():
+		case got := <-r.requests:
+			request = &got
+			cancel()
+		}
+		t.Gate.Hurry()
+	})
+	err = runReleased(ctx, t)
+	cancel()
+	waiting.Wait()
+	return request, errors.Join(err, t.Syncer.Close())
+}
+
+// reopen implements relocate.Config.Reopen. Once the tree is being closed, the end of ctx does not stop it.
+func (r *treeRunner) reopen(ctx context.Context, between func() error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	request := reopening{between: between, done: make(chan error, 1)}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case r.requests <- request:
+		return <-request.done
+	}
+}
