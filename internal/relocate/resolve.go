@@ -41,10 +41,11 @@ func resolveParent(path string) string {
 	return filepath.Join(Resolve(filepath.Dir(path)), filepath.Base(path))
 }
 
-// remote reports whether a resolved path is on a file system that may hang.
+// remote reports whether a resolved path is on a file system that may hang. The root file system
+// never counts, whatever its type, because every path leads through it.
 func remote(path string) bool {
 	m, err := vfs.MountOf(path)
-	return err == nil && !m.Local()
+	return err == nil && !m.Local() && m.Point != "/"
 }
 
 // mountID identifies the mount at a resolved path. It is 0 unless the path is a mount point.
