@@ -30,8 +30,8 @@ func (c Client) Installed() bool {
 }
 
 // Check runs a tree's check on the copy in the data directory. Its results are those of sandbox.Run.
-func (c Client) Check(ctx context.Context, tree string, args, logs []string, output io.Writer) (sandbox.Result, error) {
-	return c.ask(ctx, request{Check: true, Tree: tree, Args: args, Env: os.Environ(), Logs: logs}, output)
+func (c Client) Check(ctx context.Context, tree, path string, args, logs []string, output io.Writer) (sandbox.Result, error) {
+	return c.ask(ctx, request{Check: true, Tree: tree, Path: path, Args: args, Env: os.Environ(), Logs: logs}, output)
 }
 
 // Reload runs a command that ReloadOf recognises.

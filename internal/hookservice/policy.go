@@ -1,7 +1,6 @@
 package hookservice
 
 import (
-	"cmp"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,17 +17,19 @@ type Policy struct {
 	// Reloads are arguments of systemctl, like "reload nginx.service".
 	Reloads []string
 	// Switches has the switch hooks, by the name of the tree.
-	Switches map[string]Switch
+	Switches map[string]string
+	// Places has the directories to which each tree may move.
+	Places map[string][]string
 }
 
 // PolicyOf allows what the settings need. A tree with the preset nginx or haproxy may also reload
-// that gateway, so that its hook can be added later. places has the directories to which each tree may move.
+// that gateway, so that its hook can be added later.
 func PolicyOf(cfg config.Config, places map[string][]string) Policy {
-	p := Policy{DataDir: cfg.DataDir, Trees: map[string]string{}, Switches: map[string]Switch{}}
+	p := Policy{DataDir: cfg.DataDir, Trees: map[string]string{}, Switches: map[string]string{}, Places: places}
 	for _, t := range cfg.Trees {
-		p.Trees[t.Name] = cmp.Or(t.Link, t.Path)
+		p.Trees[t.Name] = t.Path
 		if t.Hooks.Switch != "" {
-			p.Switches[t.Name] = Switch{Command: t.Hooks.Switch, Dirs: places[t.Name]}
+			p.Switches[t.Name] = t.Hooks.Switch
 		}
 		if t.Preset == "nginx" || t.Preset == "haproxy" {
 			p.Reloads = append(p.Reloads, "reload "+t.Preset+".service")

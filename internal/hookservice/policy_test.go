@@ -59,6 +59,12 @@ func TestCheckRunsAsItsCallerOnAKnownTree(t *testing.T) {
 	if is := c.Confinement; is.UID != 999 || is.GID != 998 || !slices.Equal(is.Logs, []string{"/srv/logs", "/var/log"}) {
 		t.Errorf("%+v", is)
 	}
+	for path, want := range map[string]string{"/srv/site": "/srv/site", "/srv/standby": "/etc/nginx"} {
+		req.Path = path
+		if c, _ := policy().command(req, unix.Ucred{}); c.View.Tree != want {
+			t.Errorf("a tree at %s is checked at %s, want %s", path, c.View.Tree, want)
+		}
+	}
 	req.Tree = "../site"
 	if _, refusal := policy().command(req, unix.Ucred{}); refusal == "" {
 		t.Error("an unknown tree is checked")

@@ -7,6 +7,8 @@ type request struct {
 	// Check asks for a check. Without it, Args is a systemctl command.
 	Check bool
 	Tree  string
+	// Path is where the tree is now. It counts only if it is one of the tree's listed places.
+	Path string
 	// SwitchTo asks for the switch hook of Tree, with this directory.
 	SwitchTo string
 	// Args is empty to ask whether a check could run.

@@ -76,6 +76,9 @@ func (p Policy) command(req request, peer unix.Ucred) (c sandbox.Command, refusa
 	if !ok {
 		return c, "the service does not know this tree yet"
 	}
+	if slices.Contains(p.Places[req.Tree], req.Path) {
+		path = req.Path
+	}
 	copied := filepath.Join(p.DataDir, "check", req.Tree)
 	return sandbox.Command{
 		Launcher: sandbox.Self, Args: req.Args, Env: req.Env, Dir: copied, View: &sandbox.View{Tree: path, Copy: copied},

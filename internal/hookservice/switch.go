@@ -14,12 +14,6 @@ import (
 // happen in the machine's own namespace.
 const SwitchSocket = "/run/gatesync-switch.socket"
 
-// Switch is a tree's switch hook, and the directories that root allows as its {dir}.
-type Switch struct {
-	Command string
-	Dirs    []string
-}
-
 // Switch runs the switch hook of a tree as root. The Client's socket must be SwitchSocket.
 func (c Client) Switch(ctx context.Context, tree, dir string, output io.Writer) (sandbox.Result, error) {
 	return c.ask(ctx, request{Tree: tree, SwitchTo: dir}, output)
@@ -27,12 +21,11 @@ func (c Client) Switch(ctx context.Context, tree, dir string, output io.Writer) 
 
 // switchCommand returns the listed hook of a tree for one of its listed directories.
 func (p Policy) switchCommand(req request) (c sandbox.Command, refusal string) {
-	s := p.Switches[req.Tree]
-	words, err := config.CommandWords(s.Command)
+	words, err := config.CommandWords(p.Switches[req.Tree])
 	switch {
 	case err != nil || len(words) == 0:
 		return c, "the service may not run the switch hook of this tree yet"
-	case !slices.Contains(s.Dirs, req.SwitchTo):
+	case !slices.Contains(p.Places[req.Tree], req.SwitchTo):
 		return c, "the service may not switch this tree to " + req.SwitchTo + " yet"
 	}
 	return sandbox.Command{Args: config.CommandArgs(words, req.SwitchTo), Dir: "/", Env: os.Environ()}, ""

@@ -68,7 +68,13 @@ After=%[1]s
 // Units returns the files that install the service, by their paths below /etc/systemd/system.
 // program is the path of gatesync, and user is the daemon's. A file that is not needed is nil.
 func Units(p Policy, program, user string) map[string][]byte {
-	args := []string{program, Command, "--data-dir", p.DataDir}
+	common := []string{program, Command, "--data-dir", p.DataDir}
+	for _, name := range slices.Sorted(maps.Keys(p.Places)) {
+		for _, dir := range p.Places[name] {
+			common = append(common, "--place", name+"="+dir)
+		}
+	}
+	args := slices.Clone(common)
 	for _, name := range slices.Sorted(maps.Keys(p.Trees)) {
 		args = append(args, "--tree", name+"="+p.Trees[name])
 	}
@@ -83,12 +89,9 @@ func Units(p Policy, program, user string) map[string][]byte {
 		"gatesync-switch@.service": nil,
 	}
 	if len(p.Switches) > 0 {
-		args = []string{program, Command}
+		args = common
 		for _, name := range slices.Sorted(maps.Keys(p.Switches)) {
-			args = append(args, "--switch", name+"="+p.Switches[name].Command)
-			for _, dir := range p.Switches[name].Dirs {
-				args = append(args, "--switch-to", name+"="+dir)
-			}
+			args = append(args, "--switch", name+"="+p.Switches[name])
 		}
 		sockets += " gatesync-switch.socket"
 		units["gatesync-switch.socket"] = fmt.Appendf(nil, socketUnit, "switch hooks", SwitchSocket, user)

@@ -18,6 +18,7 @@ const maxLinks = 40
 type Move struct {
 	Tree config.Tree
 	Dir  string // empty for a move back
+	Link string // replaces the tree's link and switch hook; may be empty
 }
 
 // Inspect finds the directories of the settings on this machine. They may be missing or hang. move may be nil.
@@ -32,10 +33,12 @@ func Inspect(cfg config.Config, places Places, move *Move) Layout {
 		for _, dir := range places[t.Name] {
 			l.Trees = append(l.Trees, locate(dir))
 		}
-		if t.Hooks.Switch == "" && (t.Standby != "" || move != nil && move.Tree.Name == t.Name) {
-			if dir := locate(filepath.Dir(cmp.Or(t.Link, t.Path))).Real; dir != "/" {
-				l.Switched = append(l.Switched, dir)
-			}
+		moves := move != nil && move.Tree.Name == t.Name
+		if t.Hooks.Switch == "" && (t.Standby != "" || moves && move.Link == "") {
+			l.addSwitched(cmp.Or(t.Link, t.Path))
+		}
+		if moves && move.Link != "" {
+			l.addSwitched(move.Link)
 		}
 	}
 	if cfg.Share != "" {
@@ -43,6 +46,13 @@ func Inspect(cfg config.Config, places Places, move *Move) Layout {
 		l.Share = &share
 	}
 	return l
+}
+
+// addSwitched opens the directory of a link, unless that is the whole file system.
+func (l *Layout) addSwitched(link string) {
+	if dir := locate(filepath.Dir(link)).Real; dir != "/" {
+		l.Switched = append(l.Switched, dir)
+	}
 }
 
 // locate follows the symlinks of an absolute path, also those whose target is missing.

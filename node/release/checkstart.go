@@ -65,7 +65,7 @@ func (s *checkStarter) probe(ctx context.Context) {
 func (s *checkStarter) inView(ctx context.Context, args []string, output io.Writer) (sandbox.Result, error) {
 	if s.service.Installed() && !s.cfg.Hooks.Privileged {
 		s.references.update(s.checked, s.cfg.Content)
-		return s.service.Check(ctx, s.cfg.Tree, args, s.references.logDirs(), output)
+		return s.service.Check(ctx, s.cfg.Tree, s.cfg.Path, args, s.references.logDirs(), output)
 	}
 	c := sandbox.Command{
 		Args: args, Dir: s.cfg.Copy, Env: os.Environ(),

@@ -51,7 +51,7 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 		fmt.Fprintf(a.Stdout, "the apply hook may run: systemctl %s\n", reload)
 	}
 	for _, name := range slices.Sorted(maps.Keys(policy.Switches)) {
-		fmt.Fprintf(a.Stdout, "the switch hook of tree %s runs as root: %s\n", name, policy.Switches[name].Command)
+		fmt.Fprintf(a.Stdout, "the switch hook of tree %s runs as root: %s\n", name, policy.Switches[name])
 	}
 	offer, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
@@ -91,6 +91,9 @@ func (a *app) serviceLayout(ctx context.Context, cfg config.Config, move *system
 	}
 	if err != nil {
 		return l, p, err
+	}
+	if move != nil && move.Link != "" { // a later move uses it again
+		places.Add(move.Tree, move.Link)
 	}
 	program, err := systemd.Program(ctx)
 	if err != nil {

@@ -24,10 +24,7 @@ func (a *app) allowMove(ctx context.Context, tree, dir, link string) error {
 	if i < 0 {
 		return nil // the daemon names the trees
 	}
-	if link != "" {
-		cfg.Trees[i].Link = link
-	}
-	layout, _, err := a.serviceLayout(ctx, cfg, &systemd.Move{Tree: cfg.Trees[i], Dir: dir})
+	layout, _, err := a.serviceLayout(ctx, cfg, &systemd.Move{Tree: cfg.Trees[i], Dir: dir, Link: link})
 	if err != nil || systemd.RunsWith(ctx, layout) {
 		return err
 	}
