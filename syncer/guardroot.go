@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -85,4 +86,14 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 func (s *Syncer) remakeRoot() {
 	s.newMarkerAllowed.Store(true)
 	s.tree.Root().Kick.Send()
+}
+
+// superseded implements worktree.Config.Superseded. A log that is still being read has changed nothing.
+func (s *Syncer) superseded(p manifest.Path, a loop.Ancestor) bool {
+	view, known := s.cfg.Log.View(s.cfg.Tree)
+	if !known || view.Revision < a.Revision {
+		return false
+	}
+	n, _ := view.Manifest.Get(p)
+	return n.Revision != a.Revision
 }

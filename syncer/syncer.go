@@ -82,7 +82,7 @@ func Open(cfg Config) (*Syncer, error) {
 		proposals: make(chan struct{}, 8), bigProposals: make(chan struct{}, 2), lanes: newLanes(), started: wait.NewSignal(),
 		closed: make(chan struct{}),
 	}
-	s.mounts = newMountDetector(s)
+	s.mounts, cfg.Superseded = newMountDetector(s), s.superseded
 	tree, opened, err := worktree.Open(cfg.Config, worktree.Hooks{
 		Shared: s.onMount, MayWrite: s.mayWrite, Placing: s.echoes.expect,
 		Unseen:   func(p manifest.Path) { s.inbox.hint(p) },

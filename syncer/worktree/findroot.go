@@ -78,6 +78,7 @@ func (k *rootKeeper) find(
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.current, k.lost, k.markerless, k.place = found.Root, "", false, found.place
+	k.outage.Store(false)
 	k.findings++
 	found.Find = k.findings
 	if found.Marker != "" {
@@ -128,11 +129,18 @@ func (k *rootKeeper) recognize(found *Found, first, remake, watched bool) error 
 		moved := !watched && saved.Marker == m.Made && other
 		err = k.checkPlace(root, m, err != nil, watched, moved)
 		found.Fresh = err == nil && moved // another node of the mount has seen a swap
+		if err == nil && !moved && m.Made == k.Name() && k.outage.Load() {
+			var restored bool
+			if restored, err = k.restored(root); restored {
+				err = errCopy
+			}
+		}
 	}
 	found.Marker, found.Older = m.Made, m.Older
 	switch {
 	case errors.Is(err, errCopy):
-		k.logger.Warn("the root is a copy of another directory, so its files are compared again and all differences are held")
+		k.logger.Warn("the root is a copy of another directory, or was restored from a backup, " +
+			"so its files are compared again and all differences are held")
 		found.Marker, err = k.newMarker(root, false, false)
 	case errors.Is(err, errOlder), (first || remake) && errors.Is(err, ErrNoMarker):
 		found.Older = errors.Is(err, errOlder)

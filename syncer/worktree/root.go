@@ -55,7 +55,10 @@ type rootKeeper struct {
 	// onPlace saves that the marker has moved within the root.
 	onPlace func(rootPlace) error
 	// hadFiles reports whether the records know files in the root.
-	hadFiles  func() bool
+	hadFiles func() bool
+	// restored reports whether the root has gone back to an earlier state.
+	restored  func(vfs.FS) (bool, error)
+	outage    atomic.Bool // its file server has failed since the root was last found
 	labels    labelPolicy
 	markerDue atomic.Bool // Verify has found work for Tend
 	Kick      wait.Signal // ends a pause of the goroutine that looks for the root
@@ -80,6 +83,7 @@ func newRootKeeper(open func() (vfs.FS, error), want Marker, logger *slog.Logger
 		onLost: func(string) {}, since: want.Generation, Kick: wait.NewSignal(),
 		onMake: func(string) error { return nil }, onFound: func(*Found) error { return nil },
 		onPlace: func(rootPlace) error { return nil }, hadFiles: func() bool { return false },
+		restored: func(vfs.FS) (bool, error) { return false, nil },
 	}
 	k.free.Store(-1)
 	return k
@@ -129,6 +133,7 @@ func (k *rootKeeper) Verify(g *OpenedRoot) error {
 	}
 	fresh := err != nil && g == k.current && k.lost == ""
 	if fresh {
+		k.outage.Store(isOutage(err))
 		k.lost, k.markerless, k.cause = err.Error(), errors.Is(err, ErrNoMarker), err
 		k.onLost(k.lost) // under the lock, so that no goroutine reports the root as found before this
 	}
@@ -166,6 +171,7 @@ func (k *rootKeeper) Name() string {
 
 // stayLost saves why the root is lost now.
 func (k *rootKeeper) stayLost(err error) error {
+	k.outage.CompareAndSwap(false, isOutage(err))
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.lost, k.markerless, k.cause = err.Error(), errors.Is(err, ErrNoMarker), err

@@ -73,7 +73,10 @@ type Config struct {
 	Evidence Evidence
 	// InHistory reports whether a revision that is still kept has this content at the path. It may be nil.
 	InHistory func(manifest.Path, manifest.Entry) bool
-	BootID    string // id of this boot of the machine, "" if unknown
+	// Superseded reports whether the log has changed a path since an ancestor. If it is nil, a file
+	// server that was restored in place is not recognized.
+	Superseded func(manifest.Path, loop.Ancestor) bool
+	BootID     string // id of this boot of the machine, "" if unknown
 
 	Logger *slog.Logger     // nil: silent
 	Now    func() time.Time // nil: time.Now
@@ -227,7 +230,7 @@ func (t *Tree) resume(known recordState) (out Opened, err error) {
 	t.root.onMake = func(made string) error {
 		return t.records.setMeta(map[string][]byte{metaMarker: []byte(made)})
 	}
-	t.root.onFound = t.rooted
+	t.root.onFound, t.root.restored = t.rooted, t.wasRestored
 	found, err := t.FindRoot(context.Background(), t.cfg.ClusterWins)
 	switch {
 	case errors.Is(err, ErrRootLost):
