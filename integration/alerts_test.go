@@ -37,7 +37,8 @@ func TestAlertsFireForTheirFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, alert := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(string(rules), -1) {
-			if !slices.ContainsFunc(append(alertFaults, certificateEnds(nil), onlyCopyDamaged, heldTree, rolloutPaused), func(f fault) bool { return strings.Contains(f.fires, alert[1]+" ") }) {
+			all := append(alertFaults, certificateEnds(nil), onlyCopyDamaged, heldTree, rolloutPaused, standbyBlocked, mountLost)
+			if !slices.ContainsFunc(all, func(f fault) bool { return strings.Contains(f.fires, alert[1]+" ") }) {
 				t.Errorf("no fault is made for %s", alert[1])
 			}
 		}
@@ -72,6 +73,10 @@ func TestAlertsFireForTheirFaults(t *testing.T) {
 		t.Parallel()
 		c := newCluster(t, 3)
 		c.alerts(heldTree)
+	})
+	t.Run("standby", func(t *testing.T) {
+		t.Parallel()
+		standbyCluster(t, 1).alerts(standbyBlocked, mountLost)
 	})
 	t.Run("rollout", func(t *testing.T) {
 		t.Parallel()
@@ -182,6 +187,24 @@ var onlyCopyDamaged = fault{"only copy damaged", "GatesyncContentLost gw1", func
 	n.start()
 	_ = n.ask("verify")
 	return nil
+}}
+
+var standbyBlocked = fault{"standby copy cannot be made", "GatesyncStandbyUnusable gw1", func(t *testing.T, c *cluster) func() {
+	home := filepath.Dir(c.nodes[0].data)
+	rename(t, home, "local", "elsewhere")
+	write(t, home, "local", "a file is in the way\n")
+	return func() {
+		remove(t, home, "local")
+		rename(t, home, "elsewhere", "local")
+	}
+}}
+
+var mountLost = fault{"mount lost", "GatesyncStandbyActive gw1", func(t *testing.T, c *cluster) func() {
+	rename(t, c.dir, "export", "away")
+	return func() {
+		rename(t, c.dir, "away", "export")
+		c.nodes[0].must("move", "--back")
+	}
 }}
 
 var heldTree = fault{"held at a revision", "GatesyncBehind gw2", func(t *testing.T, c *cluster) func() {

@@ -169,6 +169,7 @@ func (n *Node) start(s *stages) {
 		Addresses: slices.Concat(n.cfg.Seeds, n.file.FormerAddresses), Dial: n.server, Peers: n.peers,
 	}).Run)
 	s.run("states of the trees", time.Second, n.trees.Observe)
+	n.startStandby(s)
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)

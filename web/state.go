@@ -67,6 +67,9 @@ type Tree struct {
 	Rollout   string
 	Overflows uint64
 	Lost      string // why the root cannot be used; "" when it can
+	// HasStandby is set if the tree has a standby copy. StandbyActive means that the gateway reads it, and
+	// StandbyUsable that it is complete and follows the tree.
+	HasStandby, StandbyActive, StandbyUsable bool
 }
 
 // Target is a receiver that the cluster keeps current.

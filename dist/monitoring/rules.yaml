@@ -42,6 +42,20 @@ groups:
         annotations:
           summary: "The directory of tree {{ $labels.tree }} is missing on {{ $labels.instance }}, or is not the tree's own."
           command: gatesync held
+      - alert: GatesyncStandbyActive
+        expr: gatesync_standby_active == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The gateway beside {{ $labels.instance }} reads the standby copy of tree {{ $labels.tree }}, because its mount has failed."
+          command: gatesync status
+      - alert: GatesyncStandbyUnusable
+        expr: gatesync_standby_unusable == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby copy of tree {{ $labels.tree }} on {{ $labels.instance }} is not kept current."
+          command: gatesync status
       - alert: GatesyncHeld
         # Lost directories and refused edits are held, too, and have alerts of their own.
         expr: gatesync_held > 0 unless gatesync_tree_root_lost == 1 unless gatesync_held <= gatesync_check_refused

@@ -163,3 +163,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: "gw1"}
             exp_annotations: {summary: "1 contents are damaged on gw1, and no other node has them.", command: gatesync status}
+  - interval: 1m
+    input_series:
+      - {series: 'gatesync_standby_active{instance="gw1",tree="conf"}', values: 0x9 1x200}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: GatesyncStandbyActive}
+      - eval_time: 120m
+        alertname: GatesyncStandbyActive
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "gw1", tree: "conf"}
+            exp_annotations: {summary: "The gateway beside gw1 reads the standby copy of tree conf, because its mount has failed.", command: gatesync status}
+  - interval: 1m
+    input_series:
+      - {series: 'gatesync_standby_unusable{instance="gw1",tree="conf"}', values: 0x9 1x200}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: GatesyncStandbyUnusable}
+      - eval_time: 120m
+        alertname: GatesyncStandbyUnusable
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "gw1", tree: "conf"}
+            exp_annotations: {summary: "The standby copy of tree conf on gw1 is not kept current.", command: gatesync status}

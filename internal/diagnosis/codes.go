@@ -77,6 +77,10 @@ const (
 	RolloutPaused     Code = "rollout-paused"
 	RolloutReverting  Code = "rollout-reverting"
 	RolloutDisabled   Code = "rollout-disabled"
+	StandbyWaiting    Code = "standby-waiting"
+	StandbyActive     Code = "standby-active"
+	StandbyMountBack  Code = "standby-mount-back"
+	StandbyNotCurrent Code = "standby-not-current"
 )
 
 // Codes of findings about certificates.
@@ -98,6 +102,8 @@ func topic(c Code) Code {
 		return NoQuorum
 	case MemberReplaced, MemberOneWay:
 		return MemberDown
+	case StandbyWaiting, StandbyMountBack, StandbyNotCurrent:
+		return StandbyActive
 	}
 	return c
 }

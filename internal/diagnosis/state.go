@@ -43,6 +43,8 @@ func label(c Code) string {
 		return "lacks content"
 	case TreeUnusable:
 		return "cannot be used"
+	case StandbyActive, StandbyMountBack:
+		return "on standby copy"
 	case TreeOnHold:
 		return "on hold"
 	case TreeDeploying:

@@ -25,6 +25,7 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 	if reserve := d.status.Data.Reserve; t.Free != nil && *t.Free < reserve {
 		found = append(found, TreeFull(*t.Free, reserve))
 	}
+	found = append(found, standby(t)...)
 	found = append(found, decisions(t)...)
 	found = append(found, hooks(t)...)
 	found = append(found, d.unreplicated(t)...)

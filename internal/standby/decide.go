@@ -4,10 +4,10 @@ import "time"
 
 const (
 	// StepInterval is how often the mount is probed and State.Next is called.
-	StepInterval = 500 * time.Millisecond
+	StepInterval = time.Second
 	// maxStep is the most time that one step counts for. A daemon that was suspended has not
 	// watched the mount meanwhile.
-	maxStep = 2 * time.Second
+	maxStep = 3 * time.Second
 	// switchRetryInterval and returnRetryInterval are the pauses after an attempt that had no effect.
 	switchRetryInterval = 3 * time.Second
 	returnRetryInterval = time.Minute

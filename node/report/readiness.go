@@ -116,7 +116,10 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		}
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
 		rt.Starting = is.Starting
-		if is.RootLost != "" {
+		if s, _ := r.standby(name); s.Stalled && rt.Lost == "" { // an idle tree notices it later than the probe
+			rt.Lost = s.Why
+		}
+		if rt.Lost != "" {
 			rt.LostEntries = 1
 			if view, known := r.Log.View(name); known {
 				rt.LostEntries = max(1, view.Manifest.Len())

@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/samedeletion"
+	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
@@ -56,6 +57,7 @@ type Report struct {
 	RejoinRefusal *atomic.Pointer[string] // may be nil
 
 	Trees         *trees.Set
+	Standby       map[string]*standby.Guard // by tree
 	Deletions     *samedeletion.Watcher
 	Proposals     func() map[string]uint64 // results of the trees' changesets, counted
 	Blobs         *content.Store

@@ -91,6 +91,9 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 			s.Trees = append(s.Trees, status.TreeStatus{Name: t.Name, Path: t.Path, Preset: preset(t.Preset), Ignore: t.Ignore, RulesDiffer: r.rulesDiffer(t.Name), Root: why, Storage: storageUnknown, StorageWhy: "the tree is not open yet"})
 		}
 	}
+	for i, t := range s.Trees {
+		s.Trees[i].Standby = r.standbyStatus(t.Name)
+	}
 	for _, m := range members {
 		ms := r.memberStatus(ctx, m)
 		if m.ID == r.File.Node {

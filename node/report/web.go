@@ -49,6 +49,9 @@ func (r *Report) State() web.State {
 func (r *Report) webTree(a treeAnswer) web.Tree {
 	t, st := a.tree, a.status
 	wt := web.Tree{Name: t.Config.Name}
+	if s, ok := r.standby(wt.Name); ok {
+		wt.HasStandby, wt.StandbyActive, wt.StandbyUsable = true, s.Active, s.Active || s.Complete && s.Trouble == ""
+	}
 	if a.err != nil {
 		wt.Lost = "does not answer: " + a.err.Error()
 		return wt

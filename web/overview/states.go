@@ -51,6 +51,9 @@ func (o *Overview) Tree(t status.TreeStatus) State {
 // Gateway says which revisions the gateway of a tree has, or returns "" for a tree without hooks.
 func (o *Overview) Gateway(t status.TreeStatus) string { return diagnosis.Gateway(t) }
 
+// Standby says what the standby copy of a tree does, or returns "" for a tree without one.
+func (o *Overview) Standby(t status.TreeStatus) string { return diagnosis.Standby(t) }
+
 // Ago says how long ago something happened. It changes at most once a minute.
 func (o *Overview) Ago(t time.Time) string {
 	if d := o.At.Sub(t); d >= time.Minute {

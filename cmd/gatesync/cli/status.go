@@ -222,6 +222,9 @@ func writeTrees(w io.Writer, s status.Status) {
 		if line := diagnosis.Gateway(t); line != "" {
 			fmt.Fprintf(w, "%s: %s\n", t.Name, line)
 		}
+		if line := diagnosis.Standby(t); line != "" {
+			fmt.Fprintf(w, "%s: %s\n", t.Name, line)
+		}
 		if line := directionLine(t); line != "" {
 			fmt.Fprintln(w, line)
 		}

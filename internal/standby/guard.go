@@ -1,0 +1,209 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+const (
+	// stallTime is for how long the mount must have failed before work on it is given up, and the gateway
+	// counts as being without its files.
+	stallTime = 3 * time.Second
+	// backTime is for how long the mount must have answered to count as back. Writes that hung in it end meanwhile.
+	backTime = 5 * time.Second
+	// returnTimeout bounds a return to the mount.
+	returnTimeout = 10 * time.Minute
+)
+
+// Mover is the part of a relocate.Mover that a Guard uses.
+type Mover interface {
+	State() relocate.State
+	Keep(ctx context.Context, dir string) (relocate.Result, error)
+	Move(ctx context.Context, o relocate.Options) (relocate.Result, error)
+	Collect(ctx context.Context, dir string) (relocate.Result, error)
+}
+
+// TreeFacts is what the node knows about a tree without touching its directory.
+type TreeFacts struct {
+	Revision  manifest.Revision // changes when the tree does
+	HasFiles  bool              // the cluster has entries in it
+	Rejected  bool              // its directory is held as unknown or emptied
+	Deploying bool              // `gatesync deploy` is changing it
+}
+
+// Status describes a Guard at one moment.
+type Status struct {
+	Dir      string
+	Active   bool
+	Complete bool   // the copy has held the whole tree, so the node can switch to it
+	Current  bool   // it has the newest revision
+	Trouble  string // why the last update, switch or return has failed
+	Since    time.Time
+	Why      string // of the switch while Active, else what is wrong with the mount
+	Mount    string // the tree's directory on the mount
+	Stalled  bool   // the tree is on the mount, and calls to it hang or fail
+	Back     bool   // the tree is on the copy, and the mount answers again
+	Returns  bool   // the node goes back by itself
+}
+
+// Guard runs the standby copy of one tree. Set the exported fields, and call Run once.
+type Guard struct {
+	Dir    string // of the copy
+	Policy Policy
+	// Open returns the tree's Mover, or nil while the tree is not open.
+	Open   func() Mover
+	Facts  func() TreeFacts
+	Logger *slog.Logger
+
+	mover   Mover
+	filling bool // the first copy may still lack ignored files
+	state   State
+	prober  *prober
+	known   sample    // the last healthy sample of the directory in use
+	moved   time.Time // relocate.State.Since, as of the last step
+	job     *job      // nil if none runs
+	updates pacer
+	collect pacer
+	trouble [jobKinds]string
+
+	mu     sync.Mutex
+	status Status
+}
+
+// Status returns the result of the last step. It is safe for concurrent use.
+func (g *Guard) Status() Status {
+	g.mu.Lock()
+	s := g.status
+	g.mu.Unlock()
+	s.Dir = g.Dir
+	mover := g.Open()
+	if mover == nil {
+		return s
+	}
+	at := mover.State()
+	if active := g.active(at); active != s.Active { // the tree has moved since that step
+		s = Status{Dir: g.Dir, Active: active, Complete: true}
+	}
+	if s.Active {
+		s.Complete, s.Current, s.Since, s.Mount = true, true, at.Since, at.Previous
+		s.Why, s.Returns = cmp.Or(at.Why, "a command has moved the tree"), at.Standby && g.Policy.Return > 0
+	}
+	return s
+}
+
+// active reports whether the tree is on the copy, after a switch or a command.
+func (g *Guard) active(at relocate.State) bool {
+	return at.Standby || at.Directory == relocate.Resolve(g.Dir)
+}
+
+// complete reports whether the copy has held the whole tree. A copy that the tree has left has.
+func (g *Guard) complete(at relocate.State, health Health) bool {
+	switch place := at.Places[relocate.Resolve(g.Dir)]; {
+	case !place.Left.IsZero():
+		return true
+	case !place.Filled:
+		g.filling = true
+	case g.updates.ran && health == Healthy: // the mount has lasted until the ignored files were copied
+		g.filling = false
+	}
+	return !g.filling
+}
+
+// Run works until ctx ends.
+func (g *Guard) Run(ctx context.Context) error {
+	defer g.stopJob()
+	periodic.Every(ctx, StepInterval, func() { g.step(ctx) })
+	return nil
+}
+
+// step probes the mount, and starts the work that is due. Work runs beside the steps, one job at a time.
+func (g *Guard) step(ctx context.Context) {
+	if g.mover == nil {
+		if g.mover = g.Open(); g.mover == nil {
+			return
+		}
+	}
+	g.reapJob()
+	at, tree := g.mover.State(), g.Facts()
+	if !at.Since.Equal(g.moved) {
+		g.moved, g.known, g.updates, g.collect, g.trouble = at.Since, sample{}, pacer{}, pacer{}, [jobKinds]string{}
+	}
+	health := g.health(at, tree)
+	in := Input{Now: time.Now(), Health: health, Active: g.active(at), Complete: g.complete(at, health)}
+	if !g.mover.State().Since.Equal(at.Since) { // the probe was of a directory that the tree has left
+		return
+	}
+	policy := g.Policy
+	if !at.Standby {
+		policy.Return = 0 // what a command has moved stays
+	}
+	var action Action
+	g.state, action = g.state.Next(policy, in)
+	if g.job != nil && g.job.kind != switchJob && (action != Stay && g.job.kind != returnJob || g.state.Failing >= stallTime) {
+		g.stopJob()
+	}
+	switch {
+	case g.job != nil:
+	case action == Switch:
+		g.startSwitch(ctx, in.Health)
+	case action == Return:
+		g.startReturn(ctx)
+	case !in.Active && in.Health == Healthy && !tree.Deploying && g.updates.due(in.Now, tree.Revision):
+		g.startUpdate(ctx, tree.Revision)
+	case in.Active && in.Health == Healthy && at.Standby && g.state.Answering >= backTime && g.collect.due(in.Now, 0):
+		g.startCollect(ctx, at.Previous)
+	}
+	g.publish(in, tree)
+}
+
+// health probes the tree's directory on the mount.
+func (g *Guard) health(at relocate.State, tree TreeFacts) Health {
+	dir, active := at.Directory, g.active(at)
+	if active {
+		dir = at.Previous
+	}
+	if dir == "" {
+		return Unknown
+	}
+	if g.prober == nil || g.prober.dir != dir {
+		g.prober, g.known = newProber(dir), sample{}
+	}
+	s := g.prober.probe()
+	if active {
+		return s.left(at.Places[dir].Remote)
+	}
+	health := s.inUse(g.known, tree)
+	if health == Healthy {
+		g.known = s
+	}
+	return health
+}
+
+func (g *Guard) publish(in Input, tree TreeFacts) {
+	s := Status{
+		Active: in.Active, Complete: in.Complete, Current: in.Complete && g.updates.has(tree.Revision), Returns: g.Policy.Return > 0,
+		Stalled: !in.Active && in.Health == Unreachable && g.state.Failing >= stallTime,
+		Back:    in.Active && g.state.Answering >= backTime,
+	}
+	if g.prober != nil {
+		s.Mount = g.prober.dir
+	}
+	if !in.Active && g.state.Failing > 0 {
+		s.Why, s.Since = in.Health.String(), in.Now.Add(-g.state.Failing)
+	}
+	for _, trouble := range g.trouble {
+		if trouble != "" {
+			s.Trouble = trouble
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.status = s
+}

@@ -1,0 +1,146 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+type jobKind uint8
+
+// The kinds of job. The failure of a later one is the more urgent to report.
+const (
+	updateJob jobKind = iota
+	collectJob
+	returnJob
+	switchJob
+	jobKinds
+)
+
+// job is one call of the Mover.
+type job struct {
+	kind   jobKind
+	cancel context.CancelFunc
+	done   chan struct{}
+	ended  func(took time.Duration, err error) // runs in a step; may be nil
+
+	took time.Duration // valid after done
+	err  error
+}
+
+func (g *Guard) start(ctx context.Context, kind jobKind, work func(context.Context) error) *job {
+	ctx, cancel := context.WithCancel(ctx)
+	j := &job{kind: kind, cancel: cancel, done: make(chan struct{})}
+	go func() {
+		defer close(j.done)
+		begun := time.Now()
+		j.err = work(ctx)
+		j.took = time.Since(begun)
+	}()
+	g.job = j
+	return j
+}
+
+// stopJob cancels the job and waits for it. Its result does not count.
+func (g *Guard) stopJob() {
+	if g.job != nil {
+		g.job.cancel()
+		<-g.job.done
+		g.job = nil
+	}
+}
+
+// reapJob takes the result of a job that has ended.
+func (g *Guard) reapJob() {
+	j := g.job
+	if j == nil {
+		return
+	}
+	select {
+	case <-j.done:
+	default:
+		return
+	}
+	g.stopJob()
+	if errors.Is(j.err, context.Canceled) { // by a move
+		return
+	}
+	if j.ended != nil {
+		j.ended(j.took, j.err)
+	}
+	trouble := ""
+	if j.err != nil {
+		trouble = j.err.Error()
+	}
+	if trouble != "" && trouble != g.trouble[j.kind] {
+		g.Logger.Warn("standby has failed, and tries again", "err", j.err)
+	}
+	g.trouble[j.kind] = trouble
+}
+
+// startUpdate updates the copy. It also rehearses the switch, so that an obstacle shows before the mount fails.
+func (g *Guard) startUpdate(ctx context.Context, revision manifest.Revision) {
+	g.trouble[switchJob], g.trouble[returnJob] = "", "" // the tree is on a healthy mount
+	ran := false
+	g.start(ctx, updateJob, func(ctx context.Context) error {
+		if m, err := vfs.MountOf(relocate.Resolve(g.Dir)); err == nil && strings.HasPrefix(m.Type, "nfs") {
+			return fmt.Errorf("%s is on a file server itself: set standby to a directory on a local disk", g.Dir)
+		}
+		result, err := g.mover.Keep(ctx, g.Dir)
+		if ran = err == nil; !ran {
+			return failure("update the copy", err)
+		}
+		if _, err := g.mover.Move(ctx, relocate.Options{Dir: g.Dir, Immediate: true, DryRun: true}); err != nil {
+			return failure("switch to the copy when the mount fails", err)
+		}
+		if len(result.Warnings) > 0 {
+			return errors.New(result.Warnings[0])
+		}
+		return nil
+	}).ended = func(took time.Duration, err error) {
+		g.updates = paced(time.Now(), took, revision, err)
+		g.updates.ran = ran
+	}
+}
+
+func (g *Guard) startSwitch(ctx context.Context, health Health) {
+	g.Logger.Warn("switching to the standby copy", "why", health.String(), "for", g.state.Failing.Round(time.Second).String(), "dir", g.Dir)
+	g.start(ctx, switchJob, func(ctx context.Context) error {
+		_, err := g.mover.Move(ctx, relocate.Options{Dir: g.Dir, Immediate: true, Standby: true, Why: health.String()})
+		return failure("switch to the copy", err)
+	})
+}
+
+func (g *Guard) startReturn(ctx context.Context) {
+	g.Logger.Info("going back to the mount", "answered_for", g.state.Answering.Round(time.Second).String())
+	g.start(ctx, returnJob, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, returnTimeout)
+		defer cancel()
+		_, err := g.mover.Move(ctx, relocate.Options{Back: true, Why: "the mount answers again"})
+		return failure("go back to the mount", err)
+	})
+}
+
+// startCollect is repeated, because a write that hung in the mount can end late. Each edit is saved once.
+func (g *Guard) startCollect(ctx context.Context, dir string) {
+	g.start(ctx, collectJob, func(ctx context.Context) error {
+		result, err := g.mover.Collect(ctx, dir)
+		if n := len(result.Conflicts); n > 0 {
+			g.Logger.Warn("the mount has edits that no node had read; they are saved as conflicts", "files", n)
+		}
+		return failure("read what was written on the mount", err)
+	}).ended = func(took time.Duration, err error) { g.collect = paced(time.Now(), took, 0, err) }
+}
+
+func failure(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot %s: %w", what, err)
+}

@@ -1,0 +1,45 @@
+package standby
+
+import (
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+const (
+	// After a new revision, a job pauses for busyFactor times its last duration, up to maxBusyInterval.
+	busyFactor      = 4
+	maxBusyInterval = 15 * time.Second
+	// Without one it is repeated less often, for the ignored files or after a failure.
+	idleFactor      = 50
+	minIdleInterval = 3 * time.Second
+	maxIdleInterval = 2 * time.Minute
+)
+
+// pacer says when a job is due again, so that a large tree does not keep the node and the file
+// server busy. The zero value is due at once.
+type pacer struct {
+	ended    time.Time
+	took     time.Duration
+	revision manifest.Revision
+	ok       bool
+	ran      bool // an update has gone through all files, though perhaps with warnings
+}
+
+func paced(now time.Time, took time.Duration, revision manifest.Revision, err error) pacer {
+	return pacer{ended: now, took: took, revision: revision, ok: err == nil}
+}
+
+// has reports whether the last job has succeeded with this revision.
+func (p pacer) has(revision manifest.Revision) bool { return p.ok && p.revision == revision }
+
+func (p pacer) due(now time.Time, revision manifest.Revision) bool {
+	pause := min(max(idleFactor*p.took, minIdleInterval), maxIdleInterval)
+	switch {
+	case revision != p.revision:
+		pause = min(busyFactor*p.took, maxBusyInterval)
+	case !p.ok:
+		pause = min(pause, maxBusyInterval)
+	}
+	return now.Sub(p.ended) >= pause
+}

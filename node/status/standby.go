@@ -1,0 +1,23 @@
+package status
+
+import "time"
+
+// StandbyStatus describes the local copy to which a tree switches when its mount fails.
+type StandbyStatus struct {
+	Dir    string `json:"dir"`
+	Active bool   `json:"active"` // the gateway reads the copy
+	// Complete is set if the copy has held the whole tree, so that the node can switch to it. Current is
+	// set if it also has the newest revision.
+	Complete bool `json:"complete"`
+	Current  bool `json:"current"`
+	// Since and Why describe the switch. Before a switch they describe a failure of the mount, if there is one.
+	Since time.Time `json:"since,omitzero"`
+	Why   string    `json:"why,omitempty"`
+	// Mount is the tree's directory on the mount. MountBack is set if it answers again while the copy is active.
+	Mount     string `json:"mount,omitempty"`
+	MountBack bool   `json:"mount_back"`
+	// Returns is set if the node goes back by itself (standby_return).
+	Returns bool `json:"returns"`
+	// Error says why the last update of the copy, switch or return has failed.
+	Error string `json:"error,omitempty"`
+}
