@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 type jobKind uint8
@@ -89,8 +87,8 @@ func (g *Guard) startUpdate(ctx context.Context, revision manifest.Revision) {
 	g.trouble[switchJob], g.trouble[returnJob] = "", "" // the tree is on a healthy mount
 	ran := false
 	g.start(ctx, updateJob, func(ctx context.Context) error {
-		if m, err := vfs.MountOf(relocate.Resolve(g.Dir)); err == nil && strings.HasPrefix(m.Type, "nfs") {
-			return fmt.Errorf("%s is on a file server itself: set standby to a directory on a local disk", g.Dir)
+		if err := checkLocal(g.Dir); err != nil {
+			return err
 		}
 		result, err := g.mover.Keep(ctx, g.Dir)
 		if ran = err == nil; !ran {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -101,6 +102,11 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	}
 	if err := errors.Join(cfg.Complete(), cfg.Validate()); err != nil {
 		return cfg, usage(cmd, err)
+	}
+	for _, t := range cfg.Trees {
+		if err := standby.Check(t); err != nil {
+			return cfg, usage(cmd, err)
+		}
 	}
 	a.printPlans(f.plans, cfg.GatewayRole)
 	if err := a.checkTreeAccess(cmd.Context(), f, cfg.Trees); err != nil {

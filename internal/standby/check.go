@@ -1,0 +1,37 @@
+package standby
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// Check refuses standby settings that cannot work on this machine. It touches no file server.
+func Check(t config.Tree) error {
+	if t.Standby == "" {
+		return nil
+	}
+	if err := checkLocal(t.Standby); err != nil {
+		return fmt.Errorf("tree %s: %w", t.Name, err)
+	}
+	path := cmp.Or(t.Link, t.Path)
+	path = filepath.Join(relocate.Resolve(filepath.Dir(path)), filepath.Base(path))
+	if m, err := vfs.MountOf(path); t.Hooks.Switch == "" && err == nil && (m.Point == path || !m.Local()) {
+		return fmt.Errorf("tree %s cannot be switched to its standby copy, because %s is a mount point or lies on a file server: "+
+			"let the gateway read through a symbolic link on a local disk, and give that as the tree's path or as link=PATH; "+
+			"or set standby together with hooks.switch in gatesync.yaml", t.Name, path)
+	}
+	return nil
+}
+
+func checkLocal(dir string) error {
+	if m, err := vfs.MountOf(relocate.Resolve(dir)); err == nil && strings.HasPrefix(m.Type, "nfs") {
+		return fmt.Errorf("%s is on a file server itself: set standby to a directory on a local disk", dir)
+	}
+	return nil
+}
