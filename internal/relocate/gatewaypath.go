@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/internal/sandbox"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -61,10 +62,11 @@ func (m *Mover) checkWritable(dir, what string) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, unix.EROFS) && m.cfg.DataDir == config.ServiceDataDir:
-		return refuse("the service may not write to %s, which it needs for %s. Allow that, and move again: "+
-			`sudo mkdir -p /etc/systemd/system/gatesync.service.d && printf '[Service]\nReadWritePaths=-%%s\n' %s | `+
-			"sudo tee -a /etc/systemd/system/gatesync.service.d/move.conf && sudo systemctl daemon-reload && sudo systemctl restart gatesync",
-			dir, what, "'"+strings.ReplaceAll(dir, "'", `'\''`)+"'")
+		if m.dryRun { // `gatesync move` gives the service access before the real move
+			return nil
+		}
+		return refuse("the service may not write to %s, which it needs for %s: run `gatesync move` with sudo, "+
+			"or `sudo gatesync up --service` for a standby copy", dir, what)
 	}
 	return refuse("the daemon (user id %d) cannot write to %s, which it needs for %s: %v; give it write access", os.Geteuid(), dir, what, err)
 }
@@ -134,7 +136,13 @@ func (m *Mover) runSwitchHook(ctx context.Context, dir string) error {
 	defer cancel()
 	var output bytes.Buffer
 	command := sandbox.Command{Args: config.CommandArgs(words, dir), Dir: "/", Env: os.Environ(), Launcher: m.cfg.Launcher}
-	switch result, err := sandbox.Run(ctx, command, &output); {
+	var result sandbox.Result
+	if service := (hookservice.Client{Socket: hookservice.SwitchSocket}); m.cfg.DataDir == config.ServiceDataDir && service.Installed() {
+		result, err = service.Switch(ctx, m.cfg.Tree.Name, dir, &output)
+	} else {
+		result, err = sandbox.Run(ctx, command, &output)
+	}
+	switch {
 	case err != nil:
 		return fmt.Errorf("hooks.switch cannot be run: %w", err)
 	case result.Exit != "":

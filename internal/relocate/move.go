@@ -41,6 +41,8 @@ func (m *Mover) Move(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	defer release()
+	m.dryRun = o.DryRun
+	defer func() { m.dryRun = false }()
 	mv := &move{Mover: m, opts: o, res: Result{Tree: m.cfg.Tree.Name, DryRun: o.DryRun}}
 	err = mv.run(ctx)
 	if mv.res.Moved {

@@ -54,6 +54,7 @@ type Mover struct {
 	turn   chan struct{}
 	gates  map[string]*vfs.Gate
 	pinned *pinnedRoot
+	dryRun bool
 
 	mu    sync.Mutex
 	yield context.CancelFunc // ends the work that has the turn, unless that is a move

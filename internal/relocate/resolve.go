@@ -56,6 +56,10 @@ func mountID(path string) int {
 	return 0
 }
 
+// Source returns the directory to which a path leads through links and a bind mount. A switch hook gets it
+// when the tree goes back there.
+func Source(path string) string { return bindSource(Resolve(path)) }
+
 // bindSource returns another path of the directory that is mounted at a path, or that path if there is none.
 func bindSource(path string) string {
 	at, err := vfs.MountOf(path)

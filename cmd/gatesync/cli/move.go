@@ -55,6 +55,9 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.`,
 			return usage(cmd, err)
 		}
 		req.TimeoutNs = int64(timeout)
+		if err := a.allowMove(cmd.Context(), req); err != nil {
+			return err
+		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			res, err := c.MoveTree(cmd.Context(), req)
 			if err != nil {

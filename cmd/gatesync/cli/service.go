@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/hookservice"
+	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
@@ -91,6 +92,11 @@ func (a *app) serviceLayout(ctx context.Context, cfg config.Config, move *system
 	}
 	if err != nil {
 		return l, p, err
+	}
+	for _, t := range cfg.Trees {
+		if t.Hooks.Switch != "" { // a move back binds the directory that is mounted now
+			places.Add(t, relocate.Source(t.Path))
+		}
 	}
 	if move != nil && move.Link != "" { // a later move uses it again
 		places.Add(move.Tree, move.Link)

@@ -5,17 +5,31 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/systemd"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
-// allowMove gives the systemd service access to what a move needs, and restarts it if that is new. dir is
-// empty for a move back. It does nothing unless root calls it for the node of a running service.
-func (a *app) allowMove(ctx context.Context, tree, dir, link string) error {
-	if os.Geteuid() != 0 || !config.HasService(a.dataDir) || !systemd.Active(ctx) {
+// allowMove gives the systemd service access to what a move needs, and restarts it if that is new.
+// It does nothing unless root calls it for the node of a running service.
+func (a *app) allowMove(ctx context.Context, req *pb.MoveTreeRequest) error {
+	if req.GetDryRun() || os.Geteuid() != 0 || !config.HasService(a.dataDir) || !systemd.Active(ctx) {
 		return nil
 	}
+	trial := proto.CloneOf(req) // a move that is refused must open nothing
+	trial.DryRun = true
+	try := func() error {
+		return a.withLocal(ctx, func(c pb.LocalClient) error { _, err := c.MoveTree(ctx, trial); return err })
+	}
+	if err := try(); err != nil {
+		return err
+	}
+	tree := req.GetTree()
 	cfg, err := a.load(nil)
 	if err != nil {
 		return err
@@ -24,7 +38,7 @@ func (a *app) allowMove(ctx context.Context, tree, dir, link string) error {
 	if i < 0 {
 		return nil // the daemon names the trees
 	}
-	layout, _, err := a.serviceLayout(ctx, cfg, &systemd.Move{Tree: cfg.Trees[i], Dir: dir, Link: link})
+	layout, _, err := a.serviceLayout(ctx, cfg, &systemd.Move{Tree: cfg.Trees[i], Dir: req.GetDir(), Link: req.GetLink()})
 	if err != nil || systemd.RunsWith(ctx, layout) {
 		return err
 	}
@@ -32,5 +46,14 @@ func (a *app) allowMove(ctx context.Context, tree, dir, link string) error {
 	if err := systemd.Install(ctx, layout); err != nil {
 		return err
 	}
-	return a.awaitDaemon(ctx)
+	if err := a.awaitDaemon(ctx); err != nil {
+		return err
+	}
+	// The new daemon refuses a move until it has opened the tree. The move itself reports a lasting refusal.
+	ctx, cancel := context.WithTimeout(ctx, serviceStartTimeout)
+	defer cancel()
+	for try() != nil && wait.For(ctx, 200*time.Millisecond) == nil {
+		continue
+	}
+	return nil
 }
