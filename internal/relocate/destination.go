@@ -96,7 +96,7 @@ func (m *Mover) inspectFiles(dir string, tree *manifest.Manifest) (d destination
 	marker, err := vfs.MarkerOf(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		for _, e := range entries {
-			if e.Name() != "lost+found" && e.Name() != manifest.MarkerDir {
+			if !m.mayLackMarker(dir) && e.Name() != "lost+found" && e.Name() != manifest.MarkerDir {
 				return d, refuse("%s has files that are not known to belong to tree %s, such as %q, and nothing is overwritten: "+
 					"name a directory that is empty or does not exist", dir, m.cfg.Tree.Name, e.Name())
 			}
@@ -113,6 +113,13 @@ func (m *Mover) inspectFiles(dir string, tree *manifest.Manifest) (d destination
 	d.marked = true
 	d.users, err = m.usersOf(dir)
 	return d, err
+}
+
+// mayLackMarker reports whether a directory counts as the tree's without a marker. A file server that
+// the tree has left may return empty or from a backup, and gateways may have written there since.
+func (m *Mover) mayLackMarker(dir string) bool {
+	s := m.journal.get()
+	return !s.Places[dir].Left.IsZero() && (s.Places[dir].Remote || s.Standby && s.Previous == dir)
 }
 
 func (m *Mover) checkSpace(dir string, tree *manifest.Manifest) error {

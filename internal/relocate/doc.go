@@ -7,6 +7,10 @@
 //   - Mover.Collect saves as conflicts what a former directory has and no node has read.
 //   - Mover.State says where the tree is and where it has been. It never touches a directory.
 //
-// A kill at any step is completed or undone when the tree is opened next. docs/decisions/moving-a-tree.md
-// has the reasons for the design.
+// move.go has the order of a move. destination.go judges the new directory, fill.go and localfiles.go
+// fill it, gatewaypath.go switches the path, and sweep.go and unmarked.go read the old directory.
+// journal.go has the durable state.
+//
+// A kill at any step is completed or undone when the tree is opened next.
+// docs/decisions/moving-a-tree.md has the reasons for the design.
 package relocate

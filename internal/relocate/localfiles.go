@@ -21,7 +21,7 @@ const (
 	// maxWarnings is how many files that could not be brought along are named.
 	maxWarnings = 10
 	// bringName is the name of a file while it is copied. No tree replicates it.
-	bringName = manifest.MarkerDir + "-bring.tmp"
+	bringName = manifest.CopyPrefix + "move"
 )
 
 // sourceDir is a directory from which local files are brought along.

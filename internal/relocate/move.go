@@ -16,7 +16,7 @@ import (
 
 const (
 	// settleTimeout bounds each wait for edits to be committed. Those that are left are carried over.
-	settleTimeout = 10 * time.Second
+	settleTimeout = 4 * time.Second
 	// refreshTimeout bounds the last update of a filled directory before an immediate switch.
 	refreshTimeout = 3 * time.Second
 	// announceTimeout bounds the wait until the log knows that this node uses a directory on a file server.

@@ -117,7 +117,9 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 		}
 		s.shared = len(users) > 0
 	}
-	if s.copy, err = m.openCopy(dir, gate, false); err != nil {
+	if s.copy, err = m.openCopy(dir, gate, false); errors.Is(err, worktree.ErrRootBare) && m.mayLackMarker(dir) {
+		return nil, m.collectUnmarked(ctx, dir, gate, res)
+	} else if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.copy.Close()) }()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/sealed"
@@ -18,6 +19,10 @@ type Copy struct {
 	joiner bool
 }
 
+// openFileTimeout replaces busyTimeout where leases work. A file that stays open must not delay the
+// edits of the others, and a later survey finds it.
+const openFileTimeout = 100 * time.Millisecond
+
 // OpenCopy is OpenTarget for a Copy. remote is true if other machines may write to the directory.
 func OpenCopy(cfg Config, order manifest.Order, remote, fresh bool) (*Copy, error) {
 	hooks := NoHooks()
@@ -26,7 +31,13 @@ func OpenCopy(cfg Config, order manifest.Order, remote, fresh bool) (*Copy, erro
 	if err != nil {
 		return nil, err
 	}
-	return &Copy{Target: newTarget(tree, order, state), notes: state.Notes, joiner: state.Joiner}, nil
+	c := &Copy{Target: newTarget(tree, order, state), notes: state.Notes, joiner: state.Joiner}
+	if g, done, err := tree.root.Borrow(); err == nil {
+		if done(); g.FS.Capabilities().Leases {
+			c.busyTimeout = openFileTimeout
+		}
+	}
+	return c, nil
 }
 
 // Ignores reports whether the rules of the tree leave out a path.

@@ -20,6 +20,7 @@ type Target struct {
 	order       manifest.Order
 	ancestors   *loop.AncestorMap
 	revision    manifest.Revision
+	busyTimeout time.Duration
 	stopRecords context.CancelFunc // of the persister
 	background  sync.WaitGroup
 }
@@ -69,7 +70,7 @@ func openWithRoot(cfg Config, hooks Hooks, fresh bool) (*Tree, loop.State, error
 }
 
 func newTarget(tree *Tree, order manifest.Order, state loop.State) *Target {
-	t := &Target{tree: tree, order: order, ancestors: state.Ancestors, revision: state.Floor()}
+	t := &Target{tree: tree, order: order, ancestors: state.Ancestors, revision: state.Floor(), busyTimeout: busyTimeout}
 	ctx, end := context.WithCancel(context.Background())
 	t.stopRecords = end
 	t.background.Go(func() { tree.RunRecords(ctx) })
@@ -122,7 +123,7 @@ func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
 		return err
 	}
 	l := lister{ctx: ctx, root: g.FS, ignore: t.tree.cfg.Ignore}
-	deadline := sync.OnceValue(func() time.Time { return time.Now().Add(busyTimeout) }) // from the first busy file on
+	deadline := sync.OnceValue(func() time.Time { return time.Now().Add(t.busyTimeout) }) // from the first busy file on
 	l.visit = func(p manifest.Path, st vfs.Stat, was loop.Ancestor) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err

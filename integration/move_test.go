@@ -1,0 +1,165 @@
+package integration
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/relocate"
+)
+
+// move runs the command, which must succeed.
+func (n *node) move(args ...string) (res relocate.Result) {
+	n.t.Helper()
+	if err := json.Unmarshal([]byte(n.must("move", append(args, "--json", "--timeout", "60s")...)), &res); err != nil {
+		n.t.Fatal(err)
+	}
+	return res
+}
+
+func (n *node) refusesMove(why string, args ...string) {
+	n.t.Helper()
+	for _, flags := range [][]string{{"--dry-run"}, nil} {
+		if a := n.ask("move", append(flags, args...)...); a.code != 1 || !strings.Contains(a.stderr, why) {
+			n.t.Errorf("move %v %v must be refused with %q: %+v", flags, args, why, a)
+		}
+	}
+}
+
+// awaitFiles waits until the directories have these files. An empty content means that there is no file.
+func awaitFiles(t *testing.T, want map[string]string, dirs ...string) {
+	t.Helper()
+	eventually(t, 20*time.Second, "the files arrive", func() error {
+		for _, dir := range dirs {
+			for path, text := range want {
+				if got, _ := os.ReadFile(filepath.Join(dir, path)); string(got) != text {
+					return fmt.Errorf("%s/%s is %q, want %q", dir, path, got, text)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// A tree moves to a new directory, into the directory of another node and back, while its gateway writes.
+func TestMoveLosesNoWrite(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	n, mate, other := c.nodes[0], c.nodes[1], c.nodes[2]
+	want := map[string]string{"api/a.xml": "a", "gone.xml": "gone", "open.xml": "begun"}
+	for path, text := range want {
+		write(t, n.tree, path, text)
+	}
+	c.waitEqual(30 * time.Second)
+	open, err := os.OpenFile(filepath.Join(n.tree, "open.xml"), os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop, written := make(chan struct{}), make(chan map[string]string)
+	go func() {
+		files := map[string]string{}
+		for i := 0; ; i++ {
+			path := fmt.Sprintf("api/%d.xml", i)
+			if os.WriteFile(filepath.Join(n.tree, path), []byte(path), 0o644) == nil {
+				files[path] = path
+			}
+			select {
+			case <-stop:
+				written <- files
+				return
+			case <-time.After(10 * time.Millisecond):
+			}
+		}
+	}()
+	first := filepath.Join(c.dir, "first")
+	res := n.move(first)
+	if target, _ := os.Readlink(n.tree); target != first || res.Method != relocate.ByExchange || res.From != n.tree+".before-move" {
+		t.Errorf("the path leads to %q after %+v", target, res)
+	}
+	_, err = open.WriteString(" and ended")
+	if err = errors.Join(err, open.Close()); err != nil {
+		t.Fatal(err)
+	}
+	want["open.xml"] = "begun and ended"
+	awaitFiles(t, map[string]string{"open.xml": want["open.xml"]}, other.tree)
+	if res := n.move(mate.tree); !slices.Equal(res.SharedWith, []string{mate.name}) {
+		t.Errorf("the move into a shared directory: %+v", res)
+	}
+	remove(t, other.tree, "gone.xml")
+	write(t, other.tree, "api/a.xml", "newer")
+	want["gone.xml"], want["api/a.xml"] = "", "newer"
+	awaitFiles(t, want, n.tree)
+	n.move("--back") // its old files undo nothing
+	close(stop)
+	maps.Copy(want, <-written)
+	n.kill()
+	n.start()
+	awaitFiles(t, want, first, mate.tree, other.tree)
+	for _, each := range c.nodes {
+		if conflicts, held := each.conflicts(), each.held(); len(conflicts) > 0 || held > 0 {
+			t.Errorf("%s has conflicts %v and %d held paths", each.name, conflicts, held)
+		}
+	}
+}
+
+// A move brings local files along, runs apply, keeps a hold and a refused edit, and overwrites nothing foreign.
+func TestMoveOfOneNode(t *testing.T) {
+	t.Parallel()
+	c := emptyCluster(t)
+	n := c.add()
+	n.opts = ",ignore=*.key"
+	dir, foreign, applied := filepath.Join(c.dir, "new"), filepath.Join(c.dir, "foreign"), filepath.Join(c.dir, "applied")
+	write(t, n.tree, "conf/a.xml", "a")
+	write(t, n.tree, "conf/tls.key", "secret")
+	write(t, foreign, "theirs", "theirs")
+	write(t, filepath.Dir(n.tree), "outside", "outside")
+	if err := os.Symlink("../outside", filepath.Join(n.tree, "link")); err != nil {
+		t.Fatal(err)
+	}
+	n.must("init", c.joinFlags(n)...)
+	n.must("config", "set", "trees.server.hooks.apply", "sh -c 'readlink -f {dir} > "+applied+"'")
+	n.must("config", "set", "trees.server.hooks.check", "sh -c '! grep -q bad {dir}/conf/a.xml'")
+	n.start()
+	n.waits()
+
+	n.refusesMove("nothing is overwritten", foreign)
+	n.refusesMove("lie in one another", filepath.Join(n.tree, "below"))
+	n.refusesMove("lie in one another", filepath.Join(n.data, "below"))
+	n.refusesMove("has never moved", "--back")
+	n.refusesMove("not to the tree's directory", "--link", foreign, dir)
+	if res := n.move("--dry-run", dir); res.Moved || res.To != dir {
+		t.Errorf("the dry run: %+v", res)
+	}
+	if _, err := os.Lstat(dir); err == nil {
+		t.Error("the dry run has made the directory")
+	}
+
+	write(t, n.tree, "conf/a.xml", "bad")
+	n.waitHeld(20 * time.Second)
+	if res := n.move(dir); !slices.Equal(res.Conflicts, []string{"conf/a.xml"}) || len(n.conflicts()) != 1 {
+		t.Errorf("the refused edit is not saved: %+v", res)
+	}
+	if err := checkFile(c.dir, "applied", dir+"\n"); err != nil {
+		t.Error(err)
+	}
+	awaitFiles(t, map[string]string{"conf/a.xml": "a", "conf/tls.key": "secret", "link": "outside"}, dir)
+
+	n.must("hold", "server")
+	write(t, n.tree, "waits.xml", "waits")
+	revision := n.revision()
+	if res := n.move("--back"); res.Carried != 1 || n.revision() != revision || len(n.conflicts()) != 1 {
+		t.Errorf("the move of a held tree: %+v", res)
+	}
+	n.must("hold", "--end", "server")
+	n.waits()
+	if got := n.must("cat", "server/waits.xml"); got != "waits" {
+		t.Errorf("the edit that has waited is %q", got)
+	}
+}
