@@ -124,8 +124,8 @@ func TestMoveOfOneNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.must("init", c.joinFlags(n)...)
-	n.must("config", "set", "trees.server.hooks.apply", "sh -c 'readlink -f {dir} > "+applied+"'")
-	n.must("config", "set", "trees.server.hooks.check", "sh -c '! grep -q bad {dir}/conf/a.xml'")
+	hooks := `{apply: "sh -c 'readlink -f {dir} > ` + applied + `'", check: "sh -c '! grep -q bad {dir}/conf/a.xml'"}`
+	n.settings("    preset:", "    hooks: "+hooks+"\n    preset:")
 	n.start()
 	n.waits()
 
@@ -159,7 +159,7 @@ func TestMoveOfOneNode(t *testing.T) {
 	}
 	n.must("hold", "--end", "server")
 	n.waits()
-	if got := n.must("cat", "server/waits.xml"); got != "waits" {
+	if got := n.must("cat", fmt.Sprintf("%d:waits.xml", n.revision())); got != "waits" {
 		t.Errorf("the edit that has waited is %q", got)
 	}
 }
