@@ -114,7 +114,8 @@ func TestRootSquash(t *testing.T) {
 			if i > 0 {
 				command = "join " + gw1.addr() + nodePort + " --token " + c.token()
 			}
-			h.shell(0, fmt.Sprintf("%s %s --data-dir %s --listen %s --tree server=%s", asInGroup+gatesync, command, n.data, h.addr()+nodePort, n.tree))
+			h.shell(0, fmt.Sprintf("%s %s --data-dir %s --listen %s --tree server=%s",
+				asInGroup+gatesync, command, n.data, h.addr()+nodePort, n.tree))
 			run := "env GATESYNC_FREE_RESERVE=16MB " + asInGroup + gatesync + " run --data-dir " + n.data
 			n.daemon = daemontest.Start(t, h.command(strings.Fields(run)...), n.logFile())
 			c.nodes = append(c.nodes, n)

@@ -74,7 +74,8 @@ func (d Dir) Refusal(u User) string {
 // Remedy says how a daemon gets access to the directory.
 func (d Dir) Remedy() string {
 	if d.Owner.UID == 0 && d.GID != 0 && d.Mode&0o070 == 0o070 {
-		return fmt.Sprintf("run gatesync as a member of the directory's group; for the service, run `usermod --append --groups %d gatesync`", d.GID)
+		return fmt.Sprintf("run gatesync as a member of the directory's group; "+
+			"for the service, run `usermod --append --groups %d gatesync`", d.GID)
 	}
 	if d.Owner.UID == 0 || d.Mode&0o700 != 0o700 {
 		return "on the file server, give the directory to the gateway's user with `chown -R USER: DIR; chmod u+rwx DIR`, " +

@@ -73,7 +73,8 @@ func TestCheckRunsAsItsCallerOnAKnownTree(t *testing.T) {
 
 func TestUnitQuotesPaths(t *testing.T) {
 	unit := string(Units(policy(), "/usr/bin/gatesync", "gatesync")["gatesync-hooks@.service"])
-	if want := `"--tree" "app=/srv/50%% \"$$x" "--tree" "bound=/opt/conf" "--tree" "site=/etc/nginx" "--allow" "reload nginx.service"`; !strings.Contains(unit, want) {
+	want := `"--tree" "app=/srv/50%% \"$$x" "--tree" "bound=/opt/conf" "--tree" "site=/etc/nginx" "--allow" "reload nginx.service"`
+	if !strings.Contains(unit, want) {
 		t.Error(unit)
 	}
 }

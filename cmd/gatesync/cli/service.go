@@ -65,7 +65,9 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 }
 
 // serviceLayout prepares the service's user and directories, and returns what its units must allow. move may be nil.
-func (a *app) serviceLayout(ctx context.Context, cfg config.Config, move *systemd.Move) (l systemd.Layout, p hookservice.Policy, err error) {
+func (a *app) serviceLayout(
+	ctx context.Context, cfg config.Config, move *systemd.Move,
+) (l systemd.Layout, p hookservice.Policy, err error) {
 	places, err := systemd.ReadPlaces(cfg.Trees)
 	if err != nil {
 		return l, p, err
