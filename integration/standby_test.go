@@ -2,8 +2,10 @@ package integration
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,7 +75,7 @@ func TestStandbyCoversTheLossOfTheFileServer(t *testing.T) {
 	rename(t, c.dir, "away", "export")
 	manual.waitForStatus(time.Minute, "the mount answers again")
 	eventually(t, time.Minute, "the unread write is a conflict", func() error {
-		if got := manual.conflicts(); len(got) != 1 || got["api/a.xml"] != "no node has read this\n" {
+		if got := slices.Collect(maps.Values(manual.conflicts())); !slices.Equal(got, []string{"api/a.xml"}) {
 			return fmt.Errorf("conflicts: %q", got)
 		}
 		return nil
