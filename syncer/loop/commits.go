@@ -81,7 +81,11 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	w.liveNews = w.liveNews || live
 	rev := pathRevision{
 		entry: ch.New, revision: c.Revision, old: ch.Old.Revision,
-		live: live, from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack,
+		from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack,
+	}
+	if rev.self {
+		rev.sent = live && (w.proposal.entry != nil || l.proposals.unanswered.has(ch.Path))
+		l.proposals.unanswered.drop(ch.Path)
 	}
 	if old := ch.Old.Entry; !old.Absent() {
 		rev.was = &old

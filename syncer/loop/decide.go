@@ -135,13 +135,13 @@ func (l *Loop) awaitsRestore(w *work, a Ancestor) bool {
 
 // ownCommitReverted reports whether the disk has gone back to the ancestor after its
 // edit was proposed, and that edit was committed although its answer was lost. Then
-// the way back is the newer edit. It is false for commits from before this run or from
-// another root, because that disk may have been restored together with its records. But a
-// file that was deleted in this run was there before.
+// the way back is the newer edit. It is false for proposals from before this run or from
+// another root, because the tree may have moved, or its disk may have been restored together with
+// its records. But a file that was deleted in this run was there before.
 func (l *Loop) ownCommitReverted(w *work, s sides) bool {
 	deleted := w.seenPresent && w.obs.Result == Gone
 	sameDisk := !l.location.shared() && !l.root.joiner() && !l.root.replaced
-	return sameDisk && l.rulings[w.path] != Restore && w.own(s.ancestor, s.committed) && (w.news.chain[0].live || deleted)
+	return sameDisk && l.rulings[w.path] != Restore && w.own(s.ancestor, s.committed) && (w.news.chain[0].sent || deleted)
 }
 
 // recordOwnCommit makes this node's own commit the ancestor, as its answer would have

@@ -175,6 +175,7 @@ func (l *Loop) proposed(ev Proposed) {
 		if ev.Err != nil {
 			w.trouble.why = ev.Err.Error()
 			w.proposal.failed = true
+			l.proposals.unanswered.add(p)
 			l.lookLater(w, backoff.Delay(failDelay, maxUnsentDelay, max(0, int(w.proposal.fails)-quickProposalRetries)))
 			w.proposal.fails = min(w.proposal.fails+1, 100)
 			w.trouble.tries++

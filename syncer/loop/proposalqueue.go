@@ -9,10 +9,11 @@ type proposalQueue struct {
 	removals pathQueue // judged deletions for the next batch
 	big      pathSet   // each for a batch of its own, so that small changes do not wait
 
-	batches   map[uint64][]manifest.Path // proposed and not answered
-	answered  pathSet                    // proposed and answered; the view does not show it yet
-	lastBatch uint64
-	lane      lane
+	batches    map[uint64][]manifest.Path // proposed and not answered
+	answered   pathSet                    // proposed and answered; the view does not show it yet
+	unanswered pathSet                    // their proposal has failed in this run, and may still be committed
+	lastBatch  uint64
+	lane       lane
 }
 
 // lane limits small changes to one batch at a time.
@@ -25,7 +26,7 @@ type lane struct {
 func newProposalQueue(order manifest.Order) proposalQueue {
 	return proposalQueue{
 		small: newPathQueue(order), links: newPathQueue(manifest.Order{}), removals: newPathQueue(manifest.Order{}), big: pathSet{},
-		batches: map[uint64][]manifest.Path{}, answered: pathSet{},
+		batches: map[uint64][]manifest.Path{}, answered: pathSet{}, unanswered: pathSet{},
 	}
 }
 

@@ -26,10 +26,11 @@ const (
 
 // sharedWork has the further facts of a work if other nodes have the same disk.
 type sharedWork struct {
-	doubts  int             // looks in a row that did not find the committed entry
-	doubtAt time.Time       // time of the first of them
-	beaten  manifest.Entry  // was proposed and refused, because another node was first
-	kept    manifest.Digest // the content that was saved as a conflict last
+	doubts   int             // looks in a row that did not find the committed entry
+	doubtAt  time.Time       // time of the first of them
+	beaten   manifest.Entry  // was proposed and refused, because another node was first
+	predates bool            // the path had earlier content when this node joined the directory
+	kept     manifest.Digest // the content that was saved as a conflict last
 }
 
 func (w *work) onMount() *sharedWork {
@@ -160,7 +161,7 @@ func (l *Loop) handleOvertakenRestore(w *work, deletion manifest.Node) (handled 
 // handleSharedEdit decides about an entry that the disk has and the log has not. The node
 // that saw the write proposes it. If there is none, the steward does, or a node that
 // missed the event while its root was lost. Earlier content of the path may come
-// from a cache, or be late work of an earlier steward.
+// from a cache, be late work of an earlier steward, or be from before this node joined the directory.
 func (l *Loop) handleSharedEdit(w *work, s sides) bool {
 	_, noted := l.notes.get(w.path)
 	switch {
@@ -171,7 +172,7 @@ func (l *Loop) handleSharedEdit(w *work, s sides) bool {
 		return true
 	case s.disk.SameContent(s.committed.Entry) || !l.former(w, s.disk):
 		return false
-	case l.location.Epoch <= 1:
+	case l.location.Epoch <= 1 && !l.predatesThisNode(w, s):
 		return l.keepLooking(w, l.cfg.Settle)
 	case !l.location.steward():
 		l.leaveToSteward(w, s.committed)
@@ -179,6 +180,13 @@ func (l *Loop) handleSharedEdit(w *work, s sides) bool {
 		l.follow(w, s, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
 	}
 	return true
+}
+
+// predatesThisNode reports whether earlier content of a path was there when this node joined the directory.
+// Another node may have filled that with an older revision. The answer outlasts the join.
+func (l *Loop) predatesThisNode(w *work, s sides) bool {
+	w.onMount().predates = w.onMount().predates || l.isEarlierRevision(w, s)
+	return w.shared.predates
 }
 
 // keepLooking plans another look for the committed entry. It reports false once it has done so for span.

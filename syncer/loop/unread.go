@@ -53,7 +53,7 @@ func (l *Loop) holdStuck(these func(func(*work) bool)) bool {
 		if w.stuck() {
 			stuck = append(stuck, w)
 		} else {
-			decided = w.state != lookDue && w.state != looking && !(l.root.rejoining() && l.rulings[w.path] == Restore)
+			decided = w.state != lookDue && w.state != looking && !l.mayStayUnknown(w) && !(l.root.rejoining() && l.rulings[w.path] == Restore)
 		}
 		return decided
 	})
@@ -63,6 +63,13 @@ func (l *Loop) holdStuck(these func(func(*work) bool)) bool {
 		}
 	}
 	return decided
+}
+
+// mayStayUnknown reports whether a path can still turn out to have an unknown file, which must not count as
+// an edit. Its proposal is from the root before, or the removal of that file may fail.
+func (l *Loop) mayStayUnknown(w *work) bool {
+	return w.state == proposed && w.otherRoot ||
+		(w.state == staged || w.state == applying) && w.obs.Result == Seen && l.view.Manifest.Entry(w.path).Absent()
 }
 
 func (l *Loop) forgetUnread(dir manifest.Path) {

@@ -105,7 +105,7 @@ type pathRevision struct {
 	mount    bool              // … which several nodes have
 	from     string            // the mount on which it was seen first
 	self     bool              // proposed by this node
-	live     bool              // committed while this run followed the log
+	sent     bool              // … in this run, so from this directory and not from one that the tree has left
 	back     manifest.Revision // the first revision that a rollout took back with it; 0: none
 }
 
