@@ -197,6 +197,7 @@ func (n *node) place(s loop.Step) {
 	if i != nil {
 		i.restored = s.Ordered
 	}
+	d.deleted[s.Path] = d.deleted[s.Path] || i == nil && s.Ordered
 	d.set(s.Path, i)
 	d.place(s.Path)
 	n.mayRefuse(s, i)

@@ -14,6 +14,7 @@ type disk struct {
 	inos    uint64
 	changed func(p manifest.Path, was *inode)   // called before each change, unless nil
 	placed  map[manifest.Path]map[entryKey]bool // everything that daemons have ever written
+	deleted map[manifest.Path]bool              // paths that gateways, operators or power cuts have removed since the disk was last filled
 	undo    []func()                            // reverts the changes of directories and modes since the last flush, oldest first
 }
 
@@ -27,11 +28,13 @@ type inode struct {
 	torn     bool   // a power cut has damaged the file
 	restored bool   // an operator has restored it, and no gateway has changed it since
 	edit     bool   // the last change was a gateway's, not a daemon's
+	lost     bool   // the file server has lost it
+	old      bool   // it is from a backup of the file server
 	stamp    loop.Stamp
 }
 
 func newDisk() *disk {
-	return &disk{at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[entryKey]bool{}}
+	return &disk{at: map[manifest.Path]*inode{}, placed: map[manifest.Path]map[entryKey]bool{}, deleted: map[manifest.Path]bool{}}
 }
 
 // tick is the resolution of file times in the kernel.

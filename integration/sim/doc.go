@@ -1,6 +1,6 @@
 // Package sim simulates a cluster in one process on virtual time. Each node has the real
-// loop.Loop, machine.Machine, gateway.Tracker and leader.RolloutControl. Everything else is a
-// model, and a seed decides everything that happens.
+// loop.Loop, machine.Machine, gateway.Tracker, leader.RolloutControl and standby.State. Everything
+// else is a model, and a seed decides everything that happens.
 //
 // The models are:
 //
@@ -11,14 +11,16 @@
 //     wiped stores;
 //   - the disk of a machine (disk.go, power.go) and its blob store (store.go);
 //   - the executor (executor.go, look.go, persist.go, apply.go, quarantine.go);
+//   - a shared mount (mount.go) and its file server, which hangs and loses files (fileserver.go);
+//   - the probes of a standby copy (standby.go), and moves to it and back (move.go, formerdir.go);
 //   - hooks (hooks.go) and the process that they reload (proxy.go);
 //   - holds and rollouts (rollout.go), with heartbeats and terms of leaders (steering.go);
 //   - gateways (gateway.go, edit.go) and operators (operator.go).
 //
 // oracle.go checks each commit, deletionoracle.go the deletion limit, nodeoracle.go each offer and
 // each step, and ledger.go and check.go the end of a run. truth.go checks the record of each
-// gateway, and rolloutoracle.go each decision about a rollout. An oracle accepts a violation only
-// for one of the documented limits in exceptions.go.
+// gateway, rolloutoracle.go each decision about a rollout, and switchoracle.go each switch to a standby
+// copy and back. An oracle accepts a violation only for one of the documented limits in exceptions.go.
 //
 // Run returns the first failure, or nil. The test prints the command that replays it.
 package sim

@@ -51,14 +51,23 @@ func (n *node) removeAll(p manifest.Path) {
 
 // finished records that a gateway has closed a file that it wrote.
 func (n *node) finished(p manifest.Path, i *inode) {
-	n.w.ledger.wrote(n, i)
+	n.w.ledger.wrote(n, n.disk, i)
 	n.reportChange(p)
 }
 
 // finishedInode is finished for a file that may no longer be at its path. The gateway may
-// have moved or removed it, or a daemon without leases may have displaced it.
-func (n *node) finishedInode(i *inode) {
-	n.w.ledger.wrote(n, i)
+// have moved or removed it, or a daemon without leases may have displaced it. d is the disk on which
+// the gateway has opened it.
+func (n *node) finishedInode(d *disk, i *inode) {
+	n.w.ledger.wrote(n, d, i)
+	if i.lost {
+		n.w.ledger.excuse(i, lostWithDisk)
+		return
+	}
+	if d != n.disk {
+		n.finishedElsewhere(d, i)
+		return
+	}
 	displacedBy := func(o *node) bool {
 		return slices.ContainsFunc(o.saved.displaced, func(d displacedFile) bool { return d.inode == i })
 	}
@@ -84,6 +93,7 @@ func (n *node) reportChange(paths ...manifest.Path) {
 	for _, p := range paths {
 		n.w.trace("node %d gateway leaves %q as %s", n.index, p, n.disk.at[p])
 		hints = append(append(hints, p), n.disk.below(p)...)
+		n.disk.deleted[p] = n.disk.deleted[p] || n.disk.at[p] == nil
 		for _, q := range append(n.disk.below(p), p) {
 			if i := n.disk.at[q]; i != nil {
 				i.edit, i.restored = true, false

@@ -92,7 +92,7 @@ func (n *node) writeInPlace(p manifest.Path) {
 			i.text = whole
 			i.touch(n.wall(), true)
 			i.writers--
-			n.finishedInode(i)
+			n.finishedInode(d, i)
 			return
 		}
 		i.text = fmt.Sprintf("torn %d of %s", piece, whole)

@@ -30,6 +30,7 @@ type changeID struct {
 type write struct {
 	fileVersion
 	node   *node
+	disk   *disk
 	digest manifest.Digest
 	since  manifest.Revision // the newest revision of the log at the time of the write
 	excuse exception
@@ -40,7 +41,7 @@ func newLedger() ledger {
 }
 
 // wrote records a finished write. It replaces an earlier write of the same content to the same file.
-func (l *ledger) wrote(n *node, i *inode) {
+func (l *ledger) wrote(n *node, d *disk, i *inode) {
 	if !slices.Contains(l.texts, i.text) {
 		l.texts = append(l.texts, i.text)
 	}
@@ -49,7 +50,7 @@ func (l *ledger) wrote(n *node, i *inode) {
 		l.byFile[v] = &write{}
 		l.writes = append(l.writes, l.byFile[v])
 	}
-	*l.byFile[v] = write{fileVersion: v, node: n, digest: i.entry().Digest, since: n.w.oracle.last}
+	*l.byFile[v] = write{fileVersion: v, node: n, disk: d, digest: i.entry().Digest, since: n.w.oracle.last}
 }
 
 // writeOf returns the write that gave i its present content, or nil if no gateway finished one.
@@ -73,7 +74,7 @@ func (l *ledger) survived(i *inode) { l.excuse(i, "") }
 // loseConflicts excuses the writes that the node has saved as conflicts.
 func (l *ledger) loseConflicts(n *node) {
 	for _, wr := range l.writes {
-		if wr.node.disk == n.disk && slices.ContainsFunc(n.saved.conflicts, func(c conflict) bool { return c.lost.Digest == wr.digest }) {
+		if n.hasUsed(wr.disk) && slices.ContainsFunc(n.saved.conflicts, func(c conflict) bool { return c.lost.Digest == wr.digest }) {
 			wr.excuse = lostWithDisk
 		}
 	}
@@ -83,7 +84,7 @@ func (l *ledger) loseConflicts(n *node) {
 // nodes were all removed, or in the quarantine of a removed node.
 func (wr *write) onRemovedDisk() bool {
 	users := wr.node.diskUsers()
-	if !slices.ContainsFunc(users, func(o *node) bool { return !o.gone }) && wr.node.disk.hasText(wr.text) {
+	if !slices.ContainsFunc(users, func(o *node) bool { return !o.gone }) && wr.disk.hasText(wr.text) {
 		return true
 	}
 	return slices.ContainsFunc(users, func(o *node) bool {
@@ -114,7 +115,7 @@ func (w *world) checkLedger() {
 // kept reports whether a member has the content of a write as a conflict or in the tree of the write.
 func (w *world) kept(wr *write) bool {
 	for _, o := range w.nodes {
-		if !o.gone && (o.hasConflict(wr.digest) || o.disk == wr.node.disk && o.disk.hasText(wr.text)) {
+		if !o.gone && (o.hasConflict(wr.digest) || o.disk == wr.disk && o.disk.hasText(wr.text)) {
 			return true
 		}
 	}
@@ -124,4 +125,19 @@ func (w *world) kept(wr *write) bool {
 // hasConflict reports whether the node has saved content as a conflict and still has it.
 func (n *node) hasConflict(d manifest.Digest) bool {
 	return n.store.durable[d] && slices.ContainsFunc(n.saved.conflicts, func(c conflict) bool { return c.lost.Digest == d })
+}
+
+// moved records that the content of a write has been copied to another file, and counts there from now on.
+func (l *ledger) moved(from *inode, d *disk, to *inode) {
+	wr := l.writeOf(from)
+	if wr == nil {
+		return
+	}
+	delete(l.byFile, wr.fileVersion)
+	if l.writeOf(to) != nil { // another write with the same content is there already
+		l.writes = slices.DeleteFunc(l.writes, func(o *write) bool { return o == wr })
+		return
+	}
+	wr.inode, wr.disk = to, d
+	l.byFile[wr.fileVersion] = wr
 }

@@ -38,6 +38,7 @@ func (n *node) look(at loop.LookAt) {
 func (n *node) observe(at loop.LookAt) loop.Observation {
 	i := n.cachedInode(at.Path)
 	n.rules.saw[at.Path] = i != nil && i.edit
+	n.rules.sawOld[at.Path] = i != nil && i.old
 	delete(n.rules.sawLate, at.Path)
 	if i != nil && n.on != nil && n.on.late[at.Path] == i {
 		n.rules.sawLate[at.Path] = i.entry()

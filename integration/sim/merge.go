@@ -9,14 +9,17 @@ import (
 )
 
 // saveConflict records content that has lost, unless the history has it at that path.
-func (n *node) saveConflict(p manifest.Path, lost manifest.Entry) {
+func (n *node) saveConflict(p manifest.Path, lost manifest.Entry) { n.saveConflictOf(n.disk, p, lost) }
+
+// saveConflictOf is saveConflict for content from the disk d.
+func (n *node) saveConflictOf(d *disk, p manifest.Path, lost manifest.Entry) {
 	if !n.former(p, lost) {
 		n.store.flush()
 		n.saved.conflicts = append(n.saved.conflicts, conflict{p, lost})
 		return
 	}
 	for _, wr := range n.w.ledger.writes {
-		if wr.node.disk == n.disk && wr.digest == lost.Digest {
+		if wr.disk == d && wr.digest == lost.Digest {
 			wr.since = 0 // the history has it now, and may be trimmed later
 		}
 	}

@@ -13,13 +13,19 @@ import (
 // the steward has changed. Nothing fences a former steward, so it may finish a step much later.
 type mount struct {
 	id      string
-	nodes   []*node
+	disk    *disk
+	owners  []*node // the nodes whose settings name the mount
+	nodes   []*node // those of them whose tree is there now
 	steward *node
 	epoch   uint64
 	renewed bool                     // the directory was emptied and has got a new marker
 	named   int                      // length of the log that names the steward
 	shadows map[manifest.Path]shadow // the state of each path before its last change
 	late    map[manifest.Path]*inode // the file that a steward has last written late to each path
+
+	backup     *disk       // what the file server may return with
+	onProposal func(*node) // called when a proposal from the mount is committed, unless nil
+	outage     outage
 }
 
 type shadow struct {
@@ -37,13 +43,20 @@ const (
 
 // mountAll gives the nodes the same disk.
 func (w *world) mountAll(nodes []*node) {
-	m := &mount{id: "m-sim", nodes: nodes, shadows: map[manifest.Path]shadow{}, late: map[manifest.Path]*inode{}}
+	m := &mount{
+		id: "m-sim", disk: nodes[0].disk, backup: newDisk(), owners: nodes, nodes: slices.Clone(nodes),
+		shadows: map[manifest.Path]shadow{}, late: map[manifest.Path]*inode{},
+	}
 	w.mount = m
 	first := nodes[0]
 	first.disk.changed = func(p manifest.Path, was *inode) { m.shadows[p] = shadow{was, w.now, nil} }
 	for _, n := range nodes {
 		n.on, n.leases, n.disk, n.rules.by, n.rules.lately = m, false, first.disk, first.rules.by, first.rules.lately
+		if w.opt.Outages > 0 {
+			n.standby = newStandbyCopy(n)
+		}
 	}
+	m.scheduleOutages(w, w.opt.Outages)
 	m.watch(w)
 }
 
@@ -51,10 +64,11 @@ func (w *world) mountAll(nodes []*node) {
 // sometimes a living one, as if the leader could not reach it.
 func (m *mount) watch(w *world) {
 	s := m.steward
-	down := s == nil || !s.alive && w.now.Sub(s.downAt) >= stewardTimeout
+	down := s == nil || !s.alive && w.now.Sub(s.downAt) >= stewardTimeout ||
+		m.hangsFor(s) && w.now.Sub(m.outage.since) >= stewardTimeout
 	if w.quorate(w.voters) && (down || !w.faultsEnded && w.chance(0.02)) {
 		for _, n := range m.nodes {
-			if n.alive && n != s && !n.gone {
+			if n.alive && n != s && !n.gone && !m.hangsFor(n) {
 				m.steward = n
 				m.epoch++
 				m.named = len(w.log)
@@ -116,6 +130,9 @@ func (n *node) notifyLocationSoon() {
 // notifyLocation tells a node's loop which node is the steward now.
 func (n *node) notifyLocation() {
 	if n.on == nil {
+		if n.standby != nil {
+			n.post(loop.LocationChanged{})
+		}
 		return
 	}
 	if n.applied < n.on.named { // the node has not read this part of the log yet

@@ -27,6 +27,8 @@ type node struct {
 	acting bool   // it believes that it is the steward
 	downAt time.Time
 
+	standby *standbyCopy // nil if it keeps none
+
 	// State on the machine's disks.
 	disk    *disk
 	store   *store
@@ -125,15 +127,22 @@ func (n *node) start() {
 	}
 	w := n.w
 	w.trace("node %d starts", n.index)
-	n.alive, n.wake, n.jobs = true, time.Time{}, nil
-	n.rest = map[manifest.Path]quietFile{}
-	n.life++
+	n.alive = true
 	n.seq = (n.seq/reservedProposals + 1) * reservedProposals
 
 	n.machine, n.applied, n.backlog = machine.NewMachine(), 0, len(w.log)
 	if n.snap != nil {
 		n.restore(n.snap)
 	}
+	n.startStandby()
+	n.openTree()
+}
+
+// openTree starts a new loop with the saved state. Everything that the loop before had begun ends.
+func (n *node) openTree() {
+	w := n.w
+	n.life++
+	n.wake, n.jobs, n.rest = time.Time{}, nil, map[manifest.Path]quietFile{}
 	st := loop.State{
 		Ancestors: loop.NewAncestorMap(), Notes: map[manifest.Path]loop.Note{},
 		Joiner: !n.saved.joined, Begun: n.saved.begun, Closed: n.saved.closed, SameBoot: n.boot, Followed: n.saved.followed, Reached: n.saved.reached,
@@ -151,7 +160,7 @@ func (n *node) start() {
 	n.edits = n.settings()
 	cfg.MaxDelete, cfg.Adopt, cfg.Edits = w.opt.Limit, n.adopt, n.edits
 	n.saved.closed = n.saved.closed || n.edits != manifest.EditsOffered
-	cfg.Placing = n.on != nil
+	cfg.Placing = n.on != nil || n.standby != nil
 	if cfg.Placing {
 		cfg.Former = n.former
 	}
@@ -167,6 +176,7 @@ func (n *node) start() {
 	n.announce()
 	n.scheduleHousekeeping()
 	n.scheduleQuarantineCheck()
+	n.scheduleStandbyStep()
 }
 
 // reservedProposals is how many proposal numbers a daemon reserves at once. After a restart it does not use

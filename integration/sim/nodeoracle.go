@@ -22,6 +22,7 @@ type nodeOracle struct {
 
 	// For a shared mount, which other daemons and gateways also change.
 	saw     map[manifest.Path]bool           // the last look saw an edit of a gateway
+	sawOld  map[manifest.Path]bool           // the last look saw a file from a backup
 	sawLate map[manifest.Path]manifest.Entry // the last look saw this late write of a steward
 	events  map[manifest.Path]int            // events about this machine's gateway that the daemon has not received yet
 	unread  map[manifest.Path]bool           // a gateway has changed the path, and no look has seen the result
@@ -41,7 +42,7 @@ func newNodeOracle() nodeOracle {
 		by: map[manifest.Path]map[entryKey]bool{}, lately: map[manifest.Path]map[entryKey]bool{},
 		gone: map[manifest.Path]time.Time{}, before: map[manifest.Path]bool{}, readOnly: map[manifest.Path]bool{},
 		saw: map[manifest.Path]bool{}, events: map[manifest.Path]int{}, unread: map[manifest.Path]bool{},
-		sawLate: map[manifest.Path]manifest.Entry{},
+		sawLate: map[manifest.Path]manifest.Entry{}, sawOld: map[manifest.Path]bool{},
 	}
 }
 
@@ -174,6 +175,9 @@ func (r *nodeOracle) violation(n *node, c manifest.Change) string {
 		if seen := r.gone[p]; seen.IsZero() || n.w.now.Sub(seen) < time.Second {
 			return "it has not been missing for a second (NoSurpriseDelete)"
 		}
+		if n.standby != nil && !n.disk.wasDeleted(p) && !n.w.oracle.view().Manifest.Entry(p).Absent() {
+			return "no gateway has deleted it there (NoSurpriseDelete)"
+		}
 	case r.before[p] && !n.adopt:
 		return "it existed before the node joined (NoSurpriseDelete)"
 	case n.on != nil:
@@ -221,9 +225,10 @@ func (r *nodeOracle) step(n *node, s loop.Step) {
 // another node's change won.
 func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	lost := s.Aside.Lost
-	edited := r.by[s.Path][entryKeyOf(lost)] && (n.on == nil || r.saw[s.Path])
+	edited := r.by[s.Path][entryKeyOf(lost)] && (n.on == nil || r.saw[s.Path] || r.sawOld[s.Path])
 	ownCommit := s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry)
 	switch {
+	case !edited && r.sawOld[s.Path] && n.former(s.Path, lost): // saveConflict leaves it to the history
 	case !edited && r.sawLate[s.Path].Same(lost) && n.w.oracle.hasHeld(s.Path, lost):
 		n.w.use(lateSteward)
 	case !edited && !n.excused(s.Path, unrecordedWrite):

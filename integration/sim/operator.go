@@ -54,6 +54,9 @@ func (n *node) excuseApprovedRoot() {
 
 // rule executes an operator's command for held paths, or for all of them if there are no paths.
 func (n *node) rule(verb loop.Verb, paths ...manifest.Path) {
+	if n.on.hangsFor(n) {
+		return // the daemon refuses it
+	}
 	n.w.trace("node %d operator says %d of %q (all: %v), held is %q", n.index, verb, paths, len(paths) == 0, n.held())
 	if verb == loop.Approve {
 		n.excuseApproved(paths)

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -43,6 +44,9 @@ type Options struct {
 	Canaries  int     // of each rollout; 0: one
 
 	Mounted int // how many of the first nodes share a mount
+
+	Standby standby.Policy // of the nodes on the mount; zero: they keep no standby copy
+	Outages int            // of the file server, one after another
 
 	Mishaps   float64              // probability of a crash between two steps of a task
 	Leaseless float64              // share of nodes whose file system has no leases

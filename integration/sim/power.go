@@ -10,7 +10,8 @@ func (n *node) powerCut() {
 	if n.on != nil {
 		return // the file server has not lost its power
 	}
-	for _, p := range d.below("") {
+	before := d.below("")
+	for _, p := range before {
 		n.w.ledger.excuse(d.at[p], lostWithPower) // removed again below if the content survives
 	}
 	survive := n.w.rng.IntN(len(d.undo) + 1)
@@ -29,6 +30,9 @@ func (n *node) powerCut() {
 			n.w.ledger.excuse(i, lostWithPower)
 			i.text, i.writers = i.flushed, 0
 		}
+	}
+	for _, p := range before {
+		d.deleted[p] = d.deleted[p] || d.at[p] == nil
 	}
 	n.rules.afterPowerCut(d)
 	for _, p := range d.below("") {

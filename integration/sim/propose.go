@@ -183,6 +183,9 @@ func (o *offer) attempt() {
 				return
 			}
 			out := w.append(record{cmd: o.cmd})
+			if n.on != nil && n.on.onProposal != nil {
+				n.on.onProposal(n)
+			}
 			w.send(l, n, func() { o.answered(out) })
 		})
 	}

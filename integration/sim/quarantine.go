@@ -24,7 +24,7 @@ func (n *node) displace(s loop.Step, i *inode) {
 
 // scheduleQuarantineCheck calls checkQuarantine regularly.
 func (n *node) scheduleQuarantineCheck() {
-	if n.leases {
+	if n.leases && n.standby == nil {
 		return
 	}
 	n.w.after(500*time.Millisecond, n.whileRunning(func() { n.checkQuarantine(); n.scheduleQuarantineCheck() }))

@@ -92,4 +92,4 @@ func (n *node) unmount() {
 	n.w.after(n.w.some(6*time.Second), n.mount)
 }
 
-func (n *node) mount() { n.root.away = false }
+func (n *node) mount() { n.root.away = n.on.hangsFor(n) }

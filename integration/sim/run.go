@@ -23,6 +23,7 @@ func Run(opt Options) error {
 	w.runFor(opt.Chaos)
 	w.endFaults()
 	w.correctSome()
+	w.returnByCommand()
 	w.settle(settleTimeout)
 	if w.fault == nil {
 		w.checkSettled()

@@ -26,6 +26,10 @@ var (
 // Their stewards sometimes stop, and continue later in the middle of a step.
 func TestPromise_Converge_SimulatedMount(t *testing.T) { simulate(t, MountedOptions, 200) }
 
+// TestPromise_Converge_SimulatedSwitch simulates nodes with a standby copy whose file server fails. Old files
+// undo no commit, an unread write becomes a conflict or a revision, a short outage switches nothing, and nothing flaps.
+func TestPromise_Converge_SimulatedSwitch(t *testing.T) { simulate(t, SwitchOptions, 100) }
+
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
 // No node ever places a change that was not released to it, a bad change stays in the step in which
 // it failed, and a change that has passed is not reverted because of a later one.
@@ -127,5 +131,14 @@ func TestExcuseCoversOneNodeAndPathUntilTheNextWrite(t *testing.T) {
 	n.dropEndedExcuses("a")
 	if n.excused("a", damagedAsNew) {
 		t.Error("the excuse outlives a write")
+	}
+}
+
+// TestSwitchSeedsThatFoundFaults runs seeds in which a join ended too early, so that a file from a backup counted as an edit.
+func TestSwitchSeedsThatFoundFaults(t *testing.T) {
+	for _, seed := range []uint64{371, 752} {
+		if err := Run(SwitchOptions(seed)); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
 	}
 }

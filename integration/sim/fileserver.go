@@ -1,0 +1,167 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/standby"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// SwitchOptions returns MountedOptions for nodes that keep a standby copy, and whose file server fails.
+func SwitchOptions(seed uint64) Options {
+	o := MountedOptions(seed)
+	rng := rand.New(rand.NewPCG(seed, 13))
+	o.Standby = standby.Policy{After: 4 * time.Second}
+	if rng.IntN(3) > 0 {
+		o.Standby.Return = 3 * time.Second
+	}
+	o.Outages, o.Chaos = 1+rng.IntN(4), 45*time.Second
+	o.Unmounts, o.Removals = 0, 0
+	return o
+}
+
+// outage is a time in which the file server does not answer some nodes.
+type outage struct {
+	nodes []*node
+	since time.Time
+}
+
+// scheduleOutages schedules the next of left outages. Some wait for a proposal from the mount, so
+// that the proposer loses its cable before it has the answer.
+func (m *mount) scheduleOutages(w *world, left int) {
+	if left == 0 {
+		return
+	}
+	w.after(w.some(3*time.Second), func() { m.backup = m.disk.clone() })
+	w.after(3*standby.StepInterval+w.some(10*time.Second), func() {
+		switch {
+		case w.chance(0.6):
+			m.beginOutage(w, m.owners, left)
+		case w.chance(0.3):
+			m.beginOutage(w, []*node{m.owners[w.rng.IntN(len(m.owners))]}, left)
+		default:
+			m.onProposal = func(n *node) {
+				m.onProposal = nil
+				w.pullCable(n, m.beginOutage(w, []*node{n}, left))
+			}
+		}
+	})
+}
+
+// beginOutage makes the file server hang for some nodes, and returns for how long.
+func (m *mount) beginOutage(w *world, nodes []*node, left int) (length time.Duration) {
+	if w.faultsEnded {
+		return 0
+	}
+	all := len(nodes) == len(m.owners)
+	m.outage = outage{nodes: nodes, since: w.now}
+	for _, n := range nodes {
+		w.trace("node %d: the file server hangs", n.index)
+		n.root.away = n.on != nil
+	}
+	if all && left == 1 && w.chance(0.3) {
+		w.trace("the file server is lost for good")
+		m.loseWrites(w)
+		return 0
+	}
+	length = w.some(w.opt.Standby.After)
+	if w.chance(0.7) {
+		length += w.some(4 * w.opt.Standby.After)
+	}
+	w.after(length, func() {
+		switch how := w.rng.IntN(4); {
+		case all && how == 0:
+			m.restore(w, m.backup)
+		case all && how == 1:
+			m.restore(w, newDisk())
+		}
+		m.endOutage(w)
+		m.scheduleOutages(w, left-1)
+	})
+	return length
+}
+
+// pullCable cuts all links of a node for a while.
+func (w *world) pullCable(n *node, length time.Duration) {
+	w.trace("node %d: its cable is pulled", n.index)
+	for _, o := range w.nodes {
+		for _, link := range [][2]int{{n.index, o.index}, {o.index, n.index}} {
+			w.cut[link] = true
+			w.after(length, func() { delete(w.cut, link) })
+		}
+	}
+}
+
+func (m *mount) endOutage(w *world) {
+	nodes := m.outage.nodes
+	m.outage = outage{}
+	for _, n := range nodes {
+		w.trace("node %d: the file server answers", n.index)
+		n.mount()
+	}
+}
+
+// hangsFor reports whether the file server does not answer n.
+func (m *mount) hangsFor(n *node) bool { return m != nil && slices.Contains(m.outage.nodes, n) }
+
+// loseWrites excuses the writes that only the file server's disk has now.
+func (m *mount) loseWrites(w *world) {
+	for _, i := range m.disk.at {
+		w.ledger.excuse(i, lostWithDisk)
+		i.lost = true
+	}
+}
+
+// restore gives the file server the files of a backup, which may be empty. While no node uses the directory,
+// that is a rollback, which nothing on the disk shows. Otherwise the nodes find another directory,
+// because the guarantees exclude a rollback under a running tree.
+func (m *mount) restore(w *world, backup *disk) {
+	w.trace("the file server returns with %q", backup.below(""))
+	m.loseWrites(w)
+	d := m.disk
+	clear(d.at)
+	clear(d.deleted)
+	clear(m.shadows)
+	for p, i := range backup.clone().at {
+		d.at[p] = i
+		d.place(p)
+	}
+	d.flush()
+	for _, n := range m.nodes {
+		n.root.bare, n.root.remake, n.root.approved = true, len(d.at) > 0, false
+	}
+}
+
+// clone returns a copy of the directories and the complete files.
+func (d *disk) clone() *disk {
+	c := newDisk()
+	for p, i := range d.at {
+		if i.writers == 0 {
+			c.at[p] = &inode{kind: i.kind, mode: i.mode, text: i.text, flushed: i.text, stamp: i.stamp, old: true}
+		}
+	}
+	return c
+}
+
+// health returns what a probe of the node's directory on the mount finds.
+func (m *mount) health(n *node) standby.Health {
+	switch {
+	case m.hangsFor(n):
+		return standby.Unreachable
+	case n.on != nil && n.root.bare && !n.root.remake:
+		return standby.Empty
+	}
+	return standby.Healthy
+}
+
+// pathOf returns the path of an inode, and reports whether the disk has it.
+func (d *disk) pathOf(i *inode) (manifest.Path, bool) {
+	for p, have := range d.at {
+		if have == i {
+			return p, true
+		}
+	}
+	return "", false
+}

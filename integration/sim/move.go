@@ -1,0 +1,192 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// This file models package relocate. A fill takes no time, and only a link is switched.
+
+// place is one of the two directories in which a node's tree can be.
+type place struct {
+	disk      *disk
+	filled    bool // it has had all files of revision, and has not been the tree's since
+	revision  manifest.Revision
+	ancestors map[manifest.Path]loop.Ancestor // what the node has last seen or written there
+	followed  bool                            // writes there are carried over to the tree
+	swept     bool                            // that has happened once
+	held      map[manifest.Path]loop.Note     // the paths that were held when the tree left
+	unread    bool                            // it may have writes that no node has read
+
+	by, lately map[manifest.Path]map[entryKey]bool // see nodeOracle
+}
+
+func newPlace(d *disk, r nodeOracle) *place {
+	return &place{disk: d, ancestors: map[manifest.Path]loop.Ancestor{}, by: r.by, lately: r.lately}
+}
+
+// keepCopy brings the standby copy up to date.
+func (n *node) keepCopy() {
+	if c := n.standby.local; n.reader.read && (!c.filled || n.reader.at > c.revision) && n.readFormer(c) {
+		c.followed = false
+		n.fill(c)
+	}
+}
+
+// fill makes a directory equal to the node's view, and reports whether it could.
+func (n *node) fill(to *place) bool {
+	v, _ := n.view()
+	if !n.reader.read {
+		return false
+	}
+	d, whole := to.disk, true
+	v.Manifest.All(func(_ manifest.Path, c manifest.Node) bool {
+		whole = whole && (c.Entry.Kind != manifest.File || n.copyBlob(c.Entry.Digest))
+		return whole
+	})
+	if !whole {
+		return false
+	}
+	for _, p := range slices.Backward(d.below("")) {
+		if d.at[p].kind != v.Manifest.Entry(p).Kind {
+			d.set(p, nil)
+			d.place(p)
+		}
+	}
+	ancestors := map[manifest.Path]loop.Ancestor{}
+	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
+		if e := c.Entry; !d.at[p].entry().Same(e) {
+			text := e.Target
+			if e.Kind == manifest.File {
+				text = n.store.blobs[e.Digest]
+			}
+			d.set(p, d.make(e.Kind, e.Mode, text, n.wall()))
+		}
+		d.place(p)
+		stamp := d.at[p].seen()
+		stamp.Racy = c.Entry.Kind == manifest.File
+		ancestors[p] = loop.Ancestor{Entry: c.Entry, Revision: c.Revision, Author: c.Author, Stamp: stamp}
+		return true
+	})
+	d.flushAll()
+	clear(d.deleted)
+	clear(to.lately)
+	to.filled, to.revision, to.ancestors = true, v.Revision, ancestors
+	return true
+}
+
+// switchToCopy moves the tree to the standby copy without touching the mount.
+func (n *node) switchToCopy() {
+	n.fill(n.standby.local) // an older copy will do, too
+	n.moveTo(n.standby.local)
+}
+
+// goBack moves the tree to the mount, unless the move is refused. It calls begins right before the switch.
+// A directory that running nodes use must have the tree's files, and any other one is filled.
+func (n *node) goBack(begins func()) {
+	m, to := n.w.mount, n.standby.mount
+	switch to.filled = false; {
+	case !n.reader.read:
+		return
+	case m.usedBesides(n):
+		if !n.findsTreeOn(m.disk) {
+			return
+		}
+	case !n.readFormer(to) || !n.fill(to):
+		return
+	default:
+		for _, o := range m.nodes {
+			o.root.remake, o.root.approved = o.root.bare, false // the fill has left a marker
+		}
+	}
+	begins()
+	n.moveTo(to)
+}
+
+// usedBesides reports whether the directory has a marker, and is the tree of a running node other than n.
+func (m *mount) usedBesides(n *node) bool {
+	return slices.ContainsFunc(m.nodes, func(o *node) bool { return o != n && o.alive && !o.root.bare })
+}
+
+// findsTreeOn reports whether a disk has each committed entry. As the real check, it compares only sizes.
+func (n *node) findsTreeOn(d *disk) bool {
+	v, found := n.view()
+	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
+		found = d.at[p] != nil && (c.Entry.Kind != manifest.File || d.at[p].entry().Size == c.Entry.Size)
+		return found
+	})
+	return found
+}
+
+// moveTo switches the gateway's path. The daemon may be killed after each step.
+func (n *node) moveTo(to *place) {
+	n.standby.journal = to
+	if n.killed() {
+		return
+	}
+	n.relink(to)
+	if n.killed() {
+		return
+	}
+	n.recoverMove()
+	if !n.killed() {
+		n.openTree()
+		n.readLog() // the machine stays, so this needs no leader
+	}
+}
+
+// killed sometimes kills the daemon between two steps of a move, and reports whether it did.
+func (n *node) killed() bool {
+	if n.w.faultsEnded || !n.w.chance(0.1) {
+		return false
+	}
+	n.crash(n.w.chance(0.3))
+	n.w.after(n.w.some(4*time.Second), n.start)
+	return true
+}
+
+// relink makes the gateway's path lead to another directory.
+func (n *node) relink(to *place) {
+	m := n.w.mount
+	n.disk, n.rules.by, n.rules.lately, n.root = to.disk, to.by, to.lately, root{}
+	clear(n.refused)
+	clear(n.excuses)
+	if to == n.standby.mount {
+		n.w.trace("node %d goes back to the mount", n.index)
+		n.on, n.leases, m.nodes = m, false, append(m.nodes, n)
+	} else {
+		n.w.trace("node %d switches to its copy of revision %d", n.index, to.revision)
+		n.on, n.leases, m.nodes = nil, true, slices.DeleteFunc(m.nodes, func(o *node) bool { return o == n })
+		if m.steward == n {
+			m.steward = nil
+		}
+		if len(m.nodes) == 0 { // the first steward after a return has epoch 1 again
+			m.epoch, m.renewed = 0, false
+		}
+	}
+}
+
+// recoverMove completes the move in the journal if the gateway's path was switched, and forgets it otherwise.
+func (n *node) recoverMove() {
+	s := n.standby
+	to, from := s.journal, s.local
+	if s.journal = nil; to == nil || to.disk != n.disk {
+		return
+	}
+	if s.active = to == s.local; s.active {
+		from = s.mount
+	}
+	saved := &n.saved
+	from.filled, from.unread, from.followed, from.swept = false, true, !s.active, false
+	from.ancestors, from.held = saved.ancestors, saved.notes
+	saved.notes, saved.ancestors = map[manifest.Path]loop.Note{}, map[manifest.Path]loop.Ancestor{}
+	saved.joined, saved.begun, saved.followed, saved.reached = to.filled, false, 0, 0
+	if to.filled {
+		saved.ancestors, saved.followed = maps.Clone(to.ancestors), to.revision
+	}
+	to.filled, to.unread = false, false
+}

@@ -1,0 +1,110 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/gatesync/gatesync/internal/standby"
+)
+
+// standbyCopy is the standby copy of a node, and the daemon's decision about it. The decision is the real one.
+type standbyCopy struct {
+	mount, local *place
+	active       bool   // the daemon's records say that the tree is on the copy
+	journal      *place // where a move that has begun leads, or nil
+
+	// State in the daemon's memory.
+	decision standby.State
+
+	truth switchOracle
+}
+
+func newStandbyCopy(n *node) *standbyCopy {
+	return &standbyCopy{mount: newPlace(n.disk, n.rules), local: newPlace(newDisk(), newNodeOracle())}
+}
+
+// startStandby completes a move that a crash has interrupted, and forgets what the last run has seen.
+func (n *node) startStandby() {
+	if s := n.standby; s != nil {
+		s.decision = standby.State{}
+		s.truth = switchOracle{}
+		n.recoverMove()
+	}
+}
+
+func (n *node) scheduleStandbyStep() {
+	if n.standby != nil {
+		n.w.after(standby.StepInterval, n.whileRunning(func() {
+			n.scheduleStandbyStep()
+			n.stepStandby()
+		}))
+	}
+}
+
+// stepStandby probes the mount, and does what the decision says.
+func (n *node) stepStandby() {
+	w, s := n.w, n.standby
+	health := w.mount.health(n)
+	s.truth.probed(n, health)
+	var action standby.Action
+	s.decision, action = s.decision.Next(w.opt.Standby, standby.Input{Now: w.now, Health: health, Active: s.active, Complete: s.local.filled})
+	switch {
+	case action == standby.Switch:
+		s.truth.switches(n)
+		n.switchToCopy()
+	case action == standby.Return:
+		s.truth.returnsByItself(n)
+		n.goBack(func() { s.truth.returns++ })
+	case !s.active:
+		n.keepCopy()
+	case health.Answers() && s.mount.unread && n.reader.read:
+		if w.mount.usedBesides(n) {
+			s.mount.unread = false // the other nodes propose what is there
+		} else {
+			n.readFormer(s.mount)
+		}
+	}
+}
+
+// returnByCommand lets the operators of some nodes run `gatesync move --back` after the faults have ended.
+// The gateways write meanwhile.
+func (w *world) returnByCommand() {
+	for _, n := range w.nodes {
+		if n.standby != nil && w.chance(0.7) {
+			w.after(w.some(40*time.Second), func() {
+				if !n.standby.active {
+					return
+				}
+				for range 3 {
+					w.after(w.some(100*time.Millisecond), n.gatewayActs)
+				}
+				w.after(50*time.Millisecond, func() {
+					if n.standby.active && w.mount.health(n).Answers() {
+						n.goBack(func() {})
+					}
+				})
+			})
+		}
+	}
+}
+
+// hasUsed reports whether d is, or has been, the disk of the node's tree.
+func (n *node) hasUsed(d *disk) bool {
+	return d == n.disk || n.standby != nil && (d == n.standby.local.disk || d == n.standby.mount.disk)
+}
+
+// finishedElsewhere records that a gateway has closed a file in a directory that its tree has left.
+func (n *node) finishedElsewhere(d *disk, i *inode) {
+	p, there := d.pathOf(i)
+	if !there {
+		n.w.ledger.excuse(i, overwrittenByGateway)
+		return
+	}
+	n.w.trace("node %d gateway closes %q in the directory that the tree has left", n.index, p)
+	i.edit = true
+	from := n.standby.local
+	if d != from.disk {
+		from = n.standby.mount
+	}
+	note(from.by, p, entryKeyOf(i.entry()))
+	note(from.lately, p, entryKeyOf(i.entry()))
+}
