@@ -46,7 +46,8 @@ func (n *node) stepStandby() {
 	health := w.mount.health(n)
 	s.truth.probed(n, health)
 	var action standby.Action
-	s.decision, action = s.decision.Next(w.opt.Standby, standby.Input{Now: w.now, Health: health, Active: s.active, Complete: s.local.filled})
+	in := standby.Input{Now: w.now, Health: health, Active: s.active, Complete: s.local.filled}
+	s.decision, action = s.decision.Next(w.opt.Standby, in)
 	switch {
 	case action == standby.Switch:
 		s.truth.switches(n)
