@@ -4,7 +4,9 @@ import "strings"
 
 // Settings returns the hooks that are set, as lines of a settings file.
 func (h Hooks) Settings() (lines []string) {
-	for _, s := range [][2]string{{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}, {"switch", h.Switch}, {"pid_file", h.PIDFile}} {
+	for _, s := range [][2]string{
+		{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}, {"switch", h.Switch}, {"pid_file", h.PIDFile},
+	} {
 		if s[1] != "" {
 			lines = append(lines, s[0]+": "+quote(s[1]))
 		}

@@ -118,6 +118,7 @@ func TestMoveOfOneNode(t *testing.T) {
 	dir, foreign, applied := filepath.Join(c.dir, "new"), filepath.Join(c.dir, "foreign"), filepath.Join(c.dir, "applied")
 	write(t, n.tree, "conf/a.xml", "a")
 	write(t, n.tree, "conf/tls.key", "secret")
+	write(t, n.tree, "conf/old.key", "old")
 	write(t, foreign, "theirs", "theirs")
 	write(t, filepath.Dir(n.tree), "outside", "outside")
 	if err := os.Symlink("../outside", filepath.Join(n.tree, "link")); err != nil {
@@ -154,8 +155,14 @@ func TestMoveOfOneNode(t *testing.T) {
 	n.must("hold", "server")
 	write(t, n.tree, "waits.xml", "waits")
 	revision := n.revision()
+	if err := os.Remove(filepath.Join(n.tree, "conf/old.key")); err != nil {
+		t.Fatal(err)
+	}
 	if res := n.move("--back"); res.Carried != 1 || n.revision() != revision || len(n.conflicts()) != 1 {
 		t.Errorf("the move of a held tree: %+v", res)
+	}
+	if keys, _ := filepath.Glob(filepath.Join(n.tree, "conf/*.key")); len(keys) != 1 {
+		t.Errorf("after one of two ignored files was deleted, the former directory has %q", keys)
 	}
 	n.must("hold", "--end", "server")
 	n.waits()

@@ -27,7 +27,7 @@ func ProbeDir(path string, limit int) (p DirProbe, err error) {
 	if err != nil {
 		return p, err
 	}
-	defer dir.Close() //nolint:errcheck // a directory has no unwritten data
+	defer dir.Close()
 
 	id, err := identityOf(int(dir.Fd())) // its statfs always reaches the server
 	if err != nil {

@@ -50,6 +50,8 @@ type pathSwitch struct {
 	Why       string `json:"why,omitempty"`
 	Remote    bool   `json:"remote,omitempty"` // From is on a file server
 	Hooked    bool   `json:"hooked,omitempty"` // hooks.switch has succeeded
+
+	Brought time.Time `json:"brought,omitzero"` // see Place
 }
 
 // journal keeps the durable state of one tree's moves, and carries out the steps that a kill may
@@ -167,7 +169,7 @@ func (j *journal) requestApply() error {
 // arrive records a complete switch.
 func (s *saved) arrive(sw pathSwitch, boot string) {
 	now, path := time.Now(), Resolve(s.Path)
-	s.Places[sw.From] = Place{Unread: true, Left: now, Remote: sw.Remote, Followed: !sw.Immediate}
+	s.Places[sw.From] = Place{Unread: true, Left: now, Brought: sw.Brought, Remote: sw.Remote, Followed: !sw.Immediate}
 	delete(s.Places, sw.To)
 	s.State = State{Directory: sw.To, Previous: sw.From, Since: now, Why: sw.Why, Standby: sw.Standby, Places: s.Places}
 	s.Home, s.Switch, s.Root, s.Link, s.HookBoot = cmp.Or(s.Home, sw.From), nil, "", "", ""

@@ -22,6 +22,8 @@ const (
 	maxWarnings = 10
 	// bringName is the name of a file while it is copied. No tree replicates it.
 	bringName = manifest.CopyPrefix + "move"
+	// clockMargin is how far the clock of a file system may be behind this machine's.
+	clockMargin = 2 * time.Second
 )
 
 // sourceDir is a directory from which local files are brought along.
@@ -52,7 +54,11 @@ type bringPolicy struct {
 	owners  bool      // the tree's own entries get the owners that they have in the source
 	newer   bool      // a newer file replaces an older one
 	mirror  bool      // any other file replaces it, and what the source lacks is removed
-	written time.Time // only files that were written after this are brought
+	changed time.Time // only files that have changed after this are brought
+	// returning is true if the tree has been in the destination before. What the source lacks has been
+	// deleted since if it is older than brought. It is then removed, and otherwise reported.
+	returning bool
+	brought   time.Time
 }
 
 // bringer copies what is not replicated: ignored files, links that leave the tree, and owners.
@@ -67,8 +73,10 @@ type bringer struct {
 	stale    []manifest.Path // of the destination, and gone from the source
 }
 
-// bring copies the local files. What it cannot bring is a warning and no error.
-func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *vfs.Gate, policy bringPolicy, res *Result) {
+// bring copies the local files. What it cannot bring is a warning and no error. It returns the time up
+// to which all were brought, or zero.
+func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *vfs.Gate, policy bringPolicy, res *Result) time.Time {
+	begun := time.Now()
 	tree := m.cfg.Current().Syncer.Worktree()
 	b := &bringer{bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
 	if owner := m.cfg.RootOptions.Owner; owner.UID != nil || owner.GID != nil {
@@ -91,6 +99,10 @@ func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *v
 	if b.failures > maxWarnings {
 		res.warn("%d more files were not brought along", b.failures-maxWarnings)
 	}
+	if err != nil || b.failures > 0 {
+		return time.Time{}
+	}
+	return begun
 }
 
 func (b *bringer) run(ctx context.Context, dir string, sourceIsTree func() bool) (err error) {
@@ -108,10 +120,45 @@ func (b *bringer) run(ctx context.Context, dir string, sourceIsTree func() bool)
 	if err := b.walk(ctx, ""); err != nil || len(b.stale) == 0 || !sourceIsTree() {
 		return err
 	}
+	var kept []manifest.Path
 	for _, p := range b.stale {
+		if !b.mirror && !b.wasBrought(p) {
+			kept = append(kept, p)
+			continue
+		}
 		b.note(p, b.toGate.Long("remove", func() error { return b.to.RemoveAll(string(p)) }))
+		b.res.Removed++
+	}
+	if len(kept) > 0 {
+		b.res.warn("%s has %d ignored files that %s lacks, such as %q: the gateway sees them now", dir, len(kept), b.source.dir, slices.Min(kept))
 	}
 	return nil
+}
+
+// wasBrought reports whether an entry of the destination, and all below it, is as it was brought along from there.
+func (b *bringer) wasBrought(p manifest.Path) bool {
+	var unchanged func(name string) bool
+	unchanged = func(name string) bool {
+		info, err := b.to.Lstat(name)
+		if err != nil || !changedAt(info).Before(b.brought) {
+			return false
+		}
+		if !info.IsDir() {
+			return true
+		}
+		entries, err := fs.ReadDir(b.to.FS(), name)
+		return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !unchanged(name + "/" + e.Name()) })
+	}
+	was, err := vfs.PassLong(b.toGate, "list", func() (bool, error) { return unchanged(string(p)), nil }, nil)
+	return was && err == nil
+}
+
+// changedAt returns the ctime, which also a rename or a copy with old times sets.
+func changedAt(info fs.FileInfo) time.Time {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return time.Unix(st.Ctim.Unix())
+	}
+	return info.ModTime()
 }
 
 // entry is a name in a directory.
@@ -152,7 +199,7 @@ func (b *bringer) walk(ctx context.Context, dir manifest.Path) error {
 		return err
 	}
 	for name, e := range ours {
-		if _, stays := theirs[name]; b.mirror && !stays && b.local(dir.Join(name), e) {
+		if _, stays := theirs[name]; (b.mirror || b.returning) && !stays && b.local(dir.Join(name), e) {
 			b.stale = append(b.stale, dir.Join(name))
 		}
 	}
@@ -199,7 +246,7 @@ func (b *bringer) entry(p manifest.Path, e, has entry) (there bool, err error) {
 		e.target = filepath.Join(b.source.dir, string(p.Dir()), e.target) // it must lead to the same file from elsewhere
 	}
 	switch same := has.target == e.target && there && (e.target != "" || has.Size() == e.Size() && has.ModTime().Equal(e.ModTime())); {
-	case same, there && e.IsDir(), e.ModTime().Before(b.written):
+	case same, there && e.IsDir(), changedAt(e.FileInfo).Before(b.changed):
 		return there, nil
 	case exists && (!b.local(p, has) || has.IsDir()):
 		return false, errors.New("the new directory has something else at that path")

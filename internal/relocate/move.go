@@ -171,7 +171,7 @@ func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDi
 		if err := mv.awaitShared(ctx, to, mv.toGate, view); err != nil {
 			return err
 		}
-		mv.bring(ctx, source, to, mv.toGate, bringPolicy{}, &mv.res)
+		mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, bringPolicy{}, &mv.res)
 		return nil
 	}
 	if mv.sw.Immediate && mv.journal.get().Places[to].Filled {
@@ -184,12 +184,18 @@ func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDi
 	if err := mv.fill(ctx, to, mv.toGate, &mv.res); err != nil {
 		return err
 	}
-	mv.bring(ctx, source, to, mv.toGate, bringPolicy{owners: true, newer: true}, &mv.res)
+	former := mv.journal.get().Places[to]
+	policy := bringPolicy{owners: true, newer: true, returning: !former.Left.IsZero(), brought: former.Brought}
+	mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, policy, &mv.res)
 	if mv.sw.Immediate {
 		return nil
 	}
 	mv.settle(ctx)
-	return mv.fill(ctx, to, mv.toGate, &mv.res) // short, so that little is left to carry over
+	if err := mv.fill(ctx, to, mv.toGate, &mv.res); err != nil { // short, so that little is left to carry over
+		return err
+	}
+	mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, bringPolicy{owners: true, newer: true}, &mv.res)
+	return nil
 }
 
 // stillFilled reports whether a directory that could not be brought up to date is the one that was filled.

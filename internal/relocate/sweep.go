@@ -1,6 +1,7 @@
 package relocate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -132,9 +133,13 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 	if s.place.Followed && !s.shared && !m.hidden(dir) {
 		source, to := sourceDir{dir: dir, gate: gate}, m.State().Directory
 		source.info, _ = vfs.Pass(gate, "stat", func() (fs.FileInfo, error) { return os.Stat(dir) }, nil)
-		m.bring(ctx, source, to, m.gate(ctx, to), bringPolicy{newer: true, written: s.place.Left.Add(-settleTimeout)}, res)
+		policy, before := bringPolicy{newer: true, changed: cmp.Or(s.place.Brought, s.place.Left).Add(-clockMargin)}, res.Local
+		if brought := m.bring(ctx, source, to, m.gate(ctx, to), policy, res); res.Local > before && !brought.IsZero() {
+			s.place.Brought = brought
+		}
 	}
 	return s.open, m.journal.updatePlace(dir, func(p *Place) {
+		p.Brought = s.place.Brought
 		p.Swept, p.Unread, p.Followed = true, len(s.open) > 0, p.Followed && !s.shared
 	})
 }

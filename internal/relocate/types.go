@@ -31,6 +31,8 @@ type Place struct {
 	Unread bool `json:"unread,omitempty"`
 	// Left is when the tree left the directory, or zero.
 	Left time.Time `json:"left,omitzero"`
+	// Brought is a time up to which all of its ignored files and local links were brought along, or zero.
+	Brought time.Time `json:"brought,omitzero"`
 	// Remote is true if the directory was on a file server.
 	Remote bool `json:"remote,omitempty"`
 	// Followed is true while writes to the directory are carried over to the tree. Swept is true once

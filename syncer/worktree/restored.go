@@ -82,7 +82,7 @@ func freshStat(root vfs.FS, p manifest.Path) (vfs.Stat, error) {
 	if err != nil {
 		return st, err
 	}
-	defer file.Close() //nolint:errcheck // it was only read
+	defer file.Close()
 	return file.Stat()
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/relocate"
@@ -60,6 +62,10 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.`,
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			res, err := c.MoveTree(cmd.Context(), req)
+			if status.Code(err) == codes.Unavailable && !req.DryRun {
+				return errors.New("the daemon has stopped during the move; its next start completes or undoes the move, " +
+					"and `gatesync status` then shows the tree's directory")
+			}
 			if err != nil {
 				return err
 			}
