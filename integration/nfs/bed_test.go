@@ -20,6 +20,8 @@ type bed struct {
 	t      testing.TB // the (sub)test that runs, see in
 	server *server
 	hosts  []*host
+	// unprivileged is true if gatesync runs as gatewayUser and not as root.
+	unprivileged bool
 }
 
 const hostCount = 3

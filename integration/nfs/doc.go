@@ -58,12 +58,14 @@
 // These files have what a scenario can use:
 //
 //   - server_test.go: stop, start, export (writable, readOnly), unexport, replace
-//     (stale handles), fill, cutPower, move (another address).
+//     (stale handles), fill, cutPower, vanish and reappear, move (another address).
 //   - host_test.go: mount (with additional options), unmount, detach (lazily),
-//     again (also at another path), rpcs; pull and plug a cable, netem.
+//     again (also at another path), rpcs; pull and plug a cable, loseServer, netem.
 //   - node_test.go: cluster; start, kill, term, signal (SIGSTOP); ask, status, says.
 //   - tree_test.go: write, checkFile, requireReplicates, waitEqual.
 //   - load_test.go: gateways that write and read meanwhile, and the check of the result.
+//   - deployer_test.go: a gateway process that polls its directory, and the gateway's user.
+//   - site_test.go: three nodes with standby copies and gateways, on an export with root_squash.
 //   - watch_test.go: a check that status always answers in time; goroutines.
 //   - owntree_test.go: mountsGo, which causes every fault in turn.
 //   - bed_test.go: addHost; within (for operations that may hang), eventually.

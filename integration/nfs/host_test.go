@@ -63,6 +63,18 @@ func (h *host) run(words ...string) (string, error) {
 func (h *host) pull() { h.b.t.Helper(); h.b.must("ip", "link", "set", h.cable(), "down") }
 func (h *host) plug() { h.b.t.Helper(); h.b.must("ip", "link", "set", h.cable(), "up") }
 
+// loseServer makes the host's packets to the file server vanish, and findServer ends that. The
+// host still reaches the other hosts.
+func (h *host) loseServer() {
+	h.b.t.Helper()
+	h.must("ip", "neigh", "replace", h.b.server.addr, "lladdr", "02:00:00:00:00:01", "dev", "eth0", "nud", "permanent")
+}
+
+func (h *host) findServer() {
+	h.b.t.Helper()
+	h.must("ip", "neigh", "del", h.b.server.addr, "dev", "eth0")
+}
+
 // netem delays, loses or damages packets to the host. The arguments are those of tc-netem(8).
 // Without arguments it ends that.
 func (h *host) netem(words ...string) {

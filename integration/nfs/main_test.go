@@ -34,6 +34,10 @@ var absent error
 // the host.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if dir := os.Getenv(deployerDir); dir != "" {
+		fmt.Fprintln(os.Stderr, "deployer:", deploy(dir, flag.Arg(0)))
+		os.Exit(1)
+	}
 	if os.Getenv(inGuest) != "" || flag.Lookup("test.list").Value.String() != "" {
 		os.Exit(m.Run())
 	}

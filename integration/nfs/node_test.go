@@ -60,7 +60,11 @@ func (n *node) must(verb string, args ...string) string {
 }
 
 func (n *node) command(args ...string) *exec.Cmd {
-	cmd := n.host.command(append([]string{gatesync}, args...)...)
+	words := append([]string{gatesync}, args...)
+	if n.host.b.unprivileged {
+		words = asGatewayUser(words...)
+	}
+	cmd := n.host.command(words...)
 	cmd.Env = append(os.Environ(), "GATESYNC_HTTP="+httpPort, "GATESYNC_FREE_RESERVE=16MB") // the disks here are small
 	return cmd
 }
@@ -149,6 +153,8 @@ type treeStatus struct {
 	Root                            string
 	Notices                         []string
 	Edited                          []struct{ Path string } `json:"edited_paths"`
+	Directory                       string
+	Standby                         struct{ Active, Current bool }
 }
 
 type carrierStatus struct {
@@ -227,11 +233,20 @@ type cluster struct {
 // subtest.
 func (b *bed) cluster(trees []string, flags ...string) *cluster {
 	b.t.Helper()
+	return b.clusterWith(func(*node) {}, trees, flags...)
+}
+
+// clusterWith is like cluster, and calls prepare before the first start of each daemon.
+func (b *bed) clusterWith(prepare func(*node), trees []string, flags ...string) *cluster {
+	b.t.Helper()
 	c := &cluster{b: b, flags: flags}
 	b.t.Cleanup(c.close)
 	for i, tree := range trees {
 		dir, err := os.MkdirTemp("/tmp", b.hosts[i].name+"-")
 		b.check(err)
+		if b.unprivileged {
+			b.check(os.Chown(dir, gatewayUser, gatewayUser))
+		}
 		if tree == "" {
 			tree = filepath.Join(dir, "tree")
 		}
@@ -248,6 +263,7 @@ func (b *bed) cluster(trees []string, flags ...string) *cluster {
 		} else {
 			n.must("join", append([]string{c.nodes[0].host.addr() + nodePort, "--token", c.token()}, args...)...)
 		}
+		prepare(n)
 		n.start()
 	}
 	c.allSay(5*time.Minute, "all vote", func(s status) error {

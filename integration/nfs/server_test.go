@@ -27,6 +27,7 @@ const (
 	diskSize   = 256 << 20
 
 	writable = "rw,sync,no_root_squash,no_subtree_check,fsid=0,insecure"
+	squashed = "rw,sync,root_squash,no_subtree_check,fsid=0,insecure"
 	readOnly = "ro,sync,no_root_squash,no_subtree_check,fsid=0,insecure"
 )
 
@@ -88,6 +89,22 @@ func (s *server) start() {
 func (s *server) stop() {
 	s.b.t.Helper()
 	s.b.must("rpc.nfsd", "0")
+}
+
+// vanish takes the server off the network and stops it, so that clients get not even a refusal.
+// The test can change its disk until it calls reappear.
+func (s *server) vanish() {
+	s.b.t.Helper()
+	s.off = true
+	s.b.must("ip", "addr", "del", s.addr+"/24", "dev", "br0")
+	s.stop()
+}
+
+func (s *server) reappear() {
+	s.b.t.Helper()
+	s.start()
+	s.b.must("ip", "addr", "add", s.addr+"/24", "dev", "br0")
+	s.off = false
 }
 
 // export changes the options of the exported share.
@@ -167,9 +184,7 @@ func (s *server) cutPower() {
 // powerOff is the first half of cutPower. The server is away until powerOn.
 func (s *server) powerOff() {
 	s.b.t.Helper()
-	s.off = true
-	s.b.must("ip", "addr", "del", s.addr+"/24", "dev", "br0")
-	s.stop()
+	s.vanish()
 	s.cuts++
 	saved := fmt.Sprintf("/tmp/disk-%d", s.cuts)
 	s.b.must("cp", "--sparse=always", s.image, saved)
@@ -186,9 +201,7 @@ func (s *server) powerOn() {
 	s.mountDisk()
 	s.bindClients()
 	s.export(writable)
-	s.start()
-	s.b.must("ip", "addr", "add", s.addr+"/24", "dev", "br0")
-	s.off = false
+	s.reappear()
 }
 
 // move gives the server another address, as if a new server had the same files. Mounts of the

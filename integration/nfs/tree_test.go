@@ -18,9 +18,10 @@ import (
 // because otherwise a mount may return outdated attributes.
 type snapshot = treediff.Tree
 
+// readTree reads a tree. Its root may be a link.
 func readTree(root string) (snapshot, error) {
 	s := snapshot{}
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(root+"/", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -43,7 +44,7 @@ func readTree(root string) (snapshot, error) {
 			if err != nil {
 				return err
 			}
-			s[rel] = fmt.Sprintf("%v %d %x", info.Mode(), len(b), sha256.Sum256(b))
+			s[rel] = fileEntry(info.Mode(), b)
 		case d.Type()&fs.ModeSymlink != 0:
 			target, err := os.Readlink(path)
 			if err != nil {
@@ -56,6 +57,11 @@ func readTree(root string) (snapshot, error) {
 		return nil
 	})
 	return s, err
+}
+
+// fileEntry returns how a snapshot describes a regular file.
+func fileEntry(mode fs.FileMode, content []byte) string {
+	return fmt.Sprintf("%v %d %x", mode, len(content), sha256.Sum256(content))
 }
 
 // waitEqual waits until the trees of the given nodes are equal, and returns their content.

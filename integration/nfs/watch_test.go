@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"runtime"
@@ -96,6 +97,21 @@ func (n *node) goroutines() int {
 	}
 	t.Fatalf("%s's metrics do not count its goroutines", n.name)
 	return 0
+}
+
+// ready returns an error unless /readyz tells the load balancer to use the node's gateway.
+func (n *node) ready() error {
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: n.host.dial}
+	defer transport.CloseIdleConnections()
+	res, err := (&http.Client{Transport: transport, Timeout: time.Minute}).Get("http://" + httpPort + "/readyz")
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	if text, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", res.Status, text)
+	}
+	return nil
 }
 
 // dial connects from the network of the host. It ends the thread that entered that network
