@@ -64,11 +64,21 @@ func (b *bed) site(f flavour, options string) *site {
 	s.cluster = b.clusterWith(func(n *node) {
 		state := b.gatewayDir("deployer")
 		b.check(write(state, "apply", restartScript(n.tree, state)))
-		n.must("config", "set", "trees.server.hooks.apply", "sh "+state+"/apply")
+		n.setApply("sh " + state + "/apply")
 		s.mounts[n], s.deployers[n] = mounts[n.host], n.host.startDeployer(n.tree, state)
 	}, trees)
 	s.waitOnMount(s.nodes...)
 	return s
+}
+
+// setApply adds the hook to the settings of a node that does not run.
+func (n *node) setApply(command string) {
+	n.host.b.t.Helper()
+	file := filepath.Join(n.data, "gatesync.yaml")
+	text, err := os.ReadFile(file)
+	n.host.b.check(err)
+	withHook := strings.Replace(string(text), "    # hooks:", fmt.Sprintf("    hooks: {apply: %q} #", command), 1)
+	n.host.b.check(os.WriteFile(file, []byte(withHook), 0o600))
 }
 
 // gatewayDir creates a local directory that belongs to the gateway's user.

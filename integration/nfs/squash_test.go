@@ -51,7 +51,7 @@ func (h *host) shell(code int, script string, wants ...string) string {
 // The export has root_squash, and the tree belongs to the gateway's user.
 func TestRootSquash(t *testing.T) {
 	b := newBed(t)
-	b.server.export(strings.Replace(writable, "no_root_squash", "root_squash", 1))
+	b.server.export(squashed)
 	gw1 := b.hosts[0]
 	gw1.shell(0, `cp -a /etc /tmp/etc; mount --bind /tmp/etc /etc; mkdir /tmp/bin # the guest's root is read-only
 		cp /programs/gatesync /tmp/bin/
