@@ -34,14 +34,7 @@ func start(t *testing.T, page string, hosts int) *guide {
 	needs(t, "systemd", "/lib/systemd/systemd")
 	needs(t, "sudo", "/usr/bin/sudo")
 	needs(t, "curl", "/usr/bin/curl")
-	text, err := os.ReadFile(filepath.Join(repository, page))
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := &guide{t: t, page: page, ran: map[*block]bool{}, placeholders: map[string]string{}, started: time.Now()}
-	if g.blocks, err = parsePage(string(text)); err != nil {
-		t.Fatalf("%s: %v", page, err)
-	}
+	g := read(t, page, "")
 	g.Network = booted.Start(t, hosts)
 	t.Cleanup(g.finish)
 
@@ -54,6 +47,33 @@ func start(t *testing.T, page string, hosts int) *guide {
 	}
 	g.Must(t, fmt.Sprintf("cp %s/*.deb ~%s/", booted.SharedDir, booted.User))
 	return g
+}
+
+// read reads a page up to a heading, or all of it if end is empty.
+func read(t *testing.T, page, end string) *guide {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join(repository, page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := string(content)
+	if end != "" {
+		text, _, _ = strings.Cut(text, "\n"+end+"\n")
+	}
+	g := &guide{t: t, page: page, ran: map[*block]bool{}, placeholders: map[string]string{}, started: time.Now()}
+	if g.blocks, err = parsePage(text); err != nil {
+		t.Fatalf("%s: %v", page, err)
+	}
+	return g
+}
+
+// follow returns the beginning of another page, up to a heading, as a guide on the same hosts.
+func (g *guide) follow(page, end string) *guide {
+	g.t.Helper()
+	other := read(g.t, page, end)
+	other.Network = g.Network
+	g.t.Cleanup(other.finish)
+	return other
 }
 
 // finish reports the blocks that were not run. After a failure it logs the state of the hosts instead.

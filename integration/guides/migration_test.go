@@ -50,19 +50,12 @@ func goesLive(g *guide, from *booted.Host, name string) {
 
 func migrateFromMount(g *guide) {
 	t, gw1, gw2, gw3 := g.t, g.Hosts[0], g.Hosts[1], g.Hosts[2]
-	g.run("1. Connect the mount", "2. Add a local tree on each other gateway")
-	g.expect(g.Hosts[1:], "diff -r --exclude=.gatesync /mnt/gw/server /srv/gatesync/server", "")
-
-	gw2.Must(t, "mv /srv/gatesync/server/webapps /srv/")
-	if doctor := gw2.Run("gatesync doctor"); !strings.Contains(doctor.Output, "does not replicate: webapps/") {
-		t.Errorf("doctor does not name the missing directory:\n%s", doctor)
-	}
-	gw2.Must(t, "mv /srv/webapps /srv/gatesync/server/")
-
+	g.run("1. Connect the mount")
+	gw1.Await(t, "gatesync status | grep steward")
 	gw3.Must(t, writeAPI(apimAPIs, "overnfs", 1))
-	g.run("3. Switch the other gateways")
+	g.run("2. Move each gateway to its own disk")
+	g.everywhere("diff -r --exclude=.gatesync /mnt/gw/server /srv/gatesync/server", "")
 	gw2.Must(t, writeAPI(apimAPIs, "local", 1)+"gatesync wait")
-	g.run("4. Switch the first gateway")
 	g.Must(t, "umount /mnt/gw")
 
 	gw1.Reboot(t)
@@ -71,21 +64,44 @@ func migrateFromMount(g *guide) {
 	g.everywhere(apiVersion("overnfs")+"; "+apiVersion("local"), "version 1.\nversion 1.")
 	g.everywhere("gatesync conflicts --json", "[]")
 	g.Must(t, "gatesync doctor")
+
+	gw2.Must(t, "mv /srv/gatesync/server/webapps /srv/")
+	if doctor := gw2.Run("gatesync doctor"); !strings.Contains(doctor.Output, "does not replicate: webapps/") {
+		t.Errorf("doctor does not name the missing directory:\n%s", doctor)
+	}
+	gw2.Must(t, "mv /srv/webapps /srv/gatesync/server/")
 }
 
 func migrateToMount(g *guide) {
 	g.Must(g.t, mountShare)
-	g.run("1. Connect the mount again", "2. Move the other gateways to the mount")
+	g.run("1. Move each gateway to the mount")
 	haveAllFiles(g, "/mnt/gw/server-new")
 	g.everywhere(apiVersion("withoutnfs"), "version 1.")
 	g.Must(g.t, forgetCluster)
 }
 
-func keepMount(g *guide) {
+// keepMount runs the set-up of docs/shared-mounts.md, to which the page refers. Then the mount goes and returns.
+func keepMount(migration *guide) {
+	g := migration.follow("docs/shared-mounts.md", "## Ways to use a mount")
 	t, gw1 := g.t, g.Hosts[0]
-	gw1.Must(t, "rm -rf /mnt/gw/server/.gatesync")
-	g.run("1. Connect the mount", "Keep the mount and add gatesync")
-	gw1.Await(t, "gatesync wait; gatesync status | grep steward")
+	gw1.Must(t, "rm -rf /mnt/gw/server-new/.gatesync")
+	const gatewayPID = "systemctl show --property=MainPID apim"
+	g.Must(t, gatewayPID+" >/run/apim.first")
+	g.run("Set up a mount with standby copies", "Restart a gateway that is stuck in the mount")
+	goesLive(g, gw1, "withstandby")
+	g.Must(t, "gatesync wait; "+gatewayPID+" | cmp - /run/apim.first")
+
+	g.Must(t, "umount -l /mnt/gw")
+	for _, h := range g.Hosts {
+		h.Await(t, "grep standby /run/apim.dir; systemctl is-active apim; curl -fsS 127.0.0.1:7947/readyz")
+	}
+	haveAllFiles(g, "/srv/standby/server")
+	goesLive(g, g.Hosts[1], "oncopies")
+
+	g.Must(t, mountShare)
+	g.run("When the server returns")
+	haveAllFiles(g, "/mnt/gw/server-new")
+	g.everywhere("cat /run/apim.dir; "+apiVersion("oncopies"), "/mnt/gw/server-new\nversion 1.")
 	g.Must(t, forgetCluster)
 }
 
