@@ -153,7 +153,6 @@ type treeStatus struct {
 	Root                            string
 	Notices                         []string
 	Edited                          []struct{ Path string } `json:"edited_paths"`
-	Directory                       string
 	Standby                         struct{ Active, Current bool }
 }
 

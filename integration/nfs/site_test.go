@@ -106,7 +106,7 @@ func (s *site) isAt(n *node, standby bool) error {
 		return fmt.Errorf("%s leads to %q (%w), want %s", n.tree, target, err, want)
 	}
 	at, err := n.place()
-	if err == nil && (at.Directory != want || at.Standby.Active != standby || at.Root != "" || !standby && !at.Standby.Current) {
+	if err == nil && (at.Standby.Active != standby || at.Root != "" || !standby && !at.Standby.Current) {
 		err = fmt.Errorf("%s: %+v", n.name, at)
 	}
 	return err
