@@ -165,8 +165,20 @@ func (s *site) edit(n *node, path string) {
 	s.edits++
 	text := sealed(fmt.Sprintf("edit %d by %s", s.edits, n.name))
 	b.check(withinAsGateway(time.Minute, func() error { return write(n.tree, path, text) }))
-	n.must("wait", "--timeout", "2m")
+	s.wait(n)
 	s.files[path] = fileEntry(0o644, []byte(text))
+}
+
+// wait runs `gatesync wait` until it succeeds. It fails while another node's mount hangs. That also happens
+// beside a host that was cut off, until the server has revoked that host's delegations.
+func (s *site) wait(n *node) {
+	s.b.t.Helper()
+	eventually(s.b.t, 30*time.Second, n.name+"'s files are on all nodes", func() error {
+		if a := n.ask("wait", "--timeout", "1m"); a.code != 0 {
+			return fmt.Errorf("exit code %d: %s%s", a.code, a.stdout, a.stderr)
+		}
+		return nil
+	})
 }
 
 // editEverywhere creates a file and changes one on each node, and waits until all gateways have them.
@@ -275,7 +287,7 @@ func (s *site) requireCommitted(p *publisher) {
 	s.b.t.Helper()
 	p.stop()
 	for _, n := range s.nodes {
-		n.must("wait", "--timeout", "2m")
+		s.wait(n)
 	}
 	committed, count := s.history(), 0
 	for path, text := range p.finished() {
