@@ -410,7 +410,7 @@ func (n *Node) fillReport() {
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
 		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
 		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
-		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.standbyGuards(),
+		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.standbyGuards(), Movers: &n.movers,
 	}
 }
 

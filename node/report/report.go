@@ -8,6 +8,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/node/content"
@@ -57,6 +58,7 @@ type Report struct {
 	RejoinRefusal *atomic.Pointer[string] // may be nil
 
 	Trees         *trees.Set
+	Movers        *relocate.Movers          // may be nil
 	Standby       map[string]*standby.Guard // by tree
 	Deletions     *samedeletion.Watcher
 	Proposals     func() map[string]uint64 // results of the trees' changesets, counted

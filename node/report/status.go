@@ -93,6 +93,9 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	}
 	for i, t := range s.Trees {
 		s.Trees[i].Standby = r.standbyStatus(t.Name)
+		if m, ok := r.Movers.Of(t.Name); ok {
+			s.Trees[i].Directory = m.State().Directory
+		}
 	}
 	for _, m := range members {
 		ms := r.memberStatus(ctx, m)

@@ -230,6 +230,8 @@ type TreeStatus struct {
 	// Notices are facts that make changes slower to find, such as inotify limits and
 	// missing leases. They never make a result wrong.
 	Notices []string `json:"notices,omitempty"`
+	// Directory is where the files are now. It differs from Path if that is a link, or after a move.
+	Directory string `json:"directory,omitempty"`
 	// Standby is set if the tree has a standby copy.
 	Standby *StandbyStatus `json:"standby,omitempty"`
 }
