@@ -77,7 +77,7 @@ func deploy(dir, state string) error {
 	}
 }
 
-// deployer runs deploy on a host, and starts it again when it ends, as systemd does.
+// deployer runs deploy on a host, and starts it again when its hook has killed it.
 type deployer struct {
 	link  string
 	state string
@@ -104,7 +104,8 @@ func (h *host) startDeployer(link, state string) *deployer {
 	return d
 }
 
-// run runs the process once. It returns an error unless a signal has ended it.
+// run runs the process until the hook has killed it. Like systemd, it does not depend on the exit,
+// because a process that closes a file on a hung mount can remain until the server is back.
 func (d *deployer) run(ctx context.Context, h *host) error {
 	cmd := h.command(asGatewayUser("/programs/nfs.test", d.state)...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), deployerDir+"="+d.link), os.Stderr
@@ -115,8 +116,16 @@ func (d *deployer) run(ctx context.Context, h *host) error {
 	d.mu.Lock()
 	d.starts++
 	d.mu.Unlock()
-	if err := cmd.Wait(); cmd.ProcessState.Exited() {
-		return fmt.Errorf("it has ended by itself: %w", err)
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	for os.Remove(filepath.Join(d.state, "killed")) != nil && ctx.Err() == nil {
+		select {
+		case err := <-exited:
+			if cmd.ProcessState.Exited() {
+				return fmt.Errorf("it has ended by itself: %w", err)
+			}
+		case <-time.After(250 * time.Millisecond):
+		}
 	}
 	return nil
 }
@@ -131,8 +140,8 @@ func (d *deployer) restarts() int {
 // restartScript returns the apply hook of a deployer. As in docs/shared-mounts.md, it restarts the
 // gateway only if the link has changed since the gateway's start.
 func restartScript(link, state string) string {
-	return fmt.Sprintf(`[ ! -e %[2]s/target ] || [ "$(readlink %[1]s)" = "$(<%[2]s/target)" ] || { rm %[2]s/target; kill "$(<%[2]s/pid)"; }`,
-		link, state)
+	return fmt.Sprintf(`cd %s; [ ! -e target ] || [ "$(readlink %s)" = "$(<target)" ] || { kill -9 "$(<pid)"; rm target; : >killed; }`,
+		state, link)
 }
 
 // lastPoll returns the deployer's last complete pass.
@@ -151,7 +160,8 @@ func (d *deployer) has(files snapshot, after time.Time) error {
 		return err
 	}
 	if !p.Began.After(after) {
-		return fmt.Errorf("the deployer of %s has not read its directory for %v", d.link, time.Since(p.Began).Round(time.Second))
+		return fmt.Errorf("the deployer of %s has not read its directory for %v, after %d restarts",
+			d.link, time.Since(p.Began).Round(time.Second), d.restarts())
 	}
 	for path, want := range files {
 		if p.Files[path] != want {
