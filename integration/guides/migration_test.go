@@ -73,7 +73,8 @@ func migrateFromMount(g *guide) {
 }
 
 func migrateToMount(g *guide) {
-	g.Must(g.t, mountShare)
+	// The bind mount looks like a local disk, so the nodes must be told to leave their marker there as a file.
+	g.Must(g.t, mountShare+`; sed -i 's/^    preset:.*/&\n    storage: direct/' /var/lib/gatesync/gatesync.yaml; gatesync up --service`)
 	g.run("1. Move each gateway to the mount")
 	haveAllFiles(g, "/mnt/gw/server-new")
 	g.everywhere(apiVersion("withoutnfs"), "version 1.")
