@@ -17,6 +17,8 @@ import (
 const (
 	// settleTimeout bounds each wait for edits to be committed. Those that are left are carried over.
 	settleTimeout = 4 * time.Second
+	// logTimeout is how long a node that has just started gets to read the log.
+	logTimeout = 20 * time.Second
 	// refreshTimeout bounds the last update of a filled directory before an immediate switch.
 	refreshTimeout = 3 * time.Second
 	// announceTimeout bounds the wait until the log knows that this node uses a directory on a file server.
@@ -106,6 +108,9 @@ func (mv *move) plan(ctx context.Context) (view manifest.View, err error) {
 	mv.sw.Immediate, mv.sw.Standby, mv.sw.Why = mv.opts.Immediate || mv.rootLost(), mv.opts.Standby, mv.opts.Why
 	mv.res.From, mv.res.Method, mv.res.Link = mv.sw.From, mv.sw.Method, mv.sw.Link
 	mv.toGate = mv.gate(ctx, dir)
+	if !mv.sw.Immediate {
+		mv.poll(ctx, logTimeout, func() bool { _, err := mv.view(); return err == nil })
+	}
 	if view, err = mv.view(); err != nil && mv.sw.Immediate && s.Places[dir].Filled {
 		view, err = manifest.View{Manifest: manifest.New(), Revision: s.Places[dir].Revision}, nil // the copy is all there is
 	}
