@@ -62,18 +62,50 @@ var ErrUnavailable = errors.New("no private mount namespace")
 // daemon that it has started has inherited it.
 const pipeTimeout = 500 * time.Millisecond
 
+// killTimeout is how long a killed program may take to end.
+const killTimeout = 2 * time.Second
+
 // Run runs a command to its end. An error means that it did not start. When ctx ends, the
-// program and all processes in its group are killed.
+// program and all processes in its group are killed. One that a hung mount keeps alive is left
+// behind, so output must stay usable.
 func Run(ctx context.Context, c Command, output io.Writer) (Result, error) {
-	if c.View == nil && !c.UserNamespace && !c.NoFileRights {
-		cmd := newCmd(ctx, c.Args, output)
-		cmd.Dir, cmd.Env = c.Dir, c.Env
-		if err := cmd.Start(); err != nil {
-			return Result{}, err
-		}
-		return resultOf(cmd)
+	type end struct {
+		result Result
+		err    error
 	}
-	return launch(ctx, c, output)
+	ended := make(chan end, 1)
+	go func() {
+		result, err := run(ctx, c, output)
+		ended <- end{result, err}
+	}()
+	select {
+	case e := <-ended:
+		return e.result, e.err
+	case <-ctx.Done():
+	}
+	select {
+	case e := <-ended:
+		return e.result, e.err
+	case <-time.After(killTimeout):
+		return Result{Exit: "it hangs in the kernel"}, nil
+	}
+}
+
+// run prefers the launcher also for a plain command. Without it, the child changes its directory before
+// exec, and a mount that hangs there stops all goroutines of this process.
+func run(ctx context.Context, c Command, output io.Writer) (Result, error) {
+	if c.View != nil || c.UserNamespace || c.NoFileRights {
+		return launch(ctx, c, output)
+	}
+	if result, err := launch(ctx, c, output); !errors.Is(err, ErrUnavailable) {
+		return result, err
+	}
+	cmd := newCmd(ctx, c.Args, output)
+	cmd.Dir, cmd.Env = c.Dir, c.Env
+	if err := cmd.Start(); err != nil {
+		return Result{}, err
+	}
+	return resultOf(cmd)
 }
 
 func newCmd(ctx context.Context, args []string, output io.Writer) *exec.Cmd {

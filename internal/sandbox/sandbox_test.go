@@ -33,7 +33,7 @@ func view(t *testing.T) *View {
 	return v
 }
 
-func run(t *testing.T, c Command) (string, Result, error) {
+func runInView(t *testing.T, c Command) (string, Result, error) {
 	t.Helper()
 	var out strings.Builder
 	c.Launcher, c.Env, c.UserNamespace = Self, os.Environ(), !CanMount()
@@ -46,7 +46,7 @@ func run(t *testing.T, c Command) (string, Result, error) {
 
 func TestViewShowsTheCopyAtTheTreesPath(t *testing.T) {
 	v := view(t)
-	out, result, err := run(t, Command{Args: []string{"cat", v.Tree + "/a", v.Tree + "/key", v.Copy + "/key"}, View: v})
+	out, result, err := runInView(t, Command{Args: []string{"cat", v.Tree + "/a", v.Tree + "/key", v.Copy + "/key"}, View: v})
 	if out != "newkeykey" || result.Exit != "" || err != nil {
 		t.Errorf("%q, %v, %v", out, result, err)
 	}
@@ -59,13 +59,13 @@ func TestViewShowsTheCopyAtTheTreesPath(t *testing.T) {
 
 func TestFailureIsToldFromAProgramThatCannotStart(t *testing.T) {
 	v := view(t)
-	if _, result, err := run(t, Command{Args: []string{"false"}, View: v}); result.Exit != "exit status 1" || err != nil {
+	if _, result, err := runInView(t, Command{Args: []string{"false"}, View: v}); result.Exit != "exit status 1" || err != nil {
 		t.Errorf("false: %v, %v", result, err)
 	}
-	if _, _, err := run(t, Command{Args: []string{"no-such-program"}, View: v}); err == nil || !strings.Contains(err.Error(), "not found") {
+	if _, _, err := runInView(t, Command{Args: []string{"no-such-program"}, View: v}); err == nil || !strings.Contains(err.Error(), "not found") {
 		t.Errorf("a missing program: %v", err)
 	}
-	if _, result, err := run(t, Command{View: v}); result.Exit != "" || err != nil {
+	if _, result, err := runInView(t, Command{View: v}); result.Exit != "" || err != nil {
 		t.Errorf("no program: %v, %v", result, err)
 	}
 }

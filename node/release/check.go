@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // checker runs the check hook, one run at a time. It is safe for concurrent use.
@@ -19,6 +20,7 @@ type checker struct {
 	cfg     Config
 	program program
 	starter *checkStarter
+	mount   *vfs.Gate     // for reads in the tree
 	turn    chan struct{} // has a token while no check runs
 
 	mu    sync.Mutex // of copy
@@ -28,7 +30,7 @@ type checker struct {
 
 func newJudge(cfg Config) *checker {
 	words, _ := config.CommandWords(cfg.Hooks.Check) // validated
-	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), turn: make(chan struct{}, 1)}
+	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), mount: vfs.NewGate(cfg.Path), turn: make(chan struct{}, 1)}
 	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
 	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore}
 	j.turn <- struct{}{}
@@ -98,10 +100,12 @@ func (j *checker) prepare(ctx context.Context, m *manifest.Manifest) error {
 	if j.copy == nil {
 		return errClosed
 	}
-	links, err := j.local.links(m)
+	local := j.local // a call that hangs keeps its own
+	links, err := vfs.PassLong(j.mount, "list", func() (map[manifest.Path]string, error) { return local.links(m) }, nil)
 	if err != nil {
 		return err
 	}
+	j.local = local
 	return j.copy.Update(m, links, j.cfg.Content)
 }
 

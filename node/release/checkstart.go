@@ -53,7 +53,7 @@ func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (
 		return result, err
 	}
 	output.reset()
-	return sandbox.Run(ctx, sandbox.Command{Args: args, Dir: s.cfg.Copy}, output)
+	return sandbox.Run(ctx, sandbox.Command{Args: args, Dir: s.cfg.Copy, Env: os.Environ()}, output)
 }
 
 // probe finds out what start would, without running the check.

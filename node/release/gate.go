@@ -156,6 +156,7 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 		return
 	}
 	defer g.judge.close()
+	defer context.AfterFunc(ctx, g.judge.mount.Hurry)()
 	ch, stop := g.Log.Watch()
 	defer stop()
 	begun, retries, again := false, 0, false

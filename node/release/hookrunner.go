@@ -10,6 +10,7 @@ import (
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/reload"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -38,6 +39,7 @@ type hookRunner struct {
 	changed wait.Broadcast // sent when the record may have changed
 	started chan struct{}  // closed once disk is set
 	disk    placer
+	mount   *vfs.Gate     // for reads in the tree
 	reports atomic.Uint64 // counts the calls of Gate.Placed
 
 	observing chan struct{} // has a token while no observation is under way, so that they arrive in order
@@ -56,7 +58,7 @@ func newHookRunner(cfg Config) *hookRunner {
 	}
 	r := &hookRunner{
 		cfg: cfg, wake: wait.NewSignal(), started: make(chan struct{}), observing: make(chan struct{}, 1),
-		saved: cfg.Record, tracker: gateway.New(hooks, cfg.Record),
+		mount: vfs.NewGate(cfg.Path), saved: cfg.Record, tracker: gateway.New(hooks, cfg.Record),
 	}
 	r.observing <- struct{}{}
 	return r
@@ -77,6 +79,7 @@ func (r *hookRunner) state() (record gateway.Record, waits string) {
 
 // run works until ctx ends. It keeps observing the tree while a hook runs.
 func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
+	defer context.AfterFunc(ctx, r.mount.Hurry)()
 	r.disk = d
 	close(r.started)
 	released, stop := g.Watch() // a rollout can begin or end without a change of the files
@@ -180,7 +183,10 @@ func (r *hookRunner) runHook(ctx context.Context, hook gateway.Hook) (o Outcome,
 	var watch *reload.Watch
 	if hook == gateway.Apply {
 		words, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
-		watch = reload.Begin(ctx, config.CommandArgs(words, r.cfg.Path), r.cfg.Path, r.cfg.Hooks.PIDFile)
+		// It may read the gateway's configuration. If that hangs, so does the hook.
+		watch, _ = vfs.Pass(r.mount, "read", func() (*reload.Watch, error) {
+			return reload.Begin(ctx, config.CommandArgs(words, r.cfg.Path), r.cfg.Path, r.cfg.Hooks.PIDFile), nil
+		}, nil)
 	}
 	if o = r.runProgram(ctx, hook); !o.OK || watch == nil {
 		return o, false
