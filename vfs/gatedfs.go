@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -19,6 +21,10 @@ func (g *Gate) OpenRoot(o Options) (FS, error) {
 	}
 	if m.Local() {
 		return OpenRoot(g.path, o)
+	}
+	// No cache answers this call, so a mount that hangs already is noticed without the long wait.
+	if err := g.Do("open root", func() error { return unix.Statfs(g.path, &unix.Statfs_t{}) }); errors.Is(err, ErrHung) {
+		return nil, err
 	}
 	root, err := PassLong(g, "open root", func() (*Root, error) { return OpenRoot(g.path, o) }, func(r *Root) { _ = r.Close() })
 	if err != nil {
