@@ -199,7 +199,8 @@ func (m *Mover) lock(ctx context.Context, dir string, gate *vfs.Gate) (unlock fu
 		return nil, err
 	}
 	unlock = func() { _ = gate.Close("close", f.Close) }
-	for errors.Is(gate.Do("lock", func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }), unix.EWOULDBLOCK) {
+	// A file server that has just started grants no lock during its grace period.
+	for errors.Is(gate.Long("lock", func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }), unix.EWOULDBLOCK) {
 		if err := wait.For(ctx, pollInterval); err != nil {
 			unlock()
 			return nil, fmt.Errorf("another node is moving to %s: %w", dir, err)
