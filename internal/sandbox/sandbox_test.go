@@ -62,7 +62,8 @@ func TestFailureIsToldFromAProgramThatCannotStart(t *testing.T) {
 	if _, result, err := runInView(t, Command{Args: []string{"false"}, View: v}); result.Exit != "exit status 1" || err != nil {
 		t.Errorf("false: %v, %v", result, err)
 	}
-	if _, _, err := runInView(t, Command{Args: []string{"no-such-program"}, View: v}); err == nil || !strings.Contains(err.Error(), "not found") {
+	_, _, err := runInView(t, Command{Args: []string{"no-such-program"}, View: v})
+	if err == nil || !strings.Contains(err.Error(), "not found") {
 		t.Errorf("a missing program: %v", err)
 	}
 	if _, result, err := runInView(t, Command{View: v}); result.Exit != "" || err != nil {
