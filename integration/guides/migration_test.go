@@ -9,7 +9,7 @@ import (
 )
 
 // The migrations run one after the other on the same hosts. A directory that all hosts have
-// bind-mounted stands for the file server.
+// bind-mounted stands for the file server. integration/nfs moves trees on a real NFS server.
 func TestMigrationGuide(t *testing.T) {
 	g := start(t, "docs/migration.md", 3)
 	needs(t, "rsync", "/usr/bin/rsync")

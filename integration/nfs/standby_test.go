@@ -2,6 +2,7 @@ package nfs
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"testing"
 	"time"
@@ -10,7 +11,8 @@ import (
 // standbyFlavours are the mounts of the standby tests. v4hard has the default options of mount.nfs.
 func standbyFlavours() []flavour { return size([]flavour{v4hard}, []flavour{v4hard, v3hard, v4soft}) }
 
-// The file server vanishes, and all gateways switch to their copies with no command.
+// The file server vanishes, and all gateways switch to their copies with no command. Later the server
+// returns with its old files and with writes that no node has read.
 func TestPromise_Available_StandbyWhenTheServerIsLost(t *testing.T) {
 	b := newBed(t)
 	for _, f := range standbyFlavours() {
@@ -18,7 +20,8 @@ func TestPromise_Available_StandbyWhenTheServerIsLost(t *testing.T) {
 			b.in(t)
 			s := b.site(f, "")
 			s.shortInterruption()
-			s.serverIsLost(f)
+			p := s.serverIsLost(f)
+			s.serverReturnsWithOldFiles(p)
 		})
 	}
 }
@@ -42,7 +45,7 @@ func (s *site) shortInterruption() {
 	}
 }
 
-func (s *site) serverIsLost(f flavour) {
+func (s *site) serverIsLost(f flavour) *publisher {
 	b, t, first := s.b, s.b.t, s.nodes[0]
 	// No hook restarts this deployer.
 	forgotten := first.host.startDeployer(first.tree, b.gatewayDir("forgotten"))
@@ -65,6 +68,33 @@ func (s *site) serverIsLost(f flavour) {
 	if last, err := forgotten.lastPoll(); err != nil || f.options == "hard" && last.Began.After(switched) {
 		t.Errorf("a thread has left the hard mount without a restart, which the manual denies: poll at %v, %v", last.Began, err)
 	}
+	return p
+}
+
+func (s *site) serverReturnsWithOldFiles(p *publisher) {
+	b, t := s.b, s.b.t
+	const created, changed = apis + "unread.xml", apis + "first-7.xml"
+	b.check(withinAsGateway(time.Minute, func() error { return write(s.onServer, created, "created on the server\n") }))
+	b.check(withinAsGateway(time.Minute, func() error { return write(s.onServer, changed, "changed on the server\n") }))
+	before := s.history()
+	b.server.reappear()
+	s.requireConflicts(p, created, changed)
+	s.requireFiles()
+	for _, n := range s.nodes {
+		b.check(s.isAt(n, true)) // no node returns by itself
+	}
+
+	for _, n := range s.nodes {
+		s.moveBack(n)
+	}
+	s.waitOnMount(s.nodes...)
+	s.requireFiles()
+	s.requireConflicts(p, created, changed)
+	if after := s.history(); !maps.Equal(before, after) {
+		t.Errorf("the old files have changed the log from\n%v to\n%v", before, after)
+	}
+	b.check(checkFile(s.onServer, created, ""))
+	s.editEverywhere()
 }
 
 // One node loses the server while the others stay on the mount. Then the server returns without files,

@@ -32,6 +32,8 @@ type quietTracker struct {
 	mu    sync.Mutex
 	files map[manifest.Path]quietFile
 	sweep int // number of files at which those without recent looks are dropped
+	// repeated is set if files are read more than once. A file that has rested then stays so until it changes.
+	repeated bool
 }
 
 func newQuietTracker() *quietTracker {
@@ -58,12 +60,14 @@ func (l *quietTracker) rested(p manifest.Path, stamp loop.Stamp, now time.Time) 
 	defer l.mu.Unlock()
 	if r, ok := l.files[p]; ok && r.stamp == stamp {
 		left := loop.QuietPeriod - now.Sub(r.since)
-		if left <= 0 {
-			delete(l.files, p)
-			return nil
-		}
 		r.asked = now
 		l.files[p] = r
+		if left <= 0 {
+			if !l.repeated {
+				delete(l.files, p)
+			}
+			return nil
+		}
 		return &notQuietError{left}
 	}
 	if len(l.files) >= l.sweep {

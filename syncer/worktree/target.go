@@ -25,8 +25,7 @@ type Target struct {
 	background  sync.WaitGroup
 }
 
-// busyTimeout is how long a survey waits for files that a program is writing, and for the quiet
-// period where leases do not work.
+// busyTimeout is how long a survey waits for files that a program is writing.
 const busyTimeout = 3 * time.Second
 
 // ErrRootBare means that the root has lost its marker.
@@ -71,6 +70,7 @@ func openWithRoot(cfg Config, hooks Hooks, fresh bool) (*Tree, loop.State, error
 
 func newTarget(tree *Tree, order manifest.Order, state loop.State) *Target {
 	t := &Target{tree: tree, order: order, ancestors: state.Ancestors, revision: state.Floor(), busyTimeout: busyTimeout}
+	tree.rests.repeated = true // Keep reads what Survey has read
 	ctx, end := context.WithCancel(context.Background())
 	t.stopRecords = end
 	t.background.Go(func() { tree.RunRecords(ctx) })
@@ -99,73 +99,8 @@ func (t *Target) Close() error {
 	return t.tree.Close()
 }
 
-// Surveyed is one path of a target, with its entry on disk and the entry after
-// the last push.
-type Surveyed struct {
-	loop.Observation
-	Was loop.Ancestor // the zero Entry: nothing, or unknown
-}
-
 // Known returns how many entries the tree had after the last push.
 func (t *Target) Known() int { return t.ancestors.Len() }
-
-// Survey looks at every path that exists in the tree or in the ancestor, in path
-// order. It does not read files that have not changed, and leaves out ignored
-// paths. A directory that cannot be listed is Seen and has a Why, and every known
-// path below it is Unreadable.
-func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
-	g, done, err := t.tree.root.Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
-	if err := t.tree.root.Verify(g); err != nil {
-		return err
-	}
-	l := lister{ctx: ctx, root: g.FS, ignore: t.tree.cfg.Ignore}
-	deadline := sync.OnceValue(func() time.Time { return time.Now().Add(t.busyTimeout) }) // from the first busy file on
-	l.visit = func(p manifest.Path, st vfs.Stat, was loop.Ancestor) (err error) {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		v := Surveyed{Observation: loop.Observation{Path: p}, Was: was}
-		if err := l.unlisted(p); err != nil {
-			v.Observation = unreadable(v.Observation, err)
-		} else if st.Kind == manifest.File && t.tree.Unchanged(st, v.Was) {
-			v.Result, v.Entry, v.Stamp = loop.Seen, v.Was.Entry, stampOf(st)
-			return fn(v) // the lister has asked whether such a file is ignored
-		} else if v.Observation, err = t.restedLook(ctx, g.FS, p, v.Was, deadline); err != nil {
-			return err
-		}
-		if t.tree.cfg.Ignore.Match(p, v.Entry.IsDir() || v.Was.Entry.IsDir()) {
-			return nil
-		}
-		if err := l.closed[p]; err != nil {
-			v.Why = err.Error()
-		}
-		return fn(v)
-	}
-	if err := l.run(t.ancestors); err != nil {
-		return err
-	}
-	return t.tree.root.Verify(g)
-}
-
-// restedLook looks at a path until no program writes there, or until the
-// deadline.
-func (t *Target) restedLook(ctx context.Context, root vfs.FS, p manifest.Path, was loop.Ancestor, deadline func() time.Time) (loop.Observation, error) {
-	for {
-		obs, _ := t.tree.Look(ctx, root, loop.LookAt{Path: p, Was: was}, true, Digester{})
-		if obs.Result != loop.Busy || time.Now().After(deadline()) {
-			return obs, nil
-		}
-		select {
-		case <-ctx.Done():
-			return obs, ctx.Err()
-		case <-time.After(minQuarantineDelay):
-		}
-	}
-}
 
 func (t *Target) look(ctx context.Context, p manifest.Path, was loop.Ancestor, into PutContent) (loop.Observation, error) {
 	g, done, err := t.tree.root.Borrow()
