@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"sync"
 	"syscall"
 	"time"
 
@@ -67,15 +68,16 @@ const killTimeout = 2 * time.Second
 
 // Run runs a command to its end. An error means that it did not start. When ctx ends, the
 // program and all processes in its group are killed. One that a hung mount keeps alive is left
-// behind, so output must stay usable.
+// behind, and what it prints after Run has returned is dropped.
 func Run(ctx context.Context, c Command, output io.Writer) (Result, error) {
 	type end struct {
 		result Result
 		err    error
 	}
-	ended := make(chan end, 1)
+	ended, out := make(chan end, 1), &detachableWriter{to: output}
+	defer out.detach()
 	go func() {
-		result, err := run(ctx, c, output)
+		result, err := run(ctx, c, out)
 		ended <- end{result, err}
 	}()
 	select {
@@ -89,6 +91,27 @@ func Run(ctx context.Context, c Command, output io.Writer) (Result, error) {
 	case <-time.After(killTimeout):
 		return Result{Exit: "it hangs in the kernel"}, nil
 	}
+}
+
+// detachableWriter passes writes on until it is detached.
+type detachableWriter struct {
+	mu sync.Mutex
+	to io.Writer // nil drops the writes
+}
+
+func (w *detachableWriter) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.to == nil {
+		return len(b), nil
+	}
+	return w.to.Write(b)
+}
+
+func (w *detachableWriter) detach() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.to = nil
 }
 
 // run prefers the launcher also for a plain command. Without it, the child changes its directory before
