@@ -114,14 +114,15 @@ func TestPromise_Converge_FollowersOfARecoveredCluster(t *testing.T) {
 		}
 		return err
 	})
-	// The edit is in the tree or kept aside, where an operator finds it.
+	// The edit is committed or kept aside, where an operator finds it. Until the observer has decided
+	// that, it takes any new file for one of the earlier incarnation.
 	eventually(t, func() error {
-		err := f.reads("waits.xml", "written without a quorum\n")
+		err := g[0].reads("waits.xml", "written without a quorum\n")
 		if err == nil {
 			return nil
 		}
 		s, serr := f.status()
-		if serr != nil || len(s.Trees) == 0 || s.Trees[0].Conflicts != 1 {
+		if serr != nil || len(s.Trees) == 0 || s.Trees[0].Conflicts != 1 || !s.Ready {
 			return fmt.Errorf("%w, and it is not kept aside: %+v, %w", err, s.Trees, serr)
 		}
 		return nil
