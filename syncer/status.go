@@ -48,7 +48,7 @@ func (s *Syncer) Status(ctx context.Context) (Status, error) {
 	}
 	if g, done, err := s.tree.Root().Borrow(); err == nil {
 		st.Path = g.FS.Path()
-		if !g.FS.Capabilities().Leases {
+		if !g.FS.Capabilities().Leases && st.Location.Mount == "" { // a shared mount never has them, and nobody can change that
 			st.Warnings = append(st.Warnings, "read leases do not work on this file system, so a file is read when it has rested for a second")
 		}
 		done()
