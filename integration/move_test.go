@@ -79,11 +79,18 @@ func TestMoveLosesNoWrite(t *testing.T) {
 		}
 	}()
 	first := filepath.Join(c.dir, "first")
-	res := n.move(first)
+	if _, err := open.WriteString(" and"); err != nil {
+		t.Fatal(err)
+	}
+	var res relocate.Result
+	a := n.ask("move", first, "--json")
+	if err := json.Unmarshal([]byte(a.stdout), &res); err != nil || a.code != 1 || !strings.Contains(a.stderr, `"open.xml": keep that`) {
+		t.Fatalf("a move that leaves an open file behind must say so: %+v, %v", a, err)
+	}
 	if target, _ := os.Readlink(n.tree); target != first || res.Method != relocate.ByExchange || res.From != n.tree+".before-move" {
 		t.Errorf("the path leads to %q after %+v", target, res)
 	}
-	_, err = open.WriteString(" and ended")
+	_, err = open.WriteString(" ended")
 	if err = errors.Join(err, open.Close()); err != nil {
 		t.Fatal(err)
 	}

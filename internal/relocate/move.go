@@ -32,11 +32,13 @@ type move struct {
 	sw     pathSwitch
 	toGate *vfs.Gate
 	res    Result
+	// leftBehind says which writes to the old directory the last sweep could not take over.
+	leftBehind error
 }
 
 // Move moves the tree. Without an error the gateway's path leads to the new directory and the tree is open
-// there. Unless the move is immediate, the hooks have also succeeded. Result.Moved says whether an
-// error came after the switch.
+// there. Unless the move is immediate, the hooks have also succeeded, and the old directory has no
+// write that the tree lacks. Result.Moved says whether an error came after the switch.
 func (m *Mover) Move(ctx context.Context, o Options) (Result, error) {
 	ctx, release, err := m.take(ctx, !o.DryRun)
 	if err != nil {
@@ -80,7 +82,15 @@ func (mv *move) run(ctx context.Context) error {
 	if err != nil || mv.opts.Immediate {
 		return err
 	}
-	return mv.finish(ctx)
+	if err := mv.finish(ctx); err != nil || mv.sw.Immediate {
+		return err
+	}
+	// Until apply has run, the gateway may have written to the old directory, or kept files open there.
+	carried := mv.res.Carried
+	if mv.takeOver(ctx); mv.res.Carried > carried {
+		mv.settle(ctx)
+	}
+	return mv.leftBehind
 }
 
 // plan decides where the tree goes, and how.
@@ -235,12 +245,12 @@ func (mv *move) poll(ctx context.Context, limit time.Duration, done func() bool)
 // takeOver carries over what was written to the old directory after the last fill.
 func (mv *move) takeOver(ctx context.Context) {
 	open, err := mv.sweep(ctx, mv.sw.From, &mv.res)
-	switch {
+	switch mv.leftBehind = nil; {
 	case err != nil:
-		mv.res.warn("%s could not be read after the switch (%v): keep it, the daemon tries again", mv.sw.From, err)
+		mv.leftBehind = fmt.Errorf("%s could not be read after the switch (%w): keep it, the daemon tries again", mv.sw.From, err)
 	case len(open) > 0:
-		mv.res.warn("%d files in %s are still open or cannot be read, such as %q: keep that directory, the daemon takes them over later",
-			len(open), mv.sw.From, open[0])
+		mv.leftBehind = fmt.Errorf("%d files in %s are still open or cannot be read, such as %q: keep that directory, "+
+			"the daemon takes them over later", len(open), mv.sw.From, open[0])
 	}
 }
 

@@ -130,12 +130,6 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 	if err := s.run(ctx); err != nil {
 		return nil, err
 	}
-	if s.place.Remote && len(s.open) > 0 { // on a mount, a file can be read only after it has rested since a first look
-		s.open = nil
-		if err := s.run(ctx); err != nil {
-			return nil, err
-		}
-	}
 	if s.place.Followed && !s.shared && !m.hidden(dir) {
 		source, to := sourceDir{dir: dir, gate: gate}, m.State().Directory
 		source.info, _ = vfs.Pass(gate, "stat", func() (fs.FileInfo, error) { return os.Stat(dir) }, nil)
