@@ -52,14 +52,15 @@ func (g *gateway) drain(b *bed) {
 }
 
 // The tree's path is the link through which the gateway reads, as in docs/migration.md.
-func TestPromise_NoLoss_MigrationFromNFSAndBack(t *testing.T) { migrateOnEachMount(t, true) }
+func TestPromise_NoLoss_MigrationFromNFSAndBack(t *testing.T) { migrateOnEachMount(t, true, v4hard) }
 
 // The tree's path is the directory on the mount, and the command names the gateway's link.
-func TestPromise_NoLoss_MigrationFromDirectAndBack(t *testing.T) { migrateOnEachMount(t, false) }
+func TestPromise_NoLoss_MigrationFromDirectAndBack(t *testing.T) { migrateOnEachMount(t, false, v3hard) }
 
-func migrateOnEachMount(t *testing.T, pathIsLink bool) {
+// migrateOnEachMount uses only the mount short unless the tests have their full lengths.
+func migrateOnEachMount(t *testing.T, pathIsLink bool, short flavour) {
 	b := newBed(t)
-	for _, f := range []flavour{v4hard, v3hard} {
+	for _, f := range size([]flavour{short}, []flavour{v4hard, v3hard}) {
 		t.Run(f.name, func(t *testing.T) { b.in(t); migrate(b, f, pathIsLink) })
 	}
 }
