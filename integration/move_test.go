@@ -177,3 +177,55 @@ func TestMoveOfOneNode(t *testing.T) {
 		t.Errorf("the edit that has waited is %q", got)
 	}
 }
+
+// Ignored files are in no history, so a move must keep each version that was written. The node leaves a
+// shared directory while its gateway writes such files, and returns after edits on both sides.
+func TestMoveKeepsIgnoredFiles(t *testing.T) {
+	t.Parallel()
+	c := emptyCluster(t)
+	mate := c.add()
+	mate.opts = ",ignore=*.key"
+	mate.must("init", c.joinFlags(mate)...)
+	mate.start()
+	n := c.join() // it takes the cluster's patterns
+	for _, name := range []string{"a.xml", "ours.key", "theirs.key", "both.key"} {
+		write(t, mate.tree, name, "old")
+	}
+	awaitFiles(t, map[string]string{"a.xml": "old"}, n.tree)
+	n.move(mate.tree)
+
+	stop, written := make(chan struct{}), make(chan map[string]string)
+	go func() {
+		for files := map[string]string{}; ; {
+			if name := fmt.Sprint(len(files), ".key"); os.WriteFile(filepath.Join(n.tree, name), []byte(name), 0o644) == nil {
+				files[name] = name
+			}
+			select {
+			case <-stop:
+				written <- files
+				return
+			case <-time.After(10 * time.Millisecond):
+			}
+		}
+	}()
+	local := filepath.Join(c.dir, "local")
+	n.move(local)
+	close(stop)
+	awaitFiles(t, <-written, local)
+
+	write(t, local, "ours.key", "ours")
+	write(t, mate.tree, "theirs.key", "theirs")
+	write(t, mate.tree, "both.key", "earlier")
+	write(t, local, "both.key", "later")
+	if err := os.Chtimes(filepath.Join(local, "both.key"), time.Time{}, time.Now().Add(time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	if res := n.move("--back"); !slices.Equal(res.Conflicts, []string{"both.key"}) {
+		t.Fatalf("the move back: %+v", res)
+	}
+	awaitFiles(t, map[string]string{"ours.key": "ours", "theirs.key": "theirs", "both.key": "later"}, n.tree)
+	ids := slices.Collect(maps.Keys(n.conflicts()))
+	if len(ids) != 1 || !strings.Contains(n.must("conflicts", "show", ids[0]), "earlier") {
+		t.Errorf("the conflicts %q lack the earlier version", ids)
+	}
+}

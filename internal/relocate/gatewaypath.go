@@ -24,7 +24,7 @@ import (
 func (m *Mover) chooseMethod(to, link string) (pathSwitch, error) {
 	t, s := m.cfg.Tree, m.journal.get()
 	from := m.State().Directory
-	sw := pathSwitch{From: from, To: to, Remote: remote(from)}
+	sw := pathSwitch{From: from, To: to, Remote: remote(from), Above: mountPoint(from)}
 	if t.Hooks.Switch != "" && link == "" {
 		sw.Method, sw.Mount, sw.From = ByHook, mountID(Resolve(t.Path)), bindSource(from)
 		return sw, nil

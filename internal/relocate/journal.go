@@ -49,6 +49,7 @@ type pathSwitch struct {
 	Standby   bool   `json:"standby,omitempty"`
 	Why       string `json:"why,omitempty"`
 	Remote    bool   `json:"remote,omitempty"` // From is on a file server
+	Above     string `json:"above,omitempty"`  // the mount point above From
 	Hooked    bool   `json:"hooked,omitempty"` // hooks.switch has succeeded
 
 	Brought time.Time `json:"brought,omitzero"` // see Place
@@ -169,7 +170,7 @@ func (j *journal) requestApply() error {
 // arrive records a complete switch.
 func (s *saved) arrive(sw pathSwitch, boot string) {
 	now, path := time.Now(), Resolve(s.Path)
-	s.Places[sw.From] = Place{Unread: true, Left: now, Brought: sw.Brought, Remote: sw.Remote, Followed: !sw.Immediate}
+	s.Places[sw.From] = Place{Unread: true, Left: now, Brought: sw.Brought, Remote: sw.Remote, Mount: sw.Above, Followed: !sw.Immediate}
 	delete(s.Places, sw.To)
 	s.State = State{Directory: sw.To, Previous: sw.From, Since: now, Why: sw.Why, Standby: sw.Standby, Places: s.Places}
 	s.Home, s.Switch, s.Root, s.Link, s.HookBoot = cmp.Or(s.Home, sw.From), nil, "", "", ""

@@ -59,6 +59,9 @@ type bringPolicy struct {
 	// deleted since if it is older than brought. It is then removed, and otherwise reported.
 	returning bool
 	brought   time.Time
+	// parted is when the tree left the destination. Of two versions of a file, the one that does not stay
+	// there is saved as a conflict if it was written after that.
+	parted time.Time
 }
 
 // bringer copies what is not replicated: ignored files, links that leave the tree, and owners.
@@ -68,6 +71,7 @@ type bringer struct {
 	toGate   *vfs.Gate
 	from, to *os.Root
 	ignores  func(p manifest.Path, isDir bool) bool
+	save     func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error // as a conflict
 	res      *Result
 	failures int
 	stale    []manifest.Path // of the destination, and gone from the source
@@ -79,6 +83,9 @@ func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *v
 	begun := time.Now()
 	tree := m.cfg.Current().Syncer.Worktree()
 	b := &bringer{bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
+	b.save = func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error {
+		return m.saveFile(gate, root, p, e, whyBoth, res)
+	}
 	if owner := m.cfg.RootOptions.Owner; owner.UID != nil || owner.GID != nil {
 		b.owners = false
 	}
@@ -251,13 +258,25 @@ func (b *bringer) entry(p manifest.Path, e, has entry) (there bool, err error) {
 	case exists && (!b.local(p, has) || has.IsDir()):
 		return false, errors.New("the new directory has something else at that path")
 	case exists && !b.mirror && (!b.newer || !e.ModTime().After(has.ModTime())):
-		return there, nil
+		return there, b.saveIfEdited(b.source.gate, b.from, p, e)
+	case exists:
+		if err := b.saveIfEdited(b.toGate, b.to, p, has); err != nil {
+			return there, err
+		}
 	}
 	err = b.source.gate.Long("copy", func() error { return b.toGate.Long("copy", func() error { return b.copy(p, e) }) })
 	if err == nil && !e.IsDir() {
 		b.res.Local++
 	}
 	return err == nil, err
+}
+
+// saveIfEdited saves a version that has lost, if it was written since the directories parted.
+func (b *bringer) saveIfEdited(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error {
+	if b.parted.IsZero() || !e.Mode().IsRegular() || changedAt(e.FileInfo).Before(b.parted) {
+		return nil
+	}
+	return b.save(gate, root, p, e)
 }
 
 // copy puts an entry into the destination in one step.

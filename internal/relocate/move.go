@@ -106,6 +106,9 @@ func (mv *move) plan(ctx context.Context) (view manifest.View, err error) {
 	}
 	dir = Resolve(dir)
 	mv.res.From, mv.res.To = s.Directory, dir
+	if was := s.Places[dir].Mount; mv.opts.Back && len(mountPoint(dir)) < len(was) {
+		return view, refuse("nothing is mounted at %s, where the tree was: mount it first", was)
+	}
 	if r := mv.cfg.Current().Release.Deployment(); r != nil && !mv.opts.Immediate {
 		return view, refuse("a deployment is in progress: `gatesync deploy commit` or `gatesync deploy abort` ends it")
 	}
@@ -181,12 +184,17 @@ func (mv *move) enter(ctx context.Context, view manifest.View, source sourceDir)
 // prepare gives the new directory the files that the gateway is to find there.
 func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDir) error {
 	to := mv.sw.To
+	former := mv.journal.get().Places[to]
+	returning, parted := !former.Left.IsZero(), former.Left
+	if returning && former.Remote {
+		parted = parted.Add(-clockMargin)
+	}
 	if mv.sw.Shared {
 		mv.settle(ctx)
 		if err := mv.awaitShared(ctx, to, mv.toGate, view); err != nil {
 			return err
 		}
-		mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, bringPolicy{}, &mv.res)
+		mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, bringPolicy{newer: returning, parted: parted}, &mv.res)
 		return nil
 	}
 	if mv.sw.Immediate && mv.journal.get().Places[to].Filled {
@@ -199,8 +207,7 @@ func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDi
 	if err := mv.fill(ctx, to, mv.toGate, &mv.res); err != nil {
 		return err
 	}
-	former := mv.journal.get().Places[to]
-	policy := bringPolicy{owners: true, newer: true, returning: !former.Left.IsZero(), brought: former.Brought}
+	policy := bringPolicy{owners: true, newer: true, returning: returning, brought: mv.journal.get().Places[to].Brought, parted: parted}
 	mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, policy, &mv.res)
 	if mv.sw.Immediate {
 		return nil

@@ -48,6 +48,12 @@ func remote(path string) bool {
 	return err == nil && !m.Local() && m.Point != "/"
 }
 
+// mountPoint returns where the file system of a resolved path is mounted, or "" if that is unknown.
+func mountPoint(path string) string {
+	m, _ := vfs.MountOf(path)
+	return m.Point
+}
+
 // mountID identifies the mount at a resolved path. It is 0 unless the path is a mount point.
 func mountID(path string) int {
 	if m, err := vfs.MountOf(path); err == nil && m.Point == path {

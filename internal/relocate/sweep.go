@@ -27,6 +27,7 @@ const (
 
 	whyHeld      = "it was held or refused when the tree moved to another directory"
 	whyOvertaken = "it was written to the old directory during a move, and the path has changed since"
+	whyBoth      = "it is an ignored file that differed between two directories of the tree, and the other one was newer"
 )
 
 // Run carries writes to directories that the tree has left over to the tree, until ctx ends.
@@ -130,7 +131,7 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 	if err := s.run(ctx); err != nil {
 		return nil, err
 	}
-	if s.place.Followed && !s.shared && !m.hidden(dir) {
+	if s.place.Followed && !m.hidden(dir) {
 		source, to := sourceDir{dir: dir, gate: gate}, m.State().Directory
 		source.info, _ = vfs.Pass(gate, "stat", func() (fs.FileInfo, error) { return os.Stat(dir) }, nil)
 		policy, before := bringPolicy{newer: true, changed: cmp.Or(s.place.Brought, s.place.Left).Add(-clockMargin)}, res.Local

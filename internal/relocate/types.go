@@ -35,6 +35,8 @@ type Place struct {
 	Brought time.Time `json:"brought,omitzero"`
 	// Remote is true if the directory was on a file server.
 	Remote bool `json:"remote,omitempty"`
+	// Mount is the mount point of the file system that had the directory.
+	Mount string `json:"mount,omitempty"`
 	// Followed is true while writes to the directory are carried over to the tree. Swept is true once
 	// that has happened for the first time.
 	Followed bool `json:"followed,omitempty"`

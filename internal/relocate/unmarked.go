@@ -33,7 +33,7 @@ func (m *Mover) collectUnmarked(ctx context.Context, dir string, gate *vfs.Gate,
 			case e.IsDir():
 				dirs = append(dirs, p)
 			case e.Mode().IsRegular():
-				if err := m.collectFile(gate, root, p, e, res); err != nil {
+				if err := m.saveFile(gate, root, p, e, whyUnread, res); err != nil {
 					return err
 				}
 			}
@@ -42,7 +42,8 @@ func (m *Mover) collectUnmarked(ctx context.Context, dir string, gate *vfs.Gate,
 	return m.journal.updatePlace(dir, func(p *Place) { p.Unread, p.Followed = false, false })
 }
 
-func (m *Mover) collectFile(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry, res *Result) error {
+// saveFile saves a file as a conflict, unless the history has it.
+func (m *Mover) saveFile(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry, why string, res *Result) error {
 	ref, err := vfs.PassLong(gate, "read", func() (manifest.BlobRef, error) {
 		f, err := root.OpenFile(string(p), os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		if err != nil {
@@ -58,7 +59,7 @@ func (m *Mover) collectFile(gate *vfs.Gate, root *os.Root, p manifest.Path, e en
 		Kind: manifest.File, Mode: uint32(e.Mode().Perm()) & worktree.DefaultModeMask,
 		Size: ref.Size, Digest: ref.Digest, MTime: e.ModTime().UnixNano(),
 	}
-	c, err := m.cfg.Current().Syncer.Worktree().KeepAside(loop.Keep{Path: p, Aside: loop.Aside{Lost: lost, Why: whyUnread}})
+	c, err := m.cfg.Current().Syncer.Worktree().KeepAside(loop.Keep{Path: p, Aside: loop.Aside{Lost: lost, Why: why}})
 	if err == nil && c.ID != "" {
 		res.Conflicts = append(res.Conflicts, string(p))
 	}
