@@ -57,7 +57,10 @@ func TestRootReplacedByAnEmptyDirectory(t *testing.T) {
 	must(t, os.Rename(b.root, b.root+".empty")) // not removed, because the daemon may be opening it at this moment
 	must(t, exec.Command("cp", "-a", b.root+".away", b.root+".copy").Run())
 	must(t, os.Rename(b.root+".copy", b.root)) // complete before the daemon accepts it
-	b.until("the root is back", func() bool { return !b.lost() })
+	b.until("the new root is open", func() bool {
+		st, err := b.s.Status(t.Context())
+		return err == nil && st.Loop.RootLost == "" && st.Path != ""
+	})
 	b.settle()
 	b.write("d/new", "in the new root")
 	h.committed(t, "d/new", "in the new root")

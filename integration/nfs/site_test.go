@@ -271,7 +271,12 @@ func (s *site) publish() *publisher {
 	return p
 }
 
-func (p *publisher) write(root, path string) error {
+// write reads the gateway's link once. Otherwise a write that has hung in the mount might end in the copy.
+func (p *publisher) write(link, path string) error {
+	root, err := os.Readlink(link)
+	if err != nil {
+		return err
+	}
 	text := sealed(path)
 	if err := write(root, path, text); err != nil {
 		return err

@@ -211,6 +211,11 @@ func (m *Mover) lock(ctx context.Context, dir string, gate *vfs.Gate) (unlock fu
 
 // awaitShared waits until a shared directory has had each of the tree's entries. Only its steward writes there.
 func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, view manifest.View) error {
+	root, err := gate.OpenRoot(m.cfg.RootOptions)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
 	t := m.cfg.Current()
 	var missing []manifest.Path
 	view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
@@ -225,8 +230,10 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 		}
 		missing = slices.DeleteFunc(missing, func(p manifest.Path) bool {
 			want := view.Manifest.Entry(p)
-			info, err := vfs.Pass(gate, "lstat", func() (fs.FileInfo, error) { return os.Lstat(filepath.Join(dir, string(p))) }, nil)
-			return want.Absent() || err == nil && (want.Kind != manifest.File || info.Size() == want.Size)
+			if want.Absent() || looksLike(p, want, root.Lstat) {
+				return true
+			}
+			return looksLike(p, want, func(p manifest.Path) (vfs.Stat, error) { return freshStat(root, p) })
 		})
 		switch {
 		case len(missing) == 0:
@@ -239,4 +246,23 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 			return err
 		}
 	}
+}
+
+// looksLike reports whether a path exists, and has the size of an entry if that is a file.
+func looksLike(p manifest.Path, want manifest.Entry, stat func(manifest.Path) (vfs.Stat, error)) bool {
+	st, err := stat(p)
+	return err == nil && (want.Kind != manifest.File || st.Size == want.Size)
+}
+
+// freshStat asks the file server. An NFS client caches names and attributes for up to a minute.
+func freshStat(root vfs.FS, p manifest.Path) (vfs.Stat, error) {
+	if err := root.Refresh(p.Dir()); err != nil {
+		return vfs.Stat{}, err
+	}
+	f, err := root.OpenFresh(p)
+	if err != nil {
+		return root.Lstat(p) // it may be no regular file
+	}
+	defer f.Close()
+	return f.Stat()
 }
