@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/push"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -105,9 +105,9 @@ func (a *app) push(cmd *cobra.Command, f *pushFlags) error {
 	if o.Limit, err = parseLimit(f.limit); err != nil {
 		return usage(cmd, err)
 	}
-	over, err := a.routeTo(cmd, f)
+	over, err := a.routeTo(f.to, f)
 	if err != nil {
-		return err
+		return usage(cmd, err)
 	}
 	if f.from == "" && f.limit == "" {
 		if cfg, err := a.load(nil); err == nil { // without settings the daemon does not answer either
@@ -116,28 +116,19 @@ func (a *app) push(cmd *cobra.Command, f *pushFlags) error {
 	}
 	if f.from == "" {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			src, err := client.NewSource(cmd.Context(), c, f.trees, &o)
-			if err != nil {
+			if over.Source, err = client.NewSource(cmd.Context(), c, f.trees, &o); err != nil {
 				return err
 			}
-			return a.pushOver(cmd, over, src, o)
+			return a.pushOver(cmd, over, o)
 		})
 	}
 	if len(f.trees) > 1 {
 		return usage(cmd, errors.New("--from pushes one folder; name only one --tree of the target"))
 	}
-	o.Trees = []string{""}
 	if len(f.trees) == 1 {
 		o.To = f.trees[0]
 	}
-	digests := digestsOf(f.from)
-	forgetOldFolders(digests, time.Now())
-	src, err := target.OpenFolder(f.from, digests)
-	if err != nil {
-		return err
-	}
-	defer src.Close()
-	return a.pushOver(cmd, over, src, o)
+	return a.pushOver(cmd, over, o)
 }
 
 // parseLimit reads a --limit. "" is no limit.
@@ -160,23 +151,18 @@ func deferGC() (done func()) {
 }
 
 // pushOver connects to the target, pushes, and prints the result.
-func (a *app) pushOver(cmd *cobra.Command, r *route, src target.Source, o target.Options) error {
+func (a *app) pushOver(cmd *cobra.Command, over push.Options, o target.Options) error {
 	defer deferGC()()
 	bar := a.newPushProgress()
 	o.Progress = bar.show
-	o.TokenID, o.Secret = r.secret.ID, r.secret.Secret
-	conn, err := r.dial(cmd.Context())
-	if err != nil {
-		bar.end()
-		return err
-	}
-	done, err := target.Push(cmd.Context(), conn, src, o)
+	over.Push = o
+	done, err := push.Run(cmd.Context(), over)
 	report := pushReport{app: a, dryRun: o.DryRun, took: bar.end()}
-	if err != nil {
-		if perr := report.trees(done); perr != nil {
-			return perr
-		}
-		return r.explain(err)
+	if wrong := new(push.UsageError); errors.As(err, &wrong) {
+		return usage(cmd, err)
 	}
-	return errors.Join(r.explain(nil), report.finish(done))
+	if err != nil {
+		return errors.Join(err, report.trees(done))
+	}
+	return report.finish(done)
 }

@@ -37,15 +37,14 @@ func TestPushToADirectory(t *testing.T) {
 	}
 }
 
-// The address forms of other programs are refused, and the error has the right form.
+// An address that gatesync cannot use is refused, and the error has the right form.
 func TestPushTargetsOfOtherPrograms(t *testing.T) {
 	from := t.TempDir()
 	for to, want := range map[string]string{
-		"gw9:/srv/copy":        "ssh://gw9/srv/copy",
-		"deploy@gw9:/srv/copy": "ssh://deploy@gw9/srv/copy",
-		"gw9:~/copy":           "ssh://gw9/~/copy",
-		"copy":                 "./copy",
-		"gw9:7950":             "token of the target is missing",
+		"deploy@gw9:2222": "ssh://deploy@gw9:2222/PATH",
+		"gw9::module":     "USER@HOST:PATH",
+		"copy":            "./copy",
+		"gw9:7950":        "token of the target is missing",
 	} {
 		if r := run(t, "push", "--from", from, to); r.code != exitUsage || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: exit code %d, without %q: %s", to, r.code, want, r.stderr)

@@ -1,0 +1,85 @@
+package push
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/gatesync/gatesync/fallback/target"
+)
+
+// Address says where a target is. Exactly one field is set.
+type Address struct {
+	Listener string     // HOST:PORT of `gatesync receive --listen`
+	SSH      target.SSH // a directory of another host
+	Dir      string     // a directory of this machine
+}
+
+// IsSSH reports whether the target is reached over ssh.
+func (a Address) IsSSH() bool { return a.SSH.Host != "" }
+
+// ParseAddress reads HOST:PORT, ssh://[USER@]HOST[:PORT]/PATH, [USER@]HOST:PATH, /PATH or ./PATH.
+func ParseAddress(s string) (Address, error) {
+	if ssh, ok, err := target.ParseSSH(s); ok {
+		return Address{SSH: ssh}, err
+	}
+	if filepath.IsAbs(s) || s == "." || s == ".." || strings.HasPrefix(s, "./") || strings.HasPrefix(s, "../") {
+		return Address{Dir: s}, nil
+	}
+	if _, port, err := net.SplitHostPort(s); err == nil && isNumber(port) {
+		if strings.Contains(s, "@") {
+			return Address{}, fmt.Errorf("%q is not a valid target; for a port of ssh write ssh://%s/PATH", s, s)
+		}
+		return Address{Listener: s}, nil
+	}
+	ssh, ok, err := ParseRemote(s)
+	if !ok {
+		return Address{}, fmt.Errorf("%q is not a valid target; write HOST:PORT, HOST:PATH, or ./%s for a directory of this machine", s, s)
+	}
+	return Address{SSH: ssh}, err
+}
+
+func isNumber(s string) bool {
+	_, err := strconv.ParseUint(s, 10, 64)
+	return err == nil
+}
+
+// ParseRemote reads [USER@]HOST:PATH as rsync and scp write it. A relative path starts in the home
+// directory. ok is false if s has no colon before its first slash.
+func ParseRemote(s string) (t target.SSH, ok bool, err error) {
+	if first, _, _ := strings.Cut(s, "/"); !strings.Contains(first, ":") {
+		return t, false, nil
+	}
+	rest := s
+	if at := strings.LastIndexByte(s[:strings.IndexByte(s, ':')], '@'); at >= 0 {
+		t.User, rest = s[:at], s[at+1:]
+	}
+	if inner, bracketed := strings.CutPrefix(rest, "["); bracketed {
+		t.Host, t.Path, _ = strings.Cut(inner, "]:")
+	} else {
+		t.Host, t.Path, _ = strings.Cut(rest, ":")
+	}
+	t.Path = strings.TrimPrefix(t.Path, "~/")
+	switch {
+	case strings.HasPrefix(t.Path, ":") || strings.HasPrefix(t.Path, "//") && isScheme(t.Host):
+		err = fmt.Errorf("%q: gatesync reaches other hosts over ssh or its own port; write USER@HOST:PATH or HOST:PORT", s)
+	case t.Host == "" || t.Path == "" || t.Path == "~" || t.Path == "/":
+		err = fmt.Errorf("%q: name a host and a directory, as in user@host:/path/of/the/directory", s)
+	case strings.HasPrefix(t.Path, "~"):
+		err = fmt.Errorf("%q: write the full path of another user's home directory", s)
+	case strings.HasPrefix(t.Host, "-") || strings.HasPrefix(t.User, "-"):
+		err = fmt.Errorf("%q: a host or user must not begin with a dash", s) // ssh would take it for an option
+	}
+	return t, true, err
+}
+
+// isScheme reports whether a host name is more likely the start of a URL.
+func isScheme(host string) bool {
+	switch host {
+	case "rsync", "scp", "sftp", "http", "https", "file":
+		return true
+	}
+	return false
+}

@@ -1,0 +1,69 @@
+package push
+
+import (
+	"context"
+	"time"
+
+	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/transport"
+)
+
+// Options describe one push to one target.
+type Options struct {
+	To Address
+	// From is the folder to push. Source is pushed if it is "".
+	From   string
+	Source target.Source
+	// Push has the options of the protocol. Run sets the token, and Trees for a folder.
+	Push target.Options
+	// Token lets the push into a listening target.
+	Token transport.Token
+
+	// The other fields describe a target over ssh or on this machine.
+
+	Tree    string // the name of the target's tree; "": "tree"
+	Preset  string
+	Ignore  []string
+	DataDir string // "": the default of `gatesync receive`
+	Reserve string // disk space to keep free; "": the default
+
+	SSH          []string // ssh and its options; empty: ssh
+	RemoteBinary string   // the program on the other host; "": gatesync
+
+	// Configure sets the trees and the data directory of a receiver on this machine, as
+	// `gatesync receive --stdio --tree TREE` does.
+	Configure func(cfg *target.ReceiverConfig, tree string) error
+}
+
+// UsageError means that the options are wrong, and that nothing was tried.
+type UsageError struct{ Err error }
+
+func (e *UsageError) Error() string { return e.Err.Error() }
+
+func (e *UsageError) Unwrap() error { return e.Err }
+
+// Run pushes once. The result has a summary for each finished tree, also if there is an error.
+func Run(ctx context.Context, o Options) ([]target.Summary, error) {
+	dial, err := o.route()
+	if err != nil {
+		return nil, &UsageError{err}
+	}
+	src := o.Source
+	if o.From != "" {
+		digests := digestsOf(o.From)
+		forgetOldFolders(digests, time.Now())
+		folder, err := target.OpenFolder(o.From, digests)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = folder.Close() }() // read only
+		src, o.Push.Trees = folder, []string{""}
+	}
+	o.Push.TokenID, o.Push.Secret = o.Token.ID, o.Token.Secret
+	conn, err := dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	done, err := target.Push(ctx, conn.stream, src, o.Push)
+	return done, conn.end(err)
+}

@@ -1,0 +1,114 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/transport"
+)
+
+// connection is an open stream to a target.
+type connection struct {
+	stream io.ReadWriteCloser
+	end    func(error) error // waits for the other end, and adds details to the error of the push
+}
+
+// dialer connects to a target.
+type dialer func(ctx context.Context) (connection, error)
+
+// route checks the options, and returns how to reach the target.
+func (o Options) route() (dialer, error) {
+	switch {
+	case o.To.IsSSH():
+		return o.sshRoute()
+	case o.To.Dir != "":
+		return o.localRoute()
+	}
+	return func(ctx context.Context) (connection, error) {
+		stream, err := transport.DialTarget(ctx, o.To.Listener, o.Token)
+		return connection{stream, func(err error) error { return err }}, err
+	}, nil
+}
+
+func (o Options) treeName() string { return cmp.Or(o.Tree, "tree") }
+
+// sshRoute returns the route to a directory of another host. ssh starts a receiver there.
+func (o Options) sshRoute() (dialer, error) {
+	tree, err := o.To.SSH.Tree(o.treeName(), o.Preset, o.Ignore)
+	if err != nil {
+		return nil, err
+	}
+	so := target.SSHOptions{Command: o.SSH, Binary: o.RemoteBinary, Tree: tree, DataDir: o.DataDir}
+	if o.Reserve != "" {
+		so.Args = []string{"--free-reserve", o.Reserve}
+	}
+	return func(ctx context.Context) (connection, error) {
+		conn, err := o.To.SSH.Dial(ctx, so)
+		if err != nil {
+			return connection{}, err
+		}
+		return connection{conn, conn.Explain}, nil
+	}, nil
+}
+
+// localRoute returns the route to a directory of this machine. A receiver in this process changes it.
+func (o Options) localRoute() (dialer, error) {
+	dir, err := filepath.Abs(o.To.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if o.From != "" && config.Nested(realPath(o.From), realPath(dir)) {
+		return nil, fmt.Errorf("%s and %s are the same directory, or one contains the other", o.From, o.To.Dir)
+	}
+	free, err := config.ParseSize(cmp.Or(o.Reserve, config.Default().FreeReserve.String()))
+	if err != nil {
+		return nil, fmt.Errorf("--remote-free-reserve: %w", err)
+	}
+	tree, err := target.SSH{Path: dir}.Tree(o.treeName(), o.Preset, o.Ignore)
+	if err != nil {
+		return nil, err
+	}
+	cfg := target.ReceiverConfig{Version: o.Push.Version, DataDir: o.DataDir, Reserve: int64(free), Late: true}
+	if err := o.Configure(&cfg, tree); err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) (connection, error) {
+		receiver, err := target.OpenReceiver(cfg)
+		if err != nil {
+			return connection{}, err
+		}
+		here, there := net.Pipe()
+		served := make(chan error, 1)
+		go func() { served <- receiver.Serve(ctx, there) }() // end waits for it
+		return connection{here, func(err error) error {
+			_ = here.Close()
+			<-served // the push has the same error
+			return errors.Join(err, receiver.Close())
+		}}, nil
+	}, nil
+}
+
+// realPath resolves the links in a path, as far as it exists.
+func realPath(path string) string {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return path
+	}
+	rest := ""
+	for dir := path; ; dir = filepath.Dir(dir) {
+		if real, err := filepath.EvalSymlinks(dir); err == nil {
+			return filepath.Join(real, rest)
+		}
+		if dir == filepath.Dir(dir) {
+			return path
+		}
+		rest = filepath.Join(filepath.Base(dir), rest)
+	}
+}
