@@ -187,9 +187,9 @@ func (f fence) watch(ctx context.Context, l *link, cluster string, m pusherMark)
 // retryFor repeats try until it succeeds, fails with an error that is not temporary, or the timeout
 // has passed.
 func retryFor(ctx context.Context, timeout time.Duration, try func() error, temporary func(error) bool) error {
-	for end := time.Now().Add(timeout); ; {
+	for start := time.Now(); ; {
 		err := try()
-		if err == nil || !temporary(err) || time.Now().After(end) {
+		if err == nil || !temporary(err) || time.Since(start) >= timeout {
 			return err
 		}
 		select {

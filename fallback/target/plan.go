@@ -69,6 +69,7 @@ type want struct {
 	path  manifest.Path
 	entry manifest.Entry
 	unfit string // why this tree cannot have the entry; "" if it can
+	met   bool   // the tree has the entry with another mode, which it keeps
 }
 
 // plan holds the steps of the receiver, and the reasons for the paths that it leaves unchanged.
@@ -225,6 +226,7 @@ func (d *planner) place(i int, w want) {
 	not := func(what, why string) { d.plan.lines = append(d.plan.lines, Line{w.path, what, why, w.entry.Size}) }
 	why := reasonAbove(w.path, d.blocked)
 	switch {
+	case w.met:
 	case why != "":
 		not(WhatFailed, why)
 	case w.unfit != "":

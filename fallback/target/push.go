@@ -106,7 +106,8 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 		Protocol: protocol, Version: o.Version, Token: o.TokenID, Secret: o.Secret,
 		Cluster: o.Cluster, Incarnation: o.Incarnation, Epoch: o.Epoch, Revision: o.Revision, Target: o.Target, Targets: o.Targets,
 		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
-		Unmarked: o.Unmarked,
+		Unmarked: o.Unmarked, MakeParents: o.MakeParents, WaitMillis: uint64(max(0, o.WaitFor.Milliseconds())),
+		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges,
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe
@@ -119,7 +120,7 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 		return nil, refused(CodeVersion, "the target is gatesync %s and speaks version %d of the push, this is gatesync %s and speaks version %d: install the same gatesync on both",
 			printable(w.GetVersion()), w.GetProtocol(), o.Version, protocol)
 	}
-	return &w, nil
+	return &w, checkRequests(o, &w)
 }
 
 // treePair is a tree of the source and its tree at the target.
@@ -345,7 +346,7 @@ func (x *treePush) takeReport(m *pb.PushReport) (more bool, err error) {
 		}
 		x.sum.Lines = append(x.sum.Lines, Line{path, printable(p.GetWhat()), printable(p.GetWhy()), p.GetSize()})
 	}
-	return m.GetMore(), nil
+	return m.GetMore(), x.sum.takeChanges(m)
 }
 
 // errReported means that the report of the target has arrived, so there is nothing more to send.

@@ -211,3 +211,18 @@ func (x *treeReceiver) wantedRoot() manifest.Digest {
 	}
 	return root.Digest()
 }
+
+// keepModes gives each want the mode of the entry that it replaces, and drops those that differ in nothing else.
+func (x *treeReceiver) keepModes() {
+	for i := range x.wants {
+		w := &x.wants[i]
+		v := surveyedAt(x.disk, w.path)
+		if v == nil || v.Result != loop.Seen || v.Entry.Kind != w.entry.Kind || v.Entry.Mode == w.entry.Mode {
+			continue
+		}
+		w.entry.Mode, x.otherModes = v.Entry.Mode, true
+		if w.met = w.entry.Same(v.Entry); w.met {
+			x.report.Unchanged++
+		}
+	}
+}

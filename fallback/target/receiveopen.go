@@ -44,7 +44,11 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHell
 	if _, err := os.Lstat(records); errors.Is(err, os.ErrNotExist) {
 		// The first push creates the root, but not the directories above it, because
 		// one of them may be a mount point.
-		if err := os.Mkdir(tree.Path, 0o755); err != nil && !errors.Is(err, os.ErrExist) {
+		mkdir := os.Mkdir
+		if hello.GetMakeParents() {
+			mkdir = os.MkdirAll
+		}
+		if err := mkdir(tree.Path, 0o755); err != nil && !errors.Is(err, os.ErrExist) {
 			return nil, refused(CodeRoot, "%v; create the directory above it, or name another path", err)
 		}
 	}

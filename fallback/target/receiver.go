@@ -143,7 +143,7 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 	if err := admitted(); err != nil {
 		return err
 	}
-	welcome := &pb.PushWelcome{Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true}
+	welcome := &pb.PushWelcome{Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true}
 	for _, t := range r.cfg.Trees {
 		o := &pb.PushTarget{Name: t.Name, Preset: t.Preset, ModeMask: modeMask(t)}
 		for _, g := range t.Ignore {

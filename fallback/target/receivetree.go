@@ -3,8 +3,10 @@ package target
 import (
 	"context"
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -23,6 +25,8 @@ const (
 	settleTimeout = 2 * time.Second
 	// maxEntries bounds a manifest.
 	maxEntries = 20_000_000
+	// maxWaitMillis is the longest wait that a time.Duration holds.
+	maxWaitMillis = uint64(math.MaxInt64 / time.Millisecond)
 )
 
 // modeMask returns the permission bits that a tree uses.
@@ -48,8 +52,11 @@ type treeReceiver struct {
 	foot     *footprint                       // of the tree before this push, or nil
 	placed   map[manifest.Path]*loop.Ancestor // what this push has changed; nil: deleted
 
-	report pb.PushReport
-	lines  []Line
+	otherModes bool // some entries keep a mode that the source does not have
+
+	report  pb.PushReport
+	lines   []Line
+	changes []*pb.PushChange // if the pusher has asked for them
 }
 
 func (r *Receiver) treeDir(name string) string { return filepath.Join(r.cfg.DataDir, "trees", name) }
@@ -60,11 +67,17 @@ func (r *Receiver) serveTree(ctx context.Context, l *link, hello *pb.PushHello, 
 	if err != nil {
 		return err
 	}
+	if owner := hello.GetOwner(); owner != "" && owner != tree.Owner {
+		if tree.Owner != "" || r.cfg.Secret != nil {
+			return refused(CodeRoot, "this target chooses the owner of tree %s itself; leave out --chown", tree.Name)
+		}
+		tree.Owner = owner
+	}
 	if err := os.MkdirAll(r.treeDir(tree.Name), 0o700); err != nil {
 		return err
 	}
 	if hello.GetEpoch() == 0 || hello.GetCluster() == "" { // a push by `gatesync push`
-		return r.receiveTree(ctx, l, hello, m, tree, 0)
+		return r.receiveTree(ctx, l, hello, m, tree, time.Duration(min(hello.GetWaitMillis(), maxWaitMillis))*time.Millisecond)
 	}
 	// A push by a daemon. The previous pusher of the cluster has to stop, and this one
 	// waits for that.
@@ -134,12 +147,18 @@ func (r *Receiver) receiveTree(
 	if err := x.checkRootDigest(m); err != nil {
 		return err
 	}
+	if hello.GetKeepModes() {
+		x.keepModes()
+	}
 	p := decide(planInput{
 		disk: x.disk, wants: x.wants, gone: x.gone, policy: Policy(hello.GetDelete()),
 		limit: r.cfg.Limit, recent: x.state.recent(time.Now()), rev: x.t.Revision(), committedDeletes: meant,
 	})
 	if hello.GetDryRun() {
 		x.lines = p.dryRunLines()
+		for _, st := range p.steps {
+			x.noteChange(st)
+		}
 		return x.sendReport()
 	}
 	x.forget()
@@ -295,6 +314,7 @@ func (x *treeReceiver) lookAgain(ctx context.Context, again []loop.Step) []loop.
 
 // count counts a finished step.
 func (x *treeReceiver) count(st loop.Step) (deleted bool) {
+	x.noteChange(st)
 	if st.Aside != nil {
 		x.line(Line{st.Path, WhatKept, st.Aside.Why, st.Aside.Lost.Size})
 	}
@@ -310,13 +330,19 @@ func (x *treeReceiver) count(st loop.Step) (deleted bool) {
 	return false
 }
 
+func (x *treeReceiver) noteChange(st loop.Step) {
+	if x.hello.GetListChanges() {
+		x.changes = append(x.changes, changeOf(st))
+	}
+}
+
 func (x *treeReceiver) line(l Line) { x.lines = append(x.lines, l) }
 
 // recordAgreement saves the entries that already were as they should be.
 func (x *treeReceiver) recordAgreement(ctx context.Context) error {
 	changed := map[manifest.Path]bool{}
 	for _, w := range x.wants {
-		changed[w.path] = true
+		changed[w.path] = !w.met
 	}
 	var updates []loop.Update
 	for _, v := range x.disk {
@@ -346,16 +372,23 @@ func (x *treeReceiver) tidy(ctx context.Context) {
 
 // sendReport ends the tree.
 func (x *treeReceiver) sendReport() error {
-	for i := 0; ; {
+	slices.SortStableFunc(x.changes, func(a, b *pb.PushChange) int {
+		return manifest.Compare(manifest.Path(a.GetPath()), manifest.Path(b.GetPath()))
+	})
+	for i, j := 0, 0; ; {
 		m := &x.report
 		size := 0
-		m.Paths = nil
+		m.Paths, m.Changes = nil, nil
 		for ; i < len(x.lines) && size < pieceSize; i++ {
 			ln := x.lines[i]
 			size += len(ln.Path) + len(ln.Why) + 32
 			m.Paths = append(m.Paths, &pb.PushPath{Path: []byte(ln.Path), What: ln.What, Why: ln.Why, Size: ln.Size})
 		}
-		m.More = i < len(x.lines)
+		for ; j < len(x.changes) && size < pieceSize; j++ {
+			size += len(x.changes[j].GetPath()) + len(x.changes[j].GetLink()) + 48
+			m.Changes = append(m.Changes, x.changes[j])
+		}
+		m.More = i < len(x.lines) || j < len(x.changes)
 		if err := x.l.send(frameReport, m); err != nil || !m.More {
 			return err
 		}

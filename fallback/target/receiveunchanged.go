@@ -86,7 +86,7 @@ func (x *treeReceiver) forget() { _ = os.Remove(x.knownRootFile()) }
 
 // remember caches the root digest of the tree if the tree now equals the source.
 func (x *treeReceiver) remember(m *pb.PushTree) {
-	if len(x.lines)+len(x.skip) > 0 {
+	if len(x.lines)+len(x.skip) > 0 || x.otherModes {
 		return // something may differ
 	}
 	k := knownRoot{Root: m.GetRootDigest(), Entries: m.GetEntries(), Bytes: int64(m.GetBytes())}

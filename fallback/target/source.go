@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -52,6 +53,16 @@ type Options struct {
 	Limit  int64 // bytes a second; 0: no limit
 	// Unmarked lets a local tree of the target do without a .gatesync directory. Older versions cannot open it then.
 	Unmarked bool
+	// MakeParents creates the missing directories above the tree.
+	MakeParents bool
+	// WaitFor is how long the target waits for another push to end. 0: it refuses at once.
+	WaitFor time.Duration
+	// Owner is USER, USER:GROUP or :GROUP, by the names at the target. Everything that the push writes gets it.
+	Owner string
+	// KeepModes leaves the modes of existing files and directories as they are.
+	KeepModes bool
+	// ListChanges fills Summary.Changes.
+	ListChanges bool
 	// Begin is called when the target has let the source in, before the source is read.
 	// It may wait. If it fails, the push ends. nil: start at once.
 	Begin func(ctx context.Context) error
@@ -78,6 +89,8 @@ type Summary struct {
 	Resumed                            int64  // bytes that an earlier push had brought
 	Total                              int64  // size of the tree
 	Sent, Received                     int64  // on the wire
+
+	Changes []Change // in path order; only with Options.ListChanges
 }
 
 // Held counts the paths that a guard has held.

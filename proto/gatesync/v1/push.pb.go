@@ -23,24 +23,30 @@ const (
 
 // PushHello is the first message of the pusher.
 type PushHello struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Protocol      uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`    // of the program
-	Token         string                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`        // id of the token, if it has one
-	Secret        []byte                 `protobuf:"bytes,4,opt,name=secret,proto3" json:"secret,omitempty"`      // of the token
-	Cluster       string                 `protobuf:"bytes,5,opt,name=cluster,proto3" json:"cluster,omitempty"`    // empty for a folder (push --from)
-	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`       // of the cluster's pusher; 0 for the command push
-	Revision      uint64                 `protobuf:"varint,7,opt,name=revision,proto3" json:"revision,omitempty"` // of the cluster
-	Delete        string                 `protobuf:"bytes,8,opt,name=delete,proto3" json:"delete,omitempty"`      // held, yes, no
-	DryRun        bool                   `protobuf:"varint,9,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	Fresh         bool                   `protobuf:"varint,10,opt,name=fresh,proto3" json:"fresh,omitempty"`             // fill the root even if it has no marker
-	History       bool                   `protobuf:"varint,11,opt,name=history,proto3" json:"history,omitempty"`         // the pusher has older versions of what it pushes
-	Incarnation   uint64                 `protobuf:"varint,12,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // of the cluster
-	Target        string                 `protobuf:"bytes,13,opt,name=target,proto3" json:"target,omitempty"`            // this target's name in the cluster
-	Targets       []string               `protobuf:"bytes,14,rep,name=targets,proto3" json:"targets,omitempty"`          // names of all targets of the cluster
-	Archives      bool                   `protobuf:"varint,15,opt,name=archives,proto3" json:"archives,omitempty"`       // the pusher understands signatures of zips that are cut at their entries
-	Brief         bool                   `protobuf:"varint,16,opt,name=brief,proto3" json:"brief,omitempty"`             // the pusher understands signatures with short sums
-	Unmarked      bool                   `protobuf:"varint,17,opt,name=unmarked,proto3" json:"unmarked,omitempty"`       // the cluster's log has format 5, so a local tree needs no .gatesync directory
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Protocol    uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	Version     string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`    // of the program
+	Token       string                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`        // id of the token, if it has one
+	Secret      []byte                 `protobuf:"bytes,4,opt,name=secret,proto3" json:"secret,omitempty"`      // of the token
+	Cluster     string                 `protobuf:"bytes,5,opt,name=cluster,proto3" json:"cluster,omitempty"`    // empty for a folder (push --from)
+	Epoch       uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`       // of the cluster's pusher; 0 for the command push
+	Revision    uint64                 `protobuf:"varint,7,opt,name=revision,proto3" json:"revision,omitempty"` // of the cluster
+	Delete      string                 `protobuf:"bytes,8,opt,name=delete,proto3" json:"delete,omitempty"`      // held, yes, no
+	DryRun      bool                   `protobuf:"varint,9,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	Fresh       bool                   `protobuf:"varint,10,opt,name=fresh,proto3" json:"fresh,omitempty"`             // fill the root even if it has no marker
+	History     bool                   `protobuf:"varint,11,opt,name=history,proto3" json:"history,omitempty"`         // the pusher has older versions of what it pushes
+	Incarnation uint64                 `protobuf:"varint,12,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // of the cluster
+	Target      string                 `protobuf:"bytes,13,opt,name=target,proto3" json:"target,omitempty"`            // this target's name in the cluster
+	Targets     []string               `protobuf:"bytes,14,rep,name=targets,proto3" json:"targets,omitempty"`          // names of all targets of the cluster
+	Archives    bool                   `protobuf:"varint,15,opt,name=archives,proto3" json:"archives,omitempty"`       // the pusher understands signatures of zips that are cut at their entries
+	Brief       bool                   `protobuf:"varint,16,opt,name=brief,proto3" json:"brief,omitempty"`             // the pusher understands signatures with short sums
+	Unmarked    bool                   `protobuf:"varint,17,opt,name=unmarked,proto3" json:"unmarked,omitempty"`       // the cluster's log has format 5, so a local tree needs no .gatesync directory
+	// These fields need a target with PushWelcome.takes_requests.
+	MakeParents   bool   `protobuf:"varint,18,opt,name=make_parents,json=makeParents,proto3" json:"make_parents,omitempty"` // create the missing directories above a tree
+	WaitMillis    uint64 `protobuf:"varint,19,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`    // how long to wait for another push to end
+	Owner         string `protobuf:"bytes,20,opt,name=owner,proto3" json:"owner,omitempty"`                                 // USER, USER:GROUP or :GROUP, for everything that is written
+	KeepModes     bool   `protobuf:"varint,21,opt,name=keep_modes,json=keepModes,proto3" json:"keep_modes,omitempty"`       // existing files and directories keep their modes
+	ListChanges   bool   `protobuf:"varint,22,opt,name=list_changes,json=listChanges,proto3" json:"list_changes,omitempty"` // fill PushReport.changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -194,15 +200,51 @@ func (x *PushHello) GetUnmarked() bool {
 	return false
 }
 
+func (x *PushHello) GetMakeParents() bool {
+	if x != nil {
+		return x.MakeParents
+	}
+	return false
+}
+
+func (x *PushHello) GetWaitMillis() uint64 {
+	if x != nil {
+		return x.WaitMillis
+	}
+	return 0
+}
+
+func (x *PushHello) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *PushHello) GetKeepModes() bool {
+	if x != nil {
+		return x.KeepModes
+	}
+	return false
+}
+
+func (x *PushHello) GetListChanges() bool {
+	if x != nil {
+		return x.ListChanges
+	}
+	return false
+}
+
 // PushWelcome is the target's answer.
 type PushWelcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Protocol      uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	Trees         []*PushTarget          `protobuf:"bytes,3,rep,name=trees,proto3" json:"trees,omitempty"`
-	LooksEarly    bool                   `protobuf:"varint,4,opt,name=looks_early,json=looksEarly,proto3" json:"looks_early,omitempty"`       // the target reads a tree while the pusher reads the source
-	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                               // the target understands packed wants and groups of deltas
-	HearsChanged  bool                   `protobuf:"varint,6,opt,name=hears_changed,json=hearsChanged,proto3" json:"hears_changed,omitempty"` // the target understands PushTree.changed
+	LooksEarly    bool                   `protobuf:"varint,4,opt,name=looks_early,json=looksEarly,proto3" json:"looks_early,omitempty"`          // the target reads a tree while the pusher reads the source
+	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                                  // the target understands packed wants and groups of deltas
+	HearsChanged  bool                   `protobuf:"varint,6,opt,name=hears_changed,json=hearsChanged,proto3" json:"hears_changed,omitempty"`    // the target understands PushTree.changed
+	TakesRequests bool                   `protobuf:"varint,7,opt,name=takes_requests,json=takesRequests,proto3" json:"takes_requests,omitempty"` // the target understands the fields 18 to 22 of PushHello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -275,6 +317,13 @@ func (x *PushWelcome) GetCompact() bool {
 func (x *PushWelcome) GetHearsChanged() bool {
 	if x != nil {
 		return x.HearsChanged
+	}
+	return false
+}
+
+func (x *PushWelcome) GetTakesRequests() bool {
+	if x != nil {
+		return x.TakesRequests
 	}
 	return false
 }
@@ -1016,6 +1065,7 @@ type PushReport struct {
 	Paths         []*PushPath            `protobuf:"bytes,5,rep,name=paths,proto3" json:"paths,omitempty"`      // after a dry run all differences, else paths with a remark
 	More          bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`       // further paths follow in another report
 	Resumed       uint64                 `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"` // bytes of content that had arrived before
+	Changes       []*PushChange          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`  // if the pusher has asked for them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1099,6 +1149,122 @@ func (x *PushReport) GetResumed() uint64 {
 	return 0
 }
 
+func (x *PushReport) GetChanges() []*PushChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// PushChange is a path that was changed, or that a dry run would change.
+type PushChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	What          string                 `protobuf:"bytes,2,opt,name=what,proto3" json:"what,omitempty"`  // add, change, delete
+	Kind          uint32                 `protobuf:"varint,3,opt,name=kind,proto3" json:"kind,omitempty"` // a manifest.Kind
+	Size          int64                  `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
+	Link          []byte                 `protobuf:"bytes,5,opt,name=link,proto3" json:"link,omitempty"`
+	NewKind       bool                   `protobuf:"varint,6,opt,name=new_kind,json=newKind,proto3" json:"new_kind,omitempty"`
+	NewContent    bool                   `protobuf:"varint,7,opt,name=new_content,json=newContent,proto3" json:"new_content,omitempty"`
+	NewSize       bool                   `protobuf:"varint,8,opt,name=new_size,json=newSize,proto3" json:"new_size,omitempty"`
+	NewMode       bool                   `protobuf:"varint,9,opt,name=new_mode,json=newMode,proto3" json:"new_mode,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PushChange) Reset() {
+	*x = PushChange{}
+	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PushChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PushChange) ProtoMessage() {}
+
+func (x *PushChange) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PushChange.ProtoReflect.Descriptor instead.
+func (*PushChange) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *PushChange) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *PushChange) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *PushChange) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *PushChange) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *PushChange) GetLink() []byte {
+	if x != nil {
+		return x.Link
+	}
+	return nil
+}
+
+func (x *PushChange) GetNewKind() bool {
+	if x != nil {
+		return x.NewKind
+	}
+	return false
+}
+
+func (x *PushChange) GetNewContent() bool {
+	if x != nil {
+		return x.NewContent
+	}
+	return false
+}
+
+func (x *PushChange) GetNewSize() bool {
+	if x != nil {
+		return x.NewSize
+	}
+	return false
+}
+
+func (x *PushChange) GetNewMode() bool {
+	if x != nil {
+		return x.NewMode
+	}
+	return false
+}
+
 type PushPath struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -1111,7 +1277,7 @@ type PushPath struct {
 
 func (x *PushPath) Reset() {
 	*x = PushPath{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	mi := &file_gatesync_v1_push_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1289,7 @@ func (x *PushPath) String() string {
 func (*PushPath) ProtoMessage() {}
 
 func (x *PushPath) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	mi := &file_gatesync_v1_push_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1302,7 @@ func (x *PushPath) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushPath.ProtoReflect.Descriptor instead.
 func (*PushPath) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PushPath) GetPath() []byte {
@@ -1171,7 +1337,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xbe\x03\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xda\x04\n" +
 	"\tPushHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x14\n" +
@@ -1190,7 +1356,14 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\atargets\x18\x0e \x03(\tR\atargets\x12\x1a\n" +
 	"\barchives\x18\x0f \x01(\bR\barchives\x12\x14\n" +
 	"\x05brief\x18\x10 \x01(\bR\x05brief\x12\x1a\n" +
-	"\bunmarked\x18\x11 \x01(\bR\bunmarked\"\xd2\x01\n" +
+	"\bunmarked\x18\x11 \x01(\bR\bunmarked\x12!\n" +
+	"\fmake_parents\x18\x12 \x01(\bR\vmakeParents\x12\x1f\n" +
+	"\vwait_millis\x18\x13 \x01(\x04R\n" +
+	"waitMillis\x12\x14\n" +
+	"\x05owner\x18\x14 \x01(\tR\x05owner\x12\x1d\n" +
+	"\n" +
+	"keep_modes\x18\x15 \x01(\bR\tkeepModes\x12!\n" +
+	"\flist_changes\x18\x16 \x01(\bR\vlistChanges\"\xf9\x01\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
@@ -1198,7 +1371,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\vlooks_early\x18\x04 \x01(\bR\n" +
 	"looksEarly\x12\x18\n" +
 	"\acompact\x18\x05 \x01(\bR\acompact\x12#\n" +
-	"\rhears_changed\x18\x06 \x01(\bR\fhearsChanged\"m\n" +
+	"\rhears_changed\x18\x06 \x01(\bR\fhearsChanged\x12%\n" +
+	"\x0etakes_requests\x18\a \x01(\bR\rtakesRequests\"m\n" +
 	"\n" +
 	"PushTarget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1251,7 +1425,7 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\fPushProgress\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x04R\x04done\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x04R\x05total\"\xcf\x01\n" +
+	"\x05total\x18\x03 \x01(\x04R\x05total\"\x82\x02\n" +
 	"\n" +
 	"PushReport\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x18\n" +
@@ -1260,7 +1434,20 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\tunchanged\x18\x04 \x01(\x04R\tunchanged\x12+\n" +
 	"\x05paths\x18\x05 \x03(\v2\x15.gatesync.v1.PushPathR\x05paths\x12\x12\n" +
 	"\x04more\x18\x06 \x01(\bR\x04more\x12\x18\n" +
-	"\aresumed\x18\a \x01(\x04R\aresumed\"X\n" +
+	"\aresumed\x18\a \x01(\x04R\aresumed\x121\n" +
+	"\achanges\x18\b \x03(\v2\x17.gatesync.v1.PushChangeR\achanges\"\xe2\x01\n" +
+	"\n" +
+	"PushChange\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\fR\x04path\x12\x12\n" +
+	"\x04what\x18\x02 \x01(\tR\x04what\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\rR\x04kind\x12\x12\n" +
+	"\x04size\x18\x04 \x01(\x03R\x04size\x12\x12\n" +
+	"\x04link\x18\x05 \x01(\fR\x04link\x12\x19\n" +
+	"\bnew_kind\x18\x06 \x01(\bR\anewKind\x12\x1f\n" +
+	"\vnew_content\x18\a \x01(\bR\n" +
+	"newContent\x12\x19\n" +
+	"\bnew_size\x18\b \x01(\bR\anewSize\x12\x19\n" +
+	"\bnew_mode\x18\t \x01(\bR\anewMode\"X\n" +
 	"\bPushPath\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x12\n" +
 	"\x04what\x18\x02 \x01(\tR\x04what\x12\x10\n" +
@@ -1279,7 +1466,7 @@ func file_gatesync_v1_push_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_push_proto_rawDescData
 }
 
-var file_gatesync_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_gatesync_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_gatesync_v1_push_proto_goTypes = []any{
 	(*PushHello)(nil),    // 0: gatesync.v1.PushHello
 	(*PushWelcome)(nil),  // 1: gatesync.v1.PushWelcome
@@ -1295,19 +1482,21 @@ var file_gatesync_v1_push_proto_goTypes = []any{
 	(*PushVoid)(nil),     // 11: gatesync.v1.PushVoid
 	(*PushProgress)(nil), // 12: gatesync.v1.PushProgress
 	(*PushReport)(nil),   // 13: gatesync.v1.PushReport
-	(*PushPath)(nil),     // 14: gatesync.v1.PushPath
-	(*Entry)(nil),        // 15: gatesync.v1.Entry
+	(*PushChange)(nil),   // 14: gatesync.v1.PushChange
+	(*PushPath)(nil),     // 15: gatesync.v1.PushPath
+	(*Entry)(nil),        // 16: gatesync.v1.Entry
 }
 var file_gatesync_v1_push_proto_depIdxs = []int32{
 	2,  // 0: gatesync.v1.PushWelcome.trees:type_name -> gatesync.v1.PushTarget
 	7,  // 1: gatesync.v1.PushWants.wants:type_name -> gatesync.v1.PushWant
-	15, // 2: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
-	14, // 3: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
-	4,  // [4:4] is the sub-list for method output_type
-	4,  // [4:4] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	16, // 2: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
+	15, // 3: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
+	14, // 4: gatesync.v1.PushReport.changes:type_name -> gatesync.v1.PushChange
+	5,  // [5:5] is the sub-list for method output_type
+	5,  // [5:5] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_push_proto_init() }
@@ -1322,7 +1511,7 @@ func file_gatesync_v1_push_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_push_proto_rawDesc), len(file_gatesync_v1_push_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
