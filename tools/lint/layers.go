@@ -83,6 +83,7 @@ var level = map[string]int{
 
 	"internal/booted":       0,
 	"internal/sandbox":      0,
+	"internal/agent":        3,
 	"internal/hookservice":  2,
 	"internal/daemontest":   1,
 	"internal/samedeletion": 7,
