@@ -3,14 +3,10 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
+	"io"
 	"log/slog"
-	"time"
 
-	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/node/api"
-	"github.com/gatesync/gatesync/node/members"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -28,78 +24,17 @@ type ResyncOptions struct {
 // all edits are committed and the newest revision is on the disk. The node says that it
 // only visits, so it never becomes a voter.
 func Resync(ctx context.Context, cfg config.Config, o ResyncOptions, take func(*pb.ResyncEvent) error) error {
-	if o.From != "" {
-		cfg.Seeds = append([]string{o.From}, cfg.Seeds...)
-	}
-	err := visit(ctx, cfg, o, take)
-	if errors.Is(err, members.ErrReturned) {
-		return visit(ctx, cfg, o, take)
-	}
-	return err
-}
-
-// visit runs the node for one resync.
-func visit(ctx context.Context, cfg config.Config, o ResyncOptions, take func(*pb.ResyncEvent) error) error {
-	n, err := Open(cfg, Options{Version: o.Version, Log: o.Log, Visit: true, DryRun: o.DryRun, Launcher: o.Launcher})
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	ran := make(chan error, 1)
-	go func() {
-		err := n.Run(ctx)
-		if err != nil {
-			cancel(err)
+	visit := VisitOptions{ReadOnly: o.DryRun, From: o.From, Version: o.Version, Logger: o.Log, Launcher: o.Launcher}
+	return Visit(ctx, cfg, visit, func(ctx context.Context, c pb.LocalClient) error {
+		stream, err := c.Resync(ctx, &pb.ResyncRequest{DryRun: o.DryRun, Trees: o.Trees})
+		for err == nil {
+			var ev *pb.ResyncEvent
+			if ev, err = stream.Recv(); errors.Is(err, io.EOF) {
+				return nil
+			} else if err == nil {
+				err = take(ev)
+			}
 		}
-		ran <- err
-	}()
-	err = n.resync(ctx, o, take)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		err = cause // the node failed first, and err is only a result of that
-	}
-	cancel(nil)
-	if rerr := <-ran; err == nil {
-		err = rerr
-	}
-	return err
-}
-
-func (n *Node) resync(ctx context.Context, o ResyncOptions, take func(*pb.ResyncEvent) error) error {
-	if err := n.findOthers(ctx); err != nil {
 		return err
-	}
-	trees, err := n.trees.Named(o.Trees)
-	if err != nil {
-		return err
-	}
-	r := api.Resync{Log: n.log, Trees: trees, Traffic: n.report.Traffic, Send: take}
-	if o.DryRun {
-		return r.Compare(ctx)
-	}
-	return r.Run(ctx, n.trees)
-}
-
-// findOthers waits until the log is read and every tree is open.
-func (n *Node) findOthers(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, api.QuorumWithin)
-	defer cancel()
-	ch, stop := n.log.Watch()
-	defer stop()
-	for !n.log.CaughtUp() || !n.log.Quorum() {
-		select {
-		case <-ch:
-		case <-time.After(200 * time.Millisecond): // being caught up is no change of the log
-		case <-ctx.Done():
-			return fmt.Errorf("no leader was found within %s; --from HOST:PORT names a member to begin with: %w", api.QuorumWithin, cluster.ErrNoQuorum)
-		}
-	}
-	if err := n.log.Barrier(ctx); err != nil {
-		return fmt.Errorf("read the log: %w", err)
-	}
-	select {
-	case <-n.trees.Opened():
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("the cluster does not know all of this node's trees: %w", ctx.Err())
-	}
+	})
 }

@@ -71,7 +71,16 @@ func (n *Node) Run(ctx context.Context) error {
 // without this node, or its state is not the cluster's, Serve opens it again, and it rejoins.
 func Serve(ctx context.Context, cfg config.Config, o Options) error {
 	for {
+		endTurn, err := datadir.Dir(cfg.DataDir).AwaitTurn(ctx, func() {
+			if o.Log != nil {
+				o.Log.Info("waiting for a command that uses the data directory", "process", datadir.Dir(cfg.DataDir).LockHolder())
+			}
+		})
+		if err != nil {
+			return nil // stopped before the start
+		}
 		n, err := Open(cfg, o)
+		endTurn()
 		if err != nil {
 			if err := replaceBroken(ctx, cfg, o, err); err != nil {
 				return err
@@ -258,7 +267,7 @@ func (n *Node) localConfig() api.LocalConfig {
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
 		Diverged: n.report.Diverged,
 		Explain:  n.explainer(), Settings: n.settings.report, Drain: n.drain, Work: &n.work,
-		Leaving: n.leaving, Movers: &n.movers, Logger: n.logger,
+		Leaving: n.leaving, Movers: &n.movers, Logger: n.logger, Idle: n.opts.DryRun,
 	}
 }
 

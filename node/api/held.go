@@ -29,10 +29,16 @@ func (s *localService) Held(ctx context.Context, req *pb.HeldRequest) (*pb.HeldR
 	open, unknown := s.cfg.Trees.All(), error(nil)
 	if req.GetLook() {
 		open, unknown = s.cfg.Trees.Ready(ctx, nil)
-		unknown = errors.Join(unknown, notice(ctx, open))
+		if !s.cfg.Idle {
+			unknown = errors.Join(unknown, notice(ctx, open))
+		}
 	}
 	for _, t := range open {
-		st, err := t.Syncer.Status(ctx)
+		statusOf := t.Syncer.Status
+		if s.cfg.Idle {
+			statusOf = t.Syncer.IdleStatus
+		}
+		st, err := statusOf(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -83,6 +83,8 @@ type LocalConfig struct {
 	Targets      func() []status.TargetStatus
 	Certificates func() []leader.CAMember
 	Work         *work.Board // on which long commands say how far they are
+	// Idle is set if the trees only answer questions (syncer.Syncer.RunIdle).
+	Idle bool
 	// Settings returns the settings in force. If reload is set, it first applies those that can
 	// change without a restart.
 	Settings func(reload bool) (status.Settings, error)

@@ -164,7 +164,7 @@ func (r *treeRunner) open(ctx context.Context) error {
 func (r *treeRunner) recoverMove(ctx context.Context) error {
 	switch interrupted := r.mover.Interrupted(); {
 	case r.DryRun && interrupted:
-		return fmt.Errorf("a move of tree %s was interrupted, and a dry run cannot complete it: run this without --dry-run", r.settings.Name)
+		return fmt.Errorf("a move of tree %s was interrupted, and this command changes nothing: `gatesync resync` completes the move", r.settings.Name)
 	case r.DryRun:
 		return nil
 	case interrupted:
@@ -175,12 +175,13 @@ func (r *treeRunner) recoverMove(ctx context.Context) error {
 	return r.mover.Recover(ctx)
 }
 
-// run runs the tree, which is open, until ctx ends. In a dry run the tree is only open.
+// run runs the tree, which is open, until ctx ends. In a dry run the tree only answers questions.
 func (r *treeRunner) run(ctx context.Context) error {
 	if r.DryRun {
-		<-ctx.Done()
+		idle := r.tree.Load().Syncer
+		err := idle.RunIdle(ctx)
 		r.gate.Load().Hurry()
-		return r.tree.Load().Syncer.Close()
+		return errors.Join(err, idle.Close())
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var following sync.WaitGroup

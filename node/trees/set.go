@@ -193,7 +193,7 @@ func (s *Set) Named(names []string) ([]*Tree, error) {
 	for _, name := range names {
 		t, ok := Find(all, name)
 		if !ok {
-			return nil, fmt.Errorf("this node has no tree %q: see `gatesync status`", name)
+			return nil, fmt.Errorf("this node has no tree %q; its settings name these: %q", name, s.names)
 		}
 		out = append(out, t)
 	}

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"context"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -25,8 +27,8 @@ committed version.
 	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, path := history.SplitPath(args[0], time.Now())
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return a.client(c).Cat(cmd.Context(), tree, at, path, unescaped(a.Stdout))
+		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
+			return a.client(c).Cat(ctx, tree, at, path, unescaped(a.Stdout))
 		})
 	}
 	return cmd

@@ -186,7 +186,7 @@ func TestWithoutDaemon(t *testing.T) {
 		t.Fatalf("init: %s", r.stderr)
 	}
 	for _, args := range [][]string{
-		{"status"}, {"status", "--json"}, {"members"}, {"log"}, {"wait"}, {"token"}, {"held"}, {"approve"}, {"conflicts"}, {"verify"}, {"remove", "gw2"},
+		{"status"}, {"status", "--json"}, {"members"}, {"wait"}, {"token"}, {"hold", "server"}, {"verify"}, {"remove", "gw2"},
 	} {
 		r := run(t, append(args, "--data-dir", dir)...)
 		if r.code != exitFailed || r.out != "" || !strings.Contains(r.stderr, "is not running: start it with `gatesync run --data-dir "+dir) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -46,8 +48,8 @@ that won.`,
 			if target.IsTarget(a.dataDir) {
 				return target.KeptContent(a.dataDir, args[0], unescaped(a.Stdout))
 			}
-			return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-				stream, err := c.Content(cmd.Context(), &pb.ContentRequest{Conflict: args[0]})
+			return a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
+				stream, err := c.Content(ctx, &pb.ContentRequest{Conflict: args[0]})
 				return client.Each(stream, err, func(m *pb.ContentChunk) error {
 					_, err := unescaped(a.Stdout).Write(m.GetData())
 					return err
@@ -78,8 +80,8 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 		if target.IsTarget(a.dataDir) {
 			return a.dropKept(action, args, all)
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.Conflicts(cmd.Context(), &pb.ConflictsRequest{Action: action, Ids: args, All: all})
+		resolve := func(ctx context.Context, c pb.LocalClient) error {
+			res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: action, Ids: args, All: all})
 			if err != nil {
 				return err
 			}
@@ -93,7 +95,11 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 				fmt.Fprintf(a.Stdout, "%s %s  %s\n", done, x.GetId(), text.Path(string(x.GetPath())))
 			}
 			return nil
-		})
+		}
+		if action == "drop" {
+			return a.readNode(cmd.Context(), node.ClusterUnneeded, resolve)
+		}
+		return a.changeNode(cmd.Context(), resolve)
 	}
 	return a.jsonFlag(cmd)
 }
@@ -102,8 +108,8 @@ func (a *app) listConflicts(cmd *cobra.Command) error {
 	if target.IsTarget(a.dataDir) {
 		return a.listKept()
 	}
-	return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-		res, err := c.Conflicts(cmd.Context(), &pb.ConflictsRequest{Action: "list"})
+	return a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
+		res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
 		if err != nil {
 			return err
 		}
@@ -121,7 +127,8 @@ func (a *app) listConflicts(cmd *cobra.Command) error {
 				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))})
 		}
 		table(a.Stdout, rows)
-		fmt.Fprintf(a.Stderr, "\n`gatesync conflicts show ID` prints the content; `restore ID` restores it as a new edit; `drop ID` deletes it\n")
+		fmt.Fprintln(a.Stderr, a.advise(
+			"\n`gatesync conflicts show ID` prints the content; `restore ID` restores it as a new edit; `drop ID` deletes it"))
 		return nil
 	})
 }

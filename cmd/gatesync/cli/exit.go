@@ -100,7 +100,8 @@ func exitsOf(command string) string {
 	case "wait", "deploy", "deploy commit":
 		return usual + " · 4 held by a guard · 5 no quorum"
 	case "status", "token", "token list", "token revoke", "remove", "promote", "demote", "transfer", "rotate-ca",
-		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "rollout abort", "deploy begin":
+		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "rollout abort", "deploy begin",
+		"approve", "restore", "retry", "conflicts restore", "hold":
 		return usual + " · 5 no quorum"
 	}
 	return usual
@@ -127,6 +128,8 @@ func message(err error) string {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
+	case errors.Is(err, cluster.ErrNoQuorum) && errors.As(err, &noDaemonError{}):
+		return err.Error() + "\n`gatesync status` on a running member shows the missing members; local edits are kept until the quorum returns"
 	case errors.Is(err, cluster.ErrNoQuorum):
 		return err.Error() + "\nsee `gatesync status` for the missing members; local edits are kept until the quorum returns"
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -27,14 +29,17 @@ change is neither replicated nor undone. Guards hold:
   - files that cannot be replicated (shown as "unfit")
 
 Use ` + "`gatesync approve`" + ` to replicate held changes, or ` + "`gatesync restore`" + ` to undo them.
-Long lists are grouped by directory. --all and --json list every path.`,
+Long lists are grouped by directory. --all and --json list every path.
+
+Without a daemon, the limit on deletions and the check hook have only judged the
+edits up to the last resync.`,
 		Example: "  gatesync held --data-dir /var/lib/gatesync",
 		Args:    noArgs,
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "list every path")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.Held(cmd.Context(), &pb.HeldRequest{Look: true})
+		return a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
+			res, err := c.Held(ctx, &pb.HeldRequest{Look: true})
 			if err != nil {
 				return err
 			}
@@ -68,8 +73,9 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
 	if others {
-		fmt.Fprintf(a.Stderr, "\n`gatesync restore [PATH…]` restores the cluster's files here, and saves the local ones as conflicts.\n"+
-			"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n")
+		fmt.Fprint(a.Stderr, a.advise(
+			"\n`gatesync restore [PATH…]` restores the cluster's files here, and saves the local ones as conflicts.\n"+
+				"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n"))
 	}
 	if unfit {
 		fmt.Fprintln(a.Stderr, "\nunfit paths cannot be replicated: change or remove them, or add them to the tree's `ignore` in gatesync.yaml")

@@ -1,12 +1,15 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -19,15 +22,24 @@ func (a *app) holdCmd() *cobra.Command {
 		Long: `Hold a tree on this node at its current revision, or let it advance to a later
 revision and stop there. The tree then receives no changes from other nodes, and
 local edits wait. The gateway keeps serving, and ` + "`gatesync status`" + ` shows the hold.
-The hold survives a restart of the daemon; --end releases it.
+The hold survives a restart of the daemon; --end releases it. Without TREE, --end
+releases all trees of this node.
 
 You cannot hold a tree at an earlier revision.`,
 		Example: `  gatesync hold --data-dir /var/lib/gatesync server
   gatesync hold --data-dir /var/lib/gatesync --end server`,
-		Args: exactArgs("TREE[@REVISION]"),
 	}
 	cmd.Flags().BoolVar(&end, "end", false, "release the hold")
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if end && len(args) == 0 {
+			return nil
+		}
+		return exactArgs("TREE[@REVISION]")(cmd, args)
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return a.changeNode(cmd.Context(), a.endHolds)
+		}
 		tree, at, named := strings.Cut(args[0], "@")
 		req := &pb.HoldTreeRequest{Tree: tree, End: end}
 		if named {
@@ -37,25 +49,44 @@ You cannot hold a tree at an earlier revision.`,
 			}
 			req.Revision = rev
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.HoldTree(cmd.Context(), req)
-			if err != nil {
-				return err
-			}
-			if a.json {
-				return a.printJSON(map[string]any{"tree": tree, "revision": res.GetRevision(), "held": !end})
-			}
-			switch {
-			case !end:
-				fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; `gatesync hold --end %s` releases it\n",
-					tree, text.Count(res.GetRevision()), tree)
-			case res.GetRevision() == 0:
-				fmt.Fprintf(a.Stdout, "tree %s was not held\n", tree)
-			default:
-				fmt.Fprintf(a.Stdout, "tree %s receives changes again; it was held at revision %s\n", tree, text.Count(res.GetRevision()))
-			}
-			return nil
-		})
+		if end {
+			return a.changeNode(cmd.Context(), func(ctx context.Context, c pb.LocalClient) error { return a.hold(ctx, c, req) })
+		}
+		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return a.hold(cmd.Context(), c, req) })
 	}
 	return a.jsonFlag(cmd)
+}
+
+// endHolds ends the holds of all trees of this node.
+func (a *app) endHolds(ctx context.Context, c pb.LocalClient) error {
+	s, err := client.Status(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, t := range s.Trees {
+		err = errors.Join(err, a.hold(ctx, c, &pb.HoldTreeRequest{Tree: t.Name, End: true}))
+	}
+	return err
+}
+
+// hold begins or ends the hold of one tree, and prints the result.
+func (a *app) hold(ctx context.Context, c pb.LocalClient, req *pb.HoldTreeRequest) error {
+	tree, end := req.GetTree(), req.GetEnd()
+	res, err := c.HoldTree(ctx, req)
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(map[string]any{"tree": tree, "revision": res.GetRevision(), "held": !end})
+	}
+	switch {
+	case !end:
+		fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; `gatesync hold --end %s` releases it\n",
+			tree, text.Count(res.GetRevision()), tree)
+	case res.GetRevision() == 0:
+		fmt.Fprintf(a.Stdout, "tree %s was not held\n", tree)
+	default:
+		fmt.Fprintf(a.Stdout, "tree %s receives changes again; it was held at revision %s\n", tree, text.Count(res.GetRevision()))
+	}
+	return nil
 }

@@ -29,7 +29,8 @@ func (a *app) withLocal(ctx context.Context, fn func(pb.LocalClient) error) erro
 func (a *app) noNode(err error) error {
 	if target.IsTarget(a.dataDir) {
 		return fmt.Errorf("%s is the data directory of a target (gatesync receive), not of a node: "+
-			"`gatesync conflicts` lists the files that pushes have replaced", a.dataDir)
+			"`gatesync conflicts%s` lists the files that pushes have replaced. "+
+			"A target has no history, and the push itself reports what it holds", a.dataDir, a.pastedDataDir())
 	}
 	return err
 }

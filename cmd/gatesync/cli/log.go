@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -51,9 +52,9 @@ With PATH, list only the changes at or below that path.
 				req.Limit = math.MaxInt32
 			}
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
 			if len(args) > 0 || since != "" {
-				at, err := a.client(c).Find(cmd.Context(), tree, args, history.Point{})
+				at, err := a.client(c).Find(ctx, tree, args, history.Point{})
 				if err != nil {
 					return err
 				}
@@ -65,7 +66,7 @@ With PATH, list only the changes at or below that path.
 					req.Tree = tree
 				}
 			}
-			return l.list(cmd.Context(), a.client(c), req)
+			return l.list(ctx, a.client(c), req)
 		})
 	}
 	return a.jsonFlag(cmd)

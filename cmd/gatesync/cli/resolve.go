@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -13,6 +14,8 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node"
+	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -47,8 +50,8 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var unresolved error // reported after the mistakes that need no daemon to be seen
 		if slices.ContainsFunc(args, client.StartsWithDot) {
-			unresolved = a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-				in, paths, err := a.client(c).ShellPaths(cmd.Context(), tree, args)
+			unresolved = a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
+				in, paths, err := a.client(c).ShellPaths(ctx, tree, args)
 				if err == nil {
 					tree, args = in, paths
 				}
@@ -69,26 +72,26 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 		if unresolved != nil {
 			return unresolved
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+		return a.changeNode(cmd.Context(), func(ctx context.Context, c pb.LocalClient) error {
 			if located {
-				at, err := c.Locate(cmd.Context(), &pb.LocateRequest{Tree: tree, Paths: req.GetPaths()})
+				at, err := c.Locate(ctx, &pb.LocateRequest{Tree: tree, Paths: req.GetPaths()})
 				if err != nil {
 					return err
 				}
 				req.Tree, req.Paths = at.GetTree(), at.GetPaths()
 			}
-			res, err := c.Resolve(cmd.Context(), req)
+			res, err := c.Resolve(ctx, req)
 			if err != nil {
 				return err
 			}
-			return a.showResolved(res, done)
+			return a.showResolved(res, done, !local.Absent(ctx, a.dataDir))
 		})
 	}
 	return a.jsonFlag(cmd)
 }
 
 // showResolved prints the result of approve, restore or retry. It fails if any tree has failed.
-func (a *app) showResolved(res *pb.ResolveResponse, done string) error {
+func (a *app) showResolved(res *pb.ResolveResponse, done string, daemon bool) error {
 	var failed error
 	if len(res.GetFailed()) > 0 {
 		failed = fmt.Errorf("failed in some trees: %s", strings.Join(res.GetFailed(), "; "))
@@ -102,8 +105,12 @@ func (a *app) showResolved(res *pb.ResolveResponse, done string) error {
 	if res.GetResolved() > 0 {
 		fmt.Fprintf(a.Stdout, "%s %s\n", done, text.Plural(res.GetResolved(), "path"))
 	}
+	result := "; `gatesync wait` reports the result"
+	if !daemon {
+		result = "" // the command waits for it
+	}
 	for _, hooks := range res.GetAgain() {
-		fmt.Fprintf(a.Stdout, "started again in %s; `gatesync wait` reports the result\n", hooks)
+		fmt.Fprintf(a.Stdout, "started again in %s%s\n", hooks, result)
 	}
 	if res.GetResolved() == 0 && len(res.GetAgain()) == 0 && failed == nil {
 		fmt.Fprintln(a.Stdout, "nothing to do:", cmp.Or(res.GetNote(), "no path is held, refused or rejected, and no hook has failed"))

@@ -2,9 +2,8 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,15 +11,14 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node"
-	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func (a *app) resyncCmd() *cobra.Command {
-	var dryRun bool
+	var dryRun, quiet bool
 	var from string
 	var trees []string
-	var timeout time.Duration
+	var timeout, wait time.Duration
 	cmd := &cobra.Command{
 		Use:   "resync",
 		Short: "Synchronize this node's trees with the cluster, once",
@@ -33,29 +31,44 @@ The hooks of the trees also run. Exit code 0 means that the gateway has loaded t
 newest files.
 
 The command fails with exit code 1 if a hook fails, the check refuses a change, the
-tree is on hold, a file cannot be written, or there is no progress for ten minutes.`,
+tree is on hold, a file cannot be written, or there is no progress for ten minutes.
+
+For cron, --quiet prints nothing unless the run fails, a change is held, or the run
+saves a conflict. Without a daemon, a run waits ten seconds for an earlier one and
+then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 		Example: `  gatesync resync --data-dir /var/lib/gatesync --dry-run
-  gatesync resync --data-dir /var/lib/gatesync --from 10.0.0.1:7946`,
+  gatesync resync --data-dir /var/lib/gatesync --from 10.0.0.1:7946
+  gatesync resync --data-dir /var/lib/gatesync --quiet --wait=5m`,
 		Args: noArgs,
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list what differs")
 	addressVar(cmd.Flags(), &from, "from", "HOST[:PORT] of a member to ask first (without a daemon)")
 	cmd.Flags().StringArrayVar(&trees, "tree", nil, "only this tree (repeatable)")
 	durationVar(cmd.Flags(), &timeout, "timeout", "time limit for the whole command; 0 means no limit")
+	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing when all is well")
+	durationVar(cmd.Flags(), &wait, "wait", "wait for an overlapping run, at most this long; 0 means no limit")
+	cmd.Flags().Lookup("wait").NoOptDefVal = "0s"
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if timeout < 0 {
 			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
+		}
+		if wait < 0 {
+			return usage(cmd, fmt.Errorf("--wait=%s: it must not be negative; 0 means no limit", wait))
+		}
+		use := nodeUse{VisitOptions: node.VisitOptions{ReadOnly: dryRun, From: from}, turnTimeout: wait, keepUser: !dryRun, quiet: quiet}
+		if !cmd.Flags().Changed("wait") {
+			use.turnTimeout, use.busyAdvice = resyncTurnTimeout, "add --wait to wait until it has ended"
 		}
 		ctx, cancel := context.WithCancel(cmd.Context())
 		defer cancel()
 		if timeout > 0 {
 			defer time.AfterFunc(timeout, cancel).Stop()
 		}
-		r := &resyncReport{app: a, dryRun: dryRun, bar: a.newProgress("resync")}
-		err := a.resync(ctx, &pb.ResyncRequest{DryRun: dryRun, Trees: trees}, from, r.take)
+		r := &resyncReport{app: a, dryRun: dryRun, quiet: quiet, bar: a.newProgress("resync")}
+		err := a.resync(ctx, &pb.ResyncRequest{DryRun: dryRun, Trees: trees}, use, r)
 		r.bar.end()
 		if err != nil && ctx.Err() != nil && cmd.Context().Err() == nil {
-			return fmt.Errorf("the resync has not ended within %s%s; run it again to continue", timeout, because(r.waiting))
+			return fmt.Errorf("the resync has not ended within %s%s; run it again to continue", timeout, because(a.advise(r.waiting)))
 		}
 		if err != nil {
 			return err
@@ -65,43 +78,45 @@ tree is on hold, a file cannot be written, or there is no progress for ten minut
 	return a.jsonFlag(cmd)
 }
 
+// resyncTurnTimeout is how long a resync without --wait waits for another command. It is enough for one
+// that only reads.
+const resyncTurnTimeout = 10 * time.Second
+
 // resync asks the daemon to synchronize, or does the work itself if no daemon is running.
-func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, from string, take func(*pb.ResyncEvent) error) error {
-	err := a.withLocal(ctx, func(c pb.LocalClient) error {
-		if from != "" && !a.json {
-			fmt.Fprintln(a.Stderr, "the running daemon does the resync and knows the members, so --from has no effect")
+func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, use nodeUse, r *resyncReport) error {
+	begun := time.Now()
+	run := func(notice string) nodeFunc {
+		return func(ctx context.Context, c pb.LocalClient) error {
+			if notice != "" && !a.json && !r.quiet {
+				fmt.Fprintln(a.Stderr, notice)
+			}
+			stream, err := c.Resync(ctx, req)
+			if err := client.Each(stream, err, r.take); err != nil || !r.quiet || r.summary.GetConflicts() == 0 {
+				return err
+			}
+			saved, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
+			r.lostEdit = slices.ContainsFunc(saved.GetConflicts(), func(x *pb.Conflict) bool { return x.GetTimeNs() >= begun.UnixNano() })
+			return err
 		}
-		stream, err := c.Resync(ctx, req)
-		return client.Each(stream, err, take)
-	})
-	var off *local.NotRunningError
-	if !errors.As(err, &off) {
-		return err
 	}
-	cfg, err := a.load(nil)
-	if err != nil {
-		return err
+	unused := ""
+	if use.From != "" {
+		unused = "the running daemon does the resync and knows the members, so --from has no effect"
 	}
-	if !a.json {
-		fmt.Fprintln(a.Stderr, "no daemon is running, so this command does the resync itself")
-	}
-	var logger *slog.Logger
-	if a.env("LOG_LEVEL", "") != "" { // without the variable a command does not log
-		logger = a.logger(cfg.Log, &slog.LevelVar{})
-	}
-	return node.Resync(ctx, cfg, node.ResyncOptions{
-		DryRun: req.GetDryRun(), Trees: req.GetTrees(), From: from, Version: a.Version, Log: logger, Launcher: a.Launcher,
-	}, take)
+	return a.adviseError(a.withNode(ctx, use, run(unused), run("no daemon is running, so this command does the resync itself")))
 }
 
 // resyncReport collects and prints the results of a resync.
 type resyncReport struct {
 	app     *app
 	dryRun  bool
+	quiet   bool
 	bar     *progress
 	diffs   []jsonDifference
 	summary *pb.Summary
 	waiting string // the last reason that the resync gave for a lack of progress
+
+	lostEdit bool // this run has saved a conflict; only known with quiet
 }
 
 // jsonResync is the JSON of a resync.
@@ -138,13 +153,13 @@ func (r *resyncReport) take(ev *pb.ResyncEvent) error {
 	switch {
 	case ev.GetDifference() != nil:
 		r.addDifference(ev.GetDifference())
-	case ev.GetProgress() != nil:
+	case ev.GetProgress() != nil && !r.quiet:
 		r.bar.show(ev.GetProgress())
 	case ev.GetSummary() != nil:
 		r.summary = ev.GetSummary()
 	case ev.GetWaiting() != "":
-		if r.waiting = ev.GetWaiting(); !r.app.json {
-			fmt.Fprintln(r.app.Stderr, "still waiting:", r.waiting)
+		if r.waiting = ev.GetWaiting(); !r.app.json && !r.quiet {
+			fmt.Fprintln(r.app.Stderr, "still waiting:", r.app.advise(r.waiting))
 		}
 	}
 	return nil
@@ -173,8 +188,8 @@ func (r *resyncReport) finish() error {
 		if err := r.app.printJSON(out); err != nil {
 			return err
 		}
-	} else {
-		fmt.Fprintln(r.app.Stdout, r.summaryLine())
+	} else if !r.quiet || r.lostEdit || len(r.diffs) > 0 || s.GetHeld() > 0 || len(s.GetUnloaded()) > 0 {
+		fmt.Fprintln(r.app.Stdout, r.app.advise(r.summaryLine()))
 		for _, why := range s.GetUnloaded() {
 			fmt.Fprintln(r.app.Stderr, why)
 		}

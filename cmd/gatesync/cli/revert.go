@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -40,12 +41,12 @@ paths are not touched.
 		if err := how.check(cmd); err != nil {
 			return err
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+		return a.editNode(cmd.Context(), how.DryRun, func(ctx context.Context, c pb.LocalClient) error {
 			e := editCommand{app: a, daemon: a.client(c), how: how.CommitOptions, revert: r, differs: "is left to undo of " + r.Revisions()}
-			if e.edit, err = e.daemon.Revert(cmd.Context(), r, how.Timeout); err != nil {
+			if e.edit, err = e.daemon.Revert(ctx, r, how.Timeout); err != nil {
 				return err
 			}
-			err := e.run(cmd.Context())
+			err := e.run(ctx)
 			if a.json && errors.Is(err, client.ErrChangedSince) {
 				return errors.Join(err, e.print(0, nil, client.Replication{}))
 			}

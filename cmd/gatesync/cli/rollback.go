@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -45,14 +46,14 @@ Ignored paths are not touched.
 		if err := how.check(cmd); err != nil {
 			return err
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+		return a.editNode(cmd.Context(), how.DryRun, func(ctx context.Context, c pb.LocalClient) error {
 			daemon := a.client(c)
-			edit, err := daemon.Rollback(cmd.Context(), tree, at, args[1:], how.Timeout)
+			edit, err := daemon.Rollback(ctx, tree, at, args[1:], how.Timeout)
 			if err != nil {
 				return err
 			}
 			differs := fmt.Sprintf("differs from revision %d", edit.To)
-			return editCommand{app: a, daemon: daemon, edit: edit, how: how.CommitOptions, differs: differs}.run(cmd.Context())
+			return editCommand{app: a, daemon: daemon, edit: edit, how: how.CommitOptions, differs: differs}.run(ctx)
 		})
 	}
 	return a.jsonFlag(cmd)

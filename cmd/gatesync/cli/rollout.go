@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -55,7 +56,7 @@ func (a *app) rolloutStatusCmd() *cobra.Command {
 }
 
 func (a *app) showRollouts(ctx context.Context) error {
-	return a.withLocal(ctx, func(c pb.LocalClient) error {
+	return a.readNode(ctx, node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
 		s, err := client.Status(ctx, c)
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -29,7 +30,11 @@ func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
 		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait for the rollback")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return o.run(cmd.Context(), a.client(c)) })
+		run := func(ctx context.Context, c pb.LocalClient) error { return o.run(ctx, a.client(c)) }
+		if action == "pause" || action == "resume" { // they only write to the log
+			return a.readNode(cmd.Context(), node.ClusterRequired, run)
+		}
+		return a.changeNode(cmd.Context(), run)
 	}
 	return a.jsonFlag(cmd)
 }

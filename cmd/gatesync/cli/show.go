@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -36,8 +37,8 @@ or before it.
 		if err != nil {
 			return usage(cmd, err)
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return a.showRevision(cmd.Context(), a.client(c), at, args[1:])
+		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
+			return a.showRevision(ctx, a.client(c), at, args[1:])
 		})
 	}
 	return a.jsonFlag(cmd)
@@ -117,8 +118,8 @@ are shown. The exit code is 3 if anything differs.`,
 		if err != nil {
 			return usage(cmd, err)
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return a.diff(cmd.Context(), a.client(c), tree, from, to, args[1:])
+		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
+			return a.diff(ctx, a.client(c), tree, from, to, args[1:])
 		})
 	}
 	return a.jsonFlag(cmd)

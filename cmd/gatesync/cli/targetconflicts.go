@@ -34,15 +34,15 @@ func (a *app) listKept() error {
 		rows = append(rows, []string{k.ID, k.Tree, stamp(k.Time), text.Size(k.Lost.Size), text.Path(string(k.Path)), k.Why})
 	}
 	table(a.Stdout, rows)
-	fmt.Fprintf(a.Stderr, "\n`gatesync conflicts show ID` prints the content; `drop ID` deletes it\n")
+	fmt.Fprintln(a.Stderr, a.advise("\n`gatesync conflicts show ID` prints the content; `drop ID` deletes it"))
 	return nil
 }
 
 // dropKept deletes saved conflicts on a target.
 func (a *app) dropKept(action string, ids []string, all bool) error {
 	if action != "drop" {
-		return errors.New("this is the data directory of a target, and the next push would undo a change there: " +
-			"get the content with `gatesync conflicts show ID`, and add it to the source of the pushes")
+		return errors.New(a.advise("this is the data directory of a target, and the next push would undo a change there: " +
+			"get the content with `gatesync conflicts show ID`, and add it to the source of the pushes"))
 	}
 	list, err := target.Kept(a.dataDir)
 	if err != nil {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -31,13 +33,13 @@ You can run this on any node. It changes nothing.
 	}
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if there are several)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			tree, paths, err := a.client(c).ShellPaths(cmd.Context(), req.GetTree(), args)
+		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
+			tree, paths, err := a.client(c).ShellPaths(ctx, req.GetTree(), args)
 			if err != nil {
 				return err
 			}
 			req.Tree, req.Path = tree, []byte(paths[0])
-			res, err := c.Why(cmd.Context(), req)
+			res, err := c.Why(ctx, req)
 			if err != nil {
 				return err
 			}

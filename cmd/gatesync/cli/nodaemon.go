@@ -1,0 +1,193 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/fsuser"
+	"github.com/gatesync/gatesync/node"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/local"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// turnTimeout is how long a command waits for another one that runs the node.
+const turnTimeout = time.Minute
+
+// nodeFunc is the part of a command that talks to the node.
+type nodeFunc func(context.Context, pb.LocalClient) error
+
+// nodeUse says how a command runs the node if there is no daemon.
+type nodeUse struct {
+	node.VisitOptions
+	turnTimeout time.Duration // 0 means no limit
+	busyAdvice  string        // what to do when turnTimeout has passed
+	keepUser    bool          // root does not switch to the node's user
+	quiet       bool
+}
+
+// noDaemonError is the error of a command that ran the node itself.
+type noDaemonError struct{ error }
+
+func (e noDaemonError) Unwrap() error { return e.error }
+
+// readNode calls fn with the daemon. Without one it runs the node, and leaves the trees as they are.
+func (a *app) readNode(ctx context.Context, need node.ClusterNeed, fn nodeFunc) error {
+	use := nodeUse{VisitOptions: node.VisitOptions{ReadOnly: true, Cluster: need}, turnTimeout: turnTimeout}
+	var output spool
+	err := a.withNode(ctx, use, fn, func(ctx context.Context, c pb.LocalClient) error {
+		if stdout := a.Stdout; !isTerminal(stdout) {
+			if err := output.open(a.dataDir); err != nil {
+				return err
+			}
+			a.Stdout = escapingWriter{output.file}
+			defer func() { a.Stdout = stdout }()
+		}
+		return fn(ctx, c)
+	})
+	return cmp.Or(output.flush(unescaped(a.Stdout)), err)
+}
+
+// changeNode calls fn with the daemon. Without one it runs the node, and ends with a resync, so that
+// the change is committed and loaded when the command ends.
+func (a *app) changeNode(ctx context.Context, fn nodeFunc) error {
+	return a.withNode(ctx, nodeUse{turnTimeout: turnTimeout}, fn, func(ctx context.Context, c pb.LocalClient) error {
+		// The trees have only just started. This call waits for their first scan, and fn reports what is wrong.
+		_, _ = c.Held(ctx, &pb.HeldRequest{Look: true})
+		failed := fn(ctx, c)
+		stream, err := c.Resync(ctx, &pb.ResyncRequest{})
+		err = client.Each(stream, err, func(ev *pb.ResyncEvent) error {
+			if why := ev.GetWaiting(); why != "" && !a.json {
+				fmt.Fprintln(a.Stderr, "still waiting:", why)
+			}
+			return nil
+		})
+		if err != nil {
+			err = fmt.Errorf("the resync after this command failed: %w", err)
+		}
+		return cmp.Or(failed, err)
+	})
+}
+
+// editNode is changeNode for a command that has --dry-run.
+func (a *app) editNode(ctx context.Context, dryRun bool, fn nodeFunc) error {
+	if dryRun {
+		return a.readNode(ctx, node.ClusterRequired, fn)
+	}
+	return a.changeNode(ctx, fn)
+}
+
+// withNode calls withDaemon if a daemon runs or is starting. Otherwise it runs the node in this
+// process, and calls without.
+func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nodeFunc) error {
+	askDaemon := func() error { return a.withLocal(ctx, func(c pb.LocalClient) error { return withDaemon(ctx, c) }) }
+	if !local.Absent(ctx, a.dataDir) || config.Missing(a.dataDir) != nil {
+		return askDaemon()
+	}
+	endTurn, err := a.awaitTurn(ctx, use)
+	if err != nil {
+		return err
+	}
+	if !local.Absent(ctx, a.dataDir) {
+		endTurn()
+		return askDaemon()
+	}
+	defer endTurn()
+	cfg, err := a.load(nil)
+	if err != nil {
+		return err
+	}
+	if !use.keepUser {
+		if err := a.becomeNodeUser(use.ReadOnly); err != nil {
+			return err
+		}
+	}
+	use.Version, use.Launcher = a.Version, a.Launcher
+	use.Notice = func(message string) { fmt.Fprintln(a.Stderr, message) }
+	if a.env("LOG_LEVEL", "") != "" { // without the variable a command does not log
+		use.Logger = a.logger(cfg.Log, &slog.LevelVar{})
+	}
+	if err := node.Visit(ctx, cfg, use.VisitOptions, without); err != nil {
+		return noDaemonError{a.adviseError(err)}
+	}
+	return nil
+}
+
+// awaitTurn waits for other commands that run the node, and for a daemon that is starting.
+func (a *app) awaitTurn(ctx context.Context, use nodeUse) (end func(), err error) {
+	if use.turnTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, use.turnTimeout)
+		defer cancel()
+	}
+	dir := datadir.Dir(a.dataDir)
+	other := func() string {
+		if pid := dir.LockHolder(); pid > 1 {
+			return fmt.Sprintf("another gatesync (process %d)", pid)
+		}
+		return "another gatesync"
+	}
+	end, err = dir.AwaitTurn(ctx, func() {
+		if !use.quiet && !a.json {
+			fmt.Fprintf(a.Stderr, "waiting for %s, which uses %s\n", other(), a.dataDir)
+		}
+	})
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, fmt.Errorf("%s still uses %s after %s: %s",
+			other(), a.dataDir, use.turnTimeout, cmp.Or(use.busyAdvice, "try again when it has ended"))
+	}
+	return end, err
+}
+
+// becomeNodeUser makes a process of root continue as the user who ran the node last. Otherwise it
+// would leave files in the data directory that the daemon cannot open.
+func (a *app) becomeNodeUser(readOnly bool) error {
+	info, err := os.Stat(datadir.Dir(a.dataDir).NodePath())
+	if err != nil || os.Geteuid() != 0 {
+		return nil // opening the node reports a missing file
+	}
+	owner, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || owner.Uid == 0 {
+		return nil
+	}
+	if !readOnly && config.HasService(a.dataDir) { // the service has rights in the trees that its user lacks
+		return &local.NotRunningError{DataDir: a.dataDir}
+	}
+	u := fsuser.ByID(int(owner.Uid), int(owner.Gid))
+	if err := cmp.Or(syscall.Setgroups(u.Groups), syscall.Setgid(int(owner.Gid)), syscall.Setuid(int(owner.Uid))); err != nil {
+		return fmt.Errorf("cannot switch to %s, who owns %s: %w; run the command as that user", u, a.dataDir, err)
+	}
+	return nil
+}
+
+// spool keeps the output of a command until the node is closed. Otherwise a pager or a full pipe
+// would keep the daemon and other commands waiting. The zero value is empty.
+type spool struct{ file *os.File }
+
+func (s *spool) open(dir string) (err error) {
+	if s.file, err = os.CreateTemp(dir, ".output-"); err != nil {
+		return fmt.Errorf("buffer the output: %w", err)
+	}
+	return os.Remove(s.file.Name())
+}
+
+// flush copies the output to w, and closes the spool.
+func (s *spool) flush(w io.Writer) error {
+	if s.file == nil {
+		return nil
+	}
+	_, err := s.file.Seek(0, io.SeekStart)
+	if err == nil {
+		_, err = io.Copy(w, s.file)
+	}
+	return errors.Join(err, s.file.Close())
+}

@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/members"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// ClusterNeed says how much a command depends on the other members.
+type ClusterNeed int
+
+const (
+	// ClusterRequired fails if no leader is found.
+	ClusterRequired ClusterNeed = iota
+	// ClusterPreferred waits briefly for a leader, and otherwise uses what this node knows.
+	ClusterPreferred
+	// ClusterUnneeded does not wait for a leader.
+	ClusterUnneeded
+)
+
+// preferredLeaderTimeout is how long ClusterPreferred waits for a leader.
+const preferredLeaderTimeout = 4 * time.Second
+
+// VisitOptions are the options of Visit.
+type VisitOptions struct {
+	ReadOnly bool // the trees do not change, no edit is committed, and no hook runs
+	Cluster  ClusterNeed
+	From     string // host:port of a member to begin with
+	Version  string
+	Logger   *slog.Logger // nil: silent
+	Launcher string       // see Options
+	// Notice tells the user that the answer may be out of date. It may be nil.
+	Notice func(message string)
+}
+
+// Visit runs a node that has no daemon for as long as fn takes, and gives fn the service that a
+// daemon offers on its socket. The node never becomes a voter. The caller should hold the turn of the
+// data directory (datadir.Dir.AwaitTurn).
+func Visit(ctx context.Context, cfg config.Config, o VisitOptions, fn func(context.Context, pb.LocalClient) error) error {
+	if o.From != "" {
+		cfg.Seeds = append([]string{o.From}, cfg.Seeds...)
+	}
+	called := false
+	work := func(ctx context.Context, n *Node) error {
+		if err := n.reachCluster(ctx, o); err != nil {
+			return err
+		}
+		called = true
+		return local.InProcess(n.localService(), func(c pb.LocalClient) error { return fn(ctx, c) })
+	}
+	err := runFor(ctx, cfg, o, work)
+	if errors.Is(err, members.ErrReturned) && !called {
+		return runFor(ctx, cfg, o, work)
+	}
+	return err
+}
+
+// runFor opens the node, and runs it until work returns.
+func runFor(ctx context.Context, cfg config.Config, o VisitOptions, work func(context.Context, *Node) error) error {
+	n, err := Open(cfg, Options{Version: o.Version, Log: o.Logger, Visit: true, DryRun: o.ReadOnly, Launcher: o.Launcher})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	ran := make(chan error, 1)
+	go func() {
+		err := n.Run(ctx)
+		if err != nil {
+			cancel(err)
+		}
+		ran <- err
+	}()
+	err = work(ctx, n)
+	if cause := context.Cause(ctx); err != nil && cause != nil {
+		err = cause // the node failed first, and err is only a result of that
+	}
+	cancel(nil)
+	if rerr := <-ran; err == nil {
+		err = rerr
+	}
+	return err
+}
+
+// reachCluster waits for the cluster as far as the command needs it.
+func (n *Node) reachCluster(ctx context.Context, o VisitOptions) error {
+	switch o.Cluster {
+	case ClusterUnneeded:
+		return nil
+	case ClusterPreferred:
+		err := n.catchUp(ctx, preferredLeaderTimeout)
+		if err != nil && ctx.Err() == nil && o.Notice != nil {
+			o.Notice(fmt.Sprintf("no leader was found%s, so this is what the node knew at revision %s",
+				n.silentMembers(), text.Count(uint64(n.log.Revision()))))
+		}
+		return ctx.Err()
+	}
+	if err := n.catchUp(ctx, api.QuorumWithin); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, api.QuorumWithin)
+	defer cancel()
+	select {
+	case <-n.trees.Opened():
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("the cluster does not know all of this node's trees: %w", ctx.Err())
+	}
+}
+
+// catchUp waits until the log is read, and asks the other members for their state.
+func (n *Node) catchUp(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	ch, stop := n.log.Watch()
+	defer stop()
+	for !n.log.CaughtUp() || !n.log.Quorum() {
+		select {
+		case <-ch:
+		case <-time.After(currentPollInterval):
+		case <-ctx.Done():
+			return fmt.Errorf("no leader was found within %s%s; `gatesync resync --from HOST:PORT` names a member to begin with: %w",
+				timeout, n.silentMembers(), cluster.ErrNoQuorum)
+		}
+	}
+	if err := n.log.Barrier(ctx); err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	asking, cancelAsking := context.WithTimeout(ctx, refreshTimeout)
+	defer cancelAsking()
+	n.peers.Refresh(asking)
+	return nil
+}
+
+// refreshTimeout bounds the wait for the state of a slow member.
+const refreshTimeout = 250 * time.Millisecond
+
+// silentMembers names the members that do not answer, in brackets. It returns "" if all answer.
+func (n *Node) silentMembers() string {
+	var names []string
+	for _, m := range n.members.All() {
+		if m.ID != n.file.Node && !n.peers.Alive(m.ID) {
+			names = append(names, m.Name+" at "+m.Address)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	const maxNamed = 5
+	if len(names) > maxNamed {
+		names = append(names[:maxNamed], fmt.Sprintf("%d more", len(names)-maxNamed))
+	}
+	return " (no answer from " + strings.Join(names, ", ") + ")"
+}
