@@ -48,6 +48,11 @@ func Push(ctx context.Context, conn io.ReadWriteCloser, src Source, o Options) (
 	if err != nil {
 		return nil, err
 	}
+	for _, p := range pairs {
+		if err := checkRules(o.Rules, welcome, p.to); err != nil {
+			return nil, err
+		}
+	}
 	if o.Begin != nil {
 		if err := o.Begin(ctx); err != nil {
 			return nil, err
@@ -107,7 +112,7 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 		Cluster: o.Cluster, Incarnation: o.Incarnation, Epoch: o.Epoch, Revision: o.Revision, Target: o.Target, Targets: o.Targets,
 		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
 		Unmarked: o.Unmarked, MakeParents: o.MakeParents, WaitMillis: uint64(max(0, o.WaitFor.Milliseconds())),
-		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges,
+		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges, Rules: offeredRules(o),
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe
@@ -204,7 +209,7 @@ func (x *treePush) run() (Summary, error) {
 	} else if !x.o.DryRun {
 		earlier.save()
 	}
-	x.sum.Lines = append(x.sum.Lines, x.skipped...)
+	x.addUnsent()
 	slices.SortStableFunc(x.sum.Lines, func(a, b Line) int { return manifest.Compare(a.Path, b.Path) })
 	return x.sum, err
 }
@@ -258,8 +263,8 @@ type cachingSource interface {
 // findRoot finds out the root digest of the source. It reads the source if it has changed.
 func (x *treePush) findRoot() error {
 	src, recalls := x.src.(cachingSource)
-	// "git" names the way in which patterns are read. Earlier versions left out other files.
-	rules := fmt.Appendf(nil, "git %q %q %o", x.to.GetPreset(), x.to.GetIgnore(), x.to.GetModeMask())
+	// "git2" names the way in which patterns are read. Earlier versions left out other files.
+	rules := fmt.Appendf(nil, "git2 %q %q %o", x.to.GetPreset(), x.to.GetIgnore(), x.to.GetModeMask())
 	if recalls {
 		var ok bool
 		if x.root, ok = src.unchanged(x.ctx, rules); ok {
@@ -279,17 +284,13 @@ func (x *treePush) findRoot() error {
 // read reads the source and adapts it to the target: without the paths that the target
 // ignores, and with the permission bits that it uses.
 func (x *treePush) read() error {
-	globs := make([]string, 0, len(x.to.GetIgnore()))
-	for _, g := range x.to.GetIgnore() {
-		globs = append(globs, string(g))
-	}
-	ignore, err := manifest.NewIgnore(x.to.GetPreset(), globs)
-	if err != nil {
-		return fmt.Errorf("what the target ignores: %w", err)
-	}
 	m, left, err := x.src.Tree(x.ctx, x.tree)
 	if err != nil {
 		return err
+	}
+	ignore, err := ignoreAt(x.to, m)
+	if err != nil {
+		return fmt.Errorf("what the target ignores: %w", err)
 	}
 	x.sum.Total = 0
 	named, odd := map[manifest.Path]bool{}, map[manifest.Path]string{}
@@ -339,6 +340,13 @@ const whyNoMode = "has no permissions (mode 000); give it some with chmod, and p
 func (x *treePush) takeReport(m *pb.PushReport) (more bool, err error) {
 	x.sum.Added, x.sum.Changed, x.sum.Deleted = m.GetAdded(), m.GetChanged(), m.GetDeleted()
 	x.sum.Unchanged, x.sum.Resumed = m.GetUnchanged(), int64(m.GetResumed())
+	x.sum.DataDir, x.sum.Conflicts = printable(m.GetDataDir()), nil
+	for _, c := range m.GetConflicts() {
+		if x.sum.Conflicts == nil {
+			x.sum.Conflicts = map[manifest.Path]string{}
+		}
+		x.sum.Conflicts[manifest.Path(c.GetPath())] = printable(c.GetId())
+	}
 	for _, p := range m.GetPaths() {
 		path, err := manifest.ParsePath(string(p.GetPath()))
 		if err != nil {

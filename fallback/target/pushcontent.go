@@ -165,6 +165,8 @@ type contentSender struct {
 	of      int64  // size of all content that may be requested
 	counted []bool // the wants that were sent; after a useless delta one is sent again
 
+	paths map[manifest.Digest][]manifest.Path // of the wants; nil until a file has vanished
+
 	group  []uint64 // wants whose content waits in body
 	body   []byte
 	edited []uint64 // wants whose deltas wait
@@ -210,7 +212,7 @@ func (s *contentSender) sendOne(n contentRequest) error {
 	}
 	w := s.x.wants[n.want]
 	ref := w.entry.Blob()
-	r, err := s.x.src.Open(s.x.ctx, s.x.tree, w.path, ref)
+	r, err := s.open(w)
 	if err != nil {
 		return s.void(n, "cannot be read: "+err.Error())
 	}
@@ -323,7 +325,7 @@ func (s *contentSender) flushDeltas() error {
 }
 
 func (s *contentSender) void(n contentRequest, why string) error {
-	return s.x.l.writeMsg(frameVoid, &pb.PushVoid{Want: uint64(n.want), Why: why})
+	return s.x.l.writeMsg(frameVoid, &pb.PushVoid{Want: uint64(n.want), Why: s.x.whyUnsent(s.x.wants[n.want].path, why)})
 }
 
 // stream sends large content in pieces.
@@ -377,7 +379,7 @@ func (s *contentSender) stream(n contentRequest, r io.Reader, ref manifest.BlobR
 		end.Whole = end.Whole && in.h.Digest() == ref.Digest
 	}
 	if !end.Whole {
-		end.Why = "was written while it was pushed; push again"
+		end.Why = s.x.whyUnsent(s.x.wants[n.want].path, "was written while it was pushed; push again")
 	} else {
 		s.count(n.want)
 	}

@@ -48,6 +48,10 @@ type ReceiverConfig struct {
 	// the process of an older one to end.
 	Late bool
 	Log  *slog.Logger // nil discards all lines
+
+	// After is called when a push has changed a tree and no path has failed. If it fails, the push
+	// fails, and the next push calls it again. nil: not called.
+	After func(ctx context.Context, tree config.Tree) error
 }
 
 // Receiver is the end of the target. It changes its trees to those of the source.
@@ -144,7 +148,9 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 		return err
 	}
 	welcome := &pb.PushWelcome{Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true}
+	welcome.TakesRules = true
 	for _, t := range r.cfg.Trees {
+		t = withPushersRules(t, &hello)
 		o := &pb.PushTarget{Name: t.Name, Preset: t.Preset, ModeMask: modeMask(t)}
 		for _, g := range t.Ignore {
 			o.Ignore = append(o.Ignore, []byte(g))

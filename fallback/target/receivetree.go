@@ -67,6 +67,7 @@ func (r *Receiver) serveTree(ctx context.Context, l *link, hello *pb.PushHello, 
 	if err != nil {
 		return err
 	}
+	tree = withPushersRules(tree, hello)
 	if owner := hello.GetOwner(); owner != "" && owner != tree.Owner {
 		if tree.Owner != "" || r.cfg.Secret != nil {
 			return refused(CodeRoot, "this target chooses the owner of tree %s itself; leave out --chown", tree.Name)
@@ -128,7 +129,7 @@ func (r *Receiver) receiveTree(
 		if err != nil {
 			return err
 		}
-		return x.sendReport()
+		return x.finish(ctx)
 	}
 	if err := retryFor(ctx, timeout, func() (err error) {
 		x.t, err = r.open(tree, listed, hello)
@@ -168,6 +169,9 @@ func (r *Receiver) receiveTree(
 	if err := x.fetch(ctx, &p); err != nil {
 		return err
 	}
+	if err := x.noteAfterDue(p); err != nil {
+		return err
+	}
 	deleted, err := x.apply(ctx, p)
 	if deleted > 0 {
 		x.state.Deletes = append(x.state.Deletes, deletion{At: time.Now(), Count: deleted})
@@ -181,7 +185,7 @@ func (r *Receiver) receiveTree(
 	}
 	x.tidy(ctx)
 	x.remember(m)
-	return x.sendReport()
+	return x.finish(ctx)
 }
 
 // notePusher saves the revision of a cluster before the first change, so that an older pusher

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -63,6 +64,10 @@ type Options struct {
 	KeepModes bool
 	// ListChanges fills Summary.Changes.
 	ListChanges bool
+	// TreeRules has the ignore rules of the source's trees, and Rules has further ones for all of them. The
+	// target adds both to its own. An older target cannot: it does without TreeRules, and is refused if it lacks Rules.
+	TreeRules map[string]cluster.Rules
+	Rules     cluster.Rules
 	// Begin is called when the target has let the source in, before the source is read.
 	// It may wait. If it fails, the push ends. nil: start at once.
 	Begin func(ctx context.Context) error
@@ -91,6 +96,11 @@ type Summary struct {
 	Sent, Received                     int64  // on the wire
 
 	Changes []Change // in path order; only with Options.ListChanges
+
+	// If the push has displaced content, DataDir is the target's data directory, and Conflicts has the
+	// ids of the first new conflicts. Older targets report neither.
+	DataDir   string
+	Conflicts map[manifest.Path]string
 }
 
 // Held counts the paths that a guard has held.
@@ -100,7 +110,7 @@ func (s Summary) Held() int { return s.lines(WhatHeld) }
 func (s Summary) Failed() int { return s.lines(WhatFailed) }
 
 // Differences counts the differences that a dry run has found.
-func (s Summary) Differences() int { return len(s.Lines) }
+func (s Summary) Differences() int { return len(s.Lines) - s.Vanished() }
 
 func (s Summary) lines(what string) (n int) {
 	for _, l := range s.Lines {

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
@@ -19,15 +20,17 @@ import (
 // committedSource is the committed trees of the cluster, which the local daemon reads.
 type committedSource struct{ c pb.LocalClient }
 
-// NewSource asks the daemon for its trees. It sets the options that name the cluster.
+// NewSource asks the daemon for its trees. It sets the options that name the cluster and the rules of its trees.
 func NewSource(ctx context.Context, c pb.LocalClient, only []string, o *target.Options) (target.Source, error) {
 	s, err := Status(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+	o.TreeRules = map[string]cluster.Rules{}
 	for _, t := range s.Trees {
 		if len(only) == 0 || slices.Contains(only, t.Name) {
 			o.Trees = append(o.Trees, t.Name)
+			o.TreeRules[t.Name] = cluster.Rules{Preset: t.Preset, Ignore: t.Ignore}
 		}
 	}
 	for _, n := range only {

@@ -42,11 +42,13 @@ type PushHello struct {
 	Brief       bool                   `protobuf:"varint,16,opt,name=brief,proto3" json:"brief,omitempty"`             // the pusher understands signatures with short sums
 	Unmarked    bool                   `protobuf:"varint,17,opt,name=unmarked,proto3" json:"unmarked,omitempty"`       // the cluster's log has format 5, so a local tree needs no .gatesync directory
 	// These fields need a target with PushWelcome.takes_requests.
-	MakeParents   bool   `protobuf:"varint,18,opt,name=make_parents,json=makeParents,proto3" json:"make_parents,omitempty"` // create the missing directories above a tree
-	WaitMillis    uint64 `protobuf:"varint,19,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`    // how long to wait for another push to end
-	Owner         string `protobuf:"bytes,20,opt,name=owner,proto3" json:"owner,omitempty"`                                 // USER, USER:GROUP or :GROUP, for everything that is written
-	KeepModes     bool   `protobuf:"varint,21,opt,name=keep_modes,json=keepModes,proto3" json:"keep_modes,omitempty"`       // existing files and directories keep their modes
-	ListChanges   bool   `protobuf:"varint,22,opt,name=list_changes,json=listChanges,proto3" json:"list_changes,omitempty"` // fill PushReport.changes
+	MakeParents bool   `protobuf:"varint,18,opt,name=make_parents,json=makeParents,proto3" json:"make_parents,omitempty"` // create the missing directories above a tree
+	WaitMillis  uint64 `protobuf:"varint,19,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`    // how long to wait for another push to end
+	Owner       string `protobuf:"bytes,20,opt,name=owner,proto3" json:"owner,omitempty"`                                 // USER, USER:GROUP or :GROUP, for everything that is written
+	KeepModes   bool   `protobuf:"varint,21,opt,name=keep_modes,json=keepModes,proto3" json:"keep_modes,omitempty"`       // existing files and directories keep their modes
+	ListChanges bool   `protobuf:"varint,22,opt,name=list_changes,json=listChanges,proto3" json:"list_changes,omitempty"` // fill PushReport.changes
+	// The ignore rules of the source, by the name of the target's tree. "" names every tree.
+	Rules         []*PushTarget `protobuf:"bytes,30,rep,name=rules,proto3" json:"rules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -235,6 +237,13 @@ func (x *PushHello) GetListChanges() bool {
 	return false
 }
 
+func (x *PushHello) GetRules() []*PushTarget {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
 // PushWelcome is the target's answer.
 type PushWelcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -245,6 +254,7 @@ type PushWelcome struct {
 	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                                  // the target understands packed wants and groups of deltas
 	HearsChanged  bool                   `protobuf:"varint,6,opt,name=hears_changed,json=hearsChanged,proto3" json:"hears_changed,omitempty"`    // the target understands PushTree.changed
 	TakesRequests bool                   `protobuf:"varint,7,opt,name=takes_requests,json=takesRequests,proto3" json:"takes_requests,omitempty"` // the target understands the fields 18 to 22 of PushHello
+	TakesRules    bool                   `protobuf:"varint,15,opt,name=takes_rules,json=takesRules,proto3" json:"takes_rules,omitempty"`         // the rules of the trees include PushHello.rules
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -324,6 +334,13 @@ func (x *PushWelcome) GetHearsChanged() bool {
 func (x *PushWelcome) GetTakesRequests() bool {
 	if x != nil {
 		return x.TakesRequests
+	}
+	return false
+}
+
+func (x *PushWelcome) GetTakesRules() bool {
+	if x != nil {
+		return x.TakesRules
 	}
 	return false
 }
@@ -1057,15 +1074,18 @@ func (x *PushProgress) GetTotal() uint64 {
 
 // PushReport ends one tree.
 type PushReport struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Added         uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
-	Changed       uint64                 `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	Deleted       uint64                 `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	Unchanged     uint64                 `protobuf:"varint,4,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
-	Paths         []*PushPath            `protobuf:"bytes,5,rep,name=paths,proto3" json:"paths,omitempty"`      // after a dry run all differences, else paths with a remark
-	More          bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`       // further paths follow in another report
-	Resumed       uint64                 `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"` // bytes of content that had arrived before
-	Changes       []*PushChange          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`  // if the pusher has asked for them
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Added     uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
+	Changed   uint64                 `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	Deleted   uint64                 `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Unchanged uint64                 `protobuf:"varint,4,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
+	Paths     []*PushPath            `protobuf:"bytes,5,rep,name=paths,proto3" json:"paths,omitempty"`      // after a dry run all differences, else paths with a remark
+	More      bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`       // further paths follow in another report
+	Resumed   uint64                 `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"` // bytes of content that had arrived before
+	Changes   []*PushChange          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`  // if the pusher has asked for them
+	// If content was displaced: the target's data directory, and the first of the new conflicts.
+	DataDir       string          `protobuf:"bytes,14,opt,name=data_dir,json=dataDir,proto3" json:"data_dir,omitempty"`
+	Conflicts     []*PushConflict `protobuf:"bytes,15,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1156,6 +1176,72 @@ func (x *PushReport) GetChanges() []*PushChange {
 	return nil
 }
 
+func (x *PushReport) GetDataDir() string {
+	if x != nil {
+		return x.DataDir
+	}
+	return ""
+}
+
+func (x *PushReport) GetConflicts() []*PushConflict {
+	if x != nil {
+		return x.Conflicts
+	}
+	return nil
+}
+
+type PushConflict struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PushConflict) Reset() {
+	*x = PushConflict{}
+	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PushConflict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PushConflict) ProtoMessage() {}
+
+func (x *PushConflict) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PushConflict.ProtoReflect.Descriptor instead.
+func (*PushConflict) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *PushConflict) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *PushConflict) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
 // PushChange is a path that was changed, or that a dry run would change.
 type PushChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1174,7 +1260,7 @@ type PushChange struct {
 
 func (x *PushChange) Reset() {
 	*x = PushChange{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	mi := &file_gatesync_v1_push_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1272,7 @@ func (x *PushChange) String() string {
 func (*PushChange) ProtoMessage() {}
 
 func (x *PushChange) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	mi := &file_gatesync_v1_push_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1285,7 @@ func (x *PushChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushChange.ProtoReflect.Descriptor instead.
 func (*PushChange) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PushChange) GetPath() []byte {
@@ -1277,7 +1363,7 @@ type PushPath struct {
 
 func (x *PushPath) Reset() {
 	*x = PushPath{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[15]
+	mi := &file_gatesync_v1_push_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1375,7 @@ func (x *PushPath) String() string {
 func (*PushPath) ProtoMessage() {}
 
 func (x *PushPath) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[15]
+	mi := &file_gatesync_v1_push_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1388,7 @@ func (x *PushPath) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushPath.ProtoReflect.Descriptor instead.
 func (*PushPath) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PushPath) GetPath() []byte {
@@ -1337,7 +1423,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xda\x04\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\x89\x05\n" +
 	"\tPushHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x14\n" +
@@ -1363,7 +1449,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\x05owner\x18\x14 \x01(\tR\x05owner\x12\x1d\n" +
 	"\n" +
 	"keep_modes\x18\x15 \x01(\bR\tkeepModes\x12!\n" +
-	"\flist_changes\x18\x16 \x01(\bR\vlistChanges\"\xf9\x01\n" +
+	"\flist_changes\x18\x16 \x01(\bR\vlistChanges\x12-\n" +
+	"\x05rules\x18\x1e \x03(\v2\x17.gatesync.v1.PushTargetR\x05rules\"\x9a\x02\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
@@ -1372,7 +1459,9 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"looksEarly\x12\x18\n" +
 	"\acompact\x18\x05 \x01(\bR\acompact\x12#\n" +
 	"\rhears_changed\x18\x06 \x01(\bR\fhearsChanged\x12%\n" +
-	"\x0etakes_requests\x18\a \x01(\bR\rtakesRequests\"m\n" +
+	"\x0etakes_requests\x18\a \x01(\bR\rtakesRequests\x12\x1f\n" +
+	"\vtakes_rules\x18\x0f \x01(\bR\n" +
+	"takesRules\"m\n" +
 	"\n" +
 	"PushTarget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1425,7 +1514,7 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\fPushProgress\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x04R\x04done\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x04R\x05total\"\x82\x02\n" +
+	"\x05total\x18\x03 \x01(\x04R\x05total\"\xd6\x02\n" +
 	"\n" +
 	"PushReport\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x18\n" +
@@ -1435,7 +1524,12 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\x05paths\x18\x05 \x03(\v2\x15.gatesync.v1.PushPathR\x05paths\x12\x12\n" +
 	"\x04more\x18\x06 \x01(\bR\x04more\x12\x18\n" +
 	"\aresumed\x18\a \x01(\x04R\aresumed\x121\n" +
-	"\achanges\x18\b \x03(\v2\x17.gatesync.v1.PushChangeR\achanges\"\xe2\x01\n" +
+	"\achanges\x18\b \x03(\v2\x17.gatesync.v1.PushChangeR\achanges\x12\x19\n" +
+	"\bdata_dir\x18\x0e \x01(\tR\adataDir\x127\n" +
+	"\tconflicts\x18\x0f \x03(\v2\x19.gatesync.v1.PushConflictR\tconflicts\"2\n" +
+	"\fPushConflict\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\fR\x04path\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"\xe2\x01\n" +
 	"\n" +
 	"PushChange\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x12\n" +
@@ -1466,7 +1560,7 @@ func file_gatesync_v1_push_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_push_proto_rawDescData
 }
 
-var file_gatesync_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_gatesync_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_gatesync_v1_push_proto_goTypes = []any{
 	(*PushHello)(nil),    // 0: gatesync.v1.PushHello
 	(*PushWelcome)(nil),  // 1: gatesync.v1.PushWelcome
@@ -1482,21 +1576,24 @@ var file_gatesync_v1_push_proto_goTypes = []any{
 	(*PushVoid)(nil),     // 11: gatesync.v1.PushVoid
 	(*PushProgress)(nil), // 12: gatesync.v1.PushProgress
 	(*PushReport)(nil),   // 13: gatesync.v1.PushReport
-	(*PushChange)(nil),   // 14: gatesync.v1.PushChange
-	(*PushPath)(nil),     // 15: gatesync.v1.PushPath
-	(*Entry)(nil),        // 16: gatesync.v1.Entry
+	(*PushConflict)(nil), // 14: gatesync.v1.PushConflict
+	(*PushChange)(nil),   // 15: gatesync.v1.PushChange
+	(*PushPath)(nil),     // 16: gatesync.v1.PushPath
+	(*Entry)(nil),        // 17: gatesync.v1.Entry
 }
 var file_gatesync_v1_push_proto_depIdxs = []int32{
-	2,  // 0: gatesync.v1.PushWelcome.trees:type_name -> gatesync.v1.PushTarget
-	7,  // 1: gatesync.v1.PushWants.wants:type_name -> gatesync.v1.PushWant
-	16, // 2: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
-	15, // 3: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
-	14, // 4: gatesync.v1.PushReport.changes:type_name -> gatesync.v1.PushChange
-	5,  // [5:5] is the sub-list for method output_type
-	5,  // [5:5] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	2,  // 0: gatesync.v1.PushHello.rules:type_name -> gatesync.v1.PushTarget
+	2,  // 1: gatesync.v1.PushWelcome.trees:type_name -> gatesync.v1.PushTarget
+	7,  // 2: gatesync.v1.PushWants.wants:type_name -> gatesync.v1.PushWant
+	17, // 3: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
+	16, // 4: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
+	15, // 5: gatesync.v1.PushReport.changes:type_name -> gatesync.v1.PushChange
+	14, // 6: gatesync.v1.PushReport.conflicts:type_name -> gatesync.v1.PushConflict
+	7,  // [7:7] is the sub-list for method output_type
+	7,  // [7:7] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_push_proto_init() }
@@ -1511,7 +1608,7 @@ func file_gatesync_v1_push_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_push_proto_rawDesc), len(file_gatesync_v1_push_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
