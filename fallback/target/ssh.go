@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -83,6 +84,8 @@ type SSHOptions struct {
 	Tree    string   // NAME=PATH,… as `receive --tree` expects it
 	DataDir string   // on the other host; "": the default of receive
 	Args    []string // more flags of receive
+
+	Launcher []string // if set, these words run on the other host in place of Binary
 }
 
 // Dial starts ssh, which starts a receiver on the other host. The stream ends when that
@@ -104,6 +107,9 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 		binary = "gatesync"
 	}
 	remote := []string{binary, "receive", "--stdio", "--tree", o.Tree}
+	if len(o.Launcher) > 0 {
+		remote = slices.Concat(o.Launcher, remote[1:])
+	}
 	if o.DataDir != "" {
 		remote = append(remote, "--data-dir", o.DataDir)
 	}
@@ -183,7 +189,7 @@ func (c *SSHConn) Explain(err error) error {
 	switch code := c.cmd.ProcessState.ExitCode(); {
 	case code == 127 || code == 126:
 		return fmt.Errorf("there is no program %q on %s (%s): copy this gatesync there (it is one file), for example `scp gatesync %s:`, "+
-			"and name it with --remote-binary ./gatesync", c.binary, c.host, said, c.host)
+			"and name it with --remote-binary ./gatesync; or push with --bring-program", c.binary, c.host, said, c.host)
 	case code == 255:
 		return fmt.Errorf("ssh cannot reach %s: %s: try `ssh %s true`; ssh's own configuration, agent and known_hosts are used", c.host, said, c.host)
 	case code == 2:

@@ -29,6 +29,7 @@ type Options struct {
 
 	SSH          []string // ssh and its options; empty: ssh
 	RemoteBinary string   // the program on the other host; "": gatesync
+	BringProgram bool     // upload this program if the other host has none
 
 	// Configure sets the trees and the data directory of a receiver on this machine, as
 	// `gatesync receive --stdio --tree TREE` does.

@@ -49,6 +49,9 @@ func (o Options) sshRoute() (dialer, error) {
 	if o.Reserve != "" {
 		so.Args = []string{"--free-reserve", o.Reserve}
 	}
+	if o.BringProgram {
+		return o.bringRoute(so)
+	}
 	return func(ctx context.Context) (connection, error) {
 		conn, err := o.To.SSH.Dial(ctx, so)
 		if err != nil {

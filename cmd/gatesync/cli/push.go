@@ -23,6 +23,7 @@ type pushFlags struct {
 	delete, limit    string
 	trees            []string
 	dryRun, fresh    bool
+	bringProgram     bool
 
 	ssh, remoteBinary, remoteDataDir string
 	remoteReserve                    string
@@ -71,6 +72,7 @@ To resume an interrupted push, run it again.`,
 	a.tokenFlags(cmd, f)
 	fl.BoolVar(&f.fresh, "fresh-root", false, "fill the target's directory even if it has lost its marker")
 	fl.StringVar(&f.ssh, "ssh", "ssh", "the ssh command with its options")
+	fl.BoolVar(&f.bringProgram, "bring-program", false, "upload this program if the target's host has no gatesync (ssh)")
 	a.remoteFlags(cmd, f)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		f.to = args[0]

@@ -15,7 +15,7 @@ import (
 func (a *app) routeTo(to string, f *pushFlags) (o push.Options, err error) {
 	o = push.Options{
 		From: f.from, Preset: f.preset, Ignore: f.ignore, DataDir: f.remoteDataDir, Reserve: f.remoteReserve,
-		RemoteBinary: f.remoteBinary, Configure: a.configureReceiver,
+		RemoteBinary: f.remoteBinary, BringProgram: f.bringProgram, Configure: a.configureReceiver,
 	}
 	if o.To, err = push.ParseAddress(to); err != nil {
 		return o, err
