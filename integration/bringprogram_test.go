@@ -26,7 +26,7 @@ func TestPushBringsItsProgram(t *testing.T) {
 		t.Fatalf("without the flag: exit code %d: %s", a.code, a.stderr)
 	}
 	b.binary = wrapper + " " + b.binary
-	if p, a := b.push("--bring-program", "--dry-run"); a.code != 0 || p.Added == 0 {
+	if p, a := b.push("--bring-program", "--dry-run"); a.code != 3 || len(p.what("add")) != 10 {
 		t.Fatalf("dry run: exit code %d, %+v: %s", a.code, p, a.stderr)
 	}
 	if _, err := os.Stat(cache); !errors.Is(err, fs.ErrNotExist) {

@@ -142,6 +142,10 @@ func TestHostsOwnProgramIsPreferred(t *testing.T) {
 	if o := h.start(); o != (outcome{output: "installed it's\n"}) {
 		t.Errorf("%+v", o)
 	}
+	h.launcher.Installed = "~/../" + filepath.Base(h.bin) + "/installed-gatesync"
+	if o := h.start(); o != (outcome{output: "installed it's\n"}) {
+		t.Errorf("below the home directory: %+v", o)
+	}
 	h.login = `printf 'banner\0gatesync push\0forced'; exit`
 	if o := h.start(); o != (outcome{output: receiverGreeting + "forced"}) {
 		t.Errorf("forced command: %+v", o)

@@ -87,6 +87,9 @@ run() {
 	exec /proc/self/fd/4 "$@"
 }
 
+case $installed in
+"~/"*) installed=$HOME/${installed#??} ;;
+esac
 # A shell also finds a file that it cannot execute.
 if found=$(command -v "$installed") && [ -f "$found" ] && [ -x "$found" ]; then
 	say run
