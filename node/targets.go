@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
@@ -17,14 +18,28 @@ import (
 
 // newUpkeep returns the part that pushes to the targets that the log assigns to this node.
 func (n *Node) newUpkeep() *target.Upkeep {
+	ssh, err := target.SSHWords(n.cfg.SSH)
+	if err != nil { // earlier versions took a single quotation mark as a character
+		ssh = strings.Fields(n.cfg.SSH)
+	}
 	return target.NewUpkeep(target.UpkeepConfig{
 		Self: n.file.Node, Cluster: n.file.Cluster, Version: n.opts.Version, Log: releasedLog{n.log},
 		Read:     func() bool { return n.members.LogRead() && n.sshTargets.SettledAt(n.log.Format(), n.log.Targets) },
 		Unmarked: func() bool { return n.log.Format() >= machine.UnattendedFormat },
 		AllowSSH: n.sshTargets.Allows,
 		Open:     n.openOrFetch, Old: func(d manifest.Digest) (io.ReadCloser, error) { return n.blobs.Open(d) },
-		SSH: strings.Fields(n.cfg.SSH), Limit: func() int64 { return int64(n.settings.current().Limit) }, Logger: n.logger,
+		Rules: n.treeRules,
+		SSH:   ssh, Limit: func() int64 { return int64(n.settings.current().Limit) }, Logger: n.logger,
 	})
+}
+
+// treeRules returns the ignore rules that most members have, also for trees that this node lacks.
+func (n *Node) treeRules() map[string]cluster.Rules {
+	rules := map[string]cluster.Rules{}
+	for _, r := range n.report.CommonRules() {
+		rules[r.GetTree()] = cluster.Rules{Preset: r.GetPreset(), Ignore: r.GetIgnore()}
+	}
+	return rules
 }
 
 // openOrFetch opens content of the cluster. It fetches content that this node does not have

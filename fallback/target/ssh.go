@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,7 +81,7 @@ func (t SSH) Tree(name, preset string, ignore []string) (string, error) {
 // SSHOptions say how to start the receiver.
 type SSHOptions struct {
 	Command []string // ssh and its options; empty: ssh
-	Binary  string   // the program on the other host; "": gatesync, found in its PATH
+	Binary  string   // the program on the other host, also with a command like sudo before it; "": gatesync
 	Tree    string   // NAME=PATH,… as `receive --tree` expects it
 	DataDir string   // on the other host; "": the default of receive
 	Args    []string // more flags of receive
@@ -91,34 +92,18 @@ type SSHOptions struct {
 // Dial starts ssh, which starts a receiver on the other host. The stream ends when that
 // command ends.
 func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
-	line := o.Command
-	if len(line) == 0 {
-		line = []string{"ssh"}
-	}
-	args := append([]string{}, line[1:]...)
-	if t.Port != "" {
-		args = append(args, "-p", t.Port)
-	}
-	if t.User != "" {
-		args = append(args, "-l", t.User)
-	}
-	binary := o.Binary
-	if binary == "" {
-		binary = "gatesync"
-	}
-	remote := []string{binary, "receive", "--stdio", "--tree", o.Tree}
-	if len(o.Launcher) > 0 {
-		remote = slices.Concat(o.Launcher, remote[1:])
-	}
+	args := []string{"receive", "--stdio", "--tree", o.Tree}
 	if o.DataDir != "" {
-		remote = append(remote, "--data-dir", o.DataDir)
+		args = append(args, "--data-dir", o.DataDir)
 	}
-	remote = append(remote, o.Args...)
-	for i, w := range remote {
-		remote[i] = quote(w)
+	args = append(args, o.Args...)
+	binary := cmp.Or(o.Binary, "gatesync")
+	remote := remoteCommand(binary, args)
+	if len(o.Launcher) > 0 {
+		remote = quoteAll(slices.Concat(o.Launcher, args))
 	}
-	args = append(args, "--", t.Host, strings.Join(remote, " "))
-	c := &SSHConn{host: t.Host, binary: binary, cmd: exec.CommandContext(ctx, line[0], args...)}
+	line := t.CommandLine(o.Command, remote)
+	c := &SSHConn{host: t.Host, binary: binary, cmd: exec.CommandContext(ctx, line[0], line[1:]...)}
 	var err error
 	if c.in, err = c.cmd.StdinPipe(); err != nil {
 		return nil, err

@@ -226,6 +226,9 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 		Revision: uint64(src.revision), Target: k.target.Name, Targets: k.u.names(), History: true, Trees: k.trees(), Delete: Policy(k.target.Delete), Limit: lowerLimit(k.target.Limit, k.u.cfg.Limit()),
 		Unmarked: k.u.cfg.Unmarked != nil && k.u.cfg.Unmarked(),
 	}
+	if k.u.cfg.Rules != nil {
+		o.TreeRules = k.u.cfg.Rules()
+	}
 	release := func() {}
 	defer func() { release() }()
 	o.Begin = func(ctx context.Context) error { // take a slot only now, because a target that does not answer must not occupy one
@@ -303,7 +306,12 @@ func (k *targetPusher) dial(ctx context.Context, o *Options) (conn io.ReadWriteC
 	if entry := SSHEntry(t.Address, t.RemoteBinary); k.u.cfg.AllowSSH == nil || !k.u.cfg.AllowSSH(entry) {
 		return nil, nil, fmt.Errorf("%w: add %s to ssh_targets in its gatesync.yaml and restart it, or leave the push to a member that has it there", errForbidden, entry)
 	}
-	tree, err := over.Tree(t.Trees[0], t.Preset, t.Ignore)
+	o.Rules = cluster.Rules{Preset: t.Preset, Ignore: t.Ignore}
+	rules := o.RulesOf(t.Trees[0])
+	tree, complete, err := over.TreeWithRules(t.Trees[0], rules.Preset, rules.Ignore)
+	if !complete { // an older receiver must not do without them
+		o.TreeRules, o.Rules = nil, rules
+	}
 	if err != nil {
 		return nil, nil, &RefusedError{Code: CodeTree, Message: err.Error()}
 	}

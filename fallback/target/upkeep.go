@@ -60,6 +60,8 @@ type UpkeepConfig struct {
 	// only if this node has it.
 	Open func(ctx context.Context, ref manifest.BlobRef) (io.ReadCloser, error)
 	Old  func(d manifest.Digest) (io.ReadCloser, error)
+	// Rules returns the ignore rules of the cluster's trees, by name. nil: none.
+	Rules func() map[string]cluster.Rules
 	// SSH is the ssh command of this node, with its options. Empty: ssh.
 	SSH []string
 	// AllowSSH reports whether this node may push to a target over ssh, by its SSHEntry.

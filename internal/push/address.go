@@ -3,6 +3,8 @@ package push
 import (
 	"fmt"
 	"net"
+	"net/url"
+	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -19,6 +21,29 @@ type Address struct {
 
 // IsSSH reports whether the target is reached over ssh.
 func (a Address) IsSSH() bool { return a.SSH.Host != "" }
+
+// Key returns a text that is equal for two spellings of one address.
+func (a Address) Key() string {
+	switch {
+	case a.IsSSH():
+		return a.URL()
+	case a.Dir != "":
+		return realPath(a.Dir)
+	}
+	return a.Listener
+}
+
+// URL returns the address of a target over ssh as ssh://….
+func (a Address) URL() string {
+	u := url.URL{Scheme: "ssh", Host: strings.TrimSuffix(net.JoinHostPort(a.SSH.Host, a.SSH.Port), ":"), Path: path.Clean(a.SSH.Path)}
+	if !path.IsAbs(u.Path) {
+		u.Path = "/~/" + u.Path
+	}
+	if a.SSH.User != "" {
+		u.User = url.User(a.SSH.User)
+	}
+	return u.String()
+}
 
 // ParseAddress reads HOST:PORT, ssh://[USER@]HOST[:PORT]/PATH, [USER@]HOST:PATH, /PATH or ./PATH.
 func ParseAddress(s string) (Address, error) {

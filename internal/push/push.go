@@ -14,16 +14,19 @@ type Options struct {
 	// From is the folder to push. Source is pushed if it is "".
 	From   string
 	Source target.Source
-	// Push has the options of the protocol. Run sets the token, and Trees for a folder.
+	// Push has the options of the protocol. Run sets the token, Rules, Begin for After, and Trees for a folder.
 	Push target.Options
 	// Token lets the push into a listening target.
 	Token transport.Token
 
+	// The target ignores what Preset and Ignore say, beside what it and the source's tree ignore.
+	Preset string
+	Ignore []string
+
 	// The other fields describe a target over ssh or on this machine.
 
 	Tree    string // the name of the target's tree; "": "tree"
-	Preset  string
-	Ignore  []string
+	After   string // a shell command that runs at the target after a change
 	DataDir string // "": the default of `gatesync receive`
 	Reserve string // disk space to keep free; "": the default
 
@@ -43,6 +46,12 @@ func (e *UsageError) Error() string { return e.Err.Error() }
 
 func (e *UsageError) Unwrap() error { return e.Err }
 
+// Check returns the error for which Run would refuse the options, without trying anything.
+func (o Options) Check() error {
+	_, err := o.route()
+	return err
+}
+
 // Run pushes once. The result has a summary for each finished tree, also if there is an error.
 func Run(ctx context.Context, o Options) ([]target.Summary, error) {
 	dial, err := o.route()
@@ -61,10 +70,18 @@ func Run(ctx context.Context, o Options) ([]target.Summary, error) {
 		src, o.Push.Trees = folder, []string{""}
 	}
 	o.Push.TokenID, o.Push.Secret = o.Token.ID, o.Token.Secret
+	var after *afterCommand
+	if o.After != "" && !o.Push.DryRun {
+		after = newAfterCommand(o)
+		o.Push.Begin = after.begin
+	}
 	conn, err := dial(ctx)
 	if err != nil {
 		return nil, err
 	}
 	done, err := target.Push(ctx, conn.stream, src, o.Push)
-	return done, conn.end(err)
+	if err = conn.end(err); err == nil && after != nil {
+		err = after.finish(ctx, done)
+	}
+	return done, err
 }

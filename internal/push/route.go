@@ -9,8 +9,10 @@ import (
 	"net"
 	"path/filepath"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -23,13 +25,19 @@ type connection struct {
 // dialer connects to a target.
 type dialer func(ctx context.Context) (connection, error)
 
-// route checks the options, and returns how to reach the target.
-func (o Options) route() (dialer, error) {
+// route checks the options, and returns how to reach the target. It sets the rules of the push.
+func (o *Options) route() (dialer, error) {
+	if _, err := manifest.NewIgnore(o.Preset, o.Ignore); err != nil {
+		return nil, err
+	}
+	o.Push.Rules = cluster.Rules{Preset: o.Preset, Ignore: o.Ignore}
 	switch {
 	case o.To.IsSSH():
 		return o.sshRoute()
 	case o.To.Dir != "":
 		return o.localRoute()
+	case o.After != "":
+		return nil, fmt.Errorf("%s runs no command for a sender; give --after to `gatesync receive` there", o.To.Listener)
 	}
 	return func(ctx context.Context) (connection, error) {
 		stream, err := transport.DialTarget(ctx, o.To.Listener, o.Token)
@@ -37,11 +45,19 @@ func (o Options) route() (dialer, error) {
 	}, nil
 }
 
-func (o Options) treeName() string { return cmp.Or(o.Tree, "tree") }
+// treeFlag returns the --tree of a receiver that this push starts.
+func (o *Options) treeFlag(at target.SSH) (string, error) {
+	rules := o.Push.RulesOf(o.Tree)
+	tree, complete, err := at.TreeWithRules(cmp.Or(o.Tree, "tree"), rules.Preset, rules.Ignore)
+	if !complete { // an older receiver must not do without them
+		o.Push.TreeRules, o.Push.Rules = nil, rules
+	}
+	return tree, err
+}
 
 // sshRoute returns the route to a directory of another host. ssh starts a receiver there.
-func (o Options) sshRoute() (dialer, error) {
-	tree, err := o.To.SSH.Tree(o.treeName(), o.Preset, o.Ignore)
+func (o *Options) sshRoute() (dialer, error) {
+	tree, err := o.treeFlag(o.To.SSH)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +78,7 @@ func (o Options) sshRoute() (dialer, error) {
 }
 
 // localRoute returns the route to a directory of this machine. A receiver in this process changes it.
-func (o Options) localRoute() (dialer, error) {
+func (o *Options) localRoute() (dialer, error) {
 	dir, err := filepath.Abs(o.To.Dir)
 	if err != nil {
 		return nil, err
@@ -74,7 +90,7 @@ func (o Options) localRoute() (dialer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--remote-free-reserve: %w", err)
 	}
-	tree, err := target.SSH{Path: dir}.Tree(o.treeName(), o.Preset, o.Ignore)
+	tree, err := o.treeFlag(target.SSH{Path: dir})
 	if err != nil {
 		return nil, err
 	}

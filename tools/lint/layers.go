@@ -70,6 +70,7 @@ var level = map[string]int{
 	"node/opener":         11,
 	"node/report":         11,
 	"internal/client":     9,
+	"internal/push":       5,
 	"internal/demo":       8,
 	"internal/setup":      3,
 	"internal/up":         11,

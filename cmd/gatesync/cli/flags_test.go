@@ -52,7 +52,7 @@ func TestTokensAsTheyAreSaved(t *testing.T) {
 		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := (&pushFlags{tokenFile: file}).parseToken(); err != nil || got.String() != want {
+		if got, err := (&pushFlags{tokenFiles: []string{file}}).parseToken(); err != nil || got.String() != want {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}

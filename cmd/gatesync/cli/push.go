@@ -5,25 +5,28 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/push"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // pushFlags are the flags of push, and of targets add.
 type pushFlags struct {
-	from, to         string
-	token, tokenFile string
-	delete, limit    string
-	trees            []string
-	dryRun, fresh    bool
-	bringProgram     bool
+	from, to           string
+	token              string
+	tokenFiles         []string
+	after, wait        string
+	makeParents, quiet bool
+	delete, limit      string
+	trees              []string
+	dryRun, fresh      bool
+	bringProgram       bool
 
 	ssh, remoteBinary, remoteDataDir string
 	remoteReserve                    string
@@ -34,8 +37,8 @@ type pushFlags struct {
 func (a *app) pushCmd() *cobra.Command {
 	f := &pushFlags{}
 	cmd := &cobra.Command{
-		Use:   "push TARGET",
-		Short: "Push trees or a folder to a host outside the cluster, once",
+		Use:   "push TARGET...",
+		Short: "Push trees or a folder to hosts outside the cluster, once",
 		Long: `Update a target to match the committed trees of the cluster, as read from the local
 daemon. With --from, push a folder instead; this needs no cluster. Files are
 compared by digest, and only the differences are sent. New content is staged and
@@ -47,7 +50,11 @@ TARGET is one of
   ssh://user@host[:port]/path   a directory on another host, using your ssh command and
                                 configuration; the host needs only the gatesync binary
                                 (ssh://host/~/path is relative to the home directory)
+  user@host:path                the same, as rsync writes it
   /path or ./path               a directory on this machine
+
+Several targets are pushed to in parallel, and the exit code is that of the worst
+result. What a tree ignores is neither written nor deleted at a target.
 
 For files that exist only on the target:
   --delete=held  delete files from earlier pushes, unless there are too many at once,
@@ -55,14 +62,17 @@ For files that exist only on the target:
   --delete=yes   delete them; files created on the target are saved as conflicts
   --delete=no    delete nothing
 If a push overwrites an edit made on the target, the edit is saved as a conflict.
-Run ` + "`gatesync conflicts`" + ` with the target's --data-dir to list these.
+The push prints the command that shows it.
 
 To resume an interrupted push, run it again.`,
 		Example: `  gatesync push --data-dir /var/lib/gatesync gw9.example.com:7950 --token-file gw9.token
   gatesync push --from ./artifacts ssh://deploy@gw9.example.com/opt/gateway/conf --dry-run
   gatesync push --from ./artifacts ssh://gw9/opt/gateway/conf --preset wso2 --limit 10MB/s
-  gatesync push --from ./artifacts /srv/copy`,
-		Args: exactArgs("TARGET"),
+  gatesync push --from ./artifacts /srv/copy
+  gatesync push --from ./conf gw1:/etc/nginx gw2:/etc/nginx -q --wait --after 'sudo nginx -s reload'`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			return exactArgs("TARGET")(cmd, args[:min(1, len(args))])
+		},
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&f.from, "from", "", "the folder to push (default: the cluster's committed trees)")
@@ -71,12 +81,16 @@ To resume an interrupted push, run it again.`,
 	fl.StringArrayVar(&f.trees, "tree", nil, "this tree only (repeatable); with --from: the target's tree to push to")
 	a.tokenFlags(cmd, f)
 	fl.BoolVar(&f.fresh, "fresh-root", false, "fill the target's directory even if it has lost its marker")
-	fl.StringVar(&f.ssh, "ssh", "ssh", "the ssh command with its options")
+	fl.StringVarP(&f.ssh, "ssh", "e", "ssh", "the ssh command with its options")
+	fl.BoolVar(&f.makeParents, "mkpath", false, "create missing directories above the target's directory")
+	fl.BoolVarP(&f.quiet, "quiet", "q", false, "print nothing if all is well")
+	fl.StringVar(&f.after, "after", "", "a shell `command` to run at the target after a change (ssh, /path)")
+	fl.StringVar(&f.wait, "wait", "", "wait for another push to the target to end; --wait=5m limits the `time`")
+	fl.Lookup("wait").NoOptDefVal = waitForever
 	fl.BoolVar(&f.bringProgram, "bring-program", false, "upload this program if the target's host has no gatesync (ssh)")
 	a.remoteFlags(cmd, f)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		f.to = args[0]
-		return a.push(cmd, f)
+		return a.push(cmd, f, args)
 	}
 	return a.jsonFlag(cmd)
 }
@@ -85,52 +99,75 @@ func (a *app) tokenFlags(cmd *cobra.Command, f *pushFlags) {
 	fl := cmd.Flags()
 	fl.StringVar(&f.token, "token", a.env("TOKEN", ""), "the target's `token`, as gatesync receive printed it")
 	fl.Lookup("token").DefValue = ""
-	fl.StringVar(&f.tokenFile, "token-file", "", "a file with the target's token")
+	fl.StringArrayVar(&f.tokenFiles, "token-file", nil, "a `file` with the target's token (one for each HOST:PORT, in their order)")
 	fl.StringVar(&f.limit, "limit", "", "bandwidth limit, for example 10MB/s")
 }
 
 func (a *app) remoteFlags(cmd *cobra.Command, f *pushFlags) {
 	fl := cmd.Flags()
-	fl.StringVar(&f.remoteBinary, "remote-binary", "gatesync", "the gatesync program on the target's host (ssh)")
+	fl.StringVar(&f.remoteBinary, "remote-binary", "gatesync", "the gatesync program on the target's host, also with sudo before it (ssh)")
+	fl.StringVar(&f.remoteBinary, "rsync-path", "gatesync", "the same as --remote-binary")
 	fl.StringVar(&f.remoteDataDir, "remote-data-dir", "", "the target's data directory (ssh, /path); by default below ~/.local/state/gatesync")
 	fl.StringVar(&f.remoteReserve, "remote-free-reserve", "", "disk space to keep free on the target (ssh, /path)")
-	fl.StringVar(&f.preset, "preset", "", "ignore rules for the target's gateway: "+strings.Join(manifest.Presets(), ", ")+" (ssh, /path)")
-	fl.StringArrayVar(&f.ignore, "ignore", nil, "a glob that the target ignores (ssh, /path, repeatable)")
+	fl.StringVar(&f.preset, "preset", "", "ignore rules for the target's gateway: "+strings.Join(manifest.Presets(), ", "))
+	fl.StringArrayVar(&f.ignore, "ignore", nil, "a glob that the target ignores (repeatable)")
 }
 
-func (a *app) push(cmd *cobra.Command, f *pushFlags) error {
-	o := target.Options{Version: a.Version, Delete: target.Policy(f.delete), DryRun: f.dryRun, Fresh: f.fresh}
-	if !o.Delete.Valid() {
-		return usage(cmd, fmt.Errorf("--delete=%s: use held, yes or no", f.delete))
-	}
-	var err error
-	if o.Limit, err = parseLimit(f.limit); err != nil {
-		return usage(cmd, err)
-	}
-	over, err := a.routeTo(f.to, f)
+func (a *app) push(cmd *cobra.Command, f *pushFlags, targets []string) error {
+	o, err := f.options(a.Version)
 	if err != nil {
 		return usage(cmd, err)
 	}
-	if f.from == "" && f.limit == "" {
+	pushes, err := a.routesTo(targets, f)
+	if err != nil {
+		return usage(cmd, err)
+	}
+	run := func(src target.Source) error {
+		for _, p := range pushes {
+			p.options.Source, p.options.Push = src, o
+		}
+		return a.pushAll(cmd, pushes, f.quiet)
+	}
+	if f.from != "" {
+		return run(nil)
+	}
+	if f.limit == "" {
 		if cfg, err := a.load(nil); err == nil { // without settings the daemon does not answer either
 			o.Limit = int64(cfg.Limit)
 		}
 	}
-	if f.from == "" {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			if over.Source, err = client.NewSource(cmd.Context(), c, f.trees, &o); err != nil {
-				return err
-			}
-			return a.pushOver(cmd, over, o)
-		})
-	}
-	if len(f.trees) > 1 {
-		return usage(cmd, errors.New("--from pushes one folder; name only one --tree of the target"))
-	}
-	if len(f.trees) == 1 {
+	return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+		src, err := client.NewSource(cmd.Context(), c, f.trees, &o)
+		if err != nil {
+			return err
+		}
+		return run(src)
+	})
+}
+
+// waitForever is the value of a --wait without a time.
+const waitForever = "forever"
+
+// options returns what the flags say about the push to every target.
+func (f *pushFlags) options(version string) (o target.Options, err error) {
+	o = target.Options{Version: version, Delete: target.Policy(f.delete), DryRun: f.dryRun, Fresh: f.fresh, MakeParents: f.makeParents}
+	switch {
+	case !o.Delete.Valid():
+		return o, fmt.Errorf("--delete=%s: use held, yes or no", f.delete)
+	case f.from != "" && len(f.trees) > 1:
+		return o, errors.New("--from pushes one folder; name only one --tree of the target")
+	case f.from != "" && len(f.trees) == 1:
 		o.To = f.trees[0]
 	}
-	return a.pushOver(cmd, over, o)
+	if f.wait == waitForever {
+		o.WaitFor = 10 * 365 * 24 * time.Hour
+	} else if f.wait != "" {
+		if o.WaitFor, err = time.ParseDuration(f.wait); err != nil || o.WaitFor < 0 {
+			return o, fmt.Errorf("--wait=%s: write a time like 30s or 5m", f.wait)
+		}
+	}
+	o.Limit, err = parseLimit(f.limit)
+	return o, err
 }
 
 // parseLimit reads a --limit. "" is no limit.
@@ -150,21 +187,4 @@ func parseLimit(s string) (int64, error) {
 func deferGC() (done func()) {
 	room := make([]byte, 32<<20) // takes no memory, because nothing writes to it, and counts as used
 	return func() { runtime.KeepAlive(room) }
-}
-
-// pushOver connects to the target, pushes, and prints the result.
-func (a *app) pushOver(cmd *cobra.Command, over push.Options, o target.Options) error {
-	defer deferGC()()
-	bar := a.newPushProgress()
-	o.Progress = bar.show
-	over.Push = o
-	done, err := push.Run(cmd.Context(), over)
-	report := pushReport{app: a, dryRun: o.DryRun, took: bar.end()}
-	if wrong := new(push.UsageError); errors.As(err, &wrong) {
-		return usage(cmd, err)
-	}
-	if err != nil {
-		return errors.Join(err, report.trees(done))
-	}
-	return report.finish(done)
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"sync"
-	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/work"
@@ -11,14 +10,13 @@ import (
 // pushProgress shows the progress of a push like that of other long work. Safe for concurrent
 // use.
 type pushProgress struct {
-	mu    sync.Mutex
-	bars  *progress
-	begun time.Time
+	mu   sync.Mutex
+	bars *progress
 }
 
 // newPushProgress shows how far a push is, on standard error.
 func (a *app) newPushProgress() *pushProgress {
-	return &pushProgress{bars: a.newProgress("push"), begun: time.Now()}
+	return &pushProgress{bars: a.newProgress("push")}
 }
 
 // phases names the work of each phase of a push.
@@ -31,10 +29,9 @@ func (p *pushProgress) show(x target.Progress) {
 	p.bars.set(phases[x.Phase], x.Tree, work.Amount{Items: uint64(x.Done), Bytes: uint64(x.Bytes)}, work.Amount{Items: uint64(x.Total), Bytes: uint64(x.Of)}, x.Wire)
 }
 
-// end restores the terminal, and returns how long the push took.
-func (p *pushProgress) end() time.Duration {
+// end restores the terminal.
+func (p *pushProgress) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.bars.end()
-	return time.Since(p.begun)
 }

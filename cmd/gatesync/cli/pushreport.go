@@ -7,18 +7,19 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 )
 
 // pushReport prints the result of a push.
 type pushReport struct {
-	app    *app
-	dryRun bool
-	took   time.Duration
+	app     *app
+	quiet   bool // print only what needs attention
+	several bool // lines name their target
 }
 
 type jsonPush struct {
+	Target    string         `json:"target"`
+	Error     string         `json:"error,omitempty"` // of a target that failed, if there are several
 	Tree      string         `json:"tree"`
 	Added     uint64         `json:"added"`
 	Changed   uint64         `json:"changed"`
@@ -40,71 +41,82 @@ type jsonPushPath struct {
 	Size int64  `json:"size"`
 }
 
-// finish prints the report and returns the error for the exit code.
-func (r pushReport) finish(done []target.Summary) error {
-	if r.app.json {
-		if err := r.app.printJSON(newJSONPushes(done)); err != nil {
-			return err
-		}
-	} else if err := r.trees(done); err != nil {
-		return err
-	}
-	held, failed, differences := 0, 0, 0
-	for _, s := range done {
-		held += s.Held()
-		failed += s.Failed()
-		differences += s.Differences()
-	}
-	switch {
-	case r.dryRun && differences > 0:
-		return silent(errDifferences)
-	case failed > 0:
-		return silent(errNotAll)
-	case held > 0:
-		return silent(client.ErrHeld)
-	}
-	return nil
-}
-
 // errNotAll means that some paths could not be pushed. The report names them.
 var errNotAll = errors.New("not everything could be pushed")
 
-func newJSONPushes(done []target.Summary) []jsonPush {
+func newJSONPushes(pushes []*targetPush) []jsonPush {
 	out := []jsonPush{}
-	for _, s := range done {
-		j := jsonPush{
-			Tree: s.Tree, Added: s.Added, Changed: s.Changed, Deleted: s.Deleted, Unchanged: s.Unchanged,
-			Files: s.Files, Content: s.Content, Resumed: s.Resumed, Total: s.Total, Sent: s.Sent, Received: s.Received, Paths: []jsonPushPath{},
+	for _, p := range pushes {
+		for _, s := range p.done {
+			j := jsonPush{
+				Target: p.name, Tree: s.Tree, Added: s.Added, Changed: s.Changed, Deleted: s.Deleted, Unchanged: s.Unchanged,
+				Files: s.Files, Content: s.Content, Resumed: s.Resumed, Total: s.Total, Sent: s.Sent, Received: s.Received, Paths: []jsonPushPath{},
+			}
+			for _, l := range s.Lines {
+				j.Paths = append(j.Paths, jsonPushPath{newJSONPath([]byte(l.Path)), l.What, l.Why, l.Size})
+			}
+			out = append(out, j)
 		}
-		for _, l := range s.Lines {
-			j.Paths = append(j.Paths, jsonPushPath{newJSONPath([]byte(l.Path)), l.What, l.Why, l.Size})
+		if p.err != nil {
+			out = append(out, jsonPush{Target: p.name, Error: message(p.err), Paths: []jsonPushPath{}})
 		}
-		out = append(out, j)
 	}
 	return out
 }
 
-// trees prints the report as text.
-func (r pushReport) trees(done []target.Summary) error {
+// print prints the result of one target as text.
+func (r pushReport) print(p *targetPush) {
 	if r.app.json {
-		return nil
+		return
 	}
-	w := r.app.Stdout
-	for _, s := range done {
-		for _, l := range s.Lines {
-			why := ""
-			if l.Why != "" {
-				why = " (" + l.Why + ")"
-			}
-			fmt.Fprintf(w, "%-7s %s: %s%s\n", l.What, s.Tree, text.Path(string(l.Path)), why)
+	for _, s := range p.done {
+		if !r.quiet || s.Differences() > 0 {
+			r.tree(p, s)
 		}
-		if r.dryRun {
-			fmt.Fprintf(w, "%s: %s, %s unchanged\n", s.Tree, text.Plural(s.Differences(), "difference"), text.Count(s.Unchanged))
-			continue
-		}
-		fmt.Fprintf(w, "%s: %s\n", s.Tree, pushSummary(s, r.took))
 	}
-	return nil
+	if p.err != nil && r.several {
+		fmt.Fprintf(r.app.Stderr, "%s: failed: %s\n", text.Name(p.name), message(p.err))
+	}
+}
+
+func (r pushReport) tree(p *targetPush, s target.Summary) {
+	w, name := r.app.Stdout, s.Tree
+	if r.several {
+		name = text.Name(p.name) + " " + name
+	}
+	for _, l := range s.Lines {
+		why := ""
+		if l.Why != "" {
+			why = " (" + l.Why + ")"
+		}
+		fmt.Fprintf(w, "%-7s %s: %s%s\n", l.What, name, text.Path(string(l.Path)), why)
+	}
+	if p.options.Push.DryRun {
+		fmt.Fprintf(w, "%s: %s, %s unchanged\n", name, text.Plural(s.Differences(), "difference"), text.Count(s.Unchanged))
+		return
+	}
+	fmt.Fprintf(w, "%s: %s\n", name, pushSummary(s, p.took))
+	r.adviseOnKept(p, s)
+}
+
+// adviseOnKept prints the commands that show what a push has replaced.
+func (r pushReport) adviseOnKept(p *targetPush, s target.Summary) {
+	w, where, unnamed := r.app.Stdout, "", false
+	if p.options.To.Listener != "" {
+		where = " on the target"
+	}
+	for _, l := range s.Lines {
+		if id := s.Conflicts[l.Path]; l.What == target.WhatKept && id != "" {
+			fmt.Fprintf(w, "to see the replaced %s, run%s `%s`\n", text.Path(string(l.Path)), where, p.options.ConflictsCommand(s, "show", id))
+		} else if l.What == target.WhatKept {
+			unnamed = true
+		}
+	}
+	if command := p.options.ConflictsCommand(s); unnamed && command != "" {
+		fmt.Fprintf(w, "to list all that was replaced, run%s `%s`\n", where, command)
+	} else if unnamed {
+		fmt.Fprintln(w, "to list what was replaced, run `gatesync conflicts` on the target with the target's --data-dir")
+	}
 }
 
 // pushSummary describes the result for one tree.

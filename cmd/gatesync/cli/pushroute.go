@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
@@ -11,26 +12,65 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
+// routesTo returns a push for each target.
+func (a *app) routesTo(targets []string, f *pushFlags) (pushes []*targetPush, err error) {
+	seen, dataDirs := map[string]bool{}, map[string]bool{}
+	var listening []*targetPush
+	for _, to := range targets {
+		if _, err := time.ParseDuration(to); err == nil && f.wait == waitForever {
+			return nil, fmt.Errorf("write --wait=%s", to)
+		}
+		o, err := a.routeTo(to, f)
+		if err != nil {
+			return nil, err
+		}
+		p, host := &targetPush{name: to, options: o}, o.To.SSH.User+"@"+o.To.SSH.Host+":"+o.To.SSH.Port
+		switch {
+		case seen[o.To.Key()]:
+			return nil, fmt.Errorf("the target %s is named twice", to)
+		case o.To.Listener != "":
+			listening = append(listening, p)
+		case o.DataDir != "" && dataDirs[host]:
+			return nil, errors.New("two targets on one host cannot share a --remote-data-dir; leave it out, or push twice")
+		default:
+			dataDirs[host] = true
+		}
+		seen[o.To.Key()], pushes = true, append(pushes, p)
+	}
+	if len(listening) > 1 && len(f.tokenFiles) > 1 && len(f.tokenFiles) != len(listening) {
+		return nil, fmt.Errorf("pass one --token-file for each of the %d HOST:PORT targets, in their order", len(listening))
+	}
+	for i, p := range listening {
+		own := *f
+		if len(f.tokenFiles) == len(listening) {
+			own.tokenFiles = f.tokenFiles[i : i+1]
+		}
+		if p.options.Token, err = own.parseToken(); err != nil {
+			return nil, err
+		}
+	}
+	return pushes, nil
+}
+
 // routeTo returns the options that say how to reach a target.
 func (a *app) routeTo(to string, f *pushFlags) (o push.Options, err error) {
 	o = push.Options{
 		From: f.from, Preset: f.preset, Ignore: f.ignore, DataDir: f.remoteDataDir, Reserve: f.remoteReserve,
-		RemoteBinary: f.remoteBinary, BringProgram: f.bringProgram, Configure: a.configureReceiver,
+		RemoteBinary: f.remoteBinary, BringProgram: f.bringProgram, Configure: a.configureReceiver, After: f.after,
 	}
 	if o.To, err = push.ParseAddress(to); err != nil {
 		return o, err
 	}
 	switch {
 	case o.To.Listener != "":
-		o.Token, err = f.parseToken()
-		return o, err
+		return o, nil
 	case len(f.trees) == 1:
 		o.Tree = f.trees[0]
 	case f.from == "" || len(f.trees) > 1:
 		return o, errors.New("this target is one directory; name the tree to push with --tree")
 	}
 	if o.To.IsSSH() && f.ssh != "" {
-		if o.SSH, err = config.CommandWords(f.ssh); err != nil {
+		if o.SSH, err = target.SSHWords(f.ssh); err != nil {
 			return o, fmt.Errorf("--ssh %q %w", f.ssh, err)
 		}
 	}
@@ -45,13 +85,14 @@ func (a *app) configureReceiver(cfg *target.ReceiverConfig, tree string) error {
 // parseToken finds the token of a listening target.
 func (f *pushFlags) parseToken() (transport.Token, error) {
 	text := f.token
-	if f.tokenFile != "" {
-		b, err := os.ReadFile(f.tokenFile)
+	if n := len(f.tokenFiles); n > 0 && f.tokenFiles[n-1] != "" {
+		file := f.tokenFiles[n-1]
+		b, err := os.ReadFile(file)
 		if err != nil {
 			return transport.Token{}, err
 		}
 		if text, err = config.Text(b); err != nil {
-			return transport.Token{}, fmt.Errorf("%s: %w", f.tokenFile, err)
+			return transport.Token{}, fmt.Errorf("%s: %w", file, err)
 		}
 	}
 	if text == "" {

@@ -18,11 +18,12 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/push"
 	"github.com/gatesync/gatesync/transport"
 )
 
 func (a *app) receiveCmd() *cobra.Command {
-	var listen, reserve, level string
+	var listen, reserve, level, after string
 	var stdio bool
 	var trees []string
 	cmd := &cobra.Command{
@@ -52,6 +53,7 @@ and so are deletions of files that were created here (see push --delete).`,
 	fl.StringArrayVar(&trees, "tree", nil, "NAME=PATH[,preset=P][,ignore=GLOB]: a directory that can be pushed to (repeatable)")
 	fl.StringVar(&reserve, "free-reserve", a.env("FREE_RESERVE", config.Default().FreeReserve.String()), "disk space to keep free")
 	fl.StringVar(&level, "log-level", a.env("LOG_LEVEL", "info"), "debug, info, warn, error")
+	fl.StringVar(&after, "after", "", "a shell `command` to run after a push has changed a tree")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if (listen == "") == !stdio {
 			return usage(cmd, errors.New("use either --listen HOST:PORT or --stdio"))
@@ -62,6 +64,9 @@ and so are deletions of files that were created here (see push --delete).`,
 			return usage(cmd, fmt.Errorf("--free-reserve: %w", err))
 		}
 		cfg.Reserve = int64(free)
+		if after != "" {
+			cfg.After = func(ctx context.Context, _ config.Tree) error { return push.RunAfter(ctx, after) }
+		}
 		dataDirSet := cmd.Flags().Changed("data-dir") || a.env("DATA_DIR", "") != ""
 		if err := a.receiveTrees(&cfg, trees, dataDirSet, stdio); err != nil {
 			return usage(cmd, err)

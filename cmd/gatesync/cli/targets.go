@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/push"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
@@ -98,7 +100,10 @@ func (f *pushFlags) target(name string) (t cluster.Target, err error) {
 	if t.Limit, err = parseLimit(f.limit); err != nil {
 		return t, err
 	}
-	over, isSSH, err := target.ParseSSH(f.to)
+	if to, err := push.ParseAddress(f.to); err == nil && to.IsSSH() && !strings.HasPrefix(f.to, "ssh://") {
+		t.Address = to.URL() // the form that every member reads
+	}
+	over, isSSH, err := target.ParseSSH(t.Address)
 	switch {
 	case err != nil:
 		return t, err
@@ -108,7 +113,7 @@ func (f *pushFlags) target(name string) (t cluster.Target, err error) {
 		if _, err := manifest.NewIgnore(t.Preset, t.Ignore); err != nil {
 			return t, err
 		}
-		_, err := over.Tree(t.Trees[0], t.Preset, t.Ignore)
+		_, _, err := over.TreeWithRules(t.Trees[0], t.Preset, t.Ignore)
 		return t, err
 	}
 	if f.preset != "" || len(f.ignore) > 0 || f.remoteDataDir != "" || f.remoteReserve != "" {

@@ -1,0 +1,81 @@
+package target
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+// SSHWords splits an ssh command with its options into words. Quotes and backslashes work as in a shell.
+func SSHWords(command string) ([]string, error) {
+	if !strings.ContainsAny(command, `'"\`) {
+		return strings.Fields(command), nil
+	}
+	return config.CommandWords(command)
+}
+
+// CommandLine returns the words that run a shell command on the other host. ssh is the ssh command with
+// its options, and may be empty.
+func (t SSH) CommandLine(ssh []string, command string) []string {
+	line := slices.Clone(ssh)
+	if len(line) == 0 {
+		line = []string{"ssh"}
+	}
+	if t.Port != "" {
+		line = append(line, "-p", t.Port)
+	}
+	if t.User != "" {
+		line = append(line, "-l", t.User)
+	}
+	return append(line, "--", t.Host, command)
+}
+
+// remoteCommand returns the shell command that runs a program with arguments. The program may have
+// several words, as in "sudo gatesync", and a word may begin with "~/". The shell expands nothing else.
+func remoteCommand(program string, args []string) string {
+	whole := quoteAll(append([]string{program}, args...))
+	words, err := config.CommandWords(program)
+	if err != nil {
+		return whole
+	}
+	for i, w := range words {
+		if words[i] = quote(w); strings.HasPrefix(w, "~/") {
+			words[i] = "~/" + quote(w[2:])
+		}
+	}
+	split := strings.Join(words, " ") + " " + quoteAll(args)
+	if first, _, blank := strings.Cut(program, " "); blank && strings.Contains(first, "/") { // it may be one path with a blank
+		return "test -x " + quote(program) + " && exec " + whole + " || exec " + split
+	}
+	return split
+}
+
+func quoteAll(words []string) string {
+	quoted := make([]string, len(words))
+	for i, w := range words {
+		quoted[i] = quote(w)
+	}
+	return strings.Join(quoted, " ")
+}
+
+// TreeWithRules is Tree with the rules of a push. It leaves them out if `receive --tree` cannot express
+// one of the patterns. The greeting of the push has them, too, but older receivers do not read them there.
+func (t SSH) TreeWithRules(name, preset string, ignore []string) (tree string, complete bool, err error) {
+	bare, err := t.Tree(name, "", nil)
+	if err != nil {
+		return "", false, err
+	}
+	rules, err := t.Tree("", preset, nil)
+	if err != nil {
+		return "", false, err
+	}
+	rules = strings.TrimPrefix(rules, "="+t.Path)
+	for _, pattern := range ignore {
+		rules += ",ignore=" + pattern
+	}
+	if read, err := config.ParseTree("tree=/tree" + rules); err != nil || !slices.Equal(read.Ignore, ignore) {
+		return bare, false, nil
+	}
+	return bare + rules, true, nil
+}
