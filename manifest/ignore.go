@@ -25,8 +25,8 @@ import (
 // an item of a list. Braces give alternatives: "*.{tmp,bak}". Like git, a tree also has no
 // empty directory for "dir/**", unless an exception follows.
 //
-// What gatesync and NFS clients keep beside the gateway's files (.gatesync,
-// SillyRenamed) is always ignored.
+// What gatesync and NFS clients keep beside the gateway's files (OwnPatterns,
+// SillyRenamed) is always ignored, at any depth.
 type Ignore struct {
 	patterns []string // of the preset, then further ones
 	rules    []ignoreRule
@@ -160,7 +160,7 @@ func (ig *Ignore) covers(dir Path) bool {
 
 // matchItself is Match without what the patterns say about the directories above p.
 func (ig *Ignore) matchItself(p Path, isDir bool) bool {
-	if p == MarkerDir || p.Under(MarkerDir) || SillyRenamed(p) || strings.HasPrefix(p.Base(), CopyPrefix) {
+	if isOwn(p) || SillyRenamed(p) {
 		return true
 	}
 	if ig == nil {
@@ -168,6 +168,23 @@ func (ig *Ignore) matchItself(p Path, isDir bool) bool {
 	}
 	_, unpacked := ig.inUnpacked(p, isDir)
 	return unpacked || ig.matchOne(p, isDir)
+}
+
+// OwnPatterns returns the patterns of gatesync's own files. They occur below the root
+// if a target lies inside the tree.
+func OwnPatterns() []string { return []string{MarkerDir, MarkerDir + "-*"} }
+
+// isOwn reports whether one of OwnPatterns matches p or a directory above it.
+func isOwn(p Path) bool {
+	if !strings.Contains(string(p), MarkerDir) {
+		return false
+	}
+	for name := range strings.SplitSeq(string(p), "/") {
+		if name == MarkerDir || strings.HasPrefix(name, MarkerDir+"-") {
+			return true
+		}
+	}
+	return false
 }
 
 // SillyRenamed reports whether an NFS client made the name. The client does so when
@@ -185,7 +202,7 @@ func (ig *Ignore) Rule(p Path, isDir bool) (rule string, matched Path) {
 	switch {
 	case !ig.Match(p, isDir):
 		return "", ""
-	case p == MarkerDir || p.Under(MarkerDir) || SillyRenamed(p):
+	case isOwn(p) || SillyRenamed(p):
 		return "names that gatesync and NFS clients keep for themselves", p
 	}
 	if dir, unpacked := ig.inUnpacked(p, isDir); unpacked {

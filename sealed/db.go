@@ -39,19 +39,31 @@ func Open(file string, buckets ...string) (db *DB, fresh bool, err error) {
 	if err != nil {
 		return nil, fresh, err
 	}
-	bolt, err := openBolt(file)
+	bolt, err := openBolt(file, false)
 	if err != nil {
 		return nil, fresh, err
 	}
 	return &DB{file: file, bolt: bolt}, fresh, nil
 }
 
-func openBolt(file string) (bolt *bbolt.DB, err error) {
+// OpenReadOnly is Open for a file that exists. It needs no write permission, and Update fails.
+func OpenReadOnly(file string, buckets ...string) (*DB, error) {
+	if err := check(file, buckets); err != nil {
+		return nil, err
+	}
+	bolt, err := openBolt(file, true)
+	if err != nil {
+		return nil, err
+	}
+	return &DB{file: file, bolt: bolt}, nil
+}
+
+func openBolt(file string, readOnly bool) (bolt *bbolt.DB, err error) {
 	err = guarded(file, func() error {
 		bolt, err = bbolt.Open(file, 0o600, &bbolt.Options{
 			// bbolt rebuilds the free list at each start. On disk nothing would verify it.
 			// As a map it stays fast after many deletions.
-			NoFreelistSync: true, FreelistType: bbolt.FreelistMapType,
+			NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, ReadOnly: readOnly,
 			Timeout: time.Second, // of the file lock
 		})
 		return err
@@ -72,7 +84,7 @@ func create(file string, buckets []string) error {
 	if err := os.Remove(beside); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	bolt, err := openBolt(beside)
+	bolt, err := openBolt(beside, false)
 	if err != nil {
 		return err
 	}

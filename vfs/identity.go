@@ -3,6 +3,7 @@ package vfs
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
@@ -52,6 +53,9 @@ func (p RootIdentity) Same(q RootIdentity) bool {
 	return (p.Born != 0 || p.Handle != "") && p.DirIdentity == q.DirIdentity && p.FileSystem == q.FileSystem && p.Handle == q.Handle
 }
 
+// HasFileSystemID reports whether FileSystem tells two file systems of one type apart.
+func (p RootIdentity) HasFileSystemID() bool { return strings.Contains(p.FileSystem, ":") }
+
 // Other reports whether q is certainly another directory than p.
 func (p RootIdentity) Other(q RootIdentity) bool { return p.isCopyOf(q.DirIdentity) }
 
@@ -59,6 +63,16 @@ func (p RootIdentity) Other(q RootIdentity) bool { return p.isCopyOf(q.DirIdenti
 // is not enough, because the directory below a bind mount may be on the same device.
 func (p RootIdentity) SameMount(q RootIdentity) bool {
 	return p.mount != 0 && p.mount == q.mount && p.dev == q.dev
+}
+
+// IdentityAt describes the directory at path. It changes nothing.
+func IdentityAt(path string) (RootIdentity, error) {
+	r, err := OpenRoot(path, Options{ReadOnly: true})
+	if err != nil {
+		return RootIdentity{}, err
+	}
+	id, err := r.Identity()
+	return id, errors.Join(err, r.Close())
 }
 
 // Identity implements Labeler.

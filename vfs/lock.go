@@ -25,6 +25,11 @@ func (r *Root) Lock() error {
 	}
 	return r.inMarkerDir("lock", "lock", func(dirfd int) error {
 		fd, err := openat(dirfd, "lock", unix.O_RDWR|unix.O_CREAT|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0o644)
+		if errors.Is(err, unix.EACCES) { // of another user; only NFS needs the write permission for a lock
+			if other, e := openat(dirfd, "lock", unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0); e == nil {
+				fd, err = other, nil
+			}
+		}
 		if err != nil {
 			return err
 		}
@@ -32,7 +37,10 @@ func (r *Root) Lock() error {
 		if st, err := fstat(fd); err != nil || st.Kind != manifest.File {
 			return errors.Join(ErrNotRegular, err, f.Close())
 		}
-		_ = unix.Fchmod(fd, 0o644) // other users copy the tree with this file
+		if dir, err := fstat(dirfd); err == nil { // other users copy the tree with this file, or push to it
+			_ = unix.Fchown(fd, -1, int(dir.GID))
+			_ = unix.Fchmod(fd, 0o644|dir.Mode&0o022)
+		}
 		if err := flock(fd); err != nil {
 			_ = f.Close()
 			return err

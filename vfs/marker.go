@@ -32,14 +32,16 @@ func (r *Root) ReadMarker() (content []byte, err error) {
 }
 
 // readInside reads a file in the .gatesync directory.
-func (r *Root) readInside(file string) (content []byte, err error) {
+func (r *Root) readInside(file string) ([]byte, error) { return r.readInsideUpTo(file, maxMarker) }
+
+func (r *Root) readInsideUpTo(file string, limit int64) (content []byte, err error) {
 	err = r.inMarkerDir("read", file, func(dirfd int) error {
 		f, err := r.openFile(dirfd, file)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		content, err = io.ReadAll(io.LimitReader(f, maxMarker))
+		content, err = io.ReadAll(io.LimitReader(f, limit))
 		return err
 	})
 	return content, err

@@ -106,7 +106,7 @@ func (r *Root) probe() (c Capabilities, err error) {
 // ever be done. SMB behaves alike.
 func (r *Root) leasable() bool {
 	own := false
-	_ = r.stage.do(func(fd int) error {
+	_ = r.root.do(func(fd int) error {
 		var st unix.Statfs_t
 		err := unix.Fstatfs(fd, &st)
 		own = err == nil && !slices.Contains([]int64{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC}, int64(st.Type))

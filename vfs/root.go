@@ -23,6 +23,10 @@ type Options struct {
 	Node string
 	// Owner gets everything that is written into the tree.
 	Owner Owner
+	// Lock calls Root.Lock before anything is done to the staging directory.
+	Lock bool
+	// ReadOnly opens the root for looking only. It has no staging directory, and OpenRoot writes nothing.
+	ReadOnly bool
 
 	// pause is called between a look and the change that rests on it: tests act as
 	// the gateway's user there.
@@ -76,12 +80,25 @@ func OpenRoot(path string, o Options) (*Root, error) {
 		return nil, pathError("open root", abs, err)
 	}
 	r.mount, _ = MountOf(r.real) // an unknown mount counts as a shared one
-	if r.stage, err = chooseStaging(r.root, r.real, r.mount.Local(), o); err != nil {
+	if o.Lock {
+		err = r.Lock()
+	}
+	if o.ReadOnly {
+		r.stage = noStaging()
+	} else if err == nil {
+		r.stage, err = chooseStaging(r.root, r.real, r.mount.Local(), o)
+	}
+	if err != nil {
 		_ = r.root.close()
+		if r.lock != nil {
+			_ = r.lock.Close()
+		}
 		return nil, err
 	}
 	r.leases = newLeaseKeeper()
-	if r.caps, err = r.probe(); err != nil {
+	if o.ReadOnly {
+		r.caps.Leases = r.leasable()
+	} else if r.caps, err = r.probe(); err != nil {
 		_ = r.Close()
 		return nil, fmt.Errorf("try out the staging directory %s: %w", r.stage.name, err)
 	}

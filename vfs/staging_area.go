@@ -40,6 +40,11 @@ func stagingAt(d dir) *stagingArea {
 	return s
 }
 
+// noStaging returns a staging area that is always empty and takes no files.
+func noStaging() *stagingArea {
+	return &stagingArea{inside: &insideStaging{options: Options{ReadOnly: true}}}
+}
+
 // stagingInside opens the staging directory in the root, whose path without symlinks is real.
 func stagingInside(root dir, real string, o Options) (*stagingArea, error) {
 	in := &insideStaging{root: root, path: filepath.Join(real, manifest.MarkerDir, stagingName), options: o}
@@ -83,6 +88,9 @@ func (s *stagingArea) acquire(create bool) (*descriptor, error) {
 	defer in.mu.Unlock()
 	if in.closed.Load() {
 		return nil, fs.ErrClosed
+	}
+	if create && in.options.ReadOnly {
+		return nil, unix.EROFS
 	}
 	d := s.open.Load()
 	if create && (d == nil || removed(d)) {

@@ -39,7 +39,8 @@
 // folder.go, folderfile.go, earlyscan.go, digestcache.go and blockcache.go read a folder for it, and
 // sums.go remembers the trees that it has pushed. cache.go writes the cache files. receiver.go,
 // receivetree.go, receiveunchanged.go, receivecompare.go, receiveask.go, receivecontent.go and
-// receivelarge.go are the receiving side, and plan.go decides, as a pure function, what happens there.
+// receivelarge.go are the receiving side, and plan.go and guard.go decide, as a pure function, what happens there.
+// receivedryrun.go predicts a push, and receiveshared.go lets several users push to one directory.
 // Both sides use listing.go to list a tree, and footprint.go to find out that it has not changed.
 // listen.go and ssh.go open streams. upkeep.go and targetpusher.go are the pushes of a daemon.
 package target

@@ -124,8 +124,9 @@ func (o *legacyStream) Write(b []byte) (int, error) {
 
 func (o *legacyStream) Read(b []byte) (int, error) {
 	n, err := o.ReadWriteCloser.Read(b)
-	if !o.greeted && bytes.HasSuffix(b[:n], []byte("\x28\x01\x30\x01")) { // PushWelcome.compact and hears_changed
-		b[n-3], b[n-1], o.greeted = 0, 0, true
+	// These bytes are PushWelcome.compact, hears_changed and takes_requests.
+	if i := bytes.Index(b[:n], []byte("\x28\x01\x30\x01\x38\x01")); !o.greeted && i >= 0 {
+		b[i+1], b[i+3], b[i+5], o.greeted = 0, 0, 0, true
 	}
 	return n, err
 }

@@ -143,7 +143,7 @@ func diff(a, b map[string]string) string {
 // push pushes once.
 func (b *fixture) push() (target.Summary, error) {
 	b.t.Helper()
-	r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: b.data, Trees: []config.Tree{b.tree}, Version: "test"})
+	r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: b.data, Trees: []config.Tree{b.tree}, Version: "test", Late: true})
 	if err != nil {
 		return target.Summary{}, err
 	}

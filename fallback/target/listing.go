@@ -49,6 +49,7 @@ func listTree[E any](ctx context.Context, list func(dir manifest.Path) (entries 
 type listedRoot struct {
 	vfs.FS
 	vfs.Labeler
+	vfs.PushedList
 	mu   sync.Mutex
 	dirs map[manifest.Path]listing[vfs.Entry]
 	foot footprint
@@ -56,7 +57,7 @@ type listedRoot struct {
 
 // listRoot lists an open root. Only paths that are not ignored count for its footprint.
 func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask uint32) *listedRoot {
-	r := &listedRoot{FS: root, Labeler: vfs.LabelerOf(root)}
+	r := &listedRoot{FS: root, Labeler: vfs.LabelerOf(root), PushedList: vfs.PushedListOf(root)}
 	r.dirs = listTree(ctx, func(dir manifest.Path) ([]vfs.Entry, []manifest.Path, error) {
 		var foot footprint
 		var below []manifest.Path

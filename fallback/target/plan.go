@@ -60,8 +60,9 @@ type planInput struct {
 	gone             map[manifest.Path]bool
 	policy           Policy
 	limit            manifest.DeleteLimit
-	recent           int  // deletions by pushes of the last minute
-	committedDeletes bool // the cluster that owns this tree has committed the deletions, so any number is allowed
+	recent           int      // files that the pushes of the last minute have lost
+	addedInHold      [][]byte // see treeState
+	committedDeletes bool     // the cluster that owns this tree has committed the deletions, so any number is allowed
 	rev              manifest.Revision
 }
 
@@ -78,6 +79,9 @@ type plan struct {
 	lines   []Line // for the paths that are not changed
 	deletes int    // files and links that the steps delete
 	need    []int  // indexes of the wants whose content is needed
+
+	excused     int      // deletions that are no loss
+	addedInHold [][]byte // the next value for treeState
 }
 
 const (
@@ -93,7 +97,7 @@ const (
 func decide(s planInput) plan {
 	d := &planner{planInput: s, keptDirs: map[manifest.Path]bool{}, blocked: map[manifest.Path]string{}}
 	d.survey()
-	d.remove(d.guardDeletions(d.removable()))
+	d.remove(d.judgeDeletions(d.removable()))
 	for i, w := range s.wants {
 		d.place(i, w)
 	}
@@ -106,7 +110,6 @@ type planner struct {
 	plan     plan
 	keptDirs map[manifest.Path]bool   // directories that keep an entry, and so cannot be deleted
 	blocked  map[manifest.Path]string // directories in which nothing can be changed, with the reason
-	files    int                      // files and links in the tree
 }
 
 // keepParents notes that an entry stays, and with it all directories above it.
@@ -130,8 +133,6 @@ func (d *planner) survey() {
 			d.blocked[v.Path] = "its directory cannot be listed: " + v.Why
 			d.keepParents(v.Path)
 			d.keptDirs[v.Path] = true
-		case v.Result == loop.Seen && !v.Entry.IsDir():
-			d.files++
 		case v.Result != loop.Seen && v.Result != loop.Gone:
 			d.keepParents(v.Path)
 		}
@@ -160,42 +161,6 @@ func (d *planner) removable() (list []*worktree.Surveyed) {
 // mustHold reports whether an entry has to be held because no push has brought it.
 func (d *planner) mustHold(v *worktree.Surveyed) bool {
 	return d.policy == DeleteHeld && !v.Entry.Same(v.Was.Entry)
-}
-
-// guardDeletions holds all deletions if they are too many at once. A file that moves
-// within the tree does not count.
-func (d *planner) guardDeletions(leaving []*worktree.Surveyed) []*worktree.Surveyed {
-	if d.policy != DeleteHeld || d.committedDeletes {
-		return leaving
-	}
-	present, fresh := d.files, map[manifest.Digest]int{}
-	for _, w := range d.wants {
-		if v := surveyedAt(d.disk, w.path); w.entry.HasContent() && (v == nil || v.Result == loop.Gone) {
-			present++
-			fresh[w.entry.Digest]++
-		}
-	}
-	pending := 0
-	for _, v := range leaving {
-		switch {
-		case v.Entry.IsDir():
-		case fresh[v.Entry.Digest] > 0:
-			fresh[v.Entry.Digest]--
-		default:
-			pending++
-		}
-	}
-	if !manifest.MassDeletion(d.limit, manifest.Deletions{Pending: pending, Recent: d.recent, Present: present}) {
-		return leaving
-	}
-	for _, v := range leaving {
-		if v.Entry.IsDir() {
-			d.keepParents(v.Path)
-		} else {
-			d.hold(v, whyMass)
-		}
-	}
-	return nil
 }
 
 // remove adds the steps for deletions. Directories that keep an entry are not deleted.
@@ -283,7 +248,11 @@ func reasonAbove(p manifest.Path, reasons map[manifest.Path]string) string {
 func (p plan) dryRunLines() []Line {
 	out := make([]Line, 0, len(p.steps)+len(p.lines))
 	for _, st := range p.steps {
-		out = append(out, Line{st.Path, verb(st), "", max(st.New.Entry.Size, st.Expect.Entry.Size)})
+		why := ""
+		if st.Aside != nil {
+			why = st.Aside.Why + ", and would be saved as a conflict"
+		}
+		out = append(out, Line{st.Path, verb(st), why, max(st.New.Entry.Size, st.Expect.Entry.Size)})
 	}
 	return append(out, p.lines...)
 }

@@ -9,22 +9,20 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// openRoot opens and locks the directory of a tree.
-func openRoot(tree config.Tree) (vfs.FS, error) {
+// openRoot opens and locks the directory of a tree. A dry run takes no lock.
+func openRoot(tree config.Tree, dryRun bool) (vfs.FS, error) {
 	uid, gid, err := config.ParseOwner(tree.Owner)
 	if err != nil {
 		return nil, refused(CodeRoot, "owner %q of tree %s: %v", tree.Owner, tree.Name, err)
 	}
-	root, err := vfs.OpenRoot(tree.Path, vfs.Options{Owner: vfs.Owner{UID: uid, GID: gid}})
+	root, err := vfs.OpenRoot(tree.Path, vfs.Options{Owner: vfs.Owner{UID: uid, GID: gid}, ReadOnly: dryRun, Lock: !dryRun})
 	if err != nil {
 		return nil, err
-	}
-	if err := root.Lock(); err != nil {
-		return nil, errors.Join(err, root.Close())
 	}
 	return root, nil
 }
@@ -41,42 +39,73 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHell
 		return nil, err
 	}
 	records := filepath.Join(r.treeDir(tree.Name), "records")
-	if _, err := os.Lstat(records); errors.Is(err, os.ErrNotExist) {
-		// The first push creates the root, but not the directories above it, because
-		// one of them may be a mount point.
-		mkdir := os.Mkdir
-		if hello.GetMakeParents() {
-			mkdir = os.MkdirAll
-		}
-		if err := mkdir(tree.Path, 0o755); err != nil && !errors.Is(err, os.ErrExist) {
-			return nil, refused(CodeRoot, "%v; create the directory above it, or name another path", err)
-		}
-	}
-	t, err := worktree.OpenTarget(worktree.Config{
+	cfg := worktree.Config{
 		Tree: tree.Name, ClusterID: "target", TreeID: "target",
 		OpenRoot: func() (vfs.FS, error) {
 			if root := listed; root != nil {
 				listed = nil // it is opened again if it was replaced
 				return root, nil
 			}
-			return openRoot(tree)
+			return openRoot(tree, hello.GetDryRun())
 		},
 		Records: records, Blobs: r.blobs, Ignore: ignore, ModeMask: modeMask(tree), Reserve: r.cfg.Reserve,
 		Unmarked: hello.GetUnmarked, BootID: bootID(), Logger: r.cfg.Log,
-	}, manifest.OrderOf(tree.Preset), hello.GetFresh())
+	}
+	var t *worktree.Target
+	missing, err := makeRoot(tree.Path, records, hello)
+	switch {
+	case err != nil:
+	case hello.GetDryRun():
+		if missing {
+			cfg.OpenRoot = nil
+		}
+		t, err = worktree.PreviewTarget(cfg, hello.GetFresh())
+	default:
+		t, err = worktree.OpenTarget(cfg, manifest.OrderOf(tree.Preset), hello.GetFresh() || missing)
+	}
 	switch {
 	case err == nil:
 		return t, nil
-	case errors.Is(err, vfs.ErrLocked):
+	case errors.Is(err, vfs.ErrLocked), errors.Is(err, sealed.ErrInUse):
 		return nil, refused(CodeBusy, "another push to %s is running; try again when it has ended", tree.Path)
 	case errors.Is(err, worktree.ErrRootBare):
 		return nil, refused(CodeRootBare, "%s was pushed to before, and has lost its marker. "+
-			"Either it was emptied or replaced, or a file system is not mounted there. "+
+			"Either it was emptied, renamed or replaced, or a file system is not mounted there. "+
 			"Nothing was changed. Restore it, or push with --fresh-root to fill this directory again", tree.Path)
 	case errors.Is(err, worktree.ErrRootLost):
 		return nil, refused(CodeRoot, "%v", strings.ReplaceAll(err.Error(), "this node", "this target"))
 	}
 	return nil, err
+}
+
+// makeRoot creates a root that does not exist, except in a dry run, and reports whether it was missing.
+// It creates the directories above it only on request, because one of them may be a mount point.
+func makeRoot(path, records string, hello *pb.PushHello) (missing bool, err error) {
+	path = filepath.Clean(path)
+	above := path
+	for ; above != filepath.Dir(above); above = filepath.Dir(above) {
+		if _, err := os.Lstat(above); !errors.Is(err, os.ErrNotExist) {
+			break
+		}
+	}
+	if above == path {
+		return false, nil
+	}
+	if above != filepath.Dir(path) && !hello.GetMakeParents() {
+		return true, refused(CodeRoot, "cannot create %s; create the directory above it, push with --mkpath, or name another path", path)
+	}
+	if !hello.GetFresh() {
+		if err := worktree.CheckRemoved(records, above); err != nil {
+			return true, err
+		}
+	}
+	if hello.GetDryRun() {
+		return true, nil
+	}
+	if err := os.MkdirAll(path, worktree.DefaultModeMask); err != nil {
+		return true, refused(CodeRoot, "%v; create the directory, or name another path", err)
+	}
+	return true, nil
 }
 
 func bootID() string {

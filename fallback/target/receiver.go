@@ -79,14 +79,19 @@ func OpenReceiver(cfg ReceiverConfig) (*Receiver, error) {
 			return nil, fmt.Errorf("tree %s: %w", t.Name, err)
 		}
 	}
-	if err := os.MkdirAll(filepath.Join(cfg.DataDir, "partial"), 0o700); err != nil {
-		return nil, fmt.Errorf("make the data directory: %w", err)
-	}
 	r := &Receiver{cfg: cfg, codec: delta.NewCodec(), busy: map[string]bool{}}
 	if cfg.Late {
 		return r, nil
 	}
 	return r, r.openDataDir()
+}
+
+// makeDataDir makes a directory in the data directory, and that one too.
+func makeDataDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("make the data directory: %w; name another one with --remote-data-dir (push) or --data-dir (receive)", err)
+	}
+	return nil
 }
 
 // lockDir makes sure that only one process uses a data directory.
@@ -152,7 +157,7 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 	for _, t := range r.cfg.Trees {
 		t = withPushersRules(t, &hello)
 		o := &pb.PushTarget{Name: t.Name, Preset: t.Preset, ModeMask: modeMask(t)}
-		for _, g := range t.Ignore {
+		for _, g := range slices.Concat(t.Ignore, manifest.OwnPatterns()) { // an older pusher would send such files
 			o.Ignore = append(o.Ignore, []byte(g))
 		}
 		welcome.Trees = append(welcome.Trees, o)
@@ -206,15 +211,17 @@ func (r *Receiver) findTree(name string) (config.Tree, error) {
 	return r.cfg.Trees[i], nil
 }
 
-// claim reserves a tree for one session.
-func (r *Receiver) claim(name string) (release func(), err error) {
+// claim reserves a tree for one session. A dry run needs no data directory.
+func (r *Receiver) claim(name string, dryRun bool) (release func(), err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.busy[name] {
 		return nil, refused(CodeBusy, "another push to tree %s is running; try again when it has ended", name)
 	}
-	if err := r.openDataDir(); err != nil {
-		return nil, err
+	if !dryRun {
+		if err := r.openDataDir(); err != nil {
+			return nil, err
+		}
 	}
 	r.busy[name] = true
 	return func() {
@@ -228,6 +235,9 @@ func (r *Receiver) claim(name string) (release func(), err error) {
 func (r *Receiver) openDataDir() (err error) {
 	if r.blobs != nil {
 		return nil
+	}
+	if err := makeDataDir(r.partialDir()); err != nil {
+		return err
 	}
 	lock, err := lockDir(r.cfg.DataDir)
 	if err != nil {

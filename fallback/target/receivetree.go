@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -74,8 +73,10 @@ func (r *Receiver) serveTree(ctx context.Context, l *link, hello *pb.PushHello, 
 		}
 		tree.Owner = owner
 	}
-	if err := os.MkdirAll(r.treeDir(tree.Name), 0o700); err != nil {
-		return err
+	if !hello.GetDryRun() {
+		if err := makeDataDir(r.treeDir(tree.Name)); err != nil {
+			return err
+		}
 	}
 	if hello.GetEpoch() == 0 || hello.GetCluster() == "" { // a push by `gatesync push`
 		return r.receiveTree(ctx, l, hello, m, tree, time.Duration(min(hello.GetWaitMillis(), maxWaitMillis))*time.Millisecond)
@@ -100,7 +101,7 @@ func (r *Receiver) receiveTree(
 	ctx context.Context, l *link, hello *pb.PushHello, m *pb.PushTree, tree config.Tree, timeout time.Duration,
 ) (err error) {
 	var release func()
-	if err := retryFor(ctx, timeout, func() (err error) { release, err = r.claim(tree.Name); return err }, isBusy); err != nil {
+	if err := retryFor(ctx, timeout, func() (err error) { release, err = r.claim(tree.Name, hello.GetDryRun()); return err }, isBusy); err != nil {
 		return err
 	}
 	defer release()
@@ -151,15 +152,14 @@ func (r *Receiver) receiveTree(
 	if hello.GetKeepModes() {
 		x.keepModes()
 	}
+	x.adoptShared()
 	p := decide(planInput{
 		disk: x.disk, wants: x.wants, gone: x.gone, policy: Policy(hello.GetDelete()),
 		limit: r.cfg.Limit, recent: x.state.recent(time.Now()), rev: x.t.Revision(), committedDeletes: meant,
+		addedInHold: x.state.AddedInHold,
 	})
 	if hello.GetDryRun() {
-		x.lines = p.dryRunLines()
-		for _, st := range p.steps {
-			x.noteChange(st)
-		}
+		x.predict(p)
 		return x.sendReport()
 	}
 	x.forget()
@@ -172,8 +172,15 @@ func (r *Receiver) receiveTree(
 	if err := x.noteAfterDue(p); err != nil {
 		return err
 	}
+	if len(p.addedInHold)+len(x.state.AddedInHold) > 0 && Policy(hello.GetDelete()) != DeleteNo {
+		x.state.AddedInHold = p.addedInHold
+		if err := x.state.write(stateFile); err != nil {
+			return err
+		}
+	}
 	deleted, err := x.apply(ctx, p)
-	if deleted > 0 {
+	x.share()
+	if deleted -= p.excused; deleted > 0 {
 		x.state.Deletes = append(x.state.Deletes, deletion{At: time.Now(), Count: deleted})
 		err = errors.Join(err, x.state.write(stateFile))
 	}
@@ -232,7 +239,7 @@ func (x *treeReceiver) apply(ctx context.Context, p plan) (deleted int, err erro
 				again = append(again, st)
 			case res.Outcome == loop.StepLeft:
 				x.keepParents(res.Path)
-				x.line(Line{res.Path, WhatHeld, "the directory holds ignored files", 0})
+				x.line(Line{res.Path, WhatHeld, whyIgnoredInside, 0})
 			default:
 				why := "not done"
 				if res.Err != nil {
@@ -342,12 +349,18 @@ func (x *treeReceiver) noteChange(st loop.Step) {
 
 func (x *treeReceiver) line(l Line) { x.lines = append(x.lines, l) }
 
+// wantedPaths returns the paths at which the tree differed from the source.
+func (x *treeReceiver) wantedPaths() map[manifest.Path]bool {
+	paths := make(map[manifest.Path]bool, len(x.wants))
+	for _, w := range x.wants {
+		paths[w.path] = !w.met
+	}
+	return paths
+}
+
 // recordAgreement saves the entries that already were as they should be.
 func (x *treeReceiver) recordAgreement(ctx context.Context) error {
-	changed := map[manifest.Path]bool{}
-	for _, w := range x.wants {
-		changed[w.path] = !w.met
-	}
+	changed := x.wantedPaths()
 	var updates []loop.Update
 	for _, v := range x.disk {
 		switch {

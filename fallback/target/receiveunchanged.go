@@ -33,7 +33,7 @@ func (x *treeReceiver) unchanged(ctx context.Context, m *pb.PushTree) (same bool
 	if err != nil {
 		return false, nil, err
 	}
-	root, err := openRoot(x.tree)
+	root, err := openRoot(x.tree, x.hello.GetDryRun())
 	if err != nil {
 		return false, nil, nil
 	}

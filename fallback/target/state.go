@@ -18,6 +18,8 @@ type treeState struct {
 	Incarnation uint64     `json:"incarnation,omitempty"` // of that cluster
 	Revision    uint64     `json:"revision,omitempty"`    // of the newest push
 	Deletes     []deletion `json:"deletes,omitempty"`
+	// AddedInHold has the paths of the files that pushes have added while the guard held their deletions.
+	AddedInHold [][]byte `json:"added_in_hold,omitempty"`
 }
 
 type deletion struct {

@@ -64,6 +64,11 @@ type Change struct {
 	WasEmptied bool
 	// NewRoot is true if another directory has replaced the root. An empty one is held even if the tree has only one file.
 	NewRoot bool
+	// LostBefore is the number of files that recent changes have lost, beside those in Missing.
+	LostBefore int
+	// OtherSource is true if the change may come from a wrong directory, as a push can. Unrelated new files
+	// then replace nothing, and a tree that keeps or replaces none of its files counts as emptied.
+	OtherSource bool
 }
 
 // Verdict is the result of Judge. Its maps lead from an index of Change.Missing to one of Change.New.
@@ -87,7 +92,10 @@ func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 	v := Verdict{Moved: m.moves()}
 	left, held := c.left(v.Moved), c.count(Held)
 	exceeded := func() bool {
-		v.Lost, v.Size = len(m.open), left+len(m.open)
+		v.Lost, v.Size = len(m.open)+c.LostBefore, left+len(m.open)+c.LostBefore
+		if c.OtherSource { // files that succeed none do not make the loss look smaller
+			v.Size -= len(m.free)
+		}
 		if c.MaxSize > 0 {
 			v.Size = min(v.Size, c.MaxSize)
 		}
@@ -101,11 +109,17 @@ func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 	if v.Hold = exceeded() || v.Emptied; v.Emptied {
 		return v
 	}
-	small := !v.Hold && held == 0
+	small := !v.Hold && held == 0 && !c.OtherSource
 	if c.Present != nil && (!small || m.missesNewFiles()) {
 		v.Copies = m.excuse(newOriginals(c.Present, c.Missing).has)
 	}
 	if v.Refilled = m.refills(v.Moved); small {
+		return v
+	}
+	if c.OtherSource {
+		v.Replaced = m.successors(c.Kept+len(v.Moved) > 0)
+		v.Emptied = c.Kept+len(v.Moved)+len(v.Replaced) == 0 && len(m.open) > 1
+		v.Hold = exceeded() || v.Emptied
 		return v
 	}
 	lost := slices.Clone(m.open)

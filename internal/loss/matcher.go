@@ -5,7 +5,9 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
@@ -150,6 +152,31 @@ func (m *matcher) replace(fits func(Missing, New) bool) map[int]int {
 		maps.Copy(all, others)
 	}
 	return all
+}
+
+// successors is replacements for a change that may come from a wrong directory. Unless other files show that
+// the trees are related, a new file must also begin with the same word as the one that it replaces.
+func (m *matcher) successors(related bool) map[int]int {
+	fits := func(Missing, New) bool { return true }
+	all := pair(m, nameKey, fits)
+	m.take(all)
+	key := extensionKey
+	if !related && len(all) == 0 {
+		key = firstWordKey
+	}
+	similar := pair(m, key, fits)
+	m.take(similar)
+	maps.Copy(all, similar)
+	return all
+}
+
+// firstWordKey is equal for orders_1.0.car and orders_1.1.car in one directory.
+func firstWordKey(f File) string {
+	name := f.Path.Base()
+	if end := strings.IndexFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }); end >= 0 {
+		name = name[:end]
+	}
+	return extensionKey(f) + "/" + name
 }
 
 func nameKey(f File) string { return f.Path.Base() }

@@ -47,25 +47,9 @@ func (t *Tree) followRules(known recordState) error {
 	if err != nil || bytes.Equal(now, known.rules) {
 		return err
 	}
-	var forget []loop.Update
-	if known.rules != nil {
-		var patterns []string
-		if err := json.Unmarshal(known.rules, &patterns); err != nil {
-			return fmt.Errorf("the rules of the last run: %w", err)
-		}
-		before, err := manifest.NewIgnore("", inGitSyntax(patterns))
-		if err != nil {
-			return fmt.Errorf("the rules of the last run: %w", err)
-		}
-		known.state.Ancestors.All(func(p manifest.Path, a loop.Ancestor) bool {
-			if dir := a.Entry.IsDir(); before.Match(p, dir) && !t.cfg.Ignore.Match(p, dir) {
-				forget = append(forget, loop.Update{Path: p})
-			}
-			return true
-		})
-	}
-	for _, u := range forget {
-		known.state.Ancestors.Delete(u.Path)
+	forget, err := t.forgetUnignored(known)
+	if err != nil {
+		return err
 	}
 	if len(forget) > 0 { // before the rules, so that a crash in between loses nothing
 		if err := t.records.db.Update(Job{Updates: forget}.write); err != nil {
@@ -73,4 +57,29 @@ func (t *Tree) followRules(known recordState) error {
 		}
 	}
 	return t.records.setMeta(map[string][]byte{metaRules: now})
+}
+
+// forgetUnignored removes the ancestors in memory that only the rules of the last run ignore.
+func (t *Tree) forgetUnignored(known recordState) (forget []loop.Update, err error) {
+	if known.rules == nil {
+		return nil, nil
+	}
+	var patterns []string
+	if err := json.Unmarshal(known.rules, &patterns); err != nil {
+		return nil, fmt.Errorf("the rules of the last run: %w", err)
+	}
+	before, err := manifest.NewIgnore("", inGitSyntax(patterns))
+	if err != nil {
+		return nil, fmt.Errorf("the rules of the last run: %w", err)
+	}
+	known.state.Ancestors.All(func(p manifest.Path, a loop.Ancestor) bool {
+		if dir := a.Entry.IsDir(); before.Match(p, dir) && !t.cfg.Ignore.Match(p, dir) {
+			forget = append(forget, loop.Update{Path: p})
+		}
+		return true
+	})
+	for _, u := range forget {
+		known.state.Ancestors.Delete(u.Path)
+	}
+	return forget, nil
 }

@@ -24,6 +24,9 @@ type Surveyed struct {
 // Busy files get a second look after all others have had their first. Where leases
 // do not work, all files therefore rest in the same quiet period.
 func (t *Target) Survey(ctx context.Context, fn func(Surveyed) error) error {
+	if t.missing {
+		return nil
+	}
 	g, done, err := t.tree.root.Borrow()
 	if err != nil {
 		return err

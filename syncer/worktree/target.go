@@ -23,6 +23,7 @@ type Target struct {
 	busyTimeout time.Duration
 	stopRecords context.CancelFunc // of the persister
 	background  sync.WaitGroup
+	missing     bool // a preview of a root that does not exist
 }
 
 // busyTimeout is how long a survey waits for files that a program is writing.
@@ -96,7 +97,31 @@ func (k *rootKeeper) tendTarget() {
 func (t *Target) Close() error {
 	t.stopRecords()
 	t.background.Wait()
+	if t.tree.records == nil { // a preview
+		return t.tree.root.close()
+	}
 	return t.tree.Close()
+}
+
+// ReadPushed returns the root's vfs.PushedList, or nil if that cannot be read.
+func (t *Target) ReadPushed() []byte {
+	g, done, err := t.tree.root.Borrow()
+	if err != nil {
+		return nil
+	}
+	defer done()
+	list, _ := vfs.PushedListOf(g.FS).ReadPushed()
+	return list
+}
+
+// WritePushed replaces the root's vfs.PushedList.
+func (t *Target) WritePushed(list func() []byte) error {
+	g, done, err := t.tree.root.Borrow()
+	if err != nil {
+		return err
+	}
+	defer done()
+	return vfs.PushedListOf(g.FS).WritePushed(list)
 }
 
 // Known returns how many entries the tree had after the last push.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strings"
 
@@ -100,7 +101,10 @@ func (a *app) receiveTrees(cfg *target.ReceiverConfig, trees []string, dataDirSe
 	switch {
 	case dataDirSet:
 	case stdio:
-		cfg.DataDir = a.stdioDataDir(check.Trees)
+		if cfg.DataDir = a.stdioDataDir(check.Trees); cfg.DataDir == "" {
+			return errors.New("this user has no home directory for the target's records; " +
+				"set HOME, or name a directory with --remote-data-dir (push) or --data-dir (receive)")
+		}
 	default:
 		cfg.DataDir = defaultDataDir + "-target"
 	}
@@ -109,15 +113,22 @@ func (a *app) receiveTrees(cfg *target.ReceiverConfig, trees []string, dataDirSe
 }
 
 // stdioDataDir returns the default data directory of a single push. It is below the
-// user's state directory, and every tree has another one.
+// user's state directory, and every tree has another one. It is "" if the user has no home directory.
 func (a *app) stdioDataDir(trees []config.Tree) string {
 	base := ""
 	for _, kv := range a.Environ {
 		if v, ok := strings.CutPrefix(kv, "XDG_STATE_HOME="); ok && filepath.IsAbs(v) {
 			base = v
-		} else if v, ok := strings.CutPrefix(kv, "HOME="); ok && base == "" && v != "" {
+		} else if v, ok := strings.CutPrefix(kv, "HOME="); ok && base == "" && filepath.IsAbs(v) {
 			base = filepath.Join(v, ".local", "state")
 		}
+	}
+	if base == "" { // as in some services and containers
+		u, err := user.Current()
+		if err != nil || !filepath.IsAbs(u.HomeDir) {
+			return ""
+		}
+		base = filepath.Join(u.HomeDir, ".local", "state")
 	}
 	h := blake3.New()
 	for _, t := range trees {
