@@ -28,7 +28,10 @@ func (o Options) ConflictsCommand(s target.Summary, args ...string) string {
 func shellLine(words []string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {
-		quoted[i] = text.Quote(w)
+		rest := strings.TrimLeft(w, "-") // text.Quote would put options into quotes
+		if quoted[i] = w; rest != "" || w == "" {
+			quoted[i] = w[:len(w)-len(rest)] + text.Quote(rest)
+		}
 	}
 	return strings.Join(quoted, " ")
 }
