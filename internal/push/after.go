@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/text"
@@ -74,7 +75,10 @@ func (c *afterCommand) run(ctx context.Context) error {
 	out, err := output(exec.CommandContext(ctx, line[0], line[1:]...))
 	before, after, started := bytes.Cut(out, []byte(startedMark))
 	if !started {
-		return fmt.Errorf("ssh did not start --after%s (a key with a forced command needs `gatesync receive --after` in that command)", tail(out))
+		if !utf8.Valid(out) || bytes.IndexByte(out, 0) >= 0 { // a receiver has answered
+			return errors.New("this key has a forced command, so --after cannot run (give it to `gatesync receive` there)")
+		}
+		return fmt.Errorf("ssh did not start --after%s", tail(out))
 	}
 	return afterError(slices.Concat(before, after), err)
 }

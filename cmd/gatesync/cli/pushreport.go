@@ -50,7 +50,8 @@ func newJSONPushes(pushes []*targetPush) []jsonPush {
 		for _, s := range p.done {
 			j := jsonPush{
 				Target: p.name, Tree: s.Tree, Added: s.Added, Changed: s.Changed, Deleted: s.Deleted, Unchanged: s.Unchanged,
-				Files: s.Files, Content: s.Content, Resumed: s.Resumed, Total: s.Total, Sent: s.Sent, Received: s.Received, Paths: []jsonPushPath{},
+				Files: s.Files, Content: s.Content, Resumed: s.Resumed, Total: s.Total, Sent: s.Sent, Received: s.Received,
+				Paths: []jsonPushPath{},
 			}
 			for _, l := range s.Lines {
 				j.Paths = append(j.Paths, jsonPushPath{newJSONPath([]byte(l.Path)), l.What, l.Why, l.Size})
@@ -107,7 +108,8 @@ func (r pushReport) adviseOnKept(p *targetPush, s target.Summary) {
 	}
 	for _, l := range s.Lines {
 		if id := s.Conflicts[l.Path]; l.What == target.WhatKept && id != "" {
-			fmt.Fprintf(w, "to see the replaced %s, run%s `%s`\n", text.Path(string(l.Path)), where, p.options.ConflictsCommand(s, "show", id))
+			command := p.options.ConflictsCommand(s, "show", id)
+			fmt.Fprintf(w, "to see the replaced %s, run%s `%s`\n", text.Path(string(l.Path)), where, command)
 		} else if l.What == target.WhatKept {
 			unnamed = true
 		}
