@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,7 +50,16 @@ func TestPushBringsItsProgram(t *testing.T) {
 	}
 
 	files(t, b.src, map[string]string{"third": "3"})
-	b.must("--bring-program")
+	if err := os.WriteFile(filepath.Join(b.dst, "second"), []byte("edited there"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	a := runCommand(b.command("--bring-program"))
+	_, advice, _ := strings.Cut(a.stdout, "`")
+	advice, _, _ = strings.Cut(advice, "`")
+	if shown := runCommand(exec.Command("sh", "-c", advice)); a.code != 0 || !strings.Contains(shown.stdout, "edited there") {
+		t.Fatalf("the push gave %+v, and its advice %+v", a, shown)
+	}
+	b.same()
 	if used, err := os.Stat(copies[0]); err != nil || !os.SameFile(used, repaired) {
 		t.Fatalf("an intact copy was uploaded again: %v", err)
 	}

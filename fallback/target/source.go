@@ -101,6 +101,8 @@ type Summary struct {
 	// ids of the first new conflicts. Older targets report neither.
 	DataDir   string
 	Conflicts map[manifest.Path]string
+
+	Program string // the shell words that run the target's gatesync, if the push has brought it
 }
 
 // Held counts the paths that a guard has held.

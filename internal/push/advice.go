@@ -21,7 +21,7 @@ func (o Options) ConflictsCommand(s target.Summary, args ...string) string {
 	if !o.To.IsSSH() {
 		return "gatesync " + shellLine(args)
 	}
-	program := cmp.Or(o.RemoteBinary, "gatesync")
+	program := cmp.Or(s.Program, o.RemoteBinary, "gatesync")
 	return shellLine(o.To.SSH.CommandLine(o.SSH, program+" "+shellLine(args)))
 }
 

@@ -80,6 +80,7 @@ func Run(ctx context.Context, o Options) ([]target.Summary, error) {
 		return nil, err
 	}
 	done, err := target.Push(ctx, conn.stream, src, o.Push)
+	nameBroughtProgram(done, conn)
 	if err = conn.end(err); err == nil && after != nil {
 		err = after.finish(ctx, done)
 	}
