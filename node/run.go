@@ -288,7 +288,7 @@ func (n *Node) current(ctx context.Context) error {
 func (n *Node) explainer() *api.Explainer {
 	return &api.Explainer{
 		Self: n.file.Node, Name: n.file.Name, Peers: n.peers, Trees: n.trees, Blobs: n.blobs, Ignore: n.ignores, Log: n.log,
-		Diverged: n.report.Diverged,
+		Diverged: n.report.Diverged, Idle: n.opts.DryRun,
 	}
 }
 

@@ -63,6 +63,17 @@ func (s *Syncer) IdleStatus(ctx context.Context) (Status, error) {
 	return st, err
 }
 
+// IdleExplain is Explain for a tree in RunIdle, whose loop knows neither the log nor the root.
+func (s *Syncer) IdleExplain(ctx context.Context, p manifest.Path) (known loop.Explanation, seen loop.Observation, later bool, err error) {
+	if known.RootLost, _ = s.tree.Root().State(); known.RootLost == "" {
+		known, seen, later, err = s.Explain(ctx, p)
+	}
+	if view, ok := s.cfg.Log.View(s.cfg.Tree); ok {
+		known.Committed, _ = view.Manifest.Get(p)
+	}
+	return known, seen, later, err
+}
+
 // endsWithEdit reports whether a guard lets go of a path once the disk matches the cluster again.
 func endsWithEdit(g loop.Guard) bool {
 	switch g {

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
@@ -24,19 +26,9 @@ func IsTarget(dataDir string) bool {
 	return err == nil
 }
 
-// conflictStore is the data directory of a target, locked, so that no push can run.
-type conflictStore struct {
-	dataDir string
-	lock    io.Closer
-}
-
-func openConflictStore(dataDir string) (*conflictStore, error) {
-	lock, err := lockDir(dataDir)
-	if err != nil {
-		return nil, err
-	}
-	return &conflictStore{dataDir, lock}, nil
-}
+// conflictStore is the data directory of a target. It does not take the lock, which a receiver that
+// listens has all the time. The records of a tree have a lock of their own.
+type conflictStore struct{ dataDir string }
 
 func (k *conflictStore) records(tree string) string {
 	return filepath.Join(k.dataDir, "trees", tree, "records")
@@ -53,7 +45,7 @@ func (k *conflictStore) list() (list []KeptItem, err error) {
 		}
 		conflicts, err := worktree.ConflictsIn(k.records(d.Name()))
 		if err != nil {
-			return nil, fmt.Errorf("tree %s: %w", d.Name(), err)
+			return nil, fmt.Errorf("tree %s: %w; if a push is running, try again when it has ended", d.Name(), err)
 		}
 		for _, c := range conflicts {
 			list = append(list, KeptItem{d.Name(), c})
@@ -77,49 +69,57 @@ func (k *conflictStore) item(id string) (KeptItem, error) {
 
 // Kept lists the conflicts of a target. It fails while a push is running.
 func Kept(dataDir string) (list []KeptItem, err error) {
-	k, err := openConflictStore(dataDir)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, k.lock.Close()) }()
-	return k.list()
+	return (&conflictStore{dataDir}).list()
 }
 
 // KeptContent writes the content of a conflict to w. It fails while a push is running.
-func KeptContent(dataDir, id string, w io.Writer) (err error) {
-	k, err := openConflictStore(dataDir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, k.lock.Close()) }()
-	item, err := k.item(id)
+func KeptContent(dataDir, id string, w io.Writer) error {
+	item, err := (&conflictStore{dataDir}).item(id)
 	if err != nil {
 		return err
 	}
 	if !item.Lost.HasContent() {
 		return fmt.Errorf("conflict %q is a %s, which has no content", id, item.Lost)
 	}
-	blobs, err := blob.Open(filepath.Join(dataDir, "blobs"), blob.Options{})
+	// Opening a blob store writes to it, so this opens a copy. Between pushes the store has only conflicts.
+	scratch, err := os.MkdirTemp("", "gatesync-conflict-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, blobs.Close()) }()
+	defer func() { _ = os.RemoveAll(scratch) }() // the content was delivered all the same
+	if err := os.CopyFS(scratch, storeWith{os.DirFS(filepath.Join(dataDir, "blobs")), item.Lost.Digest}); err != nil {
+		return fmt.Errorf("read conflict %q: %w", id, err)
+	}
+	blobs, err := blob.Open(scratch, blob.Options{})
+	if err != nil {
+		return err
+	}
 	r, err := blobs.Open(item.Lost.Digest)
-	if err != nil {
-		return err
+	if err == nil {
+		_, err = io.Copy(w, r)
+		err = errors.Join(err, r.Close())
 	}
-	defer r.Close()
-	_, err = io.Copy(w, r)
-	return err
+	return errors.Join(err, blobs.Close())
+}
+
+// storeWith is the directory of a blob store without the files of large blobs, except for one.
+type storeWith struct {
+	fs.FS
+	digest manifest.Digest
+}
+
+// ReadDir implements fs.ReadDirFS.
+func (s storeWith) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(s.FS, name)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
+		d, err := manifest.ParseDigest(e.Name())
+		return err == nil && d != s.digest
+	}), err
 }
 
 // DropKept deletes a conflict. The next push deletes its content.
-func DropKept(dataDir, id string) (err error) {
-	k, err := openConflictStore(dataDir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, k.lock.Close()) }()
+func DropKept(dataDir, id string) error {
+	k := &conflictStore{dataDir}
 	item, err := k.item(id)
 	if err != nil {
 		return err

@@ -90,6 +90,9 @@ type LocalConfig struct {
 	Settings func(reload bool) (status.Settings, error)
 }
 
+// errIdle answers a wait for trees that do not run.
+var errIdle = errors.New("no daemon is running, so they wait for the next resync")
+
 // localService answers the commands on this machine. Every user who may open the socket may do
 // everything.
 type localService struct {

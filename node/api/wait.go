@@ -21,6 +21,9 @@ import (
 // Wait waits until the gateway of every live member has loaded a revision, and every target has
 // it, if asked for that. It ends early if only a person can help.
 func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitResponse, error) {
+	if s.cfg.Idle {
+		return nil, errIdle
+	}
 	asked := ctx
 	ctx, cancel := ctx, context.CancelFunc(func() {})
 	if req.GetTimeoutNs() > 0 {

@@ -46,6 +46,7 @@ type Explainer struct {
 	}
 	// Diverged returns an error while this node's state is not the cluster's. It may be nil.
 	Diverged func() error
+	Idle     bool // see LocalConfig
 }
 
 // diverged calls a Diverged function that may be nil.
@@ -65,11 +66,15 @@ func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) w
 	if !ok {
 		return why.Answer{Node: e.Name, Error: "the node does not have this tree"}
 	}
-	known, seen, large, err := t.Syncer.Explain(ctx, p)
+	explain := t.Syncer.Explain
+	if e.Idle {
+		explain = t.Syncer.IdleExplain
+	}
+	known, seen, large, err := explain(ctx, p)
 	if err != nil {
 		return why.Answer{Node: e.Name, Error: "the tree does not answer: " + err.Error()}
 	}
-	f := why.Facts{Path: p, Loop: known, Seen: seen, Large: large, Refused: t.Release.Lacks(p)}
+	f := why.Facts{Path: p, Loop: known, Seen: seen, Large: large, Refused: t.Release.Lacks(p), NoDaemon: e.Idle}
 	f.Rule, f.Matched = e.Ignore[tree].Rule(p, seen.Entry.IsDir() || known.Committed.Entry.IsDir())
 	if all, err := t.Syncer.Worktree().Conflicts(); err == nil {
 		for _, c := range all {

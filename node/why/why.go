@@ -89,6 +89,7 @@ type Facts struct {
 	Refused   string              // why the committed version is not taken here; "" if it is
 	Missing   bool                // the content of the committed file is not on this node
 	Holders   []string            // other nodes that answer and have it
+	NoDaemon  bool                // only a command runs the node
 }
 
 // Explain describes the entry at a path, and why it differs from the cluster's.
@@ -121,10 +122,13 @@ func Explain(f Facts) Answer {
 			"an edit lost a conflict (%s) and was saved: `gatesync conflicts show %s` on that node", c.Why, c.ID)
 	}
 	if f.Rule == "" && !a.Same {
+		f.Missing = f.Missing && !f.NoDaemon // the next resync fetches the content
 		trouble(f, say)
 	}
 	if !a.Same && len(a.Reasons) == 0 {
 		switch {
+		case f.NoDaemon:
+			say("waiting", time.Time{}, "no daemon is running, so changes wait for the next `gatesync resync` on that node")
 		case f.Loop.Settling:
 			say("waiting", time.Time{}, "the tree has not been compared with the cluster yet since the daemon started")
 		case f.Loop.Working:
