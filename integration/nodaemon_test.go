@@ -168,3 +168,19 @@ func TestNoDaemon_HeldFollowsTheDisk(t *testing.T) {
 	remove(t, n.tree, "pipe")
 	expectAnswer(t, n.ask("held"), 0, "nothing is held")
 }
+
+func TestNoDaemon_ConflictsOfAListeningTarget(t *testing.T) {
+	b := newPushBed(t)
+	b.listen("--tree", "server="+b.dst)
+	write(t, b.src, "a.xml", "pushed")
+	b.must()
+	write(t, b.dst, "a.xml", "edited at the target")
+	b.must()
+	list := runIn(t, "conflicts", "--data-dir", b.data)
+	id := strings.Fields(strings.Split(list, "\n")[1])[0]
+	if got := runIn(t, "conflicts", "--data-dir", b.data, "show", id); got != "edited at the target" {
+		t.Fatalf("content %q of\n%s", got, list)
+	}
+	runIn(t, "conflicts", "--data-dir", b.data, "drop", id)
+	b.must()
+}
