@@ -33,6 +33,7 @@ func (x *treeReceiver) noteAfterDue(p plan) error {
 
 // finish runs ReceiverConfig.After if it is due and the tree is complete, and sends the report.
 func (x *treeReceiver) finish(ctx context.Context) error {
+	x.finishCopy()
 	x.nameConflicts()
 	failed := slices.ContainsFunc(x.lines, func(l Line) bool { return l.What == WhatFailed && l.Why != whyVanished })
 	if x.r.cfg.After == nil || x.hello.GetDryRun() || failed {

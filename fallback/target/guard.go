@@ -12,7 +12,7 @@ import (
 // judgeDeletions asks the deletion guard about the entries that may be deleted. It returns them, or
 // holds all of them.
 func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surveyed {
-	if d.policy != DeleteHeld || d.committedDeletes || !slices.ContainsFunc(leaving, isFile) {
+	if d.policy != DeleteHeld && !d.alwaysGuard || d.committedDeletes || !slices.ContainsFunc(leaving, isFile) {
 		return leaving
 	}
 	change := d.netChange(leaving)

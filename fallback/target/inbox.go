@@ -23,10 +23,11 @@ const (
 type inbox struct {
 	conn   io.Reader
 	heard  func(n int) // called for received bytes
-	silent func()
+	silent func(time.Duration)
 	stop   chan struct{}
 	tasks  sync.WaitGroup
 	steps  atomic.Int64 // of silence
+	limit  atomic.Int64 // of steps
 
 	mu     sync.Mutex
 	change *sync.Cond // of the fields below
@@ -37,13 +38,17 @@ type inbox struct {
 	closed bool
 }
 
-func newInbox(conn io.Reader, heard func(n int), silent func()) *inbox {
+func newInbox(conn io.Reader, heard func(n int), silent func(time.Duration)) *inbox {
 	b := &inbox{conn: conn, heard: heard, silent: silent, stop: make(chan struct{}), ring: make([]byte, inboxSize)}
 	b.change = sync.NewCond(&b.mu)
+	b.allow(silenceTimeout)
 	b.tasks.Go(b.fill)
 	b.tasks.Go(b.watch)
 	return b
 }
+
+// allow sets how long the stream may be silent.
+func (b *inbox) allow(silence time.Duration) { b.limit.Store(int64(silence / silenceStep)) }
 
 // fill reads the stream into the ring until it fails or the inbox is closed.
 func (b *inbox) fill() {
@@ -97,8 +102,8 @@ func (b *inbox) watch() {
 			return
 		case <-tick.C:
 		}
-		if b.steps.Add(1) == int64(silenceTimeout/silenceStep) {
-			b.silent()
+		if steps := b.steps.Add(1); steps >= b.limit.Load() {
+			b.silent(time.Duration(steps) * silenceStep)
 			return
 		}
 	}

@@ -53,8 +53,8 @@ const (
 var (
 	// ErrProtocol means that the other end violates the protocol.
 	ErrProtocol = errors.New("the other end does not speak this protocol")
-	// errSilent means that the other end has sent nothing for silenceTimeout.
-	errSilent = fmt.Errorf("nothing was heard of the other end for %s", silenceTimeout)
+	// ErrSilent means that the other end has sent nothing for too long.
+	ErrSilent = errors.New("nothing was heard of the other end")
 )
 
 // magic is the first thing that a target sends. It marks the end of what a login shell
@@ -76,13 +76,14 @@ type link struct {
 	in, out    atomic.Int64           // bytes
 	cause      atomic.Pointer[error]  // why this end has closed the link
 	cancel     context.CancelFunc     // ends the heartbeats, and a wait for the rate limit
+	beat       *time.Ticker
 	heartbeats sync.WaitGroup
 }
 
 func newLink(conn io.ReadWriteCloser, limit int64) *link {
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &link{conn: conn, cancel: cancel}
-	l.inbox = newInbox(conn, func(n int) { l.in.Add(int64(n)) }, func() { l.abort(errSilent) })
+	l := &link{conn: conn, cancel: cancel, beat: time.NewTicker(heartbeatInterval)}
+	l.inbox = newInbox(conn, func(n int) { l.in.Add(int64(n)) }, func(d time.Duration) { l.abort(fmt.Errorf("%w for %s", ErrSilent, d)) })
 	l.r = bufio.NewReader(l.inbox)
 	var w io.Writer = countingWriter{conn, &l.out}
 	if limit > 0 {
@@ -121,13 +122,12 @@ func (l *link) explain(err error) error {
 
 // sendHeartbeats tells the other end regularly that this one is alive.
 func (l *link) sendHeartbeats(ctx context.Context) {
-	t := time.NewTicker(heartbeatInterval)
-	defer t.Stop()
+	defer l.beat.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-l.beat.C:
 		}
 		l.mu.Lock()
 		var err error

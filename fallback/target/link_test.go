@@ -66,7 +66,7 @@ func TestLinkGivesUpTheSilent(t *testing.T) {
 		l := newLink(here, 0)
 		defer l.close()
 		go func() { _, _ = io.Copy(io.Discard, there) }()
-		if _, _, err := l.next(); !errors.Is(err, errSilent) {
+		if _, _, err := l.next(); !errors.Is(err, ErrSilent) {
 			t.Errorf("%v", err)
 		}
 		here, there = net.Pipe()
@@ -115,7 +115,7 @@ func TestLinkNoticesSilenceWhileItWorks(t *testing.T) {
 		defer l.close()
 		go func() { _, _ = io.Copy(io.Discard, there) }()
 		time.Sleep(silenceTimeout + heartbeatInterval)
-		if err := l.send(frameProgress, &pb.PushProgress{}); !errors.Is(err, errSilent) {
+		if err := l.send(frameProgress, &pb.PushProgress{}); !errors.Is(err, ErrSilent) {
 			t.Errorf("%v", err)
 		}
 	})

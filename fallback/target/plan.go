@@ -63,6 +63,7 @@ type planInput struct {
 	recent           int      // files that the pushes of the last minute have lost
 	addedInHold      [][]byte // see treeState
 	committedDeletes bool     // the cluster that owns this tree has committed the deletions, so any number is allowed
+	alwaysGuard      bool     // the deletion guard also applies to DeleteYes
 	rev              manifest.Revision
 }
 

@@ -153,7 +153,10 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 		return err
 	}
 	welcome := &pb.PushWelcome{Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true}
-	welcome.TakesRules = true
+	welcome.TakesRules, welcome.TakesCopy = true, true
+	if seconds := hello.GetCopy().GetTimeoutSeconds(); seconds > 0 {
+		l.beat.Reset(min(heartbeatInterval, time.Duration(seconds)*time.Second/4))
+	}
 	for _, t := range r.cfg.Trees {
 		t = withPushersRules(t, &hello)
 		o := &pb.PushTarget{Name: t.Name, Preset: t.Preset, ModeMask: modeMask(t)}

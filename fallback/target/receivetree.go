@@ -109,6 +109,9 @@ func (r *Receiver) receiveTree(
 		r: r, l: l, hello: hello, tree: tree, arrived: worktree.Arrived{},
 		gone: map[manifest.Path]bool{}, skip: map[manifest.Path]bool{}, keptDirs: map[manifest.Path]bool{}, placed: map[manifest.Path]*loop.Ancestor{},
 	}
+	if err := x.beginCopy(); err != nil {
+		return err
+	}
 	stateFile := filepath.Join(r.treeDir(tree.Name), "pushed.json")
 	if x.state, err = readState(stateFile); err != nil {
 		return err
@@ -156,13 +159,14 @@ func (r *Receiver) receiveTree(
 	p := decide(planInput{
 		disk: x.disk, wants: x.wants, gone: x.gone, policy: Policy(hello.GetDelete()),
 		limit: r.cfg.Limit, recent: x.state.recent(time.Now()), rev: x.t.Revision(), committedDeletes: meant,
-		addedInHold: x.state.AddedInHold,
+		addedInHold: x.state.AddedInHold, alwaysGuard: hello.GetCopy().GetGuarded(),
 	})
 	if hello.GetDryRun() {
 		x.predict(p)
 		return x.sendReport()
 	}
 	x.forget()
+	x.setRootMode() // before the files arrive, because it may keep other users out
 	if err := x.notePusher(stateFile); err != nil {
 		return err
 	}

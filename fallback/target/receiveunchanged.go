@@ -54,6 +54,7 @@ func (x *treeReceiver) unchanged(ctx context.Context, m *pb.PushTree) (same bool
 		return false, listed, nil
 	}
 	defer root.Close()
+	x.removeStaging()
 	if err := x.l.send(frameHave, &pb.PushHave{Same: true, End: true}); err != nil {
 		return false, nil, err
 	}
@@ -73,6 +74,9 @@ func (x *treeReceiver) noteIdentity(f *footprint) error {
 	marker, err := vfs.MarkerOf(x.tree.Path)
 	if err != nil {
 		return err
+	}
+	if x.hello.GetCopy() != nil && x.hello.GetOwner() != "" { // a new owner applies to all entries
+		f.note([]byte("owner " + x.hello.GetOwner()))
 	}
 	if x.hello.GetUnmarked() { // the first such push opens the tree, which removes the marker file
 		f.note([]byte("unmarked"))

@@ -52,6 +52,9 @@ func (s *Summary) takeChanges(m *pb.PushReport) error {
 func checkRequests(o Options, w *pb.PushWelcome) error {
 	var what string
 	switch {
+	case o.Copy != nil && !w.GetTakesCopy():
+		return refused(CodeVersion, "the target is gatesync %s, which is too old for `gatesync rsync`; upgrade it, or use `gatesync push`",
+			printable(w.GetVersion()))
 	case w.GetTakesRequests():
 		return nil
 	case o.MakeParents:

@@ -68,6 +68,8 @@ type Options struct {
 	// target adds both to its own. An older target cannot: it does without TreeRules, and is refused if it lacks Rules.
 	TreeRules map[string]cluster.Rules
 	Rules     cluster.Rules
+	// Copy is set by `gatesync rsync`.
+	Copy *Copy
 	// Begin is called when the target has let the source in, before the source is read.
 	// It may wait. If it fails, the push ends. nil: start at once.
 	Begin func(ctx context.Context) error
@@ -103,6 +105,9 @@ type Summary struct {
 	Conflicts map[manifest.Path]string
 
 	Program string // the shell words that run the target's gatesync, if the push has brought it
+	// With Options.Copy: how many directories were missing, the root included, and why a mode or an owner was not set.
+	CreatedLevels  int
+	AttributeError string
 }
 
 // Held counts the paths that a guard has held.

@@ -162,6 +162,16 @@ func (c *SSHConn) Close() error {
 	return c.err
 }
 
+// SSHExitError is the failure of a push whose ssh command has ended before a target answered.
+type SSHExitError struct {
+	Code int // of ssh
+	Err  error
+}
+
+func (e *SSHExitError) Error() string { return e.Err.Error() }
+
+func (e *SSHExitError) Unwrap() error { return e.Err }
+
 // Explain adds what ssh or the other host printed to the error of a push, and what to
 // do about it. Call it after Push has returned.
 func (c *SSHConn) Explain(err error) error {
@@ -170,8 +180,13 @@ func (c *SSHConn) Explain(err error) error {
 	if !errors.As(err, &none) {
 		return err
 	}
+	code := c.cmd.ProcessState.ExitCode()
+	return &SSHExitError{code, c.explainExit(code, err)}
+}
+
+func (c *SSHConn) explainExit(code int, err error) error {
 	said := strings.TrimSpace(c.stderr.String())
-	switch code := c.cmd.ProcessState.ExitCode(); {
+	switch {
 	case code == 127 || code == 126:
 		return fmt.Errorf("there is no program %q on %s (%s): copy this gatesync there (it is one file), for example `scp gatesync %s:`, "+
 			"and name it with --remote-binary ./gatesync; or push with --bring-program", c.binary, c.host, said, c.host)

@@ -47,6 +47,9 @@ func (o *Options) route() (dialer, error) {
 
 // treeFlag returns the --tree of a receiver that this push starts.
 func (o *Options) treeFlag(at target.SSH) (string, error) {
+	if o.Push.Copy != nil { // such a receiver takes the rules from the greeting, and they may be too long for a command line
+		return at.Tree(cmp.Or(o.Tree, "tree"), "", nil)
+	}
 	rules := o.Push.RulesOf(o.Tree)
 	tree, complete, err := at.TreeWithRules(cmp.Or(o.Tree, "tree"), rules.Preset, rules.Ignore)
 	if !complete { // an older receiver must not do without them
@@ -83,8 +86,10 @@ func (o *Options) localRoute() (dialer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.From != "" && config.Nested(realPath(o.From), realPath(dir)) {
-		return nil, fmt.Errorf("%s and %s are the same directory, or one contains the other", o.From, o.To.Dir)
+	if o.From != "" {
+		if err := CheckApart(o.From, o.To.Dir); err != nil {
+			return nil, err
+		}
 	}
 	free, err := config.ParseSize(cmp.Or(o.Reserve, config.Default().FreeReserve.String()))
 	if err != nil {

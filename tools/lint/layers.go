@@ -71,6 +71,7 @@ var level = map[string]int{
 	"node/report":         11,
 	"internal/client":     9,
 	"internal/push":       5,
+	"internal/rsync":      6,
 	"internal/demo":       8,
 	"internal/setup":      3,
 	"internal/up":         11,

@@ -89,6 +89,7 @@ func TestHelpOfEveryCommand(t *testing.T) {
 			facts := !slices.Contains([]string{
 				"gatesync", "gatesync_run", "gatesync_up", "gatesync_drain", "gatesync_demo", "gatesync_top", "gatesync_conflicts_show",
 				"gatesync_cat", "gatesync_hook-service",
+				"gatesync_rsync", // its options and its output are rsync's
 			}, name)
 			if facts && c.Flags().Lookup("json") == nil {
 				t.Error("prints facts and has no --json")

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/rsync"
 )
 
 // The exit codes, documented in the root command's help.
@@ -63,9 +64,12 @@ func isSilent(err error) bool {
 // exitCode returns the exit code for the error of a command.
 func exitCode(err error) int {
 	var u *usageError
+	var asRsync *rsync.Error
 	switch {
 	case err == nil:
 		return exitDone
+	case errors.As(err, &asRsync):
+		return asRsync.Code
 	case errors.As(err, &u):
 		return exitUsage
 	case errors.Is(err, errDifferences):
@@ -95,6 +99,8 @@ func exitsOf(command string) string {
 		return usual + " · 3 differences found (--dry-run) · 4 held by a guard · 5 no quorum"
 	case "push":
 		return "0 done · 1 failed, or not everything could be pushed · 2 wrong usage · 3 differences found (--dry-run) · 4 held by a guard"
+	case "rsync":
+		return rsyncExits
 	case "doctor":
 		return "0 no problems · 1 problems found, or failed · 2 wrong usage"
 	case "wait", "deploy", "deploy commit":

@@ -49,6 +49,7 @@ type PushHello struct {
 	ListChanges bool   `protobuf:"varint,22,opt,name=list_changes,json=listChanges,proto3" json:"list_changes,omitempty"` // fill PushReport.changes
 	// The ignore rules of the source, by the name of the target's tree. "" names every tree.
 	Rules         []*PushTarget `protobuf:"bytes,30,rep,name=rules,proto3" json:"rules,omitempty"`
+	Copy          *PushCopy     `protobuf:"bytes,40,opt,name=copy,proto3" json:"copy,omitempty"` // only from `gatesync rsync`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -244,6 +245,82 @@ func (x *PushHello) GetRules() []*PushTarget {
 	return nil
 }
 
+func (x *PushHello) GetCopy() *PushCopy {
+	if x != nil {
+		return x.Copy
+	}
+	return nil
+}
+
+// PushCopy makes the target treat its tree as rsync treats a destination.
+type PushCopy struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Levels         uint32                 `protobuf:"varint,1,opt,name=levels,proto3" json:"levels,omitempty"`                                       // how many missing directories may be created, the root included
+	RootMode       uint32                 `protobuf:"varint,2,opt,name=root_mode,json=rootMode,proto3" json:"root_mode,omitempty"`                   // 0: the root keeps its mode and its owner
+	Guarded        bool                   `protobuf:"varint,3,opt,name=guarded,proto3" json:"guarded,omitempty"`                                     // hold a mass deletion whatever the policy is
+	TimeoutSeconds uint32                 `protobuf:"varint,4,opt,name=timeout_seconds,json=timeoutSeconds,proto3" json:"timeout_seconds,omitempty"` // after this much silence the pusher gives up; 0: as usual
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *PushCopy) Reset() {
+	*x = PushCopy{}
+	mi := &file_gatesync_v1_push_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PushCopy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PushCopy) ProtoMessage() {}
+
+func (x *PushCopy) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_push_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PushCopy.ProtoReflect.Descriptor instead.
+func (*PushCopy) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PushCopy) GetLevels() uint32 {
+	if x != nil {
+		return x.Levels
+	}
+	return 0
+}
+
+func (x *PushCopy) GetRootMode() uint32 {
+	if x != nil {
+		return x.RootMode
+	}
+	return 0
+}
+
+func (x *PushCopy) GetGuarded() bool {
+	if x != nil {
+		return x.Guarded
+	}
+	return false
+}
+
+func (x *PushCopy) GetTimeoutSeconds() uint32 {
+	if x != nil {
+		return x.TimeoutSeconds
+	}
+	return 0
+}
+
 // PushWelcome is the target's answer.
 type PushWelcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -255,13 +332,14 @@ type PushWelcome struct {
 	HearsChanged  bool                   `protobuf:"varint,6,opt,name=hears_changed,json=hearsChanged,proto3" json:"hears_changed,omitempty"`    // the target understands PushTree.changed
 	TakesRequests bool                   `protobuf:"varint,7,opt,name=takes_requests,json=takesRequests,proto3" json:"takes_requests,omitempty"` // the target understands the fields 18 to 22 of PushHello
 	TakesRules    bool                   `protobuf:"varint,15,opt,name=takes_rules,json=takesRules,proto3" json:"takes_rules,omitempty"`         // the rules of the trees include PushHello.rules
+	TakesCopy     bool                   `protobuf:"varint,20,opt,name=takes_copy,json=takesCopy,proto3" json:"takes_copy,omitempty"`            // the target understands PushHello.copy
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PushWelcome) Reset() {
 	*x = PushWelcome{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[1]
+	mi := &file_gatesync_v1_push_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -273,7 +351,7 @@ func (x *PushWelcome) String() string {
 func (*PushWelcome) ProtoMessage() {}
 
 func (x *PushWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[1]
+	mi := &file_gatesync_v1_push_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -286,7 +364,7 @@ func (x *PushWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushWelcome.ProtoReflect.Descriptor instead.
 func (*PushWelcome) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{1}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *PushWelcome) GetProtocol() uint32 {
@@ -345,6 +423,13 @@ func (x *PushWelcome) GetTakesRules() bool {
 	return false
 }
 
+func (x *PushWelcome) GetTakesCopy() bool {
+	if x != nil {
+		return x.TakesCopy
+	}
+	return false
+}
+
 type PushTarget struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -357,7 +442,7 @@ type PushTarget struct {
 
 func (x *PushTarget) Reset() {
 	*x = PushTarget{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[2]
+	mi := &file_gatesync_v1_push_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -369,7 +454,7 @@ func (x *PushTarget) String() string {
 func (*PushTarget) ProtoMessage() {}
 
 func (x *PushTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[2]
+	mi := &file_gatesync_v1_push_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -382,7 +467,7 @@ func (x *PushTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushTarget.ProtoReflect.Descriptor instead.
 func (*PushTarget) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{2}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PushTarget) GetName() string {
@@ -424,7 +509,7 @@ type PushRefused struct {
 
 func (x *PushRefused) Reset() {
 	*x = PushRefused{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[3]
+	mi := &file_gatesync_v1_push_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -436,7 +521,7 @@ func (x *PushRefused) String() string {
 func (*PushRefused) ProtoMessage() {}
 
 func (x *PushRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[3]
+	mi := &file_gatesync_v1_push_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -449,7 +534,7 @@ func (x *PushRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushRefused.ProtoReflect.Descriptor instead.
 func (*PushRefused) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{3}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PushRefused) GetCode() string {
@@ -484,7 +569,7 @@ type PushTree struct {
 
 func (x *PushTree) Reset() {
 	*x = PushTree{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[4]
+	mi := &file_gatesync_v1_push_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -496,7 +581,7 @@ func (x *PushTree) String() string {
 func (*PushTree) ProtoMessage() {}
 
 func (x *PushTree) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[4]
+	mi := &file_gatesync_v1_push_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -509,7 +594,7 @@ func (x *PushTree) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushTree.ProtoReflect.Descriptor instead.
 func (*PushTree) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{4}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PushTree) GetName() string {
@@ -574,7 +659,7 @@ type PushHave struct {
 
 func (x *PushHave) Reset() {
 	*x = PushHave{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[5]
+	mi := &file_gatesync_v1_push_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +671,7 @@ func (x *PushHave) String() string {
 func (*PushHave) ProtoMessage() {}
 
 func (x *PushHave) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[5]
+	mi := &file_gatesync_v1_push_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +684,7 @@ func (x *PushHave) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushHave.ProtoReflect.Descriptor instead.
 func (*PushHave) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{5}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PushHave) GetSums() []byte {
@@ -647,7 +732,7 @@ type PushWants struct {
 
 func (x *PushWants) Reset() {
 	*x = PushWants{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[6]
+	mi := &file_gatesync_v1_push_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +744,7 @@ func (x *PushWants) String() string {
 func (*PushWants) ProtoMessage() {}
 
 func (x *PushWants) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[6]
+	mi := &file_gatesync_v1_push_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +757,7 @@ func (x *PushWants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushWants.ProtoReflect.Descriptor instead.
 func (*PushWants) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{6}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PushWants) GetWants() []*PushWant {
@@ -727,7 +812,7 @@ type PushWant struct {
 
 func (x *PushWant) Reset() {
 	*x = PushWant{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[7]
+	mi := &file_gatesync_v1_push_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -739,7 +824,7 @@ func (x *PushWant) String() string {
 func (*PushWant) ProtoMessage() {}
 
 func (x *PushWant) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[7]
+	mi := &file_gatesync_v1_push_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -752,7 +837,7 @@ func (x *PushWant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushWant.ProtoReflect.Descriptor instead.
 func (*PushWant) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{7}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PushWant) GetPath() []byte {
@@ -782,7 +867,7 @@ type PushNeed struct {
 
 func (x *PushNeed) Reset() {
 	*x = PushNeed{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[8]
+	mi := &file_gatesync_v1_push_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +879,7 @@ func (x *PushNeed) String() string {
 func (*PushNeed) ProtoMessage() {}
 
 func (x *PushNeed) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[8]
+	mi := &file_gatesync_v1_push_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +892,7 @@ func (x *PushNeed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushNeed.ProtoReflect.Descriptor instead.
 func (*PushNeed) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{8}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PushNeed) GetWant() uint64 {
@@ -851,7 +936,7 @@ type PushContent struct {
 
 func (x *PushContent) Reset() {
 	*x = PushContent{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[9]
+	mi := &file_gatesync_v1_push_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -863,7 +948,7 @@ func (x *PushContent) String() string {
 func (*PushContent) ProtoMessage() {}
 
 func (x *PushContent) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[9]
+	mi := &file_gatesync_v1_push_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -876,7 +961,7 @@ func (x *PushContent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushContent.ProtoReflect.Descriptor instead.
 func (*PushContent) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{9}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PushContent) GetWants() []uint64 {
@@ -917,7 +1002,7 @@ type PushEnd struct {
 
 func (x *PushEnd) Reset() {
 	*x = PushEnd{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[10]
+	mi := &file_gatesync_v1_push_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -929,7 +1014,7 @@ func (x *PushEnd) String() string {
 func (*PushEnd) ProtoMessage() {}
 
 func (x *PushEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[10]
+	mi := &file_gatesync_v1_push_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -942,7 +1027,7 @@ func (x *PushEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushEnd.ProtoReflect.Descriptor instead.
 func (*PushEnd) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{10}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PushEnd) GetWhole() bool {
@@ -970,7 +1055,7 @@ type PushVoid struct {
 
 func (x *PushVoid) Reset() {
 	*x = PushVoid{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[11]
+	mi := &file_gatesync_v1_push_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -982,7 +1067,7 @@ func (x *PushVoid) String() string {
 func (*PushVoid) ProtoMessage() {}
 
 func (x *PushVoid) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[11]
+	mi := &file_gatesync_v1_push_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -995,7 +1080,7 @@ func (x *PushVoid) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushVoid.ProtoReflect.Descriptor instead.
 func (*PushVoid) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{11}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PushVoid) GetWant() uint64 {
@@ -1023,7 +1108,7 @@ type PushProgress struct {
 
 func (x *PushProgress) Reset() {
 	*x = PushProgress{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[12]
+	mi := &file_gatesync_v1_push_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1035,7 +1120,7 @@ func (x *PushProgress) String() string {
 func (*PushProgress) ProtoMessage() {}
 
 func (x *PushProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[12]
+	mi := &file_gatesync_v1_push_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1048,7 +1133,7 @@ func (x *PushProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushProgress.ProtoReflect.Descriptor instead.
 func (*PushProgress) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PushProgress) GetPhase() string {
@@ -1084,15 +1169,18 @@ type PushReport struct {
 	Resumed   uint64                 `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"` // bytes of content that had arrived before
 	Changes   []*PushChange          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`  // if the pusher has asked for them
 	// If content was displaced: the target's data directory, and the first of the new conflicts.
-	DataDir       string          `protobuf:"bytes,14,opt,name=data_dir,json=dataDir,proto3" json:"data_dir,omitempty"`
-	Conflicts     []*PushConflict `protobuf:"bytes,15,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DataDir   string          `protobuf:"bytes,14,opt,name=data_dir,json=dataDir,proto3" json:"data_dir,omitempty"`
+	Conflicts []*PushConflict `protobuf:"bytes,15,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
+	// With PushHello.copy: how many directories were missing, the root included, and why a mode or an owner was not set.
+	CreatedLevels  uint32 `protobuf:"varint,20,opt,name=created_levels,json=createdLevels,proto3" json:"created_levels,omitempty"`
+	AttributeError string `protobuf:"bytes,21,opt,name=attribute_error,json=attributeError,proto3" json:"attribute_error,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *PushReport) Reset() {
 	*x = PushReport{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[13]
+	mi := &file_gatesync_v1_push_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1104,7 +1192,7 @@ func (x *PushReport) String() string {
 func (*PushReport) ProtoMessage() {}
 
 func (x *PushReport) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[13]
+	mi := &file_gatesync_v1_push_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1117,7 +1205,7 @@ func (x *PushReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushReport.ProtoReflect.Descriptor instead.
 func (*PushReport) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PushReport) GetAdded() uint64 {
@@ -1190,6 +1278,20 @@ func (x *PushReport) GetConflicts() []*PushConflict {
 	return nil
 }
 
+func (x *PushReport) GetCreatedLevels() uint32 {
+	if x != nil {
+		return x.CreatedLevels
+	}
+	return 0
+}
+
+func (x *PushReport) GetAttributeError() string {
+	if x != nil {
+		return x.AttributeError
+	}
+	return ""
+}
+
 type PushConflict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -1200,7 +1302,7 @@ type PushConflict struct {
 
 func (x *PushConflict) Reset() {
 	*x = PushConflict{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	mi := &file_gatesync_v1_push_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1314,7 @@ func (x *PushConflict) String() string {
 func (*PushConflict) ProtoMessage() {}
 
 func (x *PushConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[14]
+	mi := &file_gatesync_v1_push_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1327,7 @@ func (x *PushConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushConflict.ProtoReflect.Descriptor instead.
 func (*PushConflict) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PushConflict) GetPath() []byte {
@@ -1260,7 +1362,7 @@ type PushChange struct {
 
 func (x *PushChange) Reset() {
 	*x = PushChange{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[15]
+	mi := &file_gatesync_v1_push_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1272,7 +1374,7 @@ func (x *PushChange) String() string {
 func (*PushChange) ProtoMessage() {}
 
 func (x *PushChange) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[15]
+	mi := &file_gatesync_v1_push_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1285,7 +1387,7 @@ func (x *PushChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushChange.ProtoReflect.Descriptor instead.
 func (*PushChange) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PushChange) GetPath() []byte {
@@ -1363,7 +1465,7 @@ type PushPath struct {
 
 func (x *PushPath) Reset() {
 	*x = PushPath{}
-	mi := &file_gatesync_v1_push_proto_msgTypes[16]
+	mi := &file_gatesync_v1_push_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1477,7 @@ func (x *PushPath) String() string {
 func (*PushPath) ProtoMessage() {}
 
 func (x *PushPath) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_push_proto_msgTypes[16]
+	mi := &file_gatesync_v1_push_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1490,7 @@ func (x *PushPath) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushPath.ProtoReflect.Descriptor instead.
 func (*PushPath) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PushPath) GetPath() []byte {
@@ -1423,7 +1525,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\x89\x05\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xb4\x05\n" +
 	"\tPushHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x14\n" +
@@ -1450,7 +1552,13 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
 	"keep_modes\x18\x15 \x01(\bR\tkeepModes\x12!\n" +
 	"\flist_changes\x18\x16 \x01(\bR\vlistChanges\x12-\n" +
-	"\x05rules\x18\x1e \x03(\v2\x17.gatesync.v1.PushTargetR\x05rules\"\x9a\x02\n" +
+	"\x05rules\x18\x1e \x03(\v2\x17.gatesync.v1.PushTargetR\x05rules\x12)\n" +
+	"\x04copy\x18( \x01(\v2\x15.gatesync.v1.PushCopyR\x04copy\"\x82\x01\n" +
+	"\bPushCopy\x12\x16\n" +
+	"\x06levels\x18\x01 \x01(\rR\x06levels\x12\x1b\n" +
+	"\troot_mode\x18\x02 \x01(\rR\brootMode\x12\x18\n" +
+	"\aguarded\x18\x03 \x01(\bR\aguarded\x12'\n" +
+	"\x0ftimeout_seconds\x18\x04 \x01(\rR\x0etimeoutSeconds\"\xb9\x02\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
@@ -1461,7 +1569,9 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\rhears_changed\x18\x06 \x01(\bR\fhearsChanged\x12%\n" +
 	"\x0etakes_requests\x18\a \x01(\bR\rtakesRequests\x12\x1f\n" +
 	"\vtakes_rules\x18\x0f \x01(\bR\n" +
-	"takesRules\"m\n" +
+	"takesRules\x12\x1d\n" +
+	"\n" +
+	"takes_copy\x18\x14 \x01(\bR\ttakesCopy\"m\n" +
 	"\n" +
 	"PushTarget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1514,7 +1624,7 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\fPushProgress\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x04R\x04done\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x04R\x05total\"\xd6\x02\n" +
+	"\x05total\x18\x03 \x01(\x04R\x05total\"\xa6\x03\n" +
 	"\n" +
 	"PushReport\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x18\n" +
@@ -1526,7 +1636,9 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\aresumed\x18\a \x01(\x04R\aresumed\x121\n" +
 	"\achanges\x18\b \x03(\v2\x17.gatesync.v1.PushChangeR\achanges\x12\x19\n" +
 	"\bdata_dir\x18\x0e \x01(\tR\adataDir\x127\n" +
-	"\tconflicts\x18\x0f \x03(\v2\x19.gatesync.v1.PushConflictR\tconflicts\"2\n" +
+	"\tconflicts\x18\x0f \x03(\v2\x19.gatesync.v1.PushConflictR\tconflicts\x12%\n" +
+	"\x0ecreated_levels\x18\x14 \x01(\rR\rcreatedLevels\x12'\n" +
+	"\x0fattribute_error\x18\x15 \x01(\tR\x0eattributeError\"2\n" +
 	"\fPushConflict\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"\xe2\x01\n" +
@@ -1560,40 +1672,42 @@ func file_gatesync_v1_push_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_push_proto_rawDescData
 }
 
-var file_gatesync_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_gatesync_v1_push_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_gatesync_v1_push_proto_goTypes = []any{
 	(*PushHello)(nil),    // 0: gatesync.v1.PushHello
-	(*PushWelcome)(nil),  // 1: gatesync.v1.PushWelcome
-	(*PushTarget)(nil),   // 2: gatesync.v1.PushTarget
-	(*PushRefused)(nil),  // 3: gatesync.v1.PushRefused
-	(*PushTree)(nil),     // 4: gatesync.v1.PushTree
-	(*PushHave)(nil),     // 5: gatesync.v1.PushHave
-	(*PushWants)(nil),    // 6: gatesync.v1.PushWants
-	(*PushWant)(nil),     // 7: gatesync.v1.PushWant
-	(*PushNeed)(nil),     // 8: gatesync.v1.PushNeed
-	(*PushContent)(nil),  // 9: gatesync.v1.PushContent
-	(*PushEnd)(nil),      // 10: gatesync.v1.PushEnd
-	(*PushVoid)(nil),     // 11: gatesync.v1.PushVoid
-	(*PushProgress)(nil), // 12: gatesync.v1.PushProgress
-	(*PushReport)(nil),   // 13: gatesync.v1.PushReport
-	(*PushConflict)(nil), // 14: gatesync.v1.PushConflict
-	(*PushChange)(nil),   // 15: gatesync.v1.PushChange
-	(*PushPath)(nil),     // 16: gatesync.v1.PushPath
-	(*Entry)(nil),        // 17: gatesync.v1.Entry
+	(*PushCopy)(nil),     // 1: gatesync.v1.PushCopy
+	(*PushWelcome)(nil),  // 2: gatesync.v1.PushWelcome
+	(*PushTarget)(nil),   // 3: gatesync.v1.PushTarget
+	(*PushRefused)(nil),  // 4: gatesync.v1.PushRefused
+	(*PushTree)(nil),     // 5: gatesync.v1.PushTree
+	(*PushHave)(nil),     // 6: gatesync.v1.PushHave
+	(*PushWants)(nil),    // 7: gatesync.v1.PushWants
+	(*PushWant)(nil),     // 8: gatesync.v1.PushWant
+	(*PushNeed)(nil),     // 9: gatesync.v1.PushNeed
+	(*PushContent)(nil),  // 10: gatesync.v1.PushContent
+	(*PushEnd)(nil),      // 11: gatesync.v1.PushEnd
+	(*PushVoid)(nil),     // 12: gatesync.v1.PushVoid
+	(*PushProgress)(nil), // 13: gatesync.v1.PushProgress
+	(*PushReport)(nil),   // 14: gatesync.v1.PushReport
+	(*PushConflict)(nil), // 15: gatesync.v1.PushConflict
+	(*PushChange)(nil),   // 16: gatesync.v1.PushChange
+	(*PushPath)(nil),     // 17: gatesync.v1.PushPath
+	(*Entry)(nil),        // 18: gatesync.v1.Entry
 }
 var file_gatesync_v1_push_proto_depIdxs = []int32{
-	2,  // 0: gatesync.v1.PushHello.rules:type_name -> gatesync.v1.PushTarget
-	2,  // 1: gatesync.v1.PushWelcome.trees:type_name -> gatesync.v1.PushTarget
-	7,  // 2: gatesync.v1.PushWants.wants:type_name -> gatesync.v1.PushWant
-	17, // 3: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
-	16, // 4: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
-	15, // 5: gatesync.v1.PushReport.changes:type_name -> gatesync.v1.PushChange
-	14, // 6: gatesync.v1.PushReport.conflicts:type_name -> gatesync.v1.PushConflict
-	7,  // [7:7] is the sub-list for method output_type
-	7,  // [7:7] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	3,  // 0: gatesync.v1.PushHello.rules:type_name -> gatesync.v1.PushTarget
+	1,  // 1: gatesync.v1.PushHello.copy:type_name -> gatesync.v1.PushCopy
+	3,  // 2: gatesync.v1.PushWelcome.trees:type_name -> gatesync.v1.PushTarget
+	8,  // 3: gatesync.v1.PushWants.wants:type_name -> gatesync.v1.PushWant
+	18, // 4: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
+	17, // 5: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
+	16, // 6: gatesync.v1.PushReport.changes:type_name -> gatesync.v1.PushChange
+	15, // 7: gatesync.v1.PushReport.conflicts:type_name -> gatesync.v1.PushConflict
+	8,  // [8:8] is the sub-list for method output_type
+	8,  // [8:8] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_push_proto_init() }
@@ -1608,7 +1722,7 @@ func file_gatesync_v1_push_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_push_proto_rawDesc), len(file_gatesync_v1_push_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

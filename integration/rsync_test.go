@@ -1,0 +1,355 @@
+package integration
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// rsyncBed runs one command line with rsync and with `gatesync rsync`, each into a directory of its own.
+type rsyncBed struct {
+	t            *testing.T
+	src          string // the working directory of both
+	theirs, ours string
+	state        string
+	host         string // "" or "user@host:"
+	ssh, binary  string
+}
+
+func newRsyncBed(t *testing.T, overSSH bool) *rsyncBed {
+	t.Helper()
+	if _, err := exec.LookPath("rsync"); err != nil {
+		t.Skip("needs rsync: apt-get install rsync")
+	}
+	p := newPushBed(t)
+	b := &rsyncBed{t: t, src: p.src, state: p.data}
+	if overSSH {
+		p.sshd()
+		b.host, b.ssh, b.binary = strings.TrimSuffix(strings.TrimPrefix(p.to, "ssh://"), p.dst)+":", p.ssh, p.binary
+	}
+	b.theirs, b.ours = p.dst+"-rsync", p.dst+"-gatesync"
+	return b
+}
+
+// in returns a bed with empty directories for one case. prepare fills each destination.
+func (b rsyncBed) in(t *testing.T, name string, prepare func(dir string)) *rsyncBed {
+	t.Helper()
+	b.t, b.src, b.theirs, b.ours = t, filepath.Join(b.src, name), b.theirs+name, b.ours+name
+	for _, dir := range []string{b.src, b.theirs, b.ours} {
+		b.must(os.Mkdir(dir, 0o755))
+	}
+	for _, dir := range []string{b.theirs, b.ours} {
+		prepare(dir)
+		if b.host != "" && os.Getuid() == 0 {
+			b.must(exec.Command("chown", "-hR", "65534:65534", dir).Run())
+		}
+	}
+	return &b
+}
+
+func (b *rsyncBed) must(err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+func (b *rsyncBed) run(line ...string) answer {
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Dir = b.src
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+b.state, "XDG_CACHE_HOME="+b.state, "GATESYNC_FREE_RESERVE=1MB", "RSYNC_RSH="+b.ssh)
+	return runCommand(cmd)
+}
+
+// gatesync runs `gatesync rsync`. The last argument is a path in its destination directory.
+func (b *rsyncBed) gatesync(args ...string) answer {
+	return b.run(slices.Concat([]string{gatesync, "rsync", "--rsync-path=" + b.binary}, b.into(b.ours, args))...)
+}
+
+func (b *rsyncBed) into(dir string, args []string) []string {
+	last := len(args) - 1
+	return append(args[:last:last], b.host+dir+"/"+args[last])
+}
+
+// both runs both programs, and compares their exit codes and the files. It returns what they have printed.
+func (b *rsyncBed) both(args ...string) (theirs, ours string) {
+	b.t.Helper()
+	want, got := b.run(append([]string{"rsync"}, b.into(b.theirs, args)...)...), b.gatesync(args...)
+	if got.code != want.code {
+		b.t.Fatalf("%q: exit code %d, and %d with rsync\n%s\nrsync:\n%s", args, got.code, want.code, got.stderr, want.stderr)
+	}
+	if got, want := b.listing(b.ours), b.listing(b.theirs); got != want {
+		b.t.Fatalf("%q leaves\n%s\nand rsync leaves\n%s", args, got, want)
+	}
+	return strings.ReplaceAll(want.stdout, b.theirs, ""), strings.ReplaceAll(got.stdout, b.ours, "")
+}
+
+// listing describes all entries below dir, with their modes, owners and content.
+func (b *rsyncBed) listing(dir string) string {
+	b.t.Helper()
+	var out strings.Builder
+	b.must(filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.Name() == ".gatesync" {
+			return fs.SkipDir
+		}
+		info, err := d.Info()
+		if err != nil {
+			return err
+		}
+		content, _ := os.Readlink(path)
+		if info.Mode().IsRegular() {
+			content = string(b.read(path))
+		}
+		if st, ok := info.Sys().(*syscall.Stat_t); ok {
+			fmt.Fprintf(&out, "%v %d:%d %q %q\n", info.Mode(), st.Uid, st.Gid, strings.TrimPrefix(path, dir), content)
+		}
+		return nil
+	}))
+	return out.String()
+}
+
+func (b *rsyncBed) read(path string) []byte {
+	b.t.Helper()
+	content, err := os.ReadFile(path)
+	b.must(err)
+	return content
+}
+
+func oneOf[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(from))] }
+
+// generate adds random entries to a directory, and changes or removes some that it has. New files get
+// the time at, so that rsync's comparison of times finds them.
+func (b *rsyncBed) generate(random *rand.Rand, dir string, depth int, at time.Time) {
+	b.t.Helper()
+	b.must(os.MkdirAll(dir, 0o755))
+	b.must(os.Chmod(dir, oneOf[fs.FileMode](random, 0o755, 0o755, 0o750, 0o775)))
+	files(b.t, dir, map[string]string{"main.cfg": "always there"}) // the guard holds a push that keeps no file
+	b.must(os.Chtimes(dir+"/main.cfg", time.Time{}, time.Unix(1e9, 0)))
+	for _, name := range []string{"a.xml", "b.bak", "é, [1].xml", "link"} {
+		path := filepath.Join(dir, name)
+		if random.IntN(3) == 0 {
+			continue
+		}
+		b.must(os.RemoveAll(path))
+		switch {
+		case random.IntN(4) == 0:
+		case name == "link":
+			b.must(os.Symlink(oneOf(random, "a.xml", "api/none"), path))
+		default:
+			b.must(os.WriteFile(path, []byte(oneOf(random, "", "one", "two", "three")), 0o600))
+			b.must(os.Chmod(path, oneOf[fs.FileMode](random, 0o644, 0o600, 0o755, 0o664)))
+			b.must(os.Chtimes(path, at, at))
+		}
+	}
+	for _, name := range []string{"api", "tmp"} {
+		if depth > 0 && random.IntN(3) > 0 {
+			b.generate(random, filepath.Join(dir, name), depth-1, at)
+		} else if depth == 1 && name == "tmp" {
+			b.must(os.RemoveAll(filepath.Join(dir, name)))
+		}
+	}
+}
+
+func generatedRsyncLine(random *rand.Rand) []string {
+	line := slices.Clone(oneOf(random, []string{"-ai"}, []string{"-azci"}, []string{"-ri"}, []string{"-ai", "--no-perms"}))
+	for _, choices := range [][]string{
+		{"", "--delete", "--delete"},
+		{"", "", "--include=*/", "--include=api/*.bak", "--include=/one/tmp/***"},
+		{"", "--exclude=*.bak", "--exclude=tmp/", "--exclude=/api", "--exclude=/one/api/**.xml", "--exclude-from=list"},
+		{"", "", "--chmod=D750,F640", "--chmod=ug+w,o=,Fa-x", "--chmod=go=rX"},
+		{"", "", "", "", "--bwlimit=5m", "--timeout=60", "-n"},
+	} {
+		if option := oneOf(random, choices...); option != "" {
+			line = append(line, option)
+		}
+	}
+	sources := oneOf(random, "one/", "one/", "one/.", "one", "one", "one two", "two/main.cfg one", "one/ two", "one/main.cfg")
+	return append(append(line, strings.Fields(sources)...), oneOf(random, "old", "old", "old/", "new", "new/"))
+}
+
+// itemized returns the paths that -i marks as new or deleted, in order.
+func itemized(out string) []string {
+	lines := regexp.MustCompile(`(?m)^(\*deleting|..\+{9}|skipping|created) .*$`).FindAllString(out, -1)
+	slices.Sort(lines)
+	return lines
+}
+
+func compareWithRsync(t *testing.T, overSSH bool, firstSeed, cases uint64) {
+	bed := newRsyncBed(t, overSSH)
+	for seed := firstSeed; seed < firstSeed+cases; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			past := time.Now().Add(-time.Hour)
+			b := bed.in(t, fmt.Sprint(seed), func(dir string) {
+				random := rand.New(rand.NewPCG(seed, 1))
+				bed.generate(random, dir+"/old", 1, past)
+				bed.generate(random, dir+"/old/one", 1, past)
+			})
+			random := rand.New(rand.NewPCG(seed, 2))
+			line := generatedRsyncLine(random)
+			write(t, b.src, "list", "# rules\n+ a.xml\n*.xml\n")
+			for round := range 2 {
+				for _, name := range []string{"one", "two"} {
+					b.generate(random, filepath.Join(b.src, name), 2, past.Add(time.Duration(round+1)*time.Minute))
+				}
+				if theirs, ours := b.both(line...); !slices.Equal(itemized(ours), itemized(theirs)) {
+					t.Fatalf("%q prints\n%s\nand rsync prints\n%s", line, ours, theirs)
+				}
+			}
+		})
+	}
+}
+
+// Generated trees and command lines give the same files, exit codes and lists of changes as with rsync.
+func TestRsyncDifferential(t *testing.T) {
+	t.Parallel()
+	t.Run("local", func(t *testing.T) { t.Parallel(); compareWithRsync(t, false, 0, 30) })
+	t.Run("sshd", func(t *testing.T) { t.Parallel(); compareWithRsync(t, true, 1000, 5) })
+}
+
+func TestRsyncEdgeCases(t *testing.T) {
+	t.Parallel()
+	bed := newRsyncBed(t, false)
+	lines := []string{
+		"-a s/a file", "-a s/a dir", "-a s/a no/file", "-a s/ no/dir", "-a s no/dir", "-an s/ no/dir", "-a s/ file", "-a s file",
+		"-a s/a s/d/b file", "-a s/a file/", "-a none dir", "-a none s/a new", "-a s/a/ new", "-a s/l new", "s/l dir",
+		"s new", "s/ s/a dir",
+		"--delete s/a dir", "-a --chmod=zz s/ dir", "-a --exclude-from=none s/ dir", "-a --exclude=a s/a new", "-a --mkpath s/ x/y/z",
+		"-a --mkpath s/a x/y/z", "-a s/d mixed", "-a s/ mixed", "-a --delete s/ mixed", "-a s/ s/d/ new", "-a s/a s/l s/d/b new",
+		"-aq s/ new", "-a --delete --exclude=*.log s/ dir",
+	}
+	if os.Getuid() == 0 {
+		lines = append(lines, "-ac --chown=12:34 s/ dir", "-r --chown=:34 s new")
+	}
+	for i, line := range lines {
+		t.Run(line, func(t *testing.T) {
+			b := bed.in(t, fmt.Sprint(i), func(dir string) {
+				files(t, dir, map[string]string{"file": "old", "dir/a": "A", "dir/gone/x.log": "log"})
+				files(t, dir, map[string]string{"mixed/d": "file", "mixed/a/x": "x", "mixed/k": "k"})
+			})
+			files(t, b.src, map[string]string{"s/a": "A", "s/k": "k", "s/d/b": "B"})
+			b.must(os.Symlink("a", b.src+"/s/l"))
+			b.both(strings.Fields(line)...)
+		})
+	}
+}
+
+func TestRsyncOutput(t *testing.T) {
+	t.Parallel()
+	b := newRsyncBed(t, false).in(t, "case", func(string) {})
+	files(t, b.src, map[string]string{"z": noise(2000), "a/b/c": "c", "a/z": "z", "a.b/new\nline": "n"})
+	b.must(os.Symlink("z", b.src+"/l"))
+	// These lines describe rsync's protocol, or count its bytes.
+	wire := regexp.MustCompile(`(?m)^(sent |Total bytes|Literal|Matched|File list).*\n|speedup.*`)
+	same := func(args ...string) {
+		t.Helper()
+		if theirs, ours := b.both(args...); wire.ReplaceAllString(ours, "") != wire.ReplaceAllString(theirs, "") {
+			t.Errorf("%q prints\n%s\nand rsync prints\n%s", args, ours, theirs)
+		}
+	}
+	same("-av", "--stats", "./", "new")
+	same("-av", "--stats", "./", "new")
+	same("-avq", "a", "quiet")
+	same("-rvn", "a", "dry")
+	b.must(os.Chmod(b.src+"/z", 0o600))
+	b.must(os.WriteFile(b.src+"/a/z", []byte("longer"), 0o644))
+	b.must(os.Chtimes(b.src+"/a/z", time.Time{}, time.Now().Add(time.Hour)))
+	for _, dir := range []string{b.src, b.src + "/a", b.src + "/a/b", b.src + "/a.b"} { // rsync would list other times
+		for _, root := range []string{b.src, b.theirs + "/new"} {
+			b.must(os.Chtimes(root+strings.TrimPrefix(dir, b.src), time.Time{}, time.Unix(1e9, 0)))
+		}
+	}
+	same("-ai", "./", "new")
+}
+
+// Where rsync loses files, gatesync holds the deletions or saves the files.
+func TestRsyncKeepsTheGuards(t *testing.T) {
+	t.Parallel()
+	b := newRsyncBed(t, false).in(t, "case", func(string) {})
+	files(t, b.src+"/full", some(60))
+	b.must(os.Mkdir(b.src+"/empty", 0o755))
+	b.both("-a", "--delete", "full/", "d")
+	before := b.listing(b.ours)
+	for _, source := range []string{"empty/", "full/d1/"} {
+		if a := b.gatesync("-an", "--delete", source, "d"); a.code != 25 {
+			t.Fatalf("dry run of %s: %+v", source, a)
+		}
+	}
+	if a := b.gatesync("-a", "--delete", "empty/", "d"); a.code != 25 || !strings.Contains(a.stderr, "--allow-mass-delete") {
+		t.Fatalf("%+v", a)
+	}
+	if a := b.gatesync("-a", "--delete", "--allow-mass-delete", "empty/", "missing/", "d"); a.code != 23 || b.listing(b.ours) != before {
+		t.Fatalf("%+v leaves\n%s", a, b.listing(b.ours))
+	}
+	write(t, b.ours, "d/local.xml", "made here")
+	_, advice, _ := strings.Cut(b.gatesync("-a", "--delete", "full/", "d").stderr, "list them with: gatesync")
+	if a := b.run("sh", "-c", gatesync+advice); b.listing(b.ours) != before || !strings.Contains(a.stdout, "local.xml") {
+		t.Fatalf("the advice %q gives %+v", advice, a)
+	}
+	if a := b.gatesync("-a", "--delete", "--allow-mass-delete", "empty/", "d"); a.code != 0 || strings.Contains(b.listing(b.ours), "xml") {
+		t.Fatalf("%+v", a)
+	}
+}
+
+func TestRsyncConnectionFailures(t *testing.T) {
+	t.Parallel()
+	b := newRsyncBed(t, false).in(t, "case", func(string) {})
+	for shell, want := range map[string]int{
+		"false": 12, "no-such-shell": 12, "sh -c 'exit 255'": 255, "sh -c 'exit 127'": 127, "sh -c 'while read -r x; do :; done'": 30,
+	} {
+		if a := b.run(gatesync, "rsync", "-a", "--timeout=1", "-e", shell, "./", "host:dir"); a.code != want {
+			t.Errorf("-e %q: %+v, want exit code %d", shell, a, want)
+		}
+	}
+}
+
+// WSO2's procedure is a cron job on the manager. It takes a lock, and runs rsync for each line of a list of workers.
+func TestRsyncInWSO2Procedure(t *testing.T) {
+	t.Parallel()
+	const script = `mkdir lock || exit 1
+trap 'rmdir lock' EXIT
+for worker in $(cat workers-list.txt); do
+	rsync --delete -arve "$SSH -o 'ConnectTimeout 30'" "$PWD/server/" "$worker" >> log 2>&1 || exit
+done`
+	shipped := map[string]string{"webapps/am.war": "war", "synapse-configs/default/sequences/main.xml": "<main/>"}
+	b := newRsyncBed(t, true).in(t, "case", func(dir string) {
+		files(t, dir+"/w1/server", shipped)
+		files(t, dir+"/w2/server", shipped)
+		files(t, dir+"/w2/server", map[string]string{"synapse-configs/default/api/stale.xml": "<stale/>"})
+	})
+	// The workers have gatesync in their PATH.
+	withPath := filepath.Join(b.src, "ssh")
+	writeScript(t, withPath, fmt.Sprintf(`#!/bin/bash
+exec %s "${@:1:$#-1}" "PATH=%s:\$PATH; ${!#}"
+`, b.ssh, filepath.Dir(b.binary)))
+	api := "synapse-configs/default/api/admin--Shop_v1.xml"
+	first := maps.Clone(shipped)
+	first[api] = "<api/>"
+	for _, change := range []map[string]string{first, {api: "", "executionplans/gold.siddhiql": "plan", "webapps/am.war": "updated"}} {
+		files(t, b.src+"/server", change)
+		for _, c := range []struct{ word, dir, ssh string }{{"rsync", b.theirs, b.ssh}, {gatesync + " rsync", b.ours, withPath}} {
+			write(t, b.src, "workers-list.txt", fmt.Sprintf("%[1]s/w1/server\n%[1]s/w2/server/\n", b.host+c.dir))
+			if a := b.run("env", "SSH="+c.ssh, "sh", "-c", strings.Replace(script, "rsync", c.word, 1)); a.code != 0 {
+				t.Fatalf("%s: %+v\n%s", c.word, a, b.read(b.src+"/log"))
+			}
+		}
+		if got, want := b.listing(b.ours), b.listing(b.theirs); got != want {
+			t.Fatalf("the workers have\n%s\nand with rsync\n%s", got, want)
+		}
+	}
+	if log := string(b.read(b.src + "/log")); strings.Count(log, "deleting "+api) != 4 {
+		t.Errorf("the log:\n%s", log)
+	}
+}

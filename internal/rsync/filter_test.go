@@ -1,0 +1,89 @@
+package rsync
+
+import (
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Generated rules leave the same paths as they do in rsync, with and without a slash after the source.
+func TestFilterAgreesWithRsync(t *testing.T) {
+	if _, err := exec.LookPath("rsync"); err != nil {
+		t.Skip("needs rsync: apt-get install rsync")
+	}
+	top := t.TempDir()
+	var all []string // directories end with a slash
+	for _, dir := range []string{"", "a/", "ab/", "a/a/", "a/ab/", "ab/a/", "a/ab/a/"} {
+		all = append(all, dir, dir+"b", dir+"a.x", dir+"{b,c} ", dir+`\b`)
+	}
+	for _, p := range all {
+		err := os.MkdirAll(filepath.Dir(top+"/a/"+p), 0o755)
+		if err == nil && p != "" && !strings.HasSuffix(p, "/") {
+			err = os.WriteFile(top+"/a/"+p, nil, 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	for i := range 160 {
+		var f filter
+		args := []string{"-rn", "--out-format=%n"}
+		for range 1 + random.IntN(3) {
+			var names []string
+			for range 1 + random.IntN(3) {
+				name := pick("a", "a", "ab", "b", "*", "**", "a*", "*.x", "a**", "**b", "?", "[!a]", "[[:alpha:]]b", "{b,c} ", `\b`)
+				names = append(names, name)
+			}
+			pattern := pick("", "", "+ ") + pick("", "/") + strings.Join(names, "/") + pick("", "", "", "/", "/***")
+			if err := f.add(pattern, false); err != nil {
+				t.Fatal(err)
+			}
+			args = append(args, "--exclude="+pattern)
+		}
+		dir, source := "", top+"/a/"
+		if i%2 == 1 {
+			dir, source = "a", top+"/a"
+		}
+		out, err := exec.Command("rsync", append(args, source, top+"/none")...).Output()
+		if err != nil {
+			t.Fatalf("%q: %v", args, err)
+		}
+		var want []string
+		for line := range strings.SplitSeq(string(out), "\n") {
+			if p := strings.TrimPrefix(line, dir+"/"); p != "" && p != "./" && !strings.HasPrefix(p, "created directory") {
+				want = append(want, p)
+			}
+		}
+		slices.Sort(want)
+		if got := leftBy(t, f, dir, all[1:]); !slices.Equal(got, want) {
+			t.Errorf("%q in %q:\n got %q\nwant %q", args[2:], dir, got, want)
+		}
+	}
+}
+
+// leftBy returns the paths of a directory at the top of the transfer that a filter does not exclude.
+func leftBy(t *testing.T, f filter, dir string, paths []string) (left []string) {
+	t.Helper()
+	excludes := func(dir, p string) bool {
+		ignore, err := manifest.NewIgnore("", f.patterns(dir, ""))
+		if err != nil {
+			t.Fatal(err)
+		}
+		name, isDir := strings.CutSuffix(p, "/")
+		return ignore.Match(manifest.Path(name), isDir)
+	}
+	if dir != "" && excludes("", dir+"/") {
+		return nil
+	}
+	left = slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return excludes(dir, p) })
+	slices.Sort(left)
+	return left
+}
