@@ -164,7 +164,7 @@ func (r *treeRunner) open(ctx context.Context) error {
 func (r *treeRunner) recoverMove(ctx context.Context) error {
 	switch interrupted := r.mover.Interrupted(); {
 	case r.DryRun && interrupted:
-		return fmt.Errorf("a move of tree %s was interrupted, and this command changes nothing: `gatesync resync` completes the move", r.settings.Name)
+		return fmt.Errorf("a move of tree %s was interrupted: `gatesync resync` without --dry-run completes it", r.settings.Name)
 	case r.DryRun:
 		return nil
 	case interrupted:
