@@ -31,24 +31,21 @@ func (x *treeReceiver) noteAfterDue(p plan) error {
 	return vfs.ReplaceFile(x.afterFile(), nil, 0o600)
 }
 
-// finish runs ReceiverConfig.After if it is due and the tree is complete, and sends the report.
+// finish runs ReceiverConfig.After if it is due and the tree is complete.
 func (x *treeReceiver) finish(ctx context.Context) error {
 	x.finishCopy()
 	x.nameConflicts()
 	failed := slices.ContainsFunc(x.lines, func(l Line) bool { return l.What == WhatFailed && l.Why != whyVanished })
 	if x.r.cfg.After == nil || x.hello.GetDryRun() || failed {
-		return x.sendReport()
+		return nil
 	}
 	if _, err := os.Lstat(x.afterFile()); errors.Is(err, fs.ErrNotExist) {
-		return x.sendReport()
+		return nil
 	}
 	if err := x.r.cfg.After(ctx, x.tree); err != nil {
 		return refused(CodeFailed, "the files of tree %s are in place, but %v; the next push runs it again", x.tree.Name, err)
 	}
-	if err := os.Remove(x.afterFile()); err != nil {
-		return err
-	}
-	return x.sendReport()
+	return os.Remove(x.afterFile())
 }
 
 // nameConflicts adds to the report where the content is that this push has displaced.

@@ -99,16 +99,26 @@ func (r *Receiver) serveTree(ctx context.Context, l *link, hello *pb.PushHello, 
 // another session to end.
 func (r *Receiver) receiveTree(
 	ctx context.Context, l *link, hello *pb.PushHello, m *pb.PushTree, tree config.Tree, timeout time.Duration,
-) (err error) {
+) error {
 	var release func()
 	if err := retryFor(ctx, timeout, func() (err error) { release, err = r.claim(tree.Name, hello.GetDryRun()); return err }, isBusy); err != nil {
 		return err
 	}
-	defer release()
 	x := &treeReceiver{
 		r: r, l: l, hello: hello, tree: tree, arrived: worktree.Arrived{},
 		gone: map[manifest.Path]bool{}, skip: map[manifest.Path]bool{}, keptDirs: map[manifest.Path]bool{}, placed: map[manifest.Path]*loop.Ancestor{},
 	}
+	err := x.run(ctx, m, timeout)
+	release() // before the report, after which the pusher may begin its next push
+	if err != nil {
+		return err
+	}
+	return x.sendReport()
+}
+
+// run brings the tree up to date and closes it.
+func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Duration) (err error) {
+	r, hello, tree := x.r, x.hello, x.tree
 	if err := x.beginCopy(); err != nil {
 		return err
 	}
@@ -163,7 +173,7 @@ func (r *Receiver) receiveTree(
 	})
 	if hello.GetDryRun() {
 		x.predict(p)
-		return x.sendReport()
+		return nil
 	}
 	x.forget()
 	x.setRootMode() // before the files arrive, because it may keep other users out

@@ -55,7 +55,9 @@ func (g *gateway) drain(b *bed) {
 func TestPromise_NoLoss_MigrationFromNFSAndBack(t *testing.T) { migrateOnEachMount(t, true, v4hard) }
 
 // The tree's path is the directory on the mount, and the command names the gateway's link.
-func TestPromise_NoLoss_MigrationFromDirectAndBack(t *testing.T) { migrateOnEachMount(t, false, v3hard) }
+func TestPromise_NoLoss_MigrationFromDirectAndBack(t *testing.T) {
+	migrateOnEachMount(t, false, v3hard)
+}
 
 // migrateOnEachMount uses only the mount short unless the tests have their full lengths.
 func migrateOnEachMount(t *testing.T, pathIsLink bool, short flavour) {
