@@ -135,7 +135,7 @@ func TestPushOverSSHD(t *testing.T) {
 
 	at := b.binary
 	b.binary = "gatesync-that-is-not-there"
-	if _, a := b.push(); a.code != 1 || !strings.Contains(a.stderr, "--remote-binary") {
+	if _, a := b.push(); a.code != 1 || !strings.Contains(a.stderr, "--rsync-path") {
 		t.Fatalf("exit code %d: %s", a.code, a.stderr)
 	}
 	b.binary = at

@@ -102,7 +102,7 @@ func lockDir(dir string) (*os.File, error) {
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = f.Close()
-		return nil, refused(CodeBusy, "another gatesync receive is using %s; try again when it has ended", dir)
+		return nil, refused(CodeBusy, "another gatesync receive is using %s; try again when it has ended, or push with --wait", dir)
 	}
 	return f, nil
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/text"
 )
 
 // SSH is a target that is reached by ssh: ssh://[user@]host[:port]/path.
@@ -104,6 +106,7 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 	}
 	line := t.CommandLine(o.Command, remote)
 	c := &SSHConn{host: t.Host, binary: binary, cmd: exec.CommandContext(ctx, line[0], line[1:]...)}
+	c.trial = readable(t.CommandLine(o.Command, "true"))
 	var err error
 	if c.in, err = c.cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -136,6 +139,7 @@ func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + 
 // SSHConn is the stream to a command that ssh runs.
 type SSHConn struct {
 	host, binary string
+	trial        string // a command line that only logs in
 	cmd          *exec.Cmd
 	in           io.WriteCloser
 	out          io.ReadCloser
@@ -185,16 +189,16 @@ func (c *SSHConn) Explain(err error) error {
 }
 
 func (c *SSHConn) explainExit(code int, err error) error {
-	said := strings.TrimSpace(c.stderr.String())
+	said := strings.TrimSpace(strings.ReplaceAll(c.stderr.String(), "\r\n", "\n")) // ssh ends its lines so
 	switch {
 	case code == 127 || code == 126:
-		return fmt.Errorf("there is no program %q on %s (%s): copy this gatesync there (it is one file), for example `scp gatesync %s:`, "+
-			"and name it with --remote-binary ./gatesync; or push with --bring-program", c.binary, c.host, said, c.host)
+		return fmt.Errorf("there is no program %q on %s (%s): add --bring-program; or copy this gatesync there "+
+			"(it is one file, for `scp gatesync %s:`) and name it with --rsync-path ./gatesync", c.binary, c.host, said, c.host)
 	case code == 255:
-		return fmt.Errorf("ssh cannot reach %s: %s: try `ssh %s true`; ssh's own configuration, agent and known_hosts are used", c.host, said, c.host)
+		return fmt.Errorf("ssh cannot reach %s: %s: try `%s`; ssh's own configuration, agent and known_hosts are used", c.host, said, c.trial)
 	case code == 2:
 		return fmt.Errorf("the program %q on %s is not a gatesync that can receive (%s): "+
-			"install the same version there, or name another with --remote-binary", c.binary, c.host, said)
+			"install the same version there, or name another with --rsync-path", c.binary, c.host, said)
 	case said != "":
 		return fmt.Errorf("%w; the other host says: %s", err, said)
 	}
@@ -221,4 +225,13 @@ func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return printable(string(t.b))
+}
+
+// readable writes a command line for a person to paste.
+func readable(line []string) string {
+	words := make([]string, len(line))
+	for i, word := range line {
+		words[i] = text.Quote(word)
+	}
+	return strings.Join(words, " ")
 }

@@ -39,7 +39,12 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 		Example: `  gatesync resync --data-dir /var/lib/gatesync --dry-run
   gatesync resync --data-dir /var/lib/gatesync --from 10.0.0.1:7946
   gatesync resync --data-dir /var/lib/gatesync --quiet --wait=5m`,
-		Args: noArgs,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && cmd.Flags().Changed("wait") {
+				return usage(cmd, fmt.Errorf("write --wait=%s", args[0]))
+			}
+			return noArgs(cmd, args)
+		},
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list what differs")
 	addressVar(cmd.Flags(), &from, "from", "HOST[:PORT] of a member to ask first (without a daemon)")
