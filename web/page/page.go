@@ -11,17 +11,19 @@ import (
 	"html/template"
 	"maps"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web/overview"
 )
 
 var (
 	//go:embed page.html
 	markup string
+	//go:embed layout.html
+	layout string
 	//go:embed page.css
 	styles string
 	//go:embed page.js
@@ -47,6 +49,7 @@ type Page struct {
 	token    atomic.Pointer[string] // for browsers on other machines; "": they see nothing
 	stopping chan struct{}
 	stop     sync.Once
+	node     atomic.Pointer[status.NodeStatus] // as of the last look, for the header
 
 	mu    sync.Mutex
 	until time.Time // look is good enough until then
@@ -57,16 +60,10 @@ type Page struct {
 // New returns the page of a node. Browsers on other machines need the token. If it is
 // empty, they see nothing.
 func New(g overview.Gatherer, token string) *Page {
-	t := template.Must(template.New("page").Funcs(template.FuncMap{
-		"name": overview.Name, "short": short, "count": overview.Count[uint64], "size": overview.Size[int64], "pieces": overview.Pieces,
-		"folders": func(path string) []string { return strings.SplitAfter(path, "/") }, // where a line may end
-		"job":     overview.Job, "share": overview.Share,
-		"plural": overview.Plural[int], "more": func(n, shown int) int { return n - shown },
-		"int": func(n int) uint64 { return uint64(n) }, // of entries and files, which are never negative
-	}).Parse(markup))
+	t := Templates(markup)
 	p := &Page{
 		gatherer: g, template: t, stopping: make(chan struct{}),
-		policy: "default-src 'none'; img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; style-src " +
+		policy: "default-src 'none'; img-src data:; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; style-src " +
 			sourceHash(styles) + "; script-src " + sourceHash(script),
 	}
 	p.SetToken(token)
@@ -91,12 +88,7 @@ func (p *Page) Document(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	look, err := p.current(r.Context())
-	head := w.Header()
-	head.Set("Cache-Control", "no-store")
-	head.Set("Content-Security-Policy", p.policy)
-	head.Set("Referrer-Policy", "no-referrer")
-	head.Set("X-Content-Type-Options", "nosniff")
-	head.Set("Content-Type", "text/html; charset=utf-8")
+	p.setHeaders(w)
 	if err != nil {
 		http.Error(w, "the daemon does not answer: "+err.Error(), http.StatusServiceUnavailable)
 		return
@@ -109,7 +101,8 @@ func (p *Page) Document(w http.ResponseWriter, r *http.Request) {
 		Styles template.CSS
 		Script template.JS
 		Parts  map[string]template.HTML
-	}{template.CSS(styles), template.JS(script), inner} //nolint:gosec // embedded files
+		Tabs   []tab
+	}{template.CSS(styles), template.JS(script), inner, tabs("/")} //nolint:gosec // embedded files
 	var b bytes.Buffer
 	if err := p.template.ExecuteTemplate(&b, "document", data); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -172,6 +165,8 @@ func (p *Page) current(ctx context.Context) (map[string]string, error) {
 	defer cancel()
 	var o *overview.Overview
 	if o, p.err = p.gatherer.Gather(ctx); p.err == nil {
+		node := o.Status.Node
+		p.node.Store(&node)
 		p.look, p.err = p.render(o)
 	}
 	now := time.Now()

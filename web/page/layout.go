@@ -1,0 +1,88 @@
+package page
+
+import (
+	"bytes"
+	"html/template"
+	"net/http"
+	"strings"
+
+	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/web/overview"
+)
+
+// Screen is a document that Layout puts below the header and the navigation.
+type Screen struct {
+	Code     int // of the HTTP response; 0: 200
+	Title    string
+	Section  string             // the link of the navigation to mark, such as "/held"; may be empty
+	Template *template.Template // made by Templates
+	Name     string             // of the template that writes the inside of <main>
+	Data     any
+}
+
+// Templates parses markup that is part of the program, and panics if it is wrong. The markup may
+// use the functions of the page, and the templates "path" (a file name) and "text" (a text with
+// commands between backticks).
+func Templates(markup string) *template.Template {
+	return template.Must(template.New("page").Funcs(template.FuncMap{
+		"name": overview.Name, "short": short, "count": overview.Count[uint64], "size": overview.Size[int64], "pieces": overview.Pieces,
+		"folders": func(path string) []string { return strings.SplitAfter(path, "/") }, // where a line may end
+		"job":     overview.Job, "share": overview.Share,
+		"plural": overview.Plural[int], "more": func(n, shown int) int { return n - shown },
+		"int": func(n int) uint64 { return uint64(n) }, // of entries and files, which are never negative
+	}).Parse(layout + markup))
+}
+
+// Layout answers with a whole document. The caller has checked that the request may see it.
+func (p *Page) Layout(w http.ResponseWriter, r *http.Request, s Screen) {
+	if p.node.Load() == nil {
+		_, _ = p.current(r.Context()) // if it fails, the header lacks the name of the node
+	}
+	var body, whole bytes.Buffer
+	err := s.Template.ExecuteTemplate(&body, s.Name, s.Data)
+	if err == nil {
+		err = p.template.ExecuteTemplate(&whole, "layout", struct {
+			Title  string
+			Node   *status.NodeStatus
+			Tabs   []tab
+			Styles template.CSS
+			Body   template.HTML
+		}{s.Title, p.node.Load(), tabs(s.Section), template.CSS(styles), template.HTML(body.String())}) //nolint:gosec // our own templates
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	p.setHeaders(w)
+	if s.Code != 0 {
+		w.WriteHeader(s.Code)
+	}
+	_, _ = w.Write(whole.Bytes()) // fails when the client has left
+}
+
+func (p *Page) setHeaders(w http.ResponseWriter) {
+	head := w.Header()
+	head.Set("Cache-Control", "no-store")
+	head.Set("Content-Security-Policy", p.policy)
+	head.Set("Referrer-Policy", "same-origin") // with no-referrer, a browser hides the origin of a form
+	head.Set("X-Content-Type-Options", "nosniff")
+	head.Set("Content-Type", "text/html; charset=utf-8")
+}
+
+// tab is a link of the navigation.
+type tab struct {
+	Title, Link string
+	Current     bool
+}
+
+func tabs(current string) []tab {
+	all := []tab{
+		{Title: "Overview", Link: "/"}, {Title: "Nodes", Link: "/nodes"}, {Title: "Files", Link: "/files"},
+		{Title: "History", Link: "/history"}, {Title: "Conflicts", Link: "/conflicts"}, {Title: "Held", Link: "/held"},
+		{Title: "Rollouts", Link: "/rollouts"},
+	}
+	for i := range all {
+		all[i].Current = all[i].Link == current
+	}
+	return all
+}
