@@ -37,7 +37,7 @@ func (c *Config) Complete() error {
 		c.HTTP = ""
 	}
 	c.HTTP = completeAddress(c.HTTP, d.HTTP)
-	c.HTTPToken = Typed(c.HTTPToken)
+	c.HTTPToken, c.Notify = Typed(c.HTTPToken), Typed(c.Notify)
 	for i, s := range c.Seeds {
 		c.Seeds[i] = completeAddress(s, portOnly(d.Listen))
 	}

@@ -76,6 +76,12 @@ type Config struct {
 	LeaveOnStop bool `yaml:"leave_on_stop"`
 	// ForgetAfter is how long a member may be silent before the cluster forgets it. 0 is never.
 	ForgetAfter Duration `yaml:"forget_after"`
+
+	// Notify is the URL or the command that is told when a finding begins and ends. It is a secret,
+	// and is never taken from another node.
+	Notify string `yaml:"notify"`
+	// NotifyAfter is how long a finding must last before it is sent.
+	NotifyAfter Duration `yaml:"notify_after"`
 }
 
 // Tree is a directory that is kept the same on every node.
@@ -174,6 +180,7 @@ func Default() Config {
 		MembersMax:  7,
 		ReapAfter:   Duration(30 * time.Second),
 		ForgetAfter: Duration(72 * time.Hour),
+		NotifyAfter: Duration(30 * time.Second),
 		SSH:         "ssh",
 		History:     History{Keep: Duration(30 * 24 * time.Hour), Revisions: 100_000},
 		Ready:       Ready{MaxLag: Duration(30 * time.Second), WithoutQuorum: WithoutQuorumServe},

@@ -53,7 +53,7 @@ func TestSetEveryKeyOfANewFile(t *testing.T) {
 		"name": "gw2", "listen": "10.0.0.1:1", "advertise": "gw2:1", "http": "0.0.0.0:1", "http_token": "correct horse battery", "seeds": "a:1,b:2", "share": "/mnt/x",
 		"ssh": "ssh -v", "ssh_targets": "ssh://a/b", "limit": "3MB/s", "write": "never", "edits": "report", "log.level": "debug", "log.format": "json", "ready.without_quorum": "drain",
 		"tls.ca": "", "tls.cert": "", "tls.key": "", "voters": "3", "guard.max_delete.percent": "40", "gateway_role": "worker",
-		"zone": "east", "forget_after": "1d",
+		"zone": "east", "forget_after": "1d", "notify": "https://hooks.example.com/a?b=c#d", "notify_after": "1m",
 	}
 	for _, s := range all {
 		value, ok := other[s.Key]

@@ -28,8 +28,8 @@ const secretKey = "http_token"
 func (c Config) settings(at keyPlaces) (list []Setting) {
 	usual := Default()
 	text := func(key string, v reflect.Value) (value, raw string) {
-		if raw = shown(v); key == secretKey && raw != "" {
-			return "(secret)", raw
+		if raw = shown(v); isSecret(key, raw) {
+			return hiddenValue, raw
 		}
 		return raw, raw
 	}

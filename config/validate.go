@@ -29,6 +29,7 @@ func (c Config) Validate() error {
 	c.checkCluster(&f)
 	c.checkDuties(&f)
 	c.checkTLS(&f)
+	c.checkNotify(&f)
 	f.word("ready.without_quorum", c.Ready.WithoutQuorum)
 	f.word("log.level", c.Log.Level)
 	f.word("log.format", c.Log.Format)

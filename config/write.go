@@ -119,6 +119,11 @@ guard:
 # Leave the cluster when the daemon is stopped. For machines that never return.
 {{if not .LeaveOnStop}}# {{end}}leave_on_stop: true
 
+# A webhook URL or a command that is told when a problem of the cluster begins and ends,
+# and how long the problem must have lasted. "gatesync notify test" sends a test message.
+{{if .Notify}}notify: {{q .Notify}}{{else}}# notify: https://hooks.example.com/services/ID{{end}}
+# notify_after: {{.NotifyAfter}}
+
 # How long old revisions and their content are kept.
 # history:
 #   keep: {{.History.Keep}}
