@@ -56,8 +56,16 @@ func (s *localService) SteerRollout(ctx context.Context, req *pb.SteerRolloutReq
 	if err := s.rolloutsKnown(); err != nil {
 		return nil, err
 	}
+	var epoch uint64 // the log refuses the decision if the rollout has left this epoch
+	if newest := manifest.Revision(req.GetNewest()); newest != 0 {
+		view, _ := s.cfg.Log.View(req.GetTree())
+		if view.Rollout == nil || view.Rollout.Newest != newest {
+			return nil, status.Errorf(codes.FailedPrecondition, "nothing was done, because the rollout of revision %d has ended or grown", newest)
+		}
+		epoch = view.Rollout.Epoch
+	}
 	err := s.do(ctx, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
-		Tree: req.GetTree(), Action: uint32(action), Why: req.GetWhy(), Node: string(s.cfg.Self),
+		Tree: req.GetTree(), Epoch: epoch, Action: uint32(action), Why: req.GetWhy(), Node: string(s.cfg.Self),
 	}}})
 	if err != nil {
 		return nil, fmt.Errorf("%s the rollout: %w", req.GetAction(), err)

@@ -39,8 +39,12 @@ func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 		}
 		return out.sorted()
 	}
+	scope := pathSet{}
+	for _, p := range ev.Paths {
+		scope.add(p)
+	}
 	for p, n := range l.notes.byPath {
-		if p == "" || !named(ev.Paths, p) || !l.rulingApplies(p, n, ev.Verb) || ev.Verb == Restore && l.staysHidden(ev, p) {
+		if p == "" || !named(scope, p) || !l.rulingApplies(p, n, ev.Verb) || ev.Verb == Restore && l.staysHidden(scope, p) {
 			continue
 		}
 		out.add(p)
@@ -55,19 +59,19 @@ func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 
 // staysHidden reports whether a path is below a cover that a decision to restore does not move
 // out of the way.
-func (l *Loop) staysHidden(ev Ruling, p manifest.Path) bool {
+func (l *Loop) staysHidden(scope pathSet, p manifest.Path) bool {
 	cover, covered := l.notes.coverAbove(p)
-	return covered && l.rulings[cover] == 0 && !(named(ev.Paths, cover) && l.rulingApplies(cover, l.notes.at(cover), ev.Verb))
+	return covered && l.rulings[cover] == 0 && !(named(scope, cover) && l.rulingApplies(cover, l.notes.at(cover), Restore))
 }
 
 // named reports whether p is one of paths or lies below one. No paths: all are.
-func named(paths []manifest.Path, p manifest.Path) bool {
-	for _, q := range paths {
-		if p == q || p.Under(q) {
+func named(paths pathSet, p manifest.Path) bool {
+	for ; p != ""; p = p.Dir() {
+		if paths.has(p) {
 			return true
 		}
 	}
-	return len(paths) == 0
+	return len(paths) == 0 || paths.has("")
 }
 
 // rulingApplies reports whether a decision has an effect on the path of a note.

@@ -2963,6 +2963,7 @@ type SteerRolloutRequest struct {
 	Tree          string                 `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
 	Action        string                 `protobuf:"bytes,2,opt,name=action,proto3" json:"action,omitempty"` // pause, resume, finish, abort
 	Why           string                 `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
+	Newest        uint64                 `protobuf:"varint,4,opt,name=newest,proto3" json:"newest,omitempty"` // refuse unless this is the rollout's newest revision; 0: whichever it is
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3016,6 +3017,13 @@ func (x *SteerRolloutRequest) GetWhy() string {
 		return x.Why
 	}
 	return ""
+}
+
+func (x *SteerRolloutRequest) GetNewest() uint64 {
+	if x != nil {
+		return x.Newest
+	}
+	return 0
 }
 
 type SteerRolloutResponse struct {
@@ -4957,11 +4965,12 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x06author\x18\x05 \x01(\tR\x06author\x123\n" +
 	"\arollout\x18x \x01(\v2\x19.gatesync.v1.RolloutRulesR\arollout\x12\x17\n" +
 	"\aat_once\x18y \x01(\bR\x06atOnce\x12\x1d\n" +
-	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\"S\n" +
+	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\"k\n" +
 	"\x13SteerRolloutRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x12\x10\n" +
-	"\x03why\x18\x03 \x01(\tR\x03why\"\x16\n" +
+	"\x03why\x18\x03 \x01(\tR\x03why\x12\x16\n" +
+	"\x06newest\x18\x04 \x01(\x04R\x06newest\"\x16\n" +
 	"\x14SteerRolloutResponse\"@\n" +
 	"\x0fProposalChanges\x12-\n" +
 	"\achanges\x18\x01 \x03(\v2\x13.gatesync.v1.ChangeR\achanges\"O\n" +
