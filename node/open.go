@@ -24,7 +24,6 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/samedeletion"
-	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/content"
@@ -91,7 +90,6 @@ type Node struct {
 	dir     datadir.Dir
 	logger  *slog.Logger
 	started time.Time
-	ignores map[string]*manifest.Ignore
 	file    datadir.NodeFile // as it was when the node was opened
 	record  *datadir.Record  // what has changed since
 
@@ -169,7 +167,7 @@ func Open(cfg config.Config, o Options) (*Node, error) {
 // open builds the parts. Each part needs only earlier ones. If one fails, Close closes
 // those that exist.
 func (n *Node) open() (err error) {
-	if n.ignores, err = datadir.CompileIgnores(n.cfg); err != nil {
+	if _, err = datadir.CompileIgnores(n.cfg); err != nil {
 		return err
 	}
 	if n.apart, err = datadir.NewOverlapGuard(n.cfg); err != nil {
@@ -356,6 +354,7 @@ func (n *Node) wire() {
 		names[i] = t.Name
 	}
 	n.trees = trees.NewSet(names, n.logger)
+	n.trees.Want(n.cfg.Trees)
 	n.trees.Work = &n.work
 	n.wireObservers()
 	n.peers = peers.New(peers.Config{
@@ -384,7 +383,7 @@ func (n *Node) wire() {
 		Policy: n.settings.votes, Seeds: n.cfg.Seeds, Departing: n.leaving.Departing,
 	}
 	n.opener = &opener.Opener{
-		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, Ignores: n.ignores, BootID: bootID(), DryRun: n.opts.DryRun,
+		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, BootID: bootID(), DryRun: n.opts.DryRun,
 		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.logger,
 		Launcher: n.opts.Launcher, Movers: &n.movers, Alive: n.peers.Alive,
 	}

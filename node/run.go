@@ -164,7 +164,7 @@ func (n *Node) start(s *stages) {
 	s.run("memory", time.Second, n.memory.run)
 	s.run("settings", time.Second, n.reloadSettings)
 	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
-	if err := n.opener.Start(s.runTree); err != nil {
+	if err := n.startTrees(s); err != nil {
 		s.fail(err)
 		return
 	}
@@ -287,7 +287,7 @@ func (n *Node) current(ctx context.Context) error {
 
 func (n *Node) explainer() *api.Explainer {
 	return &api.Explainer{
-		Self: n.file.Node, Name: n.file.Name, Peers: n.peers, Trees: n.trees, Blobs: n.blobs, Ignore: n.ignores, Log: n.log,
+		Self: n.file.Node, Name: n.file.Name, Peers: n.peers, Trees: n.trees, Blobs: n.blobs, Log: n.log,
 		Diverged: n.report.Diverged, Idle: n.opts.DryRun,
 	}
 }

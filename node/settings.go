@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/pulse"
 )
@@ -26,6 +27,9 @@ func isReloadable(key string) bool {
 type settings struct {
 	load  func() (config.Config, []config.Setting, error) // nil: nothing changes
 	apply func(config.Config)                             // tells the parts that do not ask by themselves
+
+	applying     sync.Mutex // held while the opener is given settings
+	treesStarted bool       // guarded by applying
 
 	mu   sync.Mutex
 	now  config.Config
@@ -97,6 +101,36 @@ func (n *Node) openSettings() {
 	}
 }
 
+// effective returns the settings with which the trees run, for the settings of this node.
+func (n *Node) effective(cfg config.Config) config.Config { return cfg }
+
+// startTrees opens the trees with the effective settings.
+func (n *Node) startTrees(s *stages) error {
+	n.settings.applying.Lock()
+	defer n.settings.applying.Unlock()
+	n.opener.Config = n.effective(n.settings.current())
+	n.opener.Watch = func(ctx context.Context, tree string) (context.Context, func()) {
+		return n.loops.Watch(ctx, report.TreePart+tree)
+	}
+	if err := n.opener.Start(s.runTree); err != nil {
+		return err
+	}
+	s.run("settings of the trees", treeStopTimeout, n.opener.Run).flushes()
+	n.settings.treesStarted = true
+	return nil
+}
+
+// applyTrees opens, closes and reopens trees until they run with the effective settings. Trees whose
+// settings are unchanged keep running, so a needless call is cheap. Safe for concurrent use.
+func (n *Node) applyTrees(ctx context.Context) error {
+	n.settings.applying.Lock()
+	defer n.settings.applying.Unlock()
+	if !n.settings.treesStarted { // startTrees reads the settings later
+		return nil
+	}
+	return n.opener.Apply(ctx, n.effective(n.settings.current()))
+}
+
 // reloadSettings reads the settings and the certificates of an own PKI again when it is
 // asked to.
 func (n *Node) reloadSettings(ctx context.Context) error {
@@ -116,6 +150,9 @@ func (n *Node) reloadSettings(ctx context.Context) error {
 		if err != nil {
 			n.logger.Error("the settings cannot be used, and nothing changes; `gatesync config check` says why", "err", err)
 			continue
+		}
+		if err := n.applyTrees(ctx); err != nil {
+			n.logger.Error("not all trees run with the new settings", "err", err)
 		}
 		n.logger.Info("settings read again", "changed", r.Applied, "needs_restart", r.Restart)
 	}

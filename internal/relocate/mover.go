@@ -181,6 +181,16 @@ func (s *Movers) Add(m *Mover) {
 	s.byTree[m.cfg.Tree.Name] = m
 }
 
+// Remove removes the Mover of a tree that is closed.
+func (s *Movers) Remove(tree string) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.byTree, tree)
+}
+
 // Of returns the Mover of a tree. A nil Movers has none.
 func (s *Movers) Of(tree string) (*Mover, bool) {
 	if s == nil {

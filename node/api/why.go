@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,7 +41,7 @@ type Explainer struct {
 	Peers  *peers.Heartbeats
 	Trees  *trees.Set
 	Blobs  interface{ Has(manifest.Digest) bool }
-	Ignore map[string]*manifest.Ignore // by tree
+	Ignore map[string]*manifest.Ignore // for trees that do not have their own
 	Log    interface {
 		Members() []cluster.Member
 	}
@@ -75,7 +76,7 @@ func (e *Explainer) explain(ctx context.Context, tree string, p manifest.Path) w
 		return why.Answer{Node: e.Name, Error: "the tree does not answer: " + err.Error()}
 	}
 	f := why.Facts{Path: p, Loop: known, Seen: seen, Large: large, Refused: t.Release.Lacks(p), NoDaemon: e.Idle}
-	f.Rule, f.Matched = e.Ignore[tree].Rule(p, seen.Entry.IsDir() || known.Committed.Entry.IsDir())
+	f.Rule, f.Matched = cmp.Or(t.Ignore, e.Ignore[tree]).Rule(p, seen.Entry.IsDir() || known.Committed.Entry.IsDir())
 	if all, err := t.Syncer.Worktree().Conflicts(); err == nil {
 		for _, c := range all {
 			if c.Path == p {

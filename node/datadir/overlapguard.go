@@ -44,6 +44,13 @@ func (a *OverlapGuard) tree(name, path, real string) error {
 	return nil
 }
 
+// Forget frees the place of a tree that is closed.
+func (a *OverlapGuard) Forget(name string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.trees, name)
+}
+
 // CheckShare refuses the place of the share.
 func (a *OverlapGuard) CheckShare(path, real string) error {
 	a.mu.Lock()

@@ -7,5 +7,6 @@
 // The package also connects a syncer with the log. CountedLog counts the results of its
 // changes, and mounts.go answers what the log knows about shared mounts.
 //
-// Package node makes one Opener and calls Start and Hurry on one goroutine.
+// Package node makes one Opener and calls Start, Run and Hurry. Apply (apply.go) opens, closes and
+// reopens trees when their settings change.
 package opener

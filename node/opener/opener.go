@@ -1,6 +1,7 @@
 package opener
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -32,7 +34,7 @@ type Opener struct {
 	Record  *datadir.Record
 	Ahead   Ahead
 	Guard   *datadir.OverlapGuard
-	Ignores map[string]*manifest.Ignore // by tree
+	Ignores map[string]*manifest.Ignore // by tree, for Start; it compiles those that are missing
 	BootID  string                      // of this boot of the machine
 	DryRun  bool                        // open the trees and do nothing with them
 	Log     *raftstore.Store
@@ -50,48 +52,51 @@ type Opener struct {
 	// Alive reports whether another member runs. nil means that all do.
 	Alive func(cluster.NodeID) bool
 
-	runners []*treeRunner
+	// Watch makes the context for the loop of a tree that Apply starts. It may be nil.
+	Watch func(ctx context.Context, tree string) (loop context.Context, done func())
+
+	mu      sync.Mutex
+	runners map[string]*treeRunner // the newest of each tree, also of a removed one
+	added   chan *treeRunner       // from Apply to Run
+	ended   chan struct{}          // closed when Run ends
 }
 
 // Start opens every tree and passes a function to run that works on it until its context
 // ends. The cluster has to learn of a new tree first. Until then the other trees work
 // already.
 func (o *Opener) Start(run func(tree string, fn func(context.Context) error)) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.setUp()
+	o.Trees.Want(o.Config.Trees)
 	for _, t := range o.Config.Trees {
-		r := &treeRunner{Opener: o, settings: t, mounts: &treeMounts{tree: t.Name, log: o.Log}, requests: make(chan reopening)}
-		o.runners = append(o.runners, r)
-		f, known := o.Record.Tree(t.Name)
-		if !known || f.New {
-			run(t.Name, func(ctx context.Context) error {
-				f, err := o.agree(ctx, t.Name)
-				if err == nil {
-					err = r.prepare(f)
-				}
-				if err != nil {
-					return err
-				}
-				return r.openAndRun(ctx)
-			})
-			continue
-		}
-		if err := r.prepare(f); err != nil {
+		r, err := o.newRunner(t, o.Config.Guard)
+		if err != nil {
 			return err
 		}
-		if r.mayHang() { // it must not delay the start
-			run(t.Name, r.openAndRun)
-			continue
-		}
-		if err := r.open(context.Background()); err != nil {
+		r.atStart, r.ignore = true, cmp.Or(o.Ignores[t.Name], r.ignore)
+		o.runners[t.Name] = r
+		work, err := r.begin()
+		if err != nil {
 			return err
 		}
-		run(t.Name, r.run)
+		run(t.Name, func(ctx context.Context) error { return r.serve(ctx, work) })
 	}
 	return nil
+}
+
+// setUp makes what the zero value lacks. The caller holds mu.
+func (o *Opener) setUp() {
+	if o.runners == nil {
+		o.runners, o.added, o.ended = map[string]*treeRunner{}, make(chan *treeRunner), make(chan struct{})
+	}
 }
 
 // Hurry makes all trees give up on mounts that hang. Call it before the trees stop, because
 // they stop one after another.
 func (o *Opener) Hurry() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	for _, r := range o.runners {
 		r.gate.Load().Hurry()
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 // release makes the gate between the log and the syncer of a tree.
-func (o *Opener) release(t config.Tree) (*release.Gate, error) {
+func (o *Opener) release(t config.Tree, ignore *manifest.Ignore) (*release.Gate, error) {
 	file := datadir.Dir(o.Config.DataDir).HoldPath(t.Name)
 	hold := &release.Hold{}
 	if err := datadir.ReadJSON(file, hold); errors.Is(err, fs.ErrNotExist) {
@@ -48,7 +48,7 @@ func (o *Opener) release(t config.Tree) (*release.Gate, error) {
 		Record: o.readRecord(recordFile), SaveRecord: func(r gateway.Record) error { return datadir.WriteJSON(recordFile, r) },
 		Hold: hold, SaveHold: func(h *release.Hold) error { return saveHold(file, h) },
 		Self: string(o.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
-		Log: o.Counted, Has: o.Blobs.Has, Fetch: o.Carrier.Fetch, Ignore: o.Ignores[t.Name], Logger: o.Logger,
+		Log: o.Counted, Has: o.Blobs.Has, Fetch: o.Carrier.Fetch, Ignore: ignore, Logger: o.Logger,
 		Content: func(d manifest.Digest) (io.ReadCloser, error) { return o.Blobs.Open(d) },
 	}), nil
 }

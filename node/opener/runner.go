@@ -22,11 +22,20 @@ import (
 )
 
 // treeRunner opens one tree and runs it. It closes the tree and opens it again when it moves.
+// Its settings never change: for other settings, Apply replaces it with another runner.
 type treeRunner struct {
 	*Opener
 	settings config.Tree
 	mounts   *treeMounts
 	requests chan reopening
+	guard    config.Guard
+	ignore   *manifest.Ignore
+	atStart  bool // Start has made it
+
+	after   <-chan struct{} // done of its predecessor, or nil
+	stopped chan struct{}   // closed by Apply, to end it
+	done    chan struct{}   // closed when it has closed the tree for good
+	tried   chan struct{}   // closed after the first attempt to open the tree, unless atStart
 
 	// prepare sets these.
 	worktree    worktree.Config // without a root and records
@@ -41,6 +50,48 @@ type treeRunner struct {
 type reopening struct {
 	between func() error
 	done    chan error
+}
+
+func (o *Opener) newRunner(t config.Tree, guard config.Guard) (*treeRunner, error) {
+	ignore, err := manifest.NewIgnore(cmp.Or(t.Preset, "plain"), t.Ignore)
+	if err != nil {
+		return nil, fmt.Errorf("tree %s: %w", t.Name, err)
+	}
+	return &treeRunner{
+		Opener: o, settings: t, guard: guard, ignore: ignore, mounts: &treeMounts{tree: t.Name, log: o.Log}, requests: make(chan reopening),
+		stopped: make(chan struct{}), done: make(chan struct{}), tried: make(chan struct{}),
+	}, nil
+}
+
+// begin opens the tree if that cannot delay the start of the node, and returns the rest of the work.
+func (r *treeRunner) begin() (func(context.Context) error, error) {
+	f, known := r.Record.Tree(r.settings.Name)
+	if !known || f.New {
+		return func(ctx context.Context) error {
+			if err := r.prepareAgreed(ctx); err != nil {
+				return err
+			}
+			return r.openAndRun(ctx)
+		}, nil
+	}
+	if err := r.prepare(f); err != nil {
+		return nil, err
+	}
+	if r.mayHang() {
+		return r.openAndRun, nil
+	}
+	return r.run, r.open(context.Background())
+}
+
+// prepareAgreed is prepare for a tree that the cluster may have to learn of first.
+func (r *treeRunner) prepareAgreed(ctx context.Context) (err error) {
+	f, known := r.Record.Tree(r.settings.Name)
+	if !known || f.New {
+		if f, err = r.agree(ctx, r.settings.Name); err != nil {
+			return err
+		}
+	}
+	return r.prepare(f)
 }
 
 // prepare reads the settings of a tree that the cluster knows, and where it is.
@@ -59,7 +110,7 @@ func (r *treeRunner) prepare(f datadir.TreeFile) error {
 		Tree: t.Name, ClusterID: r.File.Cluster, TreeID: f.ID,
 		Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits,
 		Unmarked: func() bool { return r.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
-		Blobs: r.Blobs, Ignore: r.Ignores[t.Name], Reserve: int64(r.Config.FreeReserve),
+		Blobs: r.Blobs, Ignore: r.ignore, Reserve: int64(r.Config.FreeReserve),
 		Evidence:  evidenceOf(cmp.Or(r.Config.GatewayRole, r.File.GatewayRole), edits),
 		InHistory: r.mounts.InHistory, BootID: r.BootID, Logger: r.Logger,
 	}
@@ -79,13 +130,13 @@ func (r *treeRunner) prepare(f datadir.TreeFile) error {
 }
 
 func (r *treeRunner) maxDelete() manifest.DeleteLimit {
-	return manifest.DeleteLimit{Count: r.Config.Guard.MaxDelete.Count, Percent: r.Config.Guard.MaxDelete.Percent}
+	return manifest.DeleteLimit{Count: r.guard.MaxDelete.Count, Percent: r.guard.MaxDelete.Percent}
 }
 
 // reserved returns the directories of this node that the tree must not move into.
 func (r *treeRunner) reserved() map[string]string {
 	dirs := map[string]string{"the data directory": r.Config.DataDir, "the share": r.Config.Share}
-	for _, t := range r.Config.Trees {
+	for _, t := range r.Trees.Wanted() {
 		if t.Name == r.settings.Name {
 			continue
 		}
@@ -128,14 +179,14 @@ func (r *treeRunner) open(ctx context.Context) error {
 	defer context.AfterFunc(ctx, gate.Hurry)()
 	hooked := t
 	hooked.Path = at.HookPath
-	released, err := r.release(hooked)
+	released, err := r.release(hooked, r.ignore)
 	if err != nil {
 		return err
 	}
 	cfg := r.worktree
 	cfg.Records, cfg.Ahead = datadir.Dir(r.Config.DataDir).Records(t.Name), r.Ahead[t.Name]
 	cfg.OpenRoot = func() (vfs.FS, error) { return r.Guard.OpenRoot(t.Name, gate, at.Root, r.rootOptions) }
-	if cfg.ClusterWins = first && r.Config.ClusterWins && t.Storage != syncer.StorageDirect && !r.DryRun; cfg.ClusterWins {
+	if cfg.ClusterWins = first && r.atStart && r.Config.ClusterWins && t.Storage != syncer.StorageDirect && !r.DryRun; cfg.ClusterWins {
 		r.makeMissingRoot(t.Name, at.Root, gate)
 	}
 	storage := t.Storage
@@ -151,7 +202,7 @@ func (r *treeRunner) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tree := &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released, Deployer: r.deployer(hooked, released, sy)}
+	tree := &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released, Ignore: r.ignore, Deployer: r.deployer(hooked, released, sy)}
 	r.tree.Store(tree)
 	if r.Movers != nil {
 		r.Movers.Add(r.mover)
@@ -234,6 +285,8 @@ func (r *treeRunner) reopen(ctx context.Context, between func() error) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
+	case <-r.stopped:
+		return fmt.Errorf("the settings of tree %s have changed meanwhile: try again", r.settings.Name)
 	case r.requests <- request:
 		return <-request.done
 	}

@@ -103,7 +103,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 			f.Stuck = append(f.Stuck, stuck.String())
 		}
 	}
-	for _, t := range r.Config.Trees {
+	for _, t := range r.Trees.Wanted() {
 		if !slices.ContainsFunc(answers, func(a treeAnswer) bool { return a.tree.Config.Name == t.Name }) {
 			f.Closed = append(f.Closed, t.Name)
 		}

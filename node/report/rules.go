@@ -24,7 +24,7 @@ func (r *Report) rulesOf(tree string) (all []memberRules) {
 	})
 	for _, m := range members {
 		if m.ID == r.File.Node {
-			for _, t := range r.Config.Trees {
+			for _, t := range r.Trees.Wanted() {
 				if t.Name == tree {
 					all = append(all, memberRules{m.Name, cluster.Rules{Preset: t.Preset, Ignore: t.Ignore}})
 				}

@@ -95,7 +95,7 @@ func (r *Report) waitTrees(ctx context.Context, rev manifest.Revision) (manifest
 }
 
 // witness reports whether this node has no tree. It then holds the log and all content.
-func (r *Report) witness() bool { return len(r.Config.Trees) == 0 }
+func (r *Report) witness() bool { return len(r.Trees.Wanted()) == 0 }
 
 // Certificates returns the last reported state of the members' certificates, ordered by name.
 func (r *Report) Certificates() []leader.CAMember {

@@ -82,11 +82,14 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 		s.Trees = append(s.Trees, ts)
 	}
 	s.Rollouts = r.rollouts()
-	for _, t := range r.Config.Trees {
+	for _, t := range r.Trees.Wanted() {
 		if _, open := trees.Find(r.Trees.All(), t.Name); !open {
 			why := "the cluster does not know this tree yet; it is added as soon as there is a quorum"
 			if f, known := r.Record.Tree(t.Name); known && !f.New {
 				why = "its mount has not answered yet; the tree is opened as soon as it does"
+			}
+			if err := r.Trees.Failure(t.Name); err != nil {
+				why = "it cannot be opened: " + err.Error()
 			}
 			s.Trees = append(s.Trees, status.TreeStatus{Name: t.Name, Path: t.Path, Preset: preset(t.Preset), Ignore: t.Ignore, RulesDiffer: r.rulesDiffer(t.Name), Root: why, Storage: storageUnknown, StorageWhy: "the tree is not open yet"})
 		}

@@ -31,11 +31,13 @@ type Tree struct {
 	Release *release.Gate
 	// Deployer runs the deployments of `gatesync deploy`.
 	Deployer *deploy.Deployer
+	// Ignore has the compiled preset and patterns of Config.
+	Ignore *manifest.Ignore
 
 	job     *catchUpJob
 	digests digests
 
-	replaced chan struct{} // closed when the Set has another Tree for this name
+	replaced chan struct{} // closed when the Set has another Tree for this name, or none
 	next     *Tree         // that Tree
 }
 
@@ -71,11 +73,14 @@ func (t *Tree) Settle(ctx context.Context) error {
 func (t *Tree) Follow(ctx context.Context, fn func(context.Context, *Tree) error) error {
 	for ; ; t = t.next {
 		err := t.untilReplaced(ctx, fn)
-		if err == nil || ctx.Err() != nil || !t.Syncer.Closed() {
+		if err == nil || ctx.Err() != nil || !t.Syncer.Closed() && !isClosed(t.replaced) {
 			return err
 		}
 		select {
 		case <-t.replaced:
+			if t.next == nil {
+				return fmt.Errorf("tree %s was closed after a change of this node's settings", t.Config.Name)
+			}
 		case <-ctx.Done():
 			return err
 		}
@@ -97,36 +102,41 @@ func (t *Tree) untilReplaced(ctx context.Context, fn func(context.Context, *Tree
 	return fn(ctx, t)
 }
 
-// Set has the trees of this node, in the order of the settings. A tree is added once the
-// cluster knows it, and is replaced when it moves to another directory. A Set is safe for concurrent use.
+// Set has the trees of this node. A tree is added once the cluster knows it, and is replaced when it
+// moves or its settings change. A Set is safe for concurrent use.
 type Set struct {
 	logger *slog.Logger
 	lag    lagTracker
 	told   stateCache
 	Work   *work.Board // on which trees say how far they are; set before Observe runs
 
-	names []string  // of the trees of the settings
-	begun time.Time // when the daemon started
-
-	mu    sync.RWMutex
-	list  []*Tree
-	whole chan struct{} // closed once all trees of the settings are open
+	mu       sync.RWMutex
+	wanted   []config.Tree
+	changed  chan struct{} // closed when wanted changes
+	begun    time.Time     // when the daemon started, or got another tree
+	list     []*Tree
+	failures map[string]error // why a tree could not be opened
+	whole    chan struct{}    // closed while all wanted trees are open
 }
 
 // NewSet makes the Set for the trees of the settings.
 func NewSet(names []string, logger *slog.Logger) *Set {
-	s := &Set{logger: logger, names: names, begun: time.Now(), whole: make(chan struct{})}
-	if len(names) == 0 {
-		close(s.whole)
+	s := &Set{logger: logger, changed: make(chan struct{}), failures: map[string]error{}, whole: make(chan struct{})}
+	wanted := make([]config.Tree, len(names))
+	for i, name := range names {
+		wanted[i].Name = name
 	}
+	s.Want(wanted)
 	return s
 }
 
 // Add adds a tree that was opened. It takes the place of a tree with the same name, which must be closed.
+// A tree that is no longer wanted is left out.
 func (s *Set) Add(t *Tree) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.replaced = make(chan struct{})
+	delete(s.failures, t.Config.Name)
 	if old, ok := Find(s.list, t.Config.Name); ok {
 		s.list[slices.Index(s.list, old)], old.next = t, t
 		t.job = old.job
@@ -134,9 +144,9 @@ func (s *Set) Add(t *Tree) {
 		return
 	}
 	t.job = &catchUpJob{}
-	s.list = append(s.list, t)
-	if len(s.list) == len(s.names) {
-		close(s.whole)
+	if has(s.wanted, t.Config.Name) {
+		s.list = append(s.list, t)
+		s.updateWhole()
 	}
 }
 
@@ -148,14 +158,7 @@ func (s *Set) All() []*Tree {
 }
 
 // Complete reports whether every tree of the settings is open.
-func (s *Set) Complete() bool {
-	select {
-	case <-s.whole:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Set) Complete() bool { return isClosed(s.Opened()) }
 
 // openTimeout is how long after the start of the daemon commands wait for trees that are not
 // open yet. Later, only a mount or a lost quorum keeps one closed.
@@ -165,16 +168,16 @@ const openTimeout = 10 * time.Second
 // Just after the start of the daemon it waits for the others. missing names those that are not
 // open, or not in the settings.
 func (s *Set) Ready(ctx context.Context, names []string) (open []*Tree, missing error) {
-	ctx, cancel := context.WithDeadline(ctx, s.begun.Add(openTimeout))
+	ctx, cancel := context.WithDeadline(ctx, s.openDeadline())
 	defer cancel()
 	if len(names) == 0 {
-		names = s.names
+		names = s.names()
 	}
 	for _, name := range names {
 		switch t, err := s.Await(ctx, name); {
 		case err == nil:
 			open = append(open, t)
-		case slices.Contains(s.names, name):
+		case slices.Contains(s.names(), name):
 			missing = errors.Join(missing, fmt.Errorf("tree %s is not open yet: `gatesync status` says why", name))
 		default:
 			missing = errors.Join(missing, err)
@@ -193,7 +196,7 @@ func (s *Set) Named(names []string) ([]*Tree, error) {
 	for _, name := range names {
 		t, ok := Find(all, name)
 		if !ok {
-			return nil, fmt.Errorf("this node has no tree %q; its settings name these: %q", name, s.names)
+			return nil, fmt.Errorf("this node has no tree %q; its settings name these: %q", name, s.names())
 		}
 		out = append(out, t)
 	}
@@ -206,7 +209,7 @@ func (s *Set) Await(ctx context.Context, name string) (*Tree, error) {
 		return t, nil
 	}
 	select {
-	case <-s.whole:
+	case <-s.Opened():
 	case <-ctx.Done():
 	}
 	trees, err := s.Named([]string{name})
@@ -247,7 +250,7 @@ func (s *Set) Applied(ctx context.Context) manifest.Revision {
 // WaitApplied waits until all trees have applied a revision, and their hooks have run for it.
 func (s *Set) WaitApplied(ctx context.Context, rev manifest.Revision) (manifest.Revision, error) {
 	select {
-	case <-s.whole:
+	case <-s.Opened():
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
@@ -293,7 +296,11 @@ func (s *Set) Lag(applied manifest.Revision) time.Duration {
 }
 
 // Opened returns a channel that is closed once every tree of the settings is open.
-func (s *Set) Opened() <-chan struct{} { return s.whole }
+func (s *Set) Opened() <-chan struct{} {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.whole
+}
 
 // Track notes when revisions are first seen, for the lag of the trees.
 func (s *Set) Track(ctx context.Context, log revisionLog) error {

@@ -33,6 +33,8 @@ type stateCache struct {
 func (s *Set) Failing() []string {
 	s.told.mu.Lock()
 	defer s.told.mu.Unlock()
+	open := s.All()
+	maps.DeleteFunc(s.told.failing, func(name, _ string) bool { _, ok := Find(open, name); return !ok })
 	return slices.Sorted(maps.Values(s.told.failing))
 }
 
@@ -56,9 +58,9 @@ func (s *Set) States() []*pb.TreeState {
 	s.told.mu.Lock()
 	defer s.told.mu.Unlock()
 	open := s.All()
-	out := make([]*pb.TreeState, 0, len(s.names))
-	for _, name := range s.names {
-		if _, opened := Find(open, name); !opened && time.Since(s.begun) < openTimeout {
+	out := make([]*pb.TreeState, 0, len(open))
+	for _, name := range s.names() {
+		if _, opened := Find(open, name); !opened && time.Now().Before(s.openDeadline()) {
 			out = append(out, &pb.TreeState{Name: name, Unfit: true, Health: &pb.TreeHealth{Busy: true}})
 		}
 	}
