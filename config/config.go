@@ -113,6 +113,8 @@ type Tree struct {
 	StandbyAfter Duration `yaml:"standby_after"`
 	// StandbyReturn is for how long the mount must have answered before the node goes back. 0 is never.
 	StandbyReturn Duration `yaml:"standby_return"`
+	// MaxDelete replaces the node's guard in this tree, unless it is nil. Only the cluster's rules set it.
+	MaxDelete *MaxDelete `yaml:"-"`
 }
 
 // Guard holds the settings of the guards.

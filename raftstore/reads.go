@@ -65,6 +65,12 @@ func (s *Store) CheckToken(id string, secretDigest []byte, node string) error {
 // Secrets returns what the cluster knows of its join secrets. The caller must not change it.
 func (s *Store) Secrets() *pb.StoredSecrets { return s.machine.Secrets() }
 
+// Rules returns the cluster's rules, or nil. The caller must not change them.
+func (s *Store) Rules() *pb.ClusterRules { return s.machine.Rules() }
+
+// RuleChanges returns the history of the rules, the oldest change first. The caller must not change it.
+func (s *Store) RuleChanges() []*pb.RuleChange { return s.machine.RuleChanges() }
+
 // RevocationKnown reports whether the format of the log has the revocation of
 // tokens.
 func (s *Store) RevocationKnown() bool { return s.machine.RevocationKnown() }

@@ -64,6 +64,8 @@ const (
 	CodeRollout Code = 120
 	// CodePlaceTaken means that the member whose place a joiner wants is no member any more.
 	CodePlaceTaken Code = 220
+	// CodeRules means that the rules of a tree have changed since the author read them.
+	CodeRules Code = 360
 )
 
 func (c Code) String() string {
@@ -112,6 +114,8 @@ func (c Code) String() string {
 		return "not this target's state"
 	case CodePlaceTaken:
 		return "place taken"
+	case CodeRules:
+		return "rules changed meanwhile"
 	case CodeRollout:
 		return "not this rollout's state"
 	}

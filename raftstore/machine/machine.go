@@ -41,6 +41,9 @@ type state struct {
 	incarnation cluster.Incarnation
 	// forgotten has the latest forgotten members of a cluster with an own PKI, the oldest first.
 	forgotten []*pb.Member
+	// rules and ruleChanges are replaced as a whole. They are nil if the cluster has never had a rule.
+	rules       *pb.ClusterRules
+	ruleChanges []*pb.RuleChange
 }
 
 func newState() state {
@@ -134,6 +137,8 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 		return m.assignTarget(do.AssignTarget)
 	case *pb.Command_SteerRollout:
 		return m.steerRollout(do.SteerRollout, cmd.GetTimeNs())
+	case *pb.Command_PutRules:
+		return m.putRules(do.PutRules, cmd.GetTimeNs())
 	case *pb.Command_Noop:
 		return accepted()
 	}

@@ -84,6 +84,9 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	if r.secrets = h.GetSecrets(); !validSecrets(r.secrets) {
 		return errors.New("a malformed join secret")
 	}
+	if r.rules, r.ruleChanges = h.GetRules(), h.GetRuleChanges(); !validStoredRules(r.rules, r.ruleChanges) {
+		return errors.New("malformed rules")
+	}
 	r.format = h.GetFormat()
 	if h.GetHistoryBelow() == 0 || h.GetHistoryBelow()-1 > h.GetRevision() {
 		return fmt.Errorf("history from %d up to revision %d", h.GetHistoryBelow(), h.GetRevision())

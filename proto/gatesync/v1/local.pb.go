@@ -4761,7 +4761,7 @@ var File_gatesync_v1_local_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\n" +
-	"\x17gatesync/v1/local.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\x1a\x17gatesync/v1/value.proto\x1a\x15gatesync/v1/log.proto\x1a\x16gatesync/v1/peer.proto\x1a\x18gatesync/v1/secret.proto\",\n" +
+	"\x17gatesync/v1/local.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\x1a\x15gatesync/v1/log.proto\x1a\x16gatesync/v1/peer.proto\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\",\n" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
@@ -5074,7 +5074,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x06 \x01(\x03R\ttimeoutNs\"@\n" +
 	"\x10MoveTreeResponse\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\fR\x04json\x12\x18\n" +
-	"\afailure\x18\x02 \x01(\tR\afailure2\xaf\x16\n" +
+	"\afailure\x18\x02 \x01(\tR\afailure2\xb1\x17\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -5110,7 +5110,9 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x05Leave\x12\x19.gatesync.v1.LeaveRequest\x1a\x1a.gatesync.v1.LeaveResponse\x12A\n" +
 	"\x06Locate\x12\x1a.gatesync.v1.LocateRequest\x1a\x1b.gatesync.v1.LocateResponse\x12S\n" +
 	"\fFetchContent\x12 .gatesync.v1.FetchContentRequest\x1a!.gatesync.v1.FetchContentResponse\x12G\n" +
-	"\bSettings\x12\x1c.gatesync.v1.SettingsRequest\x1a\x1d.gatesync.v1.SettingsResponse\x12S\n" +
+	"\bSettings\x12\x1c.gatesync.v1.SettingsRequest\x1a\x1d.gatesync.v1.SettingsResponse\x12>\n" +
+	"\x05Rules\x12\x19.gatesync.v1.RulesRequest\x1a\x1a.gatesync.v1.RulesResponse\x12@\n" +
+	"\bSetRules\x12\x15.gatesync.v1.PutRules\x1a\x1d.gatesync.v1.SetRulesResponse\x12S\n" +
 	"\fSteerRollout\x12 .gatesync.v1.SteerRolloutRequest\x1a!.gatesync.v1.SteerRolloutResponse\x12\\\n" +
 	"\x0fBeginDeployment\x12#.gatesync.v1.BeginDeploymentRequest\x1a$.gatesync.v1.BeginDeploymentResponse\x12_\n" +
 	"\x10CommitDeployment\x12$.gatesync.v1.CommitDeploymentRequest\x1a%.gatesync.v1.CommitDeploymentResponse\x12\\\n" +
@@ -5221,10 +5223,14 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*PutSecret)(nil),                // 88: gatesync.v1.PutSecret
 	(*RevokeSecrets)(nil),            // 89: gatesync.v1.RevokeSecrets
 	(*WhyRequest)(nil),               // 90: gatesync.v1.WhyRequest
-	(*RenewFileTokenResponse)(nil),   // 91: gatesync.v1.RenewFileTokenResponse
-	(*SecretStatusResponse)(nil),     // 92: gatesync.v1.SecretStatusResponse
-	(*Commit)(nil),                   // 93: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 94: gatesync.v1.WhyResponse
+	(*RulesRequest)(nil),             // 91: gatesync.v1.RulesRequest
+	(*PutRules)(nil),                 // 92: gatesync.v1.PutRules
+	(*RenewFileTokenResponse)(nil),   // 93: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 94: gatesync.v1.SecretStatusResponse
+	(*Commit)(nil),                   // 95: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 96: gatesync.v1.WhyResponse
+	(*RulesResponse)(nil),            // 97: gatesync.v1.RulesResponse
+	(*SetRulesResponse)(nil),         // 98: gatesync.v1.SetRulesResponse
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
 	4,  // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
@@ -5290,50 +5296,54 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	20, // 60: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
 	22, // 61: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
 	62, // 62: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	46, // 63: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	66, // 64: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	68, // 65: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	70, // 66: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	1,  // 67: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,  // 68: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,  // 69: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,  // 70: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11, // 71: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	91, // 72: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	92, // 73: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	92, // 74: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	92, // 75: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	13, // 76: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18, // 77: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	93, // 78: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26, // 79: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29, // 80: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31, // 81: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33, // 82: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35, // 83: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37, // 84: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39, // 85: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41, // 86: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43, // 87: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50, // 88: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52, // 89: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55, // 90: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59, // 91: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61, // 92: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	94, // 93: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	65, // 94: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	77, // 95: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	73, // 96: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	75, // 97: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	21, // 98: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23, // 99: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63, // 100: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	47, // 101: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	67, // 102: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	69, // 103: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	71, // 104: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	67, // [67:105] is the sub-list for method output_type
-	29, // [29:67] is the sub-list for method input_type
+	91, // 63: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
+	92, // 64: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
+	46, // 65: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	66, // 66: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	68, // 67: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	70, // 68: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	1,  // 69: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	3,  // 70: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	6,  // 71: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	8,  // 72: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	11, // 73: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	93, // 74: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	94, // 75: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	94, // 76: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	94, // 77: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	13, // 78: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	18, // 79: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	95, // 80: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	26, // 81: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	29, // 82: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	31, // 83: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	33, // 84: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	35, // 85: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	37, // 86: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	39, // 87: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	41, // 88: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	43, // 89: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	50, // 90: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	52, // 91: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	55, // 92: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	59, // 93: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	61, // 94: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	96, // 95: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	65, // 96: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	77, // 97: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	73, // 98: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	75, // 99: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	21, // 100: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	23, // 101: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	63, // 102: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	97, // 103: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	98, // 104: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	47, // 105: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	67, // 106: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	69, // 107: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	71, // 108: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	69, // [69:109] is the sub-list for method output_type
+	29, // [29:69] is the sub-list for method input_type
 	29, // [29:29] is the sub-list for extension type_name
 	29, // [29:29] is the sub-list for extension extendee
 	0,  // [0:29] is the sub-list for field type_name
@@ -5345,10 +5355,11 @@ func file_gatesync_v1_local_proto_init() {
 		return
 	}
 	file_gatesync_v1_content_proto_init()
-	file_gatesync_v1_value_proto_init()
 	file_gatesync_v1_log_proto_init()
 	file_gatesync_v1_peer_proto_init()
+	file_gatesync_v1_rules_proto_init()
 	file_gatesync_v1_secret_proto_init()
+	file_gatesync_v1_value_proto_init()
 	file_gatesync_v1_local_proto_msgTypes[13].OneofWrappers = []any{
 		(*ResyncEvent_Difference)(nil),
 		(*ResyncEvent_Progress)(nil),

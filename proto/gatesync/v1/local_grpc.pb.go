@@ -53,6 +53,8 @@ const (
 	Local_Locate_FullMethodName           = "/gatesync.v1.Local/Locate"
 	Local_FetchContent_FullMethodName     = "/gatesync.v1.Local/FetchContent"
 	Local_Settings_FullMethodName         = "/gatesync.v1.Local/Settings"
+	Local_Rules_FullMethodName            = "/gatesync.v1.Local/Rules"
+	Local_SetRules_FullMethodName         = "/gatesync.v1.Local/SetRules"
 	Local_SteerRollout_FullMethodName     = "/gatesync.v1.Local/SteerRollout"
 	Local_BeginDeployment_FullMethodName  = "/gatesync.v1.Local/BeginDeployment"
 	Local_CommitDeployment_FullMethodName = "/gatesync.v1.Local/CommitDeployment"
@@ -118,6 +120,10 @@ type LocalClient interface {
 	FetchContent(ctx context.Context, in *FetchContentRequest, opts ...grpc.CallOption) (*FetchContentResponse, error)
 	// Settings returns the settings that are in force, and where each value comes from.
 	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsResponse, error)
+	// Rules returns the cluster's rules, and asks the members how they follow them.
+	Rules(ctx context.Context, in *RulesRequest, opts ...grpc.CallOption) (*RulesResponse, error)
+	// SetRules replaces the cluster's rules of a tree. The daemon sets the id and the node.
+	SetRules(ctx context.Context, in *PutRules, opts ...grpc.CallOption) (*SetRulesResponse, error)
 	// SteerRollout pauses, resumes, finishes or aborts the rollout of a tree.
 	SteerRollout(ctx context.Context, in *SteerRolloutRequest, opts ...grpc.CallOption) (*SteerRolloutResponse, error)
 	// BeginDeployment keeps everything that is written into a tree on this node, until
@@ -542,6 +548,26 @@ func (c *localClient) Settings(ctx context.Context, in *SettingsRequest, opts ..
 	return out, nil
 }
 
+func (c *localClient) Rules(ctx context.Context, in *RulesRequest, opts ...grpc.CallOption) (*RulesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RulesResponse)
+	err := c.cc.Invoke(ctx, Local_Rules_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) SetRules(ctx context.Context, in *PutRules, opts ...grpc.CallOption) (*SetRulesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetRulesResponse)
+	err := c.cc.Invoke(ctx, Local_SetRules_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *localClient) SteerRollout(ctx context.Context, in *SteerRolloutRequest, opts ...grpc.CallOption) (*SteerRolloutResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SteerRolloutResponse)
@@ -641,6 +667,10 @@ type LocalServer interface {
 	FetchContent(context.Context, *FetchContentRequest) (*FetchContentResponse, error)
 	// Settings returns the settings that are in force, and where each value comes from.
 	Settings(context.Context, *SettingsRequest) (*SettingsResponse, error)
+	// Rules returns the cluster's rules, and asks the members how they follow them.
+	Rules(context.Context, *RulesRequest) (*RulesResponse, error)
+	// SetRules replaces the cluster's rules of a tree. The daemon sets the id and the node.
+	SetRules(context.Context, *PutRules) (*SetRulesResponse, error)
 	// SteerRollout pauses, resumes, finishes or aborts the rollout of a tree.
 	SteerRollout(context.Context, *SteerRolloutRequest) (*SteerRolloutResponse, error)
 	// BeginDeployment keeps everything that is written into a tree on this node, until
@@ -760,6 +790,12 @@ func (UnimplementedLocalServer) FetchContent(context.Context, *FetchContentReque
 }
 func (UnimplementedLocalServer) Settings(context.Context, *SettingsRequest) (*SettingsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Settings not implemented")
+}
+func (UnimplementedLocalServer) Rules(context.Context, *RulesRequest) (*RulesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Rules not implemented")
+}
+func (UnimplementedLocalServer) SetRules(context.Context, *PutRules) (*SetRulesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetRules not implemented")
 }
 func (UnimplementedLocalServer) SteerRollout(context.Context, *SteerRolloutRequest) (*SteerRolloutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SteerRollout not implemented")
@@ -1346,6 +1382,42 @@ func _Local_Settings_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Local_Rules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RulesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).Rules(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_Rules_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).Rules(ctx, req.(*RulesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_SetRules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutRules)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).SetRules(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_SetRules_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).SetRules(ctx, req.(*PutRules))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Local_SteerRollout_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SteerRolloutRequest)
 	if err := dec(in); err != nil {
@@ -1528,6 +1600,14 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Settings",
 			Handler:    _Local_Settings_Handler,
+		},
+		{
+			MethodName: "Rules",
+			Handler:    _Local_Rules_Handler,
+		},
+		{
+			MethodName: "SetRules",
+			Handler:    _Local_SetRules_Handler,
 		},
 		{
 			MethodName: "SteerRollout",

@@ -54,6 +54,7 @@ type Command struct {
 	//	*Command_SteerRollout
 	//	*Command_ForgetMember
 	//	*Command_ReadmitMember
+	//	*Command_PutRules
 	Do            isCommand_Do `protobuf_oneof:"do"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -344,6 +345,15 @@ func (x *Command) GetReadmitMember() *ReadmitMember {
 	return nil
 }
 
+func (x *Command) GetPutRules() *PutRules {
+	if x != nil {
+		if x, ok := x.Do.(*Command_PutRules); ok {
+			return x.PutRules
+		}
+	}
+	return nil
+}
+
 type isCommand_Do interface {
 	isCommand_Do()
 }
@@ -452,6 +462,10 @@ type Command_ReadmitMember struct {
 	ReadmitMember *ReadmitMember `protobuf:"bytes,211,opt,name=readmit_member,json=readmitMember,proto3,oneof"`
 }
 
+type Command_PutRules struct {
+	PutRules *PutRules `protobuf:"bytes,360,opt,name=put_rules,json=putRules,proto3,oneof"`
+}
+
 func (*Command_Propose) isCommand_Do() {}
 
 func (*Command_PutMember) isCommand_Do() {}
@@ -503,6 +517,8 @@ func (*Command_SteerRollout) isCommand_Do() {}
 func (*Command_ForgetMember) isCommand_Do() {}
 
 func (*Command_ReadmitMember) isCommand_Do() {}
+
+func (*Command_PutRules) isCommand_Do() {}
 
 type Noop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1668,6 +1684,8 @@ type SnapshotHeader struct {
 	Incarnation   uint64                 `protobuf:"varint,20,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                       // 0: the first
 	TargetEpochs  uint64                 `protobuf:"varint,80,opt,name=target_epochs,json=targetEpochs,proto3" json:"target_epochs,omitempty"` // the highest epoch of a pusher so far
 	Forgotten     []*Member              `protobuf:"bytes,210,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                           // with an own PKI: ids and names of the latest forgotten members
+	Rules         *ClusterRules          `protobuf:"bytes,360,opt,name=rules,proto3" json:"rules,omitempty"`
+	RuleChanges   []*RuleChange          `protobuf:"bytes,361,rep,name=rule_changes,json=ruleChanges,proto3" json:"rule_changes,omitempty"` // the oldest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1775,6 +1793,20 @@ func (x *SnapshotHeader) GetTargetEpochs() uint64 {
 func (x *SnapshotHeader) GetForgotten() []*Member {
 	if x != nil {
 		return x.Forgotten
+	}
+	return nil
+}
+
+func (x *SnapshotHeader) GetRules() *ClusterRules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *SnapshotHeader) GetRuleChanges() []*RuleChange {
+	if x != nil {
+		return x.RuleChanges
 	}
 	return nil
 }
@@ -3051,7 +3083,7 @@ var File_gatesync_v1_log_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xfa\f\n" +
+	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xb1\r\n" +
 	"\aCommand\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ns\x18\x02 \x01(\x03R\x06timeNs\x122\n" +
@@ -3086,7 +3118,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\rassign_target\x18R \x01(\v2\x19.gatesync.v1.AssignTargetH\x00R\fassignTarget\x12@\n" +
 	"\rsteer_rollout\x18x \x01(\v2\x19.gatesync.v1.SteerRolloutH\x00R\fsteerRollout\x12A\n" +
 	"\rforget_member\x18\xd2\x01 \x01(\v2\x19.gatesync.v1.ForgetMemberH\x00R\fforgetMember\x12D\n" +
-	"\x0ereadmit_member\x18\xd3\x01 \x01(\v2\x1a.gatesync.v1.ReadmitMemberH\x00R\rreadmitMemberB\x04\n" +
+	"\x0ereadmit_member\x18\xd3\x01 \x01(\v2\x1a.gatesync.v1.ReadmitMemberH\x00R\rreadmitMember\x125\n" +
+	"\tput_rules\x18\xe8\x02 \x01(\v2\x15.gatesync.v1.PutRulesH\x00R\bputRulesB\x04\n" +
 	"\x02do\"\x06\n" +
 	"\x04Noop\"\x8c\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
@@ -3158,7 +3191,7 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05mount\x183 \x01(\v2\x1a.gatesync.v1.SnapshotMountH\x00R\x05mount\x125\n" +
 	"\x06target\x18P \x01(\v2\x1b.gatesync.v1.SnapshotTargetH\x00R\x06target\x128\n" +
 	"\arollout\x18x \x01(\v2\x1c.gatesync.v1.SnapshotRolloutH\x00R\arolloutB\x04\n" +
-	"\x02of\"\xbc\x03\n" +
+	"\x02of\"\xab\x04\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
@@ -3170,7 +3203,9 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\falso_trusted\x18( \x01(\v2\x16.gatesync.v1.AuthorityR\valsoTrusted\x12 \n" +
 	"\vincarnation\x18\x14 \x01(\x04R\vincarnation\x12#\n" +
 	"\rtarget_epochs\x18P \x01(\x04R\ftargetEpochs\x122\n" +
-	"\tforgotten\x18\xd2\x01 \x03(\v2\x13.gatesync.v1.MemberR\tforgotten\"w\n" +
+	"\tforgotten\x18\xd2\x01 \x03(\v2\x13.gatesync.v1.MemberR\tforgotten\x120\n" +
+	"\x05rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\x05rules\x12;\n" +
+	"\frule_changes\x18\xe9\x02 \x03(\v2\x17.gatesync.v1.RuleChangeR\vruleChanges\"w\n" +
 	"\fSnapshotTree\x12(\n" +
 	"\x04tree\x18\x01 \x01(\v2\x14.gatesync.v1.PutTreeR\x04tree\x12\x16\n" +
 	"\x06epochs\x182 \x01(\x04R\x06epochs\x12%\n" +
@@ -3323,13 +3358,16 @@ var file_gatesync_v1_log_proto_goTypes = []any{
 	(*Changeset)(nil),        // 38: gatesync.v1.Changeset
 	(*PutSecret)(nil),        // 39: gatesync.v1.PutSecret
 	(*RevokeSecrets)(nil),    // 40: gatesync.v1.RevokeSecrets
-	(*Member)(nil),           // 41: gatesync.v1.Member
-	(*Result)(nil),           // 42: gatesync.v1.Result
-	(*Commit)(nil),           // 43: gatesync.v1.Commit
-	(*StoredSecrets)(nil),    // 44: gatesync.v1.StoredSecrets
-	(*Node)(nil),             // 45: gatesync.v1.Node
-	(*Receipt)(nil),          // 46: gatesync.v1.Receipt
-	(*RolloutRules)(nil),     // 47: gatesync.v1.RolloutRules
+	(*PutRules)(nil),         // 41: gatesync.v1.PutRules
+	(*Member)(nil),           // 42: gatesync.v1.Member
+	(*Result)(nil),           // 43: gatesync.v1.Result
+	(*Commit)(nil),           // 44: gatesync.v1.Commit
+	(*StoredSecrets)(nil),    // 45: gatesync.v1.StoredSecrets
+	(*ClusterRules)(nil),     // 46: gatesync.v1.ClusterRules
+	(*RuleChange)(nil),       // 47: gatesync.v1.RuleChange
+	(*Node)(nil),             // 48: gatesync.v1.Node
+	(*Receipt)(nil),          // 49: gatesync.v1.Receipt
+	(*RolloutRules)(nil),     // 50: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
 	38, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
@@ -3358,44 +3396,47 @@ var file_gatesync_v1_log_proto_depIdxs = []int32{
 	35, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
 	10, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
 	11, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
-	4,  // 26: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	41, // 27: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	41, // 28: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
-	41, // 29: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	42, // 30: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	19, // 31: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
-	20, // 32: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
-	21, // 33: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	43, // 34: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	41, // 35: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
-	22, // 36: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
-	23, // 37: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
-	24, // 38: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	38, // 39: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
-	27, // 40: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
-	30, // 41: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
-	34, // 42: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	36, // 43: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
-	2,  // 44: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	44, // 45: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
-	4,  // 46: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	41, // 47: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
-	15, // 48: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	45, // 49: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
-	12, // 50: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
-	17, // 51: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	41, // 52: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
-	28, // 53: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
-	28, // 54: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
-	31, // 55: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	46, // 56: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	47, // 57: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	37, // 58: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	59, // [59:59] is the sub-list for method output_type
-	59, // [59:59] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	41, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
+	4,  // 27: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
+	42, // 28: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	42, // 29: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
+	42, // 30: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	43, // 31: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	19, // 32: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
+	20, // 33: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
+	21, // 34: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
+	44, // 35: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	42, // 36: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	22, // 37: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
+	23, // 38: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
+	24, // 39: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
+	38, // 40: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	27, // 41: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
+	30, // 42: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
+	34, // 43: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
+	36, // 44: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	2,  // 45: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
+	45, // 46: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	4,  // 47: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
+	42, // 48: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
+	46, // 49: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
+	47, // 50: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
+	15, // 51: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
+	48, // 52: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	12, // 53: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
+	17, // 54: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
+	42, // 55: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	28, // 56: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
+	28, // 57: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
+	31, // 58: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
+	49, // 59: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	50, // 60: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	37, // 61: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	62, // [62:62] is the sub-list for method output_type
+	62, // [62:62] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -3403,6 +3444,7 @@ func file_gatesync_v1_log_proto_init() {
 	if File_gatesync_v1_log_proto != nil {
 		return
 	}
+	file_gatesync_v1_rules_proto_init()
 	file_gatesync_v1_secret_proto_init()
 	file_gatesync_v1_value_proto_init()
 	file_gatesync_v1_log_proto_msgTypes[0].OneofWrappers = []any{
@@ -3432,6 +3474,7 @@ func file_gatesync_v1_log_proto_init() {
 		(*Command_SteerRollout)(nil),
 		(*Command_ForgetMember)(nil),
 		(*Command_ReadmitMember)(nil),
+		(*Command_PutRules)(nil),
 	}
 	file_gatesync_v1_log_proto_msgTypes[18].OneofWrappers = []any{
 		(*SnapshotRecord_Header)(nil),

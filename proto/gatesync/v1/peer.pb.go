@@ -2210,11 +2210,12 @@ type JoinResponse struct {
 	Members       []*Member              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
 	Trees         []*PutTree             `protobuf:"bytes,5,rep,name=trees,proto3" json:"trees,omitempty"`
 	ClockNs       int64                  `protobuf:"varint,6,opt,name=clock_ns,json=clockNs,proto3" json:"clock_ns,omitempty"`
-	Incarnation   uint64                 `protobuf:"varint,30,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // of the cluster; 0 is the first
-	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`       // the joiner becomes an observer
-	Rules         []*TreeRules           `protobuf:"bytes,70,rep,name=rules,proto3" json:"rules,omitempty"`              // the rules that most nodes have; missing from older versions
-	Name          string                 `protobuf:"bytes,220,opt,name=name,proto3" json:"name,omitempty"`               // of the new member; missing from older versions
-	Predecessor   string                 `protobuf:"bytes,221,opt,name=predecessor,proto3" json:"predecessor,omitempty"` // id of the member whose place it has taken
+	Incarnation   uint64                 `protobuf:"varint,30,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                       // of the cluster; 0 is the first
+	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                             // the joiner becomes an observer
+	Rules         []*TreeRules           `protobuf:"bytes,70,rep,name=rules,proto3" json:"rules,omitempty"`                                    // the rules that most nodes have; missing from older versions
+	Name          string                 `protobuf:"bytes,220,opt,name=name,proto3" json:"name,omitempty"`                                     // of the new member; missing from older versions
+	Predecessor   string                 `protobuf:"bytes,221,opt,name=predecessor,proto3" json:"predecessor,omitempty"`                       // id of the member whose place it has taken
+	ClusterRules  *ClusterRules          `protobuf:"bytes,360,opt,name=cluster_rules,json=clusterRules,proto3" json:"cluster_rules,omitempty"` // the rules in the log, which a joiner does not copy into its settings
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2324,6 +2325,13 @@ func (x *JoinResponse) GetPredecessor() string {
 		return x.Predecessor
 	}
 	return ""
+}
+
+func (x *JoinResponse) GetClusterRules() *ClusterRules {
+	if x != nil {
+		return x.ClusterRules
+	}
+	return nil
 }
 
 type ChangeRoleRequest struct {
@@ -3410,7 +3418,7 @@ var File_gatesync_v1_peer_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/peer.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\x1a\x15gatesync/v1/log.proto\"\xab\x01\n" +
+	"\x16gatesync/v1/peer.proto\x12\vgatesync.v1\x1a\x15gatesync/v1/log.proto\x1a\x17gatesync/v1/rules.proto\x1a\x17gatesync/v1/value.proto\"\xab\x01\n" +
 	"\fHelloRequest\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
@@ -3597,7 +3605,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rroot_clusters\x18\f \x03(\tR\frootClusters\x12\x1a\n" +
 	"\bfollower\x18< \x01(\bR\bfollower\x12\"\n" +
 	"\fdefault_name\x18\xdc\x01 \x01(\tR\vdefaultName\x120\n" +
-	"\x06former\x18\xdd\x01 \x01(\v2\x17.gatesync.v1.FormerNodeR\x06former\"\xf9\x02\n" +
+	"\x06former\x18\xdd\x01 \x01(\v2\x17.gatesync.v1.FormerNodeR\x06former\"\xba\x03\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x19\n" +
@@ -3610,7 +3618,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\bfollower\x18< \x01(\bR\bfollower\x12,\n" +
 	"\x05rules\x18F \x03(\v2\x16.gatesync.v1.TreeRulesR\x05rules\x12\x13\n" +
 	"\x04name\x18\xdc\x01 \x01(\tR\x04name\x12!\n" +
-	"\vpredecessor\x18\xdd\x01 \x01(\tR\vpredecessor\"M\n" +
+	"\vpredecessor\x18\xdd\x01 \x01(\tR\vpredecessor\x12?\n" +
+	"\rcluster_rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\fclusterRules\"M\n" +
 	"\x11ChangeRoleRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -3784,6 +3793,7 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*Outcome)(nil),               // 50: gatesync.v1.Outcome
 	(*PutTree)(nil),               // 51: gatesync.v1.PutTree
 	(*Node)(nil),                  // 52: gatesync.v1.Node
+	(*ClusterRules)(nil),          // 53: gatesync.v1.ClusterRules
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	48, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
@@ -3813,46 +3823,47 @@ var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	48, // 24: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
 	51, // 25: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
 	14, // 26: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	38, // 27: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	40, // 28: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	42, // 29: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	43, // 30: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	41, // 31: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 32: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	48, // 33: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 34: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	16, // 35: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	18, // 36: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	20, // 37: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	22, // 38: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	25, // 39: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	29, // 40: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	31, // 41: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	33, // 42: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	35, // 43: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	8,  // 44: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	45, // 45: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	27, // 46: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	37, // 47: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 48: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	17, // 49: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	19, // 50: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	21, // 51: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	23, // 52: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	26, // 53: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	30, // 54: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	32, // 55: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	34, // 56: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	36, // 57: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	9,  // 58: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	46, // 59: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	28, // 60: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	39, // 61: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	48, // [48:62] is the sub-list for method output_type
-	34, // [34:48] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	53, // 27: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
+	38, // 28: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	40, // 29: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	42, // 30: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	43, // 31: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	41, // 32: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 33: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	48, // 34: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 35: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	16, // 36: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	18, // 37: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	20, // 38: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	22, // 39: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	25, // 40: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	29, // 41: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	31, // 42: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	33, // 43: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	35, // 44: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 45: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	45, // 46: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	27, // 47: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	37, // 48: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 49: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	17, // 50: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	19, // 51: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	21, // 52: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	23, // 53: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	26, // 54: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	30, // 55: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	32, // 56: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	34, // 57: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	36, // 58: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 59: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	46, // 60: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	28, // 61: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	39, // 62: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	49, // [49:63] is the sub-list for method output_type
+	35, // [35:49] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -3860,8 +3871,9 @@ func file_gatesync_v1_peer_proto_init() {
 	if File_gatesync_v1_peer_proto != nil {
 		return
 	}
-	file_gatesync_v1_value_proto_init()
 	file_gatesync_v1_log_proto_init()
+	file_gatesync_v1_rules_proto_init()
+	file_gatesync_v1_value_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
