@@ -23,6 +23,7 @@ import (
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/certificates"
@@ -39,7 +40,6 @@ import (
 	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -131,6 +131,8 @@ type Node struct {
 	sshTargets   *api.SSHTargets
 	local        net.Listener // nil on a visit
 	localSrv     *grpc.Server
+	router       *remote.Router
+	journal      *remote.Journal
 	web          *web.Server      // nil if the HTTP port is off
 	began        raftstore.Peeked // what the log on disk said at the start
 	format       *halt.Format
@@ -205,6 +207,9 @@ func (n *Node) open() (err error) {
 	}
 	n.openSettings()
 	n.wire()
+	if err := n.openRouter(); err != nil {
+		return err
+	}
 	if n.opts.Visit {
 		return nil
 	}
@@ -427,8 +432,7 @@ func (n *Node) openDoors() (err error) {
 	if n.local, err = local.Listen(n.cfg.DataDir); err != nil {
 		return err
 	}
-	n.localSrv = grpc.NewServer(local.ServerOptions()...)
-	pb.RegisterLocalServer(n.localSrv, service)
+	n.localSrv = n.router.SocketServer(service)
 	return nil
 }
 
@@ -437,6 +441,9 @@ func (n *Node) Close() error {
 	errs := []error{n.ahead.Close()}
 	if n.local != nil {
 		errs = append(errs, n.local.Close(), os.Remove(local.Socket(n.cfg.DataDir)))
+	}
+	if n.router != nil {
+		errs = append(errs, n.router.Close())
 	}
 	if n.web != nil {
 		errs = append(errs, n.web.Close())

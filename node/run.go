@@ -127,6 +127,7 @@ func (n *Node) sayProxy() {
 // directory are marked with flushes.
 func (n *Node) start(s *stages) {
 	s.closer("lock", time.Second, n.lock.Close)
+	s.closer("router", time.Second, n.router.Close)
 	s.closer("unused records", time.Second, n.ahead.Close)
 	s.closer("blob store", time.Second, n.blobs.Close).flushes()
 	s.run("identity", time.Second, func(ctx context.Context) error { return n.life.Run(ctx, n.record) }).flushes()
@@ -193,6 +194,7 @@ func (n *Node) start(s *stages) {
 	if n.cfg.Scrub > 0 {
 		s.run("scrub", time.Second, n.scrubber.Run)
 	}
+	s.run("calls of members", time.Second, n.route)
 	if n.web != nil {
 		s.run("http", 1500*time.Millisecond, n.web.Run)
 	}
@@ -213,7 +215,7 @@ func (n *Node) cleanup() *content.Cleanup {
 // serveLocal answers the commands on this machine until ctx ends.
 func (n *Node) serveLocal(ctx context.Context) error {
 	failed := make(chan error, 1)
-	go func() { failed <- n.localSrv.Serve(n.local) }()
+	go func() { failed <- n.localSrv.Serve(local.Identify(n.local)) }()
 	pulse.Idle(ctx)
 	select {
 	case err := <-failed:
@@ -257,7 +259,9 @@ func (n *Node) registerCluster() {
 }
 
 // localService answers this machine's commands and the status page.
-func (n *Node) localService() pb.LocalServer { return api.NewLocal(n.localConfig()) }
+func (n *Node) localService() pb.LocalServer {
+	return consoleService{LocalServer: api.NewLocal(n.localConfig()), journal: n.journal, settings: n.settings.current}
+}
 
 func (n *Node) localConfig() api.LocalConfig {
 	return api.LocalConfig{

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/local"
@@ -58,7 +59,8 @@ func Visit(ctx context.Context, cfg config.Config, o VisitOptions, fn func(conte
 			return err
 		}
 		called = true
-		return local.InProcess(n.localService(), func(c pb.LocalClient) error { return fn(ctx, c) })
+		recording := n.router.Recording(func(context.Context) remote.Actor { return remote.ActorOf(ctx) })
+		return local.InProcess(n.localService(), func(c pb.LocalClient) error { return fn(ctx, c) }, recording...)
 	}
 	err := runFor(ctx, cfg, o, work)
 	if errors.Is(err, members.ErrReturned) && !called {

@@ -211,17 +211,11 @@ func (s *hangDetectingStream) RecvMsg(m any) error {
 }
 
 // pidOf is the process that opened the socket at the other end, 0: not known.
-func pidOf(c net.Conn) (pid int) {
-	raw, err := c.(*net.UnixConn).SyscallConn()
-	if err != nil {
-		return 0
+func pidOf(c net.Conn) int {
+	if who := credentialsOf(c); who != nil {
+		return int(who.Pid)
 	}
-	_ = raw.Control(func(fd uintptr) {
-		if who, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
-			pid = int(who.Pid)
-		}
-	})
-	return pid
+	return 0
 }
 
 func dialSocket(ctx context.Context, dataDir string) (c net.Conn, err error) {

@@ -89,6 +89,8 @@ var level = map[string]int{
 	"internal/hookservice":  2,
 	"internal/daemontest":   1,
 	"internal/samedeletion": 7,
+	"internal/remote":       5,
+	"internal/checkup":      11,
 	"internal/relocate":     6,
 	"internal/standby":      7,
 }

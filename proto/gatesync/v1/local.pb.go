@@ -4761,7 +4761,7 @@ var File_gatesync_v1_local_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\n" +
-	"\x17gatesync/v1/local.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\x1a\x15gatesync/v1/log.proto\x1a\x16gatesync/v1/peer.proto\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\",\n" +
+	"\x17gatesync/v1/local.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\x1a\x15gatesync/v1/log.proto\x1a\x16gatesync/v1/peer.proto\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/remote.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\",\n" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
@@ -5074,7 +5074,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x06 \x01(\x03R\ttimeoutNs\"@\n" +
 	"\x10MoveTreeResponse\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\fR\x04json\x12\x18\n" +
-	"\afailure\x18\x02 \x01(\tR\afailure2\xb1\x17\n" +
+	"\afailure\x18\x02 \x01(\tR\afailure2\xba\x18\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -5103,7 +5103,9 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\vMaterialize\x12\x1f.gatesync.v1.MaterializeRequest\x1a\x1d.gatesync.v1.MaterializeEvent0\x01\x12J\n" +
 	"\tAddTarget\x12\x1d.gatesync.v1.AddTargetRequest\x1a\x1e.gatesync.v1.AddTargetResponse\x12S\n" +
 	"\fRemoveTarget\x12 .gatesync.v1.RemoveTargetRequest\x1a!.gatesync.v1.RemoveTargetResponse\x128\n" +
-	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse\x12G\n" +
+	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse\x12A\n" +
+	"\x06Doctor\x12\x1a.gatesync.v1.DoctorRequest\x1a\x1b.gatesync.v1.DoctorResponse\x12D\n" +
+	"\aActions\x12\x1b.gatesync.v1.ActionsRequest\x1a\x1c.gatesync.v1.ActionsResponse\x12G\n" +
 	"\bHoldTree\x12\x1c.gatesync.v1.HoldTreeRequest\x1a\x1d.gatesync.v1.HoldTreeResponse\x12G\n" +
 	"\bMoveTree\x12\x1c.gatesync.v1.MoveTreeRequest\x1a\x1d.gatesync.v1.MoveTreeResponse\x12>\n" +
 	"\x05Drain\x12\x19.gatesync.v1.DrainRequest\x1a\x1a.gatesync.v1.DrainResponse\x12>\n" +
@@ -5223,130 +5225,138 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*PutSecret)(nil),                // 88: gatesync.v1.PutSecret
 	(*RevokeSecrets)(nil),            // 89: gatesync.v1.RevokeSecrets
 	(*WhyRequest)(nil),               // 90: gatesync.v1.WhyRequest
-	(*RulesRequest)(nil),             // 91: gatesync.v1.RulesRequest
-	(*PutRules)(nil),                 // 92: gatesync.v1.PutRules
-	(*RenewFileTokenResponse)(nil),   // 93: gatesync.v1.RenewFileTokenResponse
-	(*SecretStatusResponse)(nil),     // 94: gatesync.v1.SecretStatusResponse
-	(*Commit)(nil),                   // 95: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 96: gatesync.v1.WhyResponse
-	(*RulesResponse)(nil),            // 97: gatesync.v1.RulesResponse
-	(*SetRulesResponse)(nil),         // 98: gatesync.v1.SetRulesResponse
+	(*DoctorRequest)(nil),            // 91: gatesync.v1.DoctorRequest
+	(*ActionsRequest)(nil),           // 92: gatesync.v1.ActionsRequest
+	(*RulesRequest)(nil),             // 93: gatesync.v1.RulesRequest
+	(*PutRules)(nil),                 // 94: gatesync.v1.PutRules
+	(*RenewFileTokenResponse)(nil),   // 95: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 96: gatesync.v1.SecretStatusResponse
+	(*Commit)(nil),                   // 97: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 98: gatesync.v1.WhyResponse
+	(*DoctorResponse)(nil),           // 99: gatesync.v1.DoctorResponse
+	(*ActionsResponse)(nil),          // 100: gatesync.v1.ActionsResponse
+	(*RulesResponse)(nil),            // 101: gatesync.v1.RulesResponse
+	(*SetRulesResponse)(nil),         // 102: gatesync.v1.SetRulesResponse
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
-	4,  // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
-	78, // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
-	9,  // 2: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
-	14, // 3: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
-	15, // 4: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
-	16, // 5: gatesync.v1.ResyncEvent.summary:type_name -> gatesync.v1.Summary
-	14, // 6: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
-	15, // 7: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
-	16, // 8: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
-	79, // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
-	80, // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
-	24, // 11: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
-	27, // 12: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
-	15, // 13: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
-	45, // 14: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
-	48, // 15: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
-	49, // 16: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	81, // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	82, // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	83, // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
-	53, // 20: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	84, // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
-	56, // 22: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
-	57, // 23: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
-	53, // 24: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	80, // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	85, // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
-	45, // 27: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	45, // 28: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	0,  // 29: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
-	2,  // 30: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
-	5,  // 31: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
-	7,  // 32: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
-	10, // 33: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	86, // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
-	87, // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
-	88, // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
-	89, // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
-	12, // 38: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
-	17, // 39: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
-	19, // 40: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
-	25, // 41: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
-	28, // 42: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
-	30, // 43: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
-	32, // 44: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	34, // 45: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	36, // 46: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	38, // 47: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	40, // 48: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	42, // 49: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	44, // 50: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	51, // 51: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	54, // 52: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	58, // 53: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	60, // 54: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	90, // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	64, // 56: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	76, // 57: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
-	72, // 58: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	74, // 59: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
-	20, // 60: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	22, // 61: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	62, // 62: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	91, // 63: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
-	92, // 64: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
-	46, // 65: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	66, // 66: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	68, // 67: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	70, // 68: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	1,  // 69: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,  // 70: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,  // 71: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,  // 72: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11, // 73: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	93, // 74: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	94, // 75: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	94, // 76: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	94, // 77: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	13, // 78: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18, // 79: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	95, // 80: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26, // 81: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29, // 82: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31, // 83: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33, // 84: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35, // 85: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37, // 86: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39, // 87: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41, // 88: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43, // 89: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50, // 90: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52, // 91: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55, // 92: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59, // 93: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61, // 94: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	96, // 95: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	65, // 96: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	77, // 97: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	73, // 98: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	75, // 99: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	21, // 100: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23, // 101: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63, // 102: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	97, // 103: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	98, // 104: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	47, // 105: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	67, // 106: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	69, // 107: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	71, // 108: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	69, // [69:109] is the sub-list for method output_type
-	29, // [29:69] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	4,   // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
+	78,  // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
+	9,   // 2: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
+	14,  // 3: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
+	15,  // 4: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
+	16,  // 5: gatesync.v1.ResyncEvent.summary:type_name -> gatesync.v1.Summary
+	14,  // 6: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
+	15,  // 7: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
+	16,  // 8: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
+	79,  // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
+	80,  // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
+	24,  // 11: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
+	27,  // 12: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
+	15,  // 13: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
+	45,  // 14: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
+	48,  // 15: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
+	49,  // 16: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
+	81,  // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	82,  // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	83,  // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	53,  // 20: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
+	84,  // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	56,  // 22: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
+	57,  // 23: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
+	53,  // 24: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
+	80,  // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	85,  // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	45,  // 27: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	45,  // 28: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	0,   // 29: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
+	2,   // 30: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
+	5,   // 31: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
+	7,   // 32: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
+	10,  // 33: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
+	86,  // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	87,  // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	88,  // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	89,  // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	12,  // 38: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
+	17,  // 39: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
+	19,  // 40: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
+	25,  // 41: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
+	28,  // 42: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
+	30,  // 43: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
+	32,  // 44: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	34,  // 45: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	36,  // 46: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	38,  // 47: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	40,  // 48: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	42,  // 49: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	44,  // 50: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	51,  // 51: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	54,  // 52: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	58,  // 53: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	60,  // 54: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	90,  // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	91,  // 56: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
+	92,  // 57: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
+	64,  // 58: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	76,  // 59: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
+	72,  // 60: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	74,  // 61: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	20,  // 62: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	22,  // 63: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	62,  // 64: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	93,  // 65: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
+	94,  // 66: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
+	46,  // 67: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	66,  // 68: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	68,  // 69: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	70,  // 70: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	1,   // 71: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	3,   // 72: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	6,   // 73: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	8,   // 74: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	11,  // 75: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	95,  // 76: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	96,  // 77: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	96,  // 78: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	96,  // 79: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	13,  // 80: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	18,  // 81: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	97,  // 82: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	26,  // 83: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	29,  // 84: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	31,  // 85: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	33,  // 86: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	35,  // 87: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	37,  // 88: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	39,  // 89: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	41,  // 90: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	43,  // 91: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	50,  // 92: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	52,  // 93: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	55,  // 94: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	59,  // 95: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	61,  // 96: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	98,  // 97: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	99,  // 98: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	100, // 99: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	65,  // 100: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	77,  // 101: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	73,  // 102: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	75,  // 103: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	21,  // 104: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	23,  // 105: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	63,  // 106: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	101, // 107: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	102, // 108: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	47,  // 109: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	67,  // 110: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	69,  // 111: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	71,  // 112: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	71,  // [71:113] is the sub-list for method output_type
+	29,  // [29:71] is the sub-list for method input_type
+	29,  // [29:29] is the sub-list for extension type_name
+	29,  // [29:29] is the sub-list for extension extendee
+	0,   // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_local_proto_init() }
@@ -5358,6 +5368,7 @@ func file_gatesync_v1_local_proto_init() {
 	file_gatesync_v1_log_proto_init()
 	file_gatesync_v1_peer_proto_init()
 	file_gatesync_v1_rules_proto_init()
+	file_gatesync_v1_remote_proto_init()
 	file_gatesync_v1_secret_proto_init()
 	file_gatesync_v1_value_proto_init()
 	file_gatesync_v1_local_proto_msgTypes[13].OneofWrappers = []any{

@@ -46,6 +46,8 @@ const (
 	Local_AddTarget_FullMethodName        = "/gatesync.v1.Local/AddTarget"
 	Local_RemoveTarget_FullMethodName     = "/gatesync.v1.Local/RemoveTarget"
 	Local_Why_FullMethodName              = "/gatesync.v1.Local/Why"
+	Local_Doctor_FullMethodName           = "/gatesync.v1.Local/Doctor"
+	Local_Actions_FullMethodName          = "/gatesync.v1.Local/Actions"
 	Local_HoldTree_FullMethodName         = "/gatesync.v1.Local/HoldTree"
 	Local_MoveTree_FullMethodName         = "/gatesync.v1.Local/MoveTree"
 	Local_Drain_FullMethodName            = "/gatesync.v1.Local/Drain"
@@ -104,6 +106,10 @@ type LocalClient interface {
 	RemoveTarget(ctx context.Context, in *RemoveTargetRequest, opts ...grpc.CallOption) (*RemoveTargetResponse, error)
 	// Why says what exists at a path on each node, and what keeps it from being the same.
 	Why(ctx context.Context, in *WhyRequest, opts ...grpc.CallOption) (*WhyResponse, error)
+	// Doctor examines this node and its machine, with the rights of the daemon.
+	Doctor(ctx context.Context, in *DoctorRequest, opts ...grpc.CallOption) (*DoctorResponse, error)
+	// Actions lists what people have changed through this node, and who they were.
+	Actions(ctx context.Context, in *ActionsRequest, opts ...grpc.CallOption) (*ActionsResponse, error)
 	// HoldTree keeps a tree of this node at a revision, or ends that.
 	HoldTree(ctx context.Context, in *HoldTreeRequest, opts ...grpc.CallOption) (*HoldTreeResponse, error)
 	// MoveTree moves a tree of this node to another directory.
@@ -478,6 +484,26 @@ func (c *localClient) Why(ctx context.Context, in *WhyRequest, opts ...grpc.Call
 	return out, nil
 }
 
+func (c *localClient) Doctor(ctx context.Context, in *DoctorRequest, opts ...grpc.CallOption) (*DoctorResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DoctorResponse)
+	err := c.cc.Invoke(ctx, Local_Doctor_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) Actions(ctx context.Context, in *ActionsRequest, opts ...grpc.CallOption) (*ActionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ActionsResponse)
+	err := c.cc.Invoke(ctx, Local_Actions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *localClient) HoldTree(ctx context.Context, in *HoldTreeRequest, opts ...grpc.CallOption) (*HoldTreeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(HoldTreeResponse)
@@ -651,6 +677,10 @@ type LocalServer interface {
 	RemoveTarget(context.Context, *RemoveTargetRequest) (*RemoveTargetResponse, error)
 	// Why says what exists at a path on each node, and what keeps it from being the same.
 	Why(context.Context, *WhyRequest) (*WhyResponse, error)
+	// Doctor examines this node and its machine, with the rights of the daemon.
+	Doctor(context.Context, *DoctorRequest) (*DoctorResponse, error)
+	// Actions lists what people have changed through this node, and who they were.
+	Actions(context.Context, *ActionsRequest) (*ActionsResponse, error)
 	// HoldTree keeps a tree of this node at a revision, or ends that.
 	HoldTree(context.Context, *HoldTreeRequest) (*HoldTreeResponse, error)
 	// MoveTree moves a tree of this node to another directory.
@@ -769,6 +799,12 @@ func (UnimplementedLocalServer) RemoveTarget(context.Context, *RemoveTargetReque
 }
 func (UnimplementedLocalServer) Why(context.Context, *WhyRequest) (*WhyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Why not implemented")
+}
+func (UnimplementedLocalServer) Doctor(context.Context, *DoctorRequest) (*DoctorResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Doctor not implemented")
+}
+func (UnimplementedLocalServer) Actions(context.Context, *ActionsRequest) (*ActionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Actions not implemented")
 }
 func (UnimplementedLocalServer) HoldTree(context.Context, *HoldTreeRequest) (*HoldTreeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method HoldTree not implemented")
@@ -1256,6 +1292,42 @@ func _Local_Why_Handler(srv interface{}, ctx context.Context, dec func(interface
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Local_Doctor_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DoctorRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).Doctor(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_Doctor_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).Doctor(ctx, req.(*DoctorRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_Actions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ActionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).Actions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_Actions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).Actions(ctx, req.(*ActionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Local_HoldTree_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(HoldTreeRequest)
 	if err := dec(in); err != nil {
@@ -1572,6 +1644,14 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Why",
 			Handler:    _Local_Why_Handler,
+		},
+		{
+			MethodName: "Doctor",
+			Handler:    _Local_Doctor_Handler,
+		},
+		{
+			MethodName: "Actions",
+			Handler:    _Local_Actions_Handler,
 		},
 		{
 			MethodName: "HoldTree",

@@ -1,0 +1,245 @@
+package remote
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/gatesync/gatesync/cluster"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// parentInterval is how often a node checks whether it has another parent.
+	parentInterval = time.Second
+	// oldParentInterval is how often an observer asks a parent of an older version again.
+	oldParentInterval = time.Minute
+	// answerTimeout is how long an observer may take to begin its answer.
+	answerTimeout = 10 * time.Second
+)
+
+// child is an observer that waits for calls from this node.
+type child struct {
+	id    cluster.NodeID
+	calls chan *pb.RemoteCall
+	gone  <-chan struct{}
+}
+
+// ticket names a call that an observer has to answer.
+type ticket struct {
+	child  cluster.NodeID
+	number uint64
+}
+
+// answer is the stream with an observer's replies. Closing release ends it.
+type answer struct {
+	stream  grpc.BidiStreamingServer[pb.RemoteAnswer, pb.AnswerResponse]
+	release chan struct{}
+}
+
+// children are the observers that wait for calls from this node. The zero value has none.
+type children struct {
+	byID    sync.Map // cluster.NodeID to *child
+	mu      sync.Mutex
+	last    uint64
+	waiting map[ticket]chan answer
+}
+
+func (cs *children) find(id cluster.NodeID) *child {
+	v, _ := cs.byID.Load(id)
+	c, _ := v.(*child)
+	return c
+}
+
+func (cs *children) issue(id cluster.NodeID) (ticket, <-chan answer) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.waiting == nil {
+		cs.waiting = map[ticket]chan answer{}
+	}
+	cs.last++
+	t := ticket{id, cs.last}
+	cs.waiting[t] = make(chan answer, 1)
+	return t, cs.waiting[t]
+}
+
+// redeem hands an answer to the call that waits for it, and reports whether there is one.
+func (cs *children) redeem(t ticket, a answer) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	ch, ok := cs.waiting[t]
+	if ok {
+		delete(cs.waiting, t)
+		ch <- a
+	}
+	return ok
+}
+
+// withdraw forgets a ticket, and ends an answer that has come too late.
+func (cs *children) withdraw(t ticket, answers <-chan answer) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	delete(cs.waiting, t)
+	select {
+	case a := <-answers:
+		close(a.release)
+	default:
+	}
+}
+
+// call gives a call to an observer, and passes on its replies.
+func (cs *children) call(ctx context.Context, c *child, call *pb.RemoteCall, reply replyFunc) error {
+	t, answers := cs.issue(c.id)
+	defer cs.withdraw(t, answers)
+	call = proto.CloneOf(call)
+	call.Ticket = t.number
+	timeout := time.After(answerTimeout)
+	for calls := c.calls; ; {
+		select {
+		case calls <- call:
+			calls = nil
+		case a := <-answers:
+			return passOn(ctx, a, reply)
+		case <-c.gone:
+			return status.Error(codes.Unavailable, "the observer has disconnected")
+		case <-timeout:
+			return status.Error(codes.Unavailable, "the observer does not answer")
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func passOn(ctx context.Context, a answer, reply replyFunc) error {
+	release := sync.OnceFunc(func() { close(a.release) })
+	defer release()
+	defer context.AfterFunc(ctx, release)() // which ends Recv
+	for {
+		m, err := a.stream.Recv()
+		switch {
+		case err != nil:
+			return status.Error(codes.Unavailable, "the observer has disconnected")
+		case m.GetReply() == nil:
+			return decodeError(m.GetError())
+		}
+		if err := reply(m.GetReply()); err != nil || m.GetReply().GetDone() {
+			return err
+		}
+	}
+}
+
+// Attend implements pb.RemoteServer.
+func (s *memberService) Attend(_ *pb.AttendRequest, stream grpc.ServerStreamingServer[pb.RemoteCall]) error {
+	id, ok := s.router.cfg.Caller(stream.Context())
+	if !ok {
+		return cluster.ErrNotMember
+	}
+	c := &child{id: id, calls: make(chan *pb.RemoteCall), gone: stream.Context().Done()}
+	s.router.children.byID.Store(id, c)
+	defer s.router.children.byID.CompareAndDelete(id, c)
+	for {
+		select {
+		case <-c.gone:
+			return nil
+		case call := <-c.calls:
+			if err := stream.Send(call); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// Answer implements pb.RemoteServer.
+func (s *memberService) Answer(stream grpc.BidiStreamingServer[pb.RemoteAnswer, pb.AnswerResponse]) error {
+	id, _ := s.router.cfg.Caller(stream.Context())
+	first, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	a := answer{stream, make(chan struct{})}
+	if !s.router.children.redeem(ticket{id, first.GetTicket()}, a) {
+		return status.Error(codes.NotFound, "no call waits for this answer")
+	}
+	if err := stream.Send(&pb.AnswerResponse{}); err != nil {
+		return err
+	}
+	select {
+	case <-a.release:
+	case <-stream.Context().Done():
+	}
+	return nil
+}
+
+// attendParents takes calls from this node's parent, whenever it has one, until ctx ends.
+func (r *Router) attendParents(ctx context.Context) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	var oldParent cluster.NodeID
+	var askedOld time.Time
+	for {
+		parent, ok := r.cfg.Parent()
+		if ok && (parent != oldParent || time.Since(askedOld) > oldParentInterval) {
+			if err := r.attend(ctx, parent, &calls); status.Code(err) == codes.Unimplemented {
+				oldParent, askedOld = parent, time.Now()
+			}
+		}
+		if wait.For(ctx, parentInterval) != nil {
+			return
+		}
+	}
+}
+
+// attend takes calls from one parent until this node has another one. Calls that have begun continue.
+func (r *Router) attend(ctx context.Context, parent cluster.NodeID, calls *sync.WaitGroup) error {
+	conn, err := r.cfg.Dial(ctx, parent)
+	if err != nil {
+		return err
+	}
+	attending, cancel := context.WithCancel(ctx)
+	defer cancel()
+	calls.Go(func() {
+		defer cancel()
+		for wait.For(attending, parentInterval) == nil {
+			if now, ok := r.cfg.Parent(); !ok || now != parent {
+				return
+			}
+		}
+	})
+	client := pb.NewRemoteClient(conn)
+	stream, err := client.Attend(attending, &pb.AttendRequest{})
+	for err == nil {
+		var call *pb.RemoteCall
+		if call, err = stream.Recv(); err == nil {
+			calls.Go(func() { r.answer(ctx, client, parent, call) })
+		}
+	}
+	return err
+}
+
+// answer carries out a call from the parent. If the stream fails, the parent reports that.
+func (r *Router) answer(ctx context.Context, client pb.RemoteClient, parent cluster.NodeID, call *pb.RemoteCall) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := client.Answer(ctx)
+	if err != nil || stream.Send(&pb.RemoteAnswer{Ticket: call.GetTicket()}) != nil {
+		return
+	}
+	if _, err := stream.Recv(); err != nil { // the caller has given up
+		return
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() {
+		defer cancel()
+		_, _ = stream.Recv() // returns when the parent ends the call
+	})
+	if err := r.accept(ctx, parent, call, func(m *pb.RemoteReply) error { return stream.Send(&pb.RemoteAnswer{Reply: m}) }); err != nil {
+		_ = stream.Send(&pb.RemoteAnswer{Error: encodeError(err)})
+	}
+}
