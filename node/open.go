@@ -420,19 +420,21 @@ func (n *Node) fillReport() {
 
 // openDoors opens the HTTP port and the local socket, which only a daemon has.
 func (n *Node) openDoors() (err error) {
-	service := n.localService()
+	service, links := n.localService(), newPageService()
 	if n.cfg.HTTP != "" {
 		n.page = n.statusPage(service)
-		n.web, err = listenHTTP(web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Log: n.logger}, n.cfg.HTTPUnset)
+		console := page.NewConsole(n.page, links.sessions, n.file.Name, n.router.Client)
+		n.web, err = listenHTTP(web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger}, n.cfg.HTTPUnset)
 		if err != nil {
 			return err
 		}
-		n.report.HTTP = n.web.Addr()
+		n.report.HTTP, links.address = n.web.Addr(), n.web.Addr()
 	}
 	if n.local, err = local.Listen(n.cfg.DataDir); err != nil {
 		return err
 	}
 	n.localSrv = n.router.SocketServer(service)
+	links.register(n.localSrv)
 	return nil
 }
 

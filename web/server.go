@@ -24,6 +24,8 @@ type Config struct {
 	Source Source
 	Page   *page.Page // nil: no status page
 	Log    *slog.Logger
+	// Console adds sessions and actions to Page. If it is nil, the page is read-only.
+	Console *page.Console
 }
 
 // Server listens as soon as Listen returns it, and answers while Run runs.
@@ -42,7 +44,7 @@ func Listen(cfg Config) (*Server, error) {
 	s := &http.Server{
 		Handler:           mux,
 		ReadHeaderTimeout: 5 * time.Second,
-		ReadTimeout:       10 * time.Second, // for a body, which no request needs
+		ReadTimeout:       10 * time.Second, // for the body of a form
 		WriteTimeout:      30 * time.Second, // for a client that does not read
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    16 << 10,
@@ -51,6 +53,9 @@ func Listen(cfg Config) (*Server, error) {
 		mux.HandleFunc("GET /{$}", cfg.Page.Document)
 		mux.HandleFunc("GET /events", cfg.Page.Events)
 		s.RegisterOnShutdown(cfg.Page.Stop)
+	}
+	if cfg.Console != nil {
+		s.Handler = cfg.Console.Handler(mux)
 	}
 	if cfg.Log != nil {
 		s.ErrorLog = slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug)

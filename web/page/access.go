@@ -6,27 +6,58 @@ import (
 	"net"
 	"net/http"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/internal/session"
 )
 
+// signedIn is what Console puts into the context of a request that has a session.
+type signedIn struct {
+	session.Session
+	node string // the name of this node
+}
+
+type signedInKey struct{}
+
+func signedInWith(r *http.Request) (signedIn, bool) {
+	s, ok := r.Context().Value(signedInKey{}).(signedIn)
+	return s, ok
+}
+
+// operator returns the person who has signed in with `gatesync open`, and reports whether there is
+// one. Only such a request may read the content of files, or act.
+func (p *Page) operator(r *http.Request) (remote.Actor, bool) {
+	s, ok := signedInWith(r)
+	if !ok {
+		return remote.Actor{}, false
+	}
+	return remote.Actor{User: s.User, Node: s.node, Via: remote.ViaPage}, true
+}
+
+// mayRead reports whether a request may read names and states.
+func (p *Page) mayRead(r *http.Request) bool {
+	if _, ok := signedInWith(r); ok || fromHere(r) {
+		return true
+	}
+	token := *p.token.Load()
+	_, given, _ := r.BasicAuth()
+	return token != "" && equal(given, token)
+}
+
 // admits reports whether a request may read the page, and answers it if not. Browsers on
-// this machine may. All others need the token, as the password of HTTP's basic
-// authentication, which every browser asks for by itself.
+// this machine and browsers with a session may. All others need the token, as the password
+// of HTTP's basic authentication, which every browser asks for by itself.
 func (p *Page) admits(w http.ResponseWriter, r *http.Request) bool {
-	if fromHere(r) {
+	if p.mayRead(r) {
 		return true
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	token := *p.token.Load()
-	if token == "" {
+	if *p.token.Load() == "" {
 		http.Error(w, "The status page is shown on its own machine only.\n\n"+
 			"To see it from yours, forward the port, and open http://localhost:7947:\n\n"+
 			"    ssh -L 7947:127.0.0.1:7947 HOST\n\n"+
 			"Or set http_token in gatesync.yaml, and the page asks for it.", http.StatusForbidden)
 		return false
-	}
-	_, given, _ := r.BasicAuth()
-	if equal(given, token) {
-		return true
 	}
 	w.Header().Set("WWW-Authenticate", `Basic realm="gatesync: any name, and http_token as the password", charset="UTF-8"`)
 	http.Error(w, "The password is http_token of gatesync.yaml. Any user name will do.", http.StatusUnauthorized)

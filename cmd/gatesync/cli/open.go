@@ -1,0 +1,119 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/internal/session"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/local"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) openCmd() *cobra.Command {
+	var base string
+	var revoke bool
+	duration := time.Hour
+	cmd := &cobra.Command{
+		Use:   "open",
+		Short: "Print a link that signs a browser in to the status page",
+		Long: `Print a link to the status page of this node. The browser that opens it can read the
+content of files, and use the buttons for all nodes. Its actions are recorded with
+your name. Without such a link the page is read-only, also with http_token.
+
+The link works once, within five minutes. The session ends after the time given by
+--for, with --revoke, or when the daemon stops.`,
+		Example: `  gatesync open --data-dir /var/lib/gatesync
+  gatesync open --data-dir /var/lib/gatesync --for 8h --url https://gw1.example.com
+  gatesync open --data-dir /var/lib/gatesync --revoke`,
+		Args: noArgs,
+	}
+	durationVar(cmd.Flags(), &duration, "for", "how long the browser stays signed in, at most 24h")
+	cmd.Flags().StringVar(&base, "url", "", "address at which your browser reaches the page, behind a proxy or a forwarded port")
+	cmd.Flags().BoolVar(&revoke, "revoke", false, "end all sessions and unused links of this node")
+	cmd.MarkFlagsMutuallyExclusive("revoke", "for")
+	cmd.MarkFlagsMutuallyExclusive("revoke", "url")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if duration <= 0 || duration > session.MaxDuration {
+			return usage(cmd, errors.New("--for must be greater than zero, and at most 24h"))
+		}
+		if base = strings.TrimSuffix(base, "/"); base != "" && !isOrigin(base) {
+			return usage(cmd, fmt.Errorf("--url %q: give a scheme and a host without a path, like http://127.0.0.1:8000", base))
+		}
+		conn, err := local.Dial(cmd.Context(), a.dataDir)
+		if err != nil {
+			if none := config.Missing(a.dataDir); none != nil {
+				return a.noNode(none)
+			}
+			return err
+		}
+		defer conn.Close()
+		daemon := pb.NewPageClient(remote.ClaimSudo(conn, a.person()))
+		if revoke {
+			return a.closePage(cmd.Context(), daemon)
+		}
+		return a.openPage(cmd.Context(), daemon, base, duration)
+	}
+	return a.jsonFlag(cmd)
+}
+
+func isOrigin(typed string) bool {
+	u, err := url.Parse(typed)
+	return err == nil && u.Host != "" && (typed == "http://"+u.Host || typed == "https://"+u.Host)
+}
+
+func (a *app) openPage(ctx context.Context, daemon pb.PageClient, base string, duration time.Duration) error {
+	res, err := daemon.OpenPage(ctx, &pb.OpenPageRequest{SessionNs: int64(duration)})
+	if err != nil {
+		return err
+	}
+	host, port, err := net.SplitHostPort(res.GetAddress())
+	if err != nil {
+		return fmt.Errorf("the address of the page: %w", err)
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	address := net.JoinHostPort(host, port)
+	link := base + res.GetLink()
+	if base == "" {
+		link = "http://" + address + link
+	}
+	if a.json {
+		return a.printJSON(struct {
+			URL     string    `json:"url"`
+			Expires time.Time `json:"expires"`
+			Session float64   `json:"session_seconds"`
+		}{link, time.Unix(0, res.GetExpiresNs()).UTC(), duration.Seconds()})
+	}
+	fmt.Fprintln(a.Stdout, link)
+	fmt.Fprintf(a.Stderr, "The link works once, within %s, and signs a browser in for %s.\n",
+		text.Span(session.LinkTimeout), text.Span(duration))
+	if base == "" && net.ParseIP(host).IsLoopback() {
+		fmt.Fprintf(a.Stderr, "From another machine, forward the port first: ssh -L %s HOST\n", text.Quote(address+":"+address))
+	}
+	return nil
+}
+
+func (a *app) closePage(ctx context.Context, daemon pb.PageClient) error {
+	res, err := daemon.ClosePage(ctx, &pb.ClosePageRequest{})
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(struct {
+			Revoked uint32 `json:"revoked"`
+		}{res.GetEnded()})
+	}
+	fmt.Fprintf(a.Stdout, "revoked %s\n", text.Plural(int(res.GetEnded()), "link"))
+	return nil
+}

@@ -1,0 +1,107 @@
+package action
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/proto"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// conflict plans to restore or to drop the content that has lost a conflict.
+func (p Planner) conflict(ctx context.Context, r Request) (Plan, error) {
+	id, verb := r.Query.Get("id"), strings.TrimPrefix(r.Verb, "conflict-")
+	plan := Plan{Title: "Resolve a conflict", Back: "/conflicts"}
+	holder, node, err := p.connect(r.Query.Get("node"))
+	if err != nil {
+		return plan, err
+	}
+	list, err := holder.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
+	if err != nil {
+		return plan, err
+	}
+	on := text.Name(node)
+	i := slices.IndexFunc(list.GetConflicts(), func(c *pb.Conflict) bool { return c.GetId() == id })
+	if i < 0 {
+		plan.Effects = []string{on + " does not have this conflict. It may have been resolved already."}
+		return plan, nil
+	}
+	c := list.GetConflicts()[i]
+	change, current, err := p.compareConflict(ctx, holder, c)
+	if err != nil {
+		return plan, err
+	}
+	plan.Fingerprint = fingerprint(r.Verb, node, id, c.GetTree(), string(c.GetPath()), fmt.Sprint(current))
+	said := fmt.Sprintf("The saved version is in the tree of %s again, which replicates it like any edit.", on)
+	if verb == "restore" {
+		plan.Title, plan.Button, change.What = "Restore the version that "+on+" has saved", "Restore", "change"
+		plan.Effects = []string{"The saved version (+) replaces the current file (-) on all nodes. The history keeps the current file."}
+	} else {
+		plan.Title, plan.Button, plan.Danger, change.What = "Drop the version that "+on+" has saved", "Drop", true, "discard"
+		plan.Effects = []string{"The saved version (+) is discarded, which cannot be undone. The current file (-) stays as it is."}
+		said = fmt.Sprintf("%s has dropped the saved version.", on)
+	}
+	plan.Changes, plan.Total = []Change{change}, 1
+	plan.run = func(ctx context.Context) (Result, error) {
+		_, err := holder.Conflicts(ctx, &pb.ConflictsRequest{Action: verb, Ids: []string{id}})
+		return Result{Text: said}, err
+	}
+	return plan, nil
+}
+
+// compareConflict compares the cluster's file with the saved one. It also returns the revision of
+// the cluster's file.
+func (p Planner) compareConflict(ctx context.Context, holder client.Client, c *pb.Conflict) (Change, manifest.Revision, error) {
+	change := Change{Path: string(c.GetPath()), Note: "tree " + c.GetTree()}
+	path, err := manifest.ParsePath(change.Path)
+	if err != nil {
+		return change, 0, err
+	}
+	lost, err := proto.ToEntry(c.GetLost())
+	if err != nil {
+		return change, 0, err
+	}
+	self, _, err := p.connect("")
+	if err != nil {
+		return change, 0, err
+	}
+	view, err := self.View(ctx, c.GetTree(), 0, []manifest.Path{path})
+	if err != nil {
+		return change, 0, err
+	}
+	current, _ := view.Get(path)
+	was, wasErr := readSide(ctx, self, current.Entry, &pb.ContentRequest{Digest: current.Entry.Digest[:]})
+	is, isErr := readSide(ctx, holder, lost, &pb.ContentRequest{Conflict: c.GetId()})
+	if wasErr != nil || isErr != nil || max(lost.Size, current.Entry.Size) > maxComparedSize {
+		change.Note += fmt.Sprintf(", not compared: %s now, %s saved", text.Size(current.Entry.Size), text.Size(lost.Size))
+		return change, current.Revision, ctx.Err()
+	}
+	d, err := history.Compare(path, was, is)
+	change.Diff, change.Note = hunks(d.Text), strings.Join(append([]string{change.Note}, d.Facts()...), ", ")
+	return change, current.Revision, err
+}
+
+// readSide reads the content of a small file.
+func readSide(ctx context.Context, daemon client.Client, e manifest.Entry, req *pb.ContentRequest) (history.Side, error) {
+	if !e.HasContent() || e.Size > maxComparedSize {
+		return history.Side{Entry: e}, nil
+	}
+	ctx, cancel := context.WithCancel(ctx) // ends the stream
+	defer cancel()
+	var content []byte
+	stream, err := daemon.Content(ctx, req)
+	err = client.Each(stream, err, func(m *pb.ContentChunk) error {
+		if content = append(content, m.GetData()...); len(content) > maxComparedSize {
+			return fmt.Errorf("the content has more than %d bytes", maxComparedSize)
+		}
+		return nil
+	})
+	return history.Side{Entry: e, Content: bytes.NewReader(content)}, err
+}

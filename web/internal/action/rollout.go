@@ -1,0 +1,104 @@
+package action
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// rollout plans to pause, resume, finish or abort the rollout of a tree.
+func (p Planner) rollout(ctx context.Context, r Request) (Plan, error) {
+	verb, tree := strings.TrimPrefix(r.Verb, "rollout-"), r.Query.Get("tree")
+	button := strings.ToUpper(verb[:1]) + verb[1:]
+	plan := Plan{Title: button + " the rollout", Back: "/rollouts"}
+	daemon, _, err := p.connect("")
+	if err != nil {
+		return plan, err
+	}
+	s, err := client.Status(ctx, daemon)
+	if err != nil {
+		return plan, err
+	}
+	i := slices.IndexFunc(s.Rollouts, func(o status.RolloutStatus) bool { return o.Tree == tree })
+	if i < 0 {
+		plan.Effects = []string{fmt.Sprintf("Tree %s has no rollout in progress.", text.Name(tree))}
+		return plan, nil
+	}
+	o := s.Rollouts[i]
+	plan.Title += " of " + client.Revisions(o.From, o.To)
+	plan.Button, plan.Danger = button, verb == "abort" || verb == "finish"
+	plan.Fingerprint = fingerprint(r.Verb, tree, fmt.Sprint(o.From, o.To), o.State)
+	plan.Effects = rolloutEffects(verb, o)
+	plan.run = func(ctx context.Context) (Result, error) { return steer(ctx, daemon, verb, r.User, o) }
+	if verb == "pause" {
+		return plan, nil
+	}
+	from, to := o.From-1, o.To
+	if verb == "abort" {
+		from, to = to, from
+	}
+	changes, err := changesBetween(ctx, daemon, tree, from, to)
+	if err != nil {
+		return plan, err
+	}
+	plan.Total = len(changes)
+	plan.Changes, err = listChanges(ctx, daemon, changes)
+	return plan, err
+}
+
+func rolloutEffects(verb string, o status.RolloutStatus) []string {
+	waiting := 0
+	for _, n := range o.Nodes {
+		if n.State == "waiting" {
+			waiting++
+		}
+	}
+	return []string{map[string]string{
+		"pause":  "No further node gets the change until you resume the rollout.",
+		"resume": "The remaining nodes get these changes step by step, as long as the others stay healthy.",
+		"finish": "The remaining nodes get these changes now, without waiting for health checks.",
+		"abort":  "A new revision takes the change back on all nodes, with the changes below.",
+	}[verb], fmt.Sprintf("The rollout of tree %s is %s. It has reached %d of %s.",
+		text.Name(o.Tree), o.State, len(o.Nodes)-waiting, text.Plural(len(o.Nodes), "node"))}
+}
+
+// changesBetween returns the changes from one revision of a tree to another. Revision 0 is empty.
+func changesBetween(ctx context.Context, daemon client.Client, tree string, from, to uint64) (_ []manifest.Committed, err error) {
+	views := [2]*manifest.Manifest{manifest.New(), manifest.New()}
+	for i, rev := range [2]uint64{from, to} {
+		if rev == 0 {
+			continue
+		}
+		if views[i], err = daemon.View(ctx, tree, manifest.Revision(rev), nil); err != nil {
+			return nil, err
+		}
+	}
+	return history.Changes(views[0], views[1]), nil
+}
+
+func steer(ctx context.Context, daemon client.Client, verb, user string, o status.RolloutStatus) (Result, error) {
+	done := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[verb]
+	_, err := daemon.SteerRollout(ctx, &pb.SteerRolloutRequest{Tree: o.Tree, Action: verb, Why: done + " by " + user, Newest: o.To})
+	revisions := client.Revisions(o.From, o.To)
+	if err != nil || verb != "abort" {
+		return Result{Text: fmt.Sprintf("The rollout of %s is %s.", revisions, done)}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	back, err := daemon.AwaitRolloutEnd(ctx, o.Tree, manifest.Revision(o.From), clusterTimeout)
+	switch {
+	case err != nil:
+		return Result{}, fmt.Errorf("%s will be taken back, but that is not complete yet: %w", revisions, err)
+	case back == nil:
+		return Result{Text: "The rollout has ended, and there was nothing to take back."}, nil
+	}
+	return Result{Text: fmt.Sprintf("Revision %d has taken back %s.", back.Revision, revisions), Revision: uint64(back.Revision)}, nil
+}
