@@ -79,7 +79,7 @@ test-all: ## the rest: the race detector, all scenarios with real processes, fau
 
 screenshots: ## the status page in all sizes and colours, as pictures in bin/screenshots, and README's; needs chromium
 	mkdir -p bin/screenshots
-	GATESYNC_SCREENSHOTS=$(CURDIR)/bin/screenshots go test -count=1 -run InABrowser ./web/page
+	GATESYNC_SCREENSHOTS=$(CURDIR)/bin/screenshots go test -count=1 -run InABrowser ./web/page ./integration
 	cp bin/screenshots/well-1400-light.png docs/status-page.png
 
 test-unit: ## the tests without other processes, under the race detector
