@@ -50,7 +50,7 @@ func (s *localService) Held(ctx context.Context, req *pb.HeldRequest) (*pb.HeldR
 			n := notes[p]
 			item := &pb.HeldItem{Tree: t.Config.Name, Path: []byte(p), Guard: string(n.Guard), Why: n.Why, TimeNs: n.Time}
 			if p != "" {
-				item.Change = heldChange(n)
+				item.Change, item.Entry = heldChange(n), proto.FromEntry(n.Entry)
 			}
 			res.Items = append(res.Items, item)
 		}

@@ -6,5 +6,7 @@
 // again now and then. All that the page shows comes from package overview; picture.go and
 // chart.go only say where things stand in the drawings.
 //
+// A Console adds the sessions of `gatesync open`, and the actions with their previews.
+//
 // Several browsers share one look at the node. A Page is safe for concurrent use.
 package page

@@ -1863,6 +1863,7 @@ type HeldItem struct {
 	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`
 	TimeNs        int64                  `protobuf:"varint,5,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`
 	Change        string                 `protobuf:"bytes,6,opt,name=change,proto3" json:"change,omitempty"` // add, change, delete
+	Entry         *Entry                 `protobuf:"bytes,7,opt,name=entry,proto3" json:"entry,omitempty"`   // what the node has at the path; absent if it has nothing, or does not know
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1937,6 +1938,13 @@ func (x *HeldItem) GetChange() string {
 		return x.Change
 	}
 	return ""
+}
+
+func (x *HeldItem) GetEntry() *Entry {
+	if x != nil {
+		return x.Entry
+	}
+	return nil
 }
 
 type HeldRequest struct {
@@ -4896,14 +4904,15 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x03ids\x18\x02 \x03(\tR\x03ids\x12\x10\n" +
 	"\x03all\x18\x03 \x01(\bR\x03all\"H\n" +
 	"\x11ConflictsResponse\x123\n" +
-	"\tconflicts\x18\x01 \x03(\v2\x15.gatesync.v1.ConflictR\tconflicts\"\x8b\x01\n" +
+	"\tconflicts\x18\x01 \x03(\v2\x15.gatesync.v1.ConflictR\tconflicts\"\xb5\x01\n" +
 	"\bHeldItem\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x14\n" +
 	"\x05guard\x18\x03 \x01(\tR\x05guard\x12\x10\n" +
 	"\x03why\x18\x04 \x01(\tR\x03why\x12\x17\n" +
 	"\atime_ns\x18\x05 \x01(\x03R\x06timeNs\x12\x16\n" +
-	"\x06change\x18\x06 \x01(\tR\x06change\"!\n" +
+	"\x06change\x18\x06 \x01(\tR\x06change\x12(\n" +
+	"\x05entry\x18\a \x01(\v2\x12.gatesync.v1.EntryR\x05entry\"!\n" +
 	"\vHeldRequest\x12\x12\n" +
 	"\x04look\x18\x01 \x01(\bR\x04look\";\n" +
 	"\fHeldResponse\x12+\n" +
@@ -5251,112 +5260,113 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	79,  // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
 	80,  // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
 	24,  // 11: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
-	27,  // 12: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
-	15,  // 13: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
-	45,  // 14: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
-	48,  // 15: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
-	49,  // 16: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	81,  // 17: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	82,  // 18: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	83,  // 19: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
-	53,  // 20: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	84,  // 21: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
-	56,  // 22: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
-	57,  // 23: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
-	53,  // 24: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	80,  // 25: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	85,  // 26: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
-	45,  // 27: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	45,  // 28: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	0,   // 29: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
-	2,   // 30: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
-	5,   // 31: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
-	7,   // 32: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
-	10,  // 33: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	86,  // 34: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
-	87,  // 35: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
-	88,  // 36: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
-	89,  // 37: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
-	12,  // 38: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
-	17,  // 39: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
-	19,  // 40: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
-	25,  // 41: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
-	28,  // 42: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
-	30,  // 43: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
-	32,  // 44: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	34,  // 45: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	36,  // 46: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	38,  // 47: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	40,  // 48: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	42,  // 49: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	44,  // 50: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	51,  // 51: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	54,  // 52: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	58,  // 53: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	60,  // 54: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	90,  // 55: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	91,  // 56: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
-	92,  // 57: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
-	64,  // 58: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	76,  // 59: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
-	72,  // 60: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	74,  // 61: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
-	20,  // 62: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	22,  // 63: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	62,  // 64: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	93,  // 65: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
-	94,  // 66: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
-	46,  // 67: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	66,  // 68: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	68,  // 69: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	70,  // 70: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	1,   // 71: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,   // 72: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,   // 73: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,   // 74: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11,  // 75: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	95,  // 76: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	96,  // 77: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	96,  // 78: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	96,  // 79: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	13,  // 80: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18,  // 81: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	97,  // 82: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26,  // 83: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29,  // 84: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31,  // 85: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33,  // 86: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35,  // 87: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37,  // 88: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39,  // 89: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41,  // 90: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43,  // 91: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50,  // 92: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52,  // 93: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55,  // 94: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59,  // 95: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61,  // 96: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	98,  // 97: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	99,  // 98: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
-	100, // 99: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
-	65,  // 100: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	77,  // 101: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	73,  // 102: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	75,  // 103: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	21,  // 104: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23,  // 105: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63,  // 106: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	101, // 107: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	102, // 108: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	47,  // 109: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	67,  // 110: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	69,  // 111: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	71,  // 112: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	71,  // [71:113] is the sub-list for method output_type
-	29,  // [29:71] is the sub-list for method input_type
-	29,  // [29:29] is the sub-list for extension type_name
-	29,  // [29:29] is the sub-list for extension extendee
-	0,   // [0:29] is the sub-list for field type_name
+	80,  // 12: gatesync.v1.HeldItem.entry:type_name -> gatesync.v1.Entry
+	27,  // 13: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
+	15,  // 14: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
+	45,  // 15: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
+	48,  // 16: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
+	49,  // 17: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
+	81,  // 18: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	82,  // 19: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	83,  // 20: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	53,  // 21: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
+	84,  // 22: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	56,  // 23: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
+	57,  // 24: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
+	53,  // 25: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
+	80,  // 26: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	85,  // 27: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	45,  // 28: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	45,  // 29: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	0,   // 30: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
+	2,   // 31: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
+	5,   // 32: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
+	7,   // 33: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
+	10,  // 34: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
+	86,  // 35: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	87,  // 36: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	88,  // 37: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	89,  // 38: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	12,  // 39: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
+	17,  // 40: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
+	19,  // 41: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
+	25,  // 42: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
+	28,  // 43: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
+	30,  // 44: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
+	32,  // 45: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	34,  // 46: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	36,  // 47: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	38,  // 48: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	40,  // 49: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	42,  // 50: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	44,  // 51: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	51,  // 52: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	54,  // 53: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	58,  // 54: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	60,  // 55: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	90,  // 56: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	91,  // 57: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
+	92,  // 58: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
+	64,  // 59: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	76,  // 60: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
+	72,  // 61: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	74,  // 62: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	20,  // 63: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	22,  // 64: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	62,  // 65: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	93,  // 66: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
+	94,  // 67: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
+	46,  // 68: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	66,  // 69: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	68,  // 70: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	70,  // 71: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	1,   // 72: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	3,   // 73: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	6,   // 74: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	8,   // 75: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	11,  // 76: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	95,  // 77: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	96,  // 78: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	96,  // 79: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	96,  // 80: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	13,  // 81: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	18,  // 82: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	97,  // 83: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	26,  // 84: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	29,  // 85: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	31,  // 86: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	33,  // 87: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	35,  // 88: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	37,  // 89: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	39,  // 90: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	41,  // 91: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	43,  // 92: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	50,  // 93: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	52,  // 94: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	55,  // 95: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	59,  // 96: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	61,  // 97: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	98,  // 98: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	99,  // 99: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	100, // 100: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	65,  // 101: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	77,  // 102: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	73,  // 103: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	75,  // 104: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	21,  // 105: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	23,  // 106: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	63,  // 107: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	101, // 108: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	102, // 109: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	47,  // 110: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	67,  // 111: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	69,  // 112: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	71,  // 113: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	72,  // [72:114] is the sub-list for method output_type
+	30,  // [30:72] is the sub-list for method input_type
+	30,  // [30:30] is the sub-list for extension type_name
+	30,  // [30:30] is the sub-list for extension extendee
+	0,   // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_local_proto_init() }

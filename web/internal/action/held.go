@@ -103,6 +103,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 	var roots []string
 	for _, it := range items {
 		facts = append(facts, it.GetTree(), string(it.GetPath()), it.GetGuard(), it.GetChange(), fmt.Sprint(it.GetTimeNs()))
+		facts = append(facts, string(it.GetEntry().GetDigest()), string(it.GetEntry().GetTarget()), fmt.Sprint(it.GetEntry().GetMode()))
 		if it.GetChange() == "delete" {
 			deletions++
 		}
@@ -146,7 +147,11 @@ func heldChange(verb string, it *pb.HeldItem) Change {
 	case verb == "restore" && it.GetChange() == "add":
 		what = "remove"
 	}
-	return Change{What: what, Path: cmp.Or(string(it.GetPath()), "the whole tree"), Note: "tree " + it.GetTree() + ", " + it.GetGuard()}
+	note := "tree " + it.GetTree() + ", " + it.GetGuard()
+	if size := it.GetEntry().GetSize(); size > 0 {
+		note += ", " + text.Size(size)
+	}
+	return Change{What: what, Path: cmp.Or(string(it.GetPath()), "the whole tree"), Note: note}
 }
 
 // resolve gives a daemon the decision about the named paths of each tree.

@@ -76,7 +76,9 @@ func TestDecisionNamesOnlyThePreviewedPaths(t *testing.T) {
 
 func TestOutdatedPreviewDecidesNothing(t *testing.T) {
 	first := item("a", "x", "write", "change")
-	for _, later := range [][]*pb.HeldItem{{first, item("a", "y", "write", "delete")}, {item("a", "x", "write", "delete")}, nil} {
+	edited := item("a", "x", "write", "change")
+	edited.Entry = &pb.Entry{Digest: []byte("other content")}
+	for _, later := range [][]*pb.HeldItem{{first, item("a", "y", "write", "delete")}, {item("a", "x", "write", "delete")}, {edited}, nil} {
 		d, r := &heldDaemon{items: []*pb.HeldItem{first}}, Request{Verb: "approve"}
 		plan, err := d.planner().Preview(t.Context(), r)
 		if err != nil {
