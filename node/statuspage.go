@@ -14,7 +14,9 @@ import (
 
 func (n *Node) statusPage(service pb.LocalServer) *page.Page {
 	source := &pageSource{service: service, report: n.report, log: n.log}
-	return page.New(overview.Gatherer{Source: source, Advise: n.opts.Advise}, n.cfg.HTTPToken)
+	p := page.New(overview.Gatherer{Source: source, Advise: n.opts.Advise}, n.cfg.HTTPToken)
+	p.Browse(pageCluster{n, service})
+	return p
 }
 
 // pageSource answers the questions of the status page inside of the daemon. It is an

@@ -24,30 +24,35 @@ type Path struct{ Sign, Name string }
 // More returns how many changed paths are not named.
 func (r Revision) More() int { return r.Added + r.Changed + r.Deleted - len(r.Paths) }
 
-// revisions describes commits. Node is the id of the author.
+// revisions describes commits.
 func revisions(commits []manifest.Commit) []Revision {
 	out := make([]Revision, 0, len(commits))
 	for _, c := range commits {
-		r := Revision{Number: uint64(c.Revision), Time: time.Unix(0, c.Time), Node: c.ID.Node, Tree: c.Tree, Message: c.Message}
-		for _, ch := range c.Changes {
-			sign := "~"
-			switch {
-			case ch.New.Absent():
-				sign = "-"
-				r.Deleted++
-			case ch.Old.Entry.Absent():
-				sign = "+"
-				r.Added++
-			default:
-				r.Changed++
-			}
-			if len(r.Paths) < maxPaths {
-				r.Paths = append(r.Paths, Path{sign, string(ch.Path)})
-			}
-		}
-		out = append(out, r)
+		out = append(out, RevisionOf(c))
 	}
 	return out
+}
+
+// RevisionOf describes a commit. Node is the id of the author.
+func RevisionOf(c manifest.Commit) Revision {
+	r := Revision{Number: uint64(c.Revision), Time: time.Unix(0, c.Time), Node: c.ID.Node, Tree: c.Tree, Message: c.Message}
+	for _, ch := range c.Changes {
+		sign := "~"
+		switch {
+		case ch.New.Absent():
+			sign = "-"
+			r.Deleted++
+		case ch.Old.Entry.Absent():
+			sign = "+"
+			r.Added++
+		default:
+			r.Changed++
+		}
+		if len(r.Paths) < maxPaths {
+			r.Paths = append(r.Paths, Path{sign, string(ch.Path)})
+		}
+	}
+	return r
 }
 
 // named returns revisions with the names of their authors, where those are known.

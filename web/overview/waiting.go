@@ -82,6 +82,17 @@ func (c commandBuilder) held(items []*pb.HeldItem) (out []Waiting) {
 	return out
 }
 
+// HeldActions returns the commands that can end a hold by a guard, the harmless one first.
+func HeldActions(guard string) []string {
+	switch {
+	case guard == "root" || guard == "unfit" || guard == "volume" || strings.HasPrefix(guard, "unread"):
+		return nil
+	case guard == guardRejected:
+		return []string{"retry", "restore"}
+	}
+	return []string{"restore", "approve"}
+}
+
 // heldWays returns the commands that end a hold. alone is set if nothing else in the tree is
 // held, so that a command for the whole tree affects nothing else.
 func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
@@ -92,7 +103,7 @@ func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
 	switch {
 	case guard == "root":
 		return []Way{{c.line("doctor"), "shows what is wrong with the directory"}}
-	case guard == "unfit" || guard == "volume" || strings.HasPrefix(guard, "unread"):
+	case len(HeldActions(guard)) == 0:
 		return nil // the reason says what to change, and no command can
 	case w.Count == 1 && len(w.Paths) == 1:
 		words = append(words, pathWord(w.Paths[0]))

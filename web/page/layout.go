@@ -5,6 +5,7 @@ import (
 	"html/template"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web/overview"
@@ -21,8 +22,8 @@ type Screen struct {
 }
 
 // Templates parses markup that is part of the program, and panics if it is wrong. The markup may
-// use the functions of the page, and the templates "path" (a file name) and "text" (a text with
-// commands between backticks).
+// use the functions of the page, and the templates "path" (a file name), "text" (a text with
+// commands between backticks), "time" and "diff" (a browse.Diff).
 func Templates(markup string) *template.Template {
 	return template.Must(template.New("page").Funcs(template.FuncMap{
 		"name": overview.Name, "short": short, "count": overview.Count[uint64], "size": overview.Size[int64], "pieces": overview.Pieces,
@@ -30,6 +31,10 @@ func Templates(markup string) *template.Template {
 		"job":     overview.Job, "share": overview.Share,
 		"plural": overview.Plural[int], "more": func(n, shown int) int { return n - shown },
 		"int": func(n int) uint64 { return uint64(n) }, // of entries and files, which are never negative
+
+		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": overview.HeldActions,
+		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
+		"capital": func(word string) string { return strings.ToUpper(word[:1]) + word[1:] },
 	}).Parse(layout + markup))
 }
 

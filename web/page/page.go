@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/browse"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web/overview"
 )
@@ -44,6 +45,7 @@ const (
 // Page is the handler of / and /events.
 type Page struct {
 	gatherer overview.Gatherer
+	source   browse.Source // of the views; may be nil
 	template *template.Template
 	policy   string
 	token    atomic.Pointer[string] // for browsers on other machines; "": they see nothing

@@ -14,11 +14,13 @@
     const open = new Set([...part.querySelectorAll("details[open]")].map((d) => d.dataset.key));
     const at = [...part.querySelectorAll("summary")].indexOf(document.activeElement);
     const key = at < 0 ? "" : document.activeElement.parentElement.dataset.key;
+    const link = part.contains(document.activeElement) && document.activeElement.getAttribute("href");
     part.innerHTML = html;
     for (const d of part.querySelectorAll("details")) {
       d.open = open.has(d.dataset.key);
       if (key && d.dataset.key === key) d.querySelector("summary").focus({ preventScroll: true });
     }
+    if (link) [...part.querySelectorAll("a")].find((a) => a.getAttribute("href") === link)?.focus({ preventScroll: true });
   };
   const events = new EventSource("events");
   events.onmessage = (e) => {

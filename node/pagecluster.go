@@ -1,0 +1,118 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+
+	"github.com/gatesync/gatesync/internal/browse"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/why"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// pageCluster shows the whole cluster to the status page. It is a browse.Source.
+type pageCluster struct {
+	node    *Node
+	service pb.LocalServer
+}
+
+// Trees implements browse.Source.
+func (c pageCluster) Trees() (names []string) {
+	for _, t := range c.node.log.Trees() {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+// View implements browse.Source.
+func (c pageCluster) View(tree string) (manifest.View, bool) { return c.node.log.View(tree) }
+
+// History implements browse.Source.
+func (c pageCluster) History(tree string, from manifest.Revision, limit int) []manifest.Commit {
+	return c.node.log.History(tree, from, limit)
+}
+
+// Members implements browse.Source.
+func (c pageCluster) Members() (members []browse.Member) {
+	for _, m := range c.node.log.Members() {
+		heard, alive := c.node.peers.Last(m.ID)
+		member := browse.Member{ID: string(m.ID), Name: m.Name, Self: m.ID == c.node.file.Node, Alive: alive, Trees: heard.State.GetTrees()}
+		if member.Self {
+			member.Trees = c.node.trees.States()
+		}
+		members = append(members, member)
+	}
+	return members
+}
+
+// Why implements browse.Source.
+func (c pageCluster) Why(ctx context.Context, tree string, p manifest.Path) (report why.Report, err error) {
+	res, err := c.service.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(p)})
+	if err == nil {
+		err = json.Unmarshal(res.GetJson(), &report)
+	}
+	return report, err
+}
+
+// Held implements browse.Source.
+func (c pageCluster) Held(ctx context.Context, node string) ([]*pb.HeldItem, error) {
+	client, err := c.node.router.Client(node)
+	if err != nil {
+		return nil, err
+	}
+	res, err := client.Held(ctx, &pb.HeldRequest{})
+	return res.GetItems(), err
+}
+
+// Conflicts implements browse.Source.
+func (c pageCluster) Conflicts(ctx context.Context, node string) ([]*pb.Conflict, error) {
+	client, err := c.node.router.Client(node)
+	if err != nil {
+		return nil, err
+	}
+	res, err := client.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
+	return res.GetConflicts(), err
+}
+
+// Content implements browse.Source. It fetches content that this node lacks.
+func (c pageCluster) Content(ctx context.Context, e manifest.Entry) ([]byte, error) {
+	res, err := c.service.FetchContent(ctx, &pb.FetchContentRequest{Blobs: []*pb.BlobInfo{{Digest: e.Digest[:], Size: e.Size}}})
+	if err != nil {
+		return nil, err
+	}
+	if len(res.GetMissing()) > 0 {
+		return nil, errors.New("no node that answers has it")
+	}
+	return c.read(ctx, "", &pb.ContentRequest{Digest: e.Digest[:]})
+}
+
+// ConflictContent implements browse.Source.
+func (c pageCluster) ConflictContent(ctx context.Context, node, id string) ([]byte, error) {
+	return c.read(ctx, node, &pb.ContentRequest{Conflict: id})
+}
+
+func (c pageCluster) read(ctx context.Context, node string, req *pb.ContentRequest) (content []byte, err error) {
+	client, err := c.node.router.Client(node)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := client.Content(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	for len(content) <= browse.MaxContent {
+		chunk, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return content, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		content = append(content, chunk.GetData()...)
+	}
+	return nil, errors.New("it is too large")
+}

@@ -1,0 +1,237 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/gatesync/gatesync/internal/browse"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/why"
+	"github.com/gatesync/gatesync/web/overview"
+)
+
+const (
+	revisionsPerPage = 30
+	changesPerPage   = 40
+	linesPerChange   = 120 // in the view of a revision; the view of the file has more
+)
+
+// crumb is a folder on the way to a path.
+type crumb struct{ Name, Link string }
+
+// crumbs returns the links to a tree and to each folder down to dir. A folder that the cluster
+// lacks has no link.
+func (v *visit) crumbs(tree string, dir manifest.Path) (out []crumb) {
+	view, known := v.browser.View(tree)
+	for ; dir != ""; dir = dir.Dir() {
+		c := crumb{Name: dir.Base()}
+		if known && view.Manifest.Entry(dir).IsDir() {
+			c.Link = link("/files", "tree", tree, "dir", dir)
+		}
+		out = append(out, c)
+	}
+	out = append(out, crumb{tree, link("/files", "tree", tree)})
+	slices.Reverse(out)
+	return out
+}
+
+type filesView struct {
+	*visit
+	browse.Listing
+	Trees       []string // to choose from, if no tree is named
+	Tree, Query string
+	Dir         manifest.Path
+	Crumbs      []crumb
+}
+
+func (v *visit) files(context.Context) (title string, data any, err error) {
+	d := filesView{visit: v, Tree: v.tree(), Query: strings.TrimSpace(v.query.Get("q"))}
+	if d.Dir, err = v.path("dir"); err != nil {
+		return "", nil, err
+	}
+	if d.Tree != "" {
+		d.Crumbs = v.crumbs(d.Tree, d.Dir)
+	}
+	switch {
+	case d.Query != "":
+		d.Listing, err = v.browser.Search(d.Tree, d.Dir, d.Query, v.page())
+	case d.Tree == "":
+		d.Trees = v.browser.Trees()
+	default:
+		d.Listing, err = v.browser.List(d.Tree, d.Dir, v.page())
+	}
+	return cmp.Or(d.Query, string(d.Dir), "Files"), d, err
+}
+
+// tree returns the tree that the request names, or the only one.
+func (v *visit) tree() string {
+	if all := v.browser.Trees(); v.query.Get("tree") == "" && len(all) == 1 {
+		return all[0]
+	}
+	return v.query.Get("tree")
+}
+
+// revisionRow is a revision in short.
+type revisionRow struct {
+	overview.Revision
+	Person    string
+	TakesBack manifest.Revision
+}
+
+// Row describes a commit.
+func (v *visit) Row(c manifest.Commit) revisionRow {
+	r := revisionRow{overview.RevisionOf(c), c.Origin.Person(), c.TakesBack}
+	r.Node = v.NodeName(r.Node)
+	return r
+}
+
+type fileView struct {
+	*visit
+	browse.File
+	Tree   string
+	Path   manifest.Path
+	Crumbs []crumb
+	From   string // where the page of the history begins
+
+	Shown         manifest.Revision // whose change Diff has; 0: the history has none
+	Diff, Content *browse.Diff      // only for an operator
+	Past          bool              // Content is not the committed one
+
+	Same       []string     // nodes that have what the cluster has
+	Different  []why.Answer // the other nodes
+	NodesError string
+}
+
+func (v *visit) file(ctx context.Context) (string, any, error) {
+	path, errPath := v.path("path")
+	from, errFrom := v.number("from")
+	revision, errRevision := v.number("revision")
+	if err := errors.Join(errPath, errFrom, errRevision); err != nil {
+		return "", nil, err
+	}
+	if path == "" {
+		return "", nil, fmt.Errorf("%w: it names no path", errAddress)
+	}
+	d := &fileView{visit: v, Tree: v.tree(), Path: path, From: v.query.Get("from")}
+	d.Crumbs = v.crumbs(d.Tree, path.Dir())
+	var err error
+	if d.File, err = v.browser.File(d.Tree, path, from); err != nil {
+		return "", nil, err
+	}
+	var shown browse.Version
+	if revision != 0 {
+		if shown, _ = v.browser.Version(d.Tree, path, revision); shown.Commit.Revision != revision {
+			return "", nil, &browse.NotFoundError{Text: fmt.Sprintf("The history has no change of this file in revision %d.", revision)}
+		}
+	} else if len(d.Versions) > 0 {
+		shown = d.Versions[0]
+	}
+	d.Shown = shown.Commit.Revision
+	var asking sync.WaitGroup
+	asking.Go(func() { d.askNodes(ctx) })
+	if v.Operator {
+		d.readContent(ctx, shown)
+	}
+	asking.Wait()
+	return path.Base(), d, nil
+}
+
+func (d *fileView) askNodes(ctx context.Context) {
+	report, err := d.browser.Why(ctx, d.Tree, d.Path)
+	if err != nil {
+		d.NodesError = err.Error()
+	}
+	for _, a := range report.Nodes {
+		if a.Same && len(a.Reasons) == 0 {
+			d.Same = append(d.Same, a.Node)
+		} else {
+			d.Different = append(d.Different, a)
+		}
+	}
+}
+
+func (d *fileView) readContent(ctx context.Context, shown browse.Version) {
+	entry := d.Node.Entry
+	if d.Shown != 0 {
+		change := shown.Change()
+		entry, d.Past = change.New, d.Shown != d.Node.Revision
+		if !change.Old.Entry.Absent() { // the content says all about an addition
+			diff := d.browser.Diff(ctx, change)
+			d.Diff = &diff
+		}
+	}
+	if !entry.Absent() {
+		content := d.browser.Text(ctx, d.Path, entry)
+		d.Content = &content
+	}
+}
+
+type historyView struct {
+	*visit
+	Commits []manifest.Commit
+	Tree    string
+	Trees   []string
+	Older   manifest.Revision
+}
+
+func (v *visit) history(context.Context) (string, any, error) {
+	from, err := v.number("from")
+	if err != nil {
+		return "", nil, err
+	}
+	d := historyView{visit: v, Tree: v.query.Get("tree"), Trees: v.browser.Trees()}
+	if d.Commits = v.browser.History(d.Tree, from, revisionsPerPage+1); len(d.Commits) > revisionsPerPage {
+		d.Commits, d.Older = d.Commits[:revisionsPerPage], d.Commits[revisionsPerPage].Revision
+	}
+	return "History", d, nil
+}
+
+type revisionView struct {
+	*visit
+	Revision revisionRow
+	Changes  []changeRow
+	Paging   browse.Paging
+}
+
+type changeRow struct {
+	manifest.Committed
+	Diff *browse.Diff // only for an operator
+}
+
+func (v *visit) revision(ctx context.Context) (string, any, error) {
+	n, err := v.number("n")
+	if err != nil {
+		return "", nil, err
+	}
+	c, err := v.browser.Commit(n)
+	if err != nil {
+		return "", nil, err
+	}
+	d := revisionView{visit: v, Revision: v.Row(c), Paging: browse.Paginate(len(c.Changes), changesPerPage, v.page())}
+	changes := c.Changes[d.Paging.From:d.Paging.To]
+	for _, change := range changes {
+		d.Changes = append(d.Changes, changeRow{Committed: change})
+	}
+	if v.Operator {
+		for i, diff := range v.browser.Diffs(ctx, changes, linesPerChange) {
+			d.Changes[i].Diff = &diff
+		}
+	}
+	return "Revision " + overview.Count(n), d, nil
+}
+
+// verb says what a change did.
+func verb(c manifest.Committed) string {
+	switch {
+	case c.New.Absent():
+		return "deleted"
+	case c.Old.Entry.Absent():
+		return "added"
+	}
+	return "changed"
+}
