@@ -22,6 +22,11 @@ type PublishOptions struct {
 	Remove   []string // paths of the tree to delete
 	Expect   uint64   // refuse if a file has changed after this revision; 0 does not check
 	Rollout  Rollout
+	// Delete removes what the source lacks from each directory that is published. MaxDelete is the limit
+	// of the deletion guard. Force overrides the guard, and accepts a directory without files.
+	Delete, Force bool
+	MaxDelete     manifest.DeleteLimit
+	Preview       bool // nothing will be committed, so the guard is not asked
 	// Ignores has the ignore rules of each tree. If it is nil, the daemon refuses ignored paths.
 	Ignores map[string]*manifest.Ignore
 }
@@ -29,9 +34,10 @@ type PublishOptions struct {
 // publisher plans one publish.
 type publisher struct {
 	PublishOptions
-	daemon Client
-	in     Location // the tree, with the paths to delete
-	files  []sourceFile
+	daemon  Client
+	in      Location // the tree, with the paths to delete
+	files   []sourceFile
+	mirrors []sourceFile // the directories in which Delete applies
 }
 
 // Publish prepares the edit that puts files and directories into a tree.
@@ -70,7 +76,10 @@ func (p *publisher) prepare(ctx context.Context, args []string) (err error) {
 	if p.files, err = p.collect(args); err != nil {
 		return err
 	}
-	return p.readLinks(ctx)
+	if err := p.readLinks(ctx); err != nil || !p.Delete {
+		return err
+	}
+	return p.checkMirrors()
 }
 
 // readLinks reads the targets of the links. An absolute target in the tree becomes relative. A link
@@ -166,6 +175,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 			}
 			path := filepath.Join(p.To, rel)
 			if path == "." {
+				p.addMirror(sourceFile{name: file})
 				return nil
 			}
 			at, err := manifest.ParsePath(path)
@@ -179,6 +189,9 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 				}
 				return nil
 			}
+			if file == name && d.IsDir() {
+				p.addMirror(sourceFile{path: at, name: file})
+			}
 			info, err := d.Info()
 			found = append(found, sourceFile{path: at, name: file, info: info})
 			return err
@@ -190,7 +203,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 	if left > 0 {
 		p.daemon.Notice(fmt.Sprintf("skipped %s that the tree ignores", text.Plural(left, "path")))
 	}
-	if len(found) == 0 && len(args) > 0 {
+	if len(found) == 0 && len(args) > 0 && !p.Force {
 		return nil, fmt.Errorf("there is no file to publish in %s", from)
 	}
 	slices.SortFunc(found, func(a, b sourceFile) int { return manifest.Compare(a.path, b.path) })
@@ -205,14 +218,18 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	}
 	want := is.Clone()
 	for _, path := range p.in.Paths {
-		var below []manifest.Path
-		want.Under(path, func(q manifest.Path, _ manifest.Node) bool { below = append(below, q); return true })
-		for _, q := range append(below, path) {
-			want.Delete(q)
-		}
+		clearFolder(want, path)
+	}
+	for _, dir := range p.mirrors {
+		clearFolder(want, dir.path)
 	}
 	for _, f := range p.files {
 		if err := f.put(is, want); err != nil {
+			return nil, err
+		}
+	}
+	if p.Delete && !p.Force && !p.Preview {
+		if err := p.guardDeletions(is, want); err != nil {
 			return nil, err
 		}
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -19,6 +20,8 @@ import (
 
 func (a *app) logCmd() *cobra.Command {
 	var tree, since string
+	var follow bool
+	var after uint64
 	l := logPrinter{app: a}
 	limit := uint32(20)
 	cmd := &cobra.Command{
@@ -27,72 +30,90 @@ func (a *app) logCmd() *cobra.Command {
 		Long: `List revisions, newest first, with number, time, node, tree and changed paths.
 Revisions made by a command also show their message and author.
 
-With PATH, list only the changes at or below that path.
+With PATH, list only the changes at or below that path. If the file or directory
+was renamed, the list continues under its other name.
+
+--follow lists the last revisions, oldest first, and then each new one until you
+interrupt it. With --json it prints one object per line. It waits while the daemon
+restarts. --after continues an earlier run without a gap.
 
 ` + pathHelp,
 		Example: `  gatesync log --data-dir /var/lib/gatesync --limit 50
   gatesync log --data-dir /var/lib/gatesync --tree server --paths
   gatesync log --data-dir /var/lib/gatesync --since 2h
-  gatesync log --data-dir /var/lib/gatesync -p conf/routes.xml`,
+  gatesync log --data-dir /var/lib/gatesync -p conf/routes.xml
+  gatesync log --data-dir /var/lib/gatesync --follow --json --after 1234`,
 	}
-	countVar(cmd.Flags(), &limit, "limit", "maximum number of revisions; unlimited by default with --since")
+	countVar(cmd.Flags(), &limit, "limit", "maximum number of revisions; unlimited by default with --since and --after")
+	countVar(cmd.Flags(), &after, "after", "only revisions after this one")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep running, and print each new revision")
 	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
 	cmd.Flags().StringVar(&since, "since", "", `only revisions since this time: 2h, "3 days", 14:30, "2026-01-31 14:30"`)
 	cmd.Flags().BoolVar(&l.paths, "paths", false, "list every changed path, not only the first")
 	cmd.Flags().BoolVarP(&l.patch, "patch", "p", false, "show what changed in each file")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		req := &pb.LogRequest{Limit: limit, Tree: tree, Paths: true}
+		q := client.LogQuery{Limit: limit, Tree: tree, After: manifest.Revision(after)}
 		if since != "" {
 			t, err := history.ParseTime(since, time.Now())
 			if err != nil {
 				return usage(cmd, fmt.Errorf("--since: %w", err))
 			}
-			req.SinceNs = t.UnixNano()
-			if !cmd.Flags().Changed("limit") {
-				req.Limit = math.MaxInt32
+			q.Since = t.UnixNano()
+		}
+		resume := cmd.Flags().Changed("after")
+		if (since != "" || resume) && !cmd.Flags().Changed("limit") {
+			q.Limit = math.MaxInt32
+		}
+		l.header = isTerminal(a.Stdout) && !a.json // scripts read the lines
+		if follow {
+			if resume && cmd.Flags().Changed("limit") {
+				return usage(cmd, errors.New("--follow --after lists every later revision: leave out --limit"))
 			}
+			return (&logStream{logPrinter: l, Follower: client.Follower{Query: q, Resume: resume}, typed: args}).run(cmd.Context())
 		}
 		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
-			if len(args) > 0 || since != "" {
-				at, err := a.client(c).Find(ctx, tree, args, history.Point{})
-				if err != nil {
-					return err
-				}
-				req.Tree = at.Tree
-				for _, p := range at.Paths {
-					req.Under = append(req.Under, []byte(p))
-				}
-				if len(args) == 0 {
-					req.Tree = tree
-				}
+			if err := locateLog(ctx, a.client(c), &q, args); err != nil {
+				return err
 			}
-			return l.list(ctx, a.client(c), req)
+			return l.list(ctx, a.client(c), q)
 		})
 	}
 	return a.jsonFlag(cmd)
+}
+
+// locateLog checks the tree of a query, and gives the query the paths that the user has typed.
+func locateLog(ctx context.Context, c client.Client, q *client.LogQuery, typed []string) error {
+	if len(typed) == 0 && q.Since == 0 && q.Tree == "" {
+		return nil
+	}
+	at, err := c.Find(ctx, q.Tree, typed, history.Point{})
+	if len(typed) > 0 {
+		q.Tree, q.Paths = at.Tree, at.Paths
+	}
+	return err
 }
 
 // logPrinter prints revisions, one after the other.
 type logPrinter struct {
 	app          *app
 	paths, patch bool
+	header       bool // the names of the columns are still to be printed
 }
 
-func (l logPrinter) list(ctx context.Context, c client.Client, req *pb.LogRequest) error {
+func (l *logPrinter) list(ctx context.Context, c client.Client, q client.LogQuery) error {
 	a := l.app
-	header := isTerminal(a.Stdout) && !a.json // scripts read the lines
 	s, err := client.Status(ctx, c)
 	if err != nil {
 		return err
 	}
 	names := memberNames(s)
-	rows, out := a.changesEncoder(), a.diffPrinter()
+	rows := a.changesEncoder()
 	separator := "["
 	seen := false
-	err = c.Commits(ctx, req, func(commit manifest.Commit) error {
+	err = c.History(ctx, q, func(commit client.LogEntry) error {
 		seen = true
 		if a.json {
-			row := newJSONCommit(commit, names)
+			row := newJSONLogEntry(commit, names)
 			rows.write(separator + "\n  ")
 			separator = ","
 			if !l.patch {
@@ -102,17 +123,7 @@ func (l logPrinter) list(ctx context.Context, c client.Client, req *pb.LogReques
 			row.Changes = []jsonChange{}
 			return rows.object(ctx, c, row, "  ", commit.Changes)
 		}
-		if header {
-			fmt.Fprintf(a.Stdout, "%-8s %-19s  %-12s %-10s %s\n", "REVISION", "TIME", "NODE", "TREE", "CHANGES (+ added, ~ changed, - deleted)")
-			header = false
-		}
-		a.showCommit(commit, names, l.paths)
-		if !l.patch {
-			return nil
-		}
-		err := c.Compare(ctx, commit.Changes, out.show)
-		fmt.Fprintln(a.Stdout)
-		return err
+		return l.show(ctx, c, commit, names)
 	})
 	switch {
 	case err != nil:
@@ -122,16 +133,35 @@ func (l logPrinter) list(ctx context.Context, c client.Client, req *pb.LogReques
 	case a.json:
 		rows.write("\n]")
 		return rows.end()
-	case !seen && (len(req.GetUnder()) > 0 || req.GetSinceNs() != 0):
+	case !seen && (len(q.Paths) > 0 || q.Since != 0):
 		fmt.Fprintln(a.Stderr, "no revision in the history matches")
 	}
 	return nil
 }
 
-func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool) {
+// show prints one revision for people.
+func (l *logPrinter) show(ctx context.Context, c client.Client, e client.LogEntry, names map[string]string) error {
+	a := l.app
+	if l.header {
+		fmt.Fprintf(a.Stdout, "%-8s %-19s  %-12s %-10s %s\n", "REVISION", "TIME", "NODE", "TREE", "CHANGES (+ added, ~ changed, - deleted)")
+		l.header = false
+	}
+	a.showCommit(e.Commit, names, l.paths, e.Renames...)
+	if !l.patch {
+		return nil
+	}
+	err := c.Compare(ctx, e.Changes, a.diffPrinter().show)
+	fmt.Fprintln(a.Stdout)
+	return err
+}
+
+func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool, renames ...history.Rename) {
 	author := nameOr(names, c.ID.Node)
 	fmt.Fprintf(a.Stdout, "%-8s %s  %-12s %-10s %s",
 		text.Count(uint64(c.Revision)), stamp(c.Time), author, c.Tree, summarize(c.Changes, paths))
+	for _, r := range renames {
+		fmt.Fprintf(a.Stdout, "  renamed %s to %s", text.Path(string(r.From)), text.Path(string(r.To)))
+	}
 	if c.Message != "" {
 		fmt.Fprintf(a.Stdout, "  %q", c.Message)
 	}
@@ -205,7 +235,21 @@ type jsonCommit struct {
 	Message  string       `json:"message,omitempty"`
 	Author   string       `json:"author,omitempty"` // the person, if the change came by a command
 	NoCheck  bool         `json:"no_check,omitempty"`
+	Renames  []jsonRename `json:"renames,omitempty"` // of the paths that `log` was asked for
 	Changes  []jsonChange `json:"changes"`
+}
+
+type jsonRename struct {
+	From jsonPath `json:"from"`
+	To   jsonPath `json:"to"`
+}
+
+func newJSONLogEntry(e client.LogEntry, names map[string]string) jsonCommit {
+	j := newJSONCommit(e.Commit, names)
+	for _, r := range e.Renames {
+		j.Renames = append(j.Renames, jsonRename{newJSONPath([]byte(r.From)), newJSONPath([]byte(r.To))})
+	}
+	return j
 }
 
 type jsonChange struct {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -20,6 +21,10 @@ func (a *app) publishCmd() *cobra.Command {
 Each FILE keeps its path relative to --from. Directories are published recursively.
 --remove deletes a path in the same revision.
 
+--delete makes each directory that you name equal to its source: what the source
+lacks is deleted in the same revision. Ignored files stay. A source without files
+is refused, and so is a loss above guard.max_delete, unless you add --force.
+
 Identical files are skipped. Files that differ are overwritten and keep their mode.
 If nothing differs, no revision is created. With --expect, nothing is committed if
 one of the files has changed after the given revision.
@@ -29,6 +34,7 @@ The command waits until every live node has the files and has run its hooks, the
 lists the nodes. It also waits if nothing differs, so you can repeat it after an
 interruption. --if-changed skips that wait.`,
 		Example: `  gatesync publish --data-dir /var/lib/gatesync --from build .
+  gatesync publish --data-dir /var/lib/gatesync --from release --to apps/shop --delete .
   gatesync publish --data-dir /var/lib/gatesync --tree server --to conf routes.xml --remove conf/old.xml
   gatesync publish --data-dir /var/lib/gatesync --from build --wait all --timeout 2m --json .`,
 	}
@@ -37,6 +43,8 @@ interruption. --if-changed skips that wait.`,
 	pathVar(fl, &p.From, "from", "source directory (default: the current directory)")
 	fl.StringVar(&p.To, "to", "", "destination directory in the tree (default: its root)")
 	fl.StringArrayVar(&p.Remove, "remove", nil, "delete this path from the tree, recursively (repeatable)")
+	fl.BoolVar(&p.Delete, "delete", false, "delete what the published directories have in the tree, but not in the source")
+	fl.BoolVar(&p.Force, "force", false, "with --delete: accept an empty source and a mass deletion")
 	countVar(fl, &p.Expect, "expect", "refuse if one of the files has changed after this revision")
 	var rollout string
 	fl.StringVar(&rollout, "rollout", "",
@@ -47,6 +55,10 @@ interruption. --if-changed skips that wait.`,
 		if len(args) == 0 && len(p.Remove) == 0 {
 			return usage(cmd, errors.New("name the files, or . for all that are in the directory"))
 		}
+		if p.Force && !p.Delete {
+			return usage(cmd, errors.New("--force has a meaning only with --delete"))
+		}
+		p.Preview, p.MaxDelete = how.DryRun, manifest.DefaultDeleteLimit()
 		if err := how.check(cmd); err != nil {
 			return err
 		}
@@ -56,6 +68,7 @@ interruption. --if-changed skips that wait.`,
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
 			if cfg, err := a.load(nil); err == nil { // otherwise the daemon refuses ignored paths
+				p.MaxDelete = manifest.DeleteLimit(cfg.Guard.MaxDelete)
 				if rules, err := datadir.CompileIgnores(cfg); err == nil {
 					p.Ignores = rules
 				}

@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// reconnectInterval is how often `log --follow` looks for a daemon that has stopped.
+const reconnectInterval = 500 * time.Millisecond
+
+// logStream is one run of `log --follow`.
+type logStream struct {
+	logPrinter
+	client.Follower
+	typed []string       // the paths on the command line
+	first *status.Status // when the stream began
+}
+
+// errOtherHistory ends a stream, because the numbers of revisions now mean other revisions.
+var errOtherHistory = errors.New("the cluster was recovered, restored or replaced, so its revisions may differ: start the command again")
+
+// run prints revisions until ctx ends. It waits while the daemon restarts.
+func (s *logStream) run(ctx context.Context) error {
+	for {
+		err := s.app.withLocal(ctx, func(conn pb.LocalClient) error { return s.follow(ctx, s.app.client(conn)) })
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case s.first == nil || !daemonLost(err):
+			return err
+		}
+		fmt.Fprintln(s.app.Stderr, "the daemon does not answer; waiting for it")
+		for back := false; !back; back = s.app.withLocal(ctx, func(pb.LocalClient) error { return nil }) == nil {
+			if wait.For(ctx, reconnectInterval) != nil {
+				return nil
+			}
+		}
+	}
+}
+
+// daemonLost reports whether a call failed because the daemon has stopped or hangs.
+func daemonLost(err error) bool {
+	var ended *local.EndedError
+	var hung *local.HungError
+	var off *local.NotRunningError
+	code := grpcstatus.Code(err)
+	return errors.As(err, &ended) || errors.As(err, &hung) || errors.As(err, &off) || code == codes.Unavailable || code == codes.Canceled
+}
+
+func (s *logStream) follow(ctx context.Context, c client.Client) error {
+	now, err := client.Status(ctx, c)
+	if err != nil {
+		return err
+	}
+	if s.first == nil {
+		if err := locateLog(ctx, c, &s.Query, s.typed); err != nil {
+			return err
+		}
+		if now.CaughtUp && uint64(s.Query.After) > now.Revision {
+			c.Notice(fmt.Sprintf("the newest revision is %d; waiting for revision %d", now.Revision, s.Query.After+1))
+		}
+		s.first = &now
+	}
+	if now.Cluster != s.first.Cluster || now.Incarnation != s.first.Incarnation {
+		return errOtherHistory
+	}
+	names := memberNames(now)
+	return s.Follow(ctx, c, func(e client.LogEntry) error {
+		if _, known := names[e.ID.Node]; !known { // the node may have joined meanwhile
+			if now, err = client.Status(ctx, c); err != nil {
+				return err
+			}
+			names[e.ID.Node] = memberNames(now)[e.ID.Node]
+		}
+		if s.app.json {
+			return s.printLine(ctx, c, e, names)
+		}
+		return s.show(ctx, c, e, names)
+	})
+}
+
+// printLine prints a revision as one line of JSON.
+func (s *logStream) printLine(ctx context.Context, c client.Client, e client.LogEntry, names map[string]string) error {
+	type change struct {
+		jsonChange
+		Diff string `json:"diff,omitempty"`
+	}
+	line := struct {
+		jsonCommit
+		Changes []change `json:"changes"`
+	}{newJSONLogEntry(e, names), []change{}}
+	if s.patch {
+		err := c.Compare(ctx, e.Changes, func(d client.Difference) error {
+			line.Changes = append(line.Changes, change{newJSONDifference(d), d.Text})
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	} else {
+		for _, ch := range line.jsonCommit.Changes {
+			line.Changes = append(line.Changes, change{jsonChange: ch})
+		}
+	}
+	enc := json.NewEncoder(s.app.Stdout)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(line)
+}
