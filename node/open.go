@@ -22,6 +22,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/notify"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/internal/samedeletion"
@@ -148,6 +149,7 @@ type Node struct {
 	rejoinRefusal atomic.Pointer[string] // why this node could not join again; nil if it has not tried
 	leaving       *api.Leaving
 	silences      *peers.Silences
+	notifier      *notify.Notifier
 }
 
 // Open locks a data directory and builds its node. Nothing runs before Run.
@@ -401,6 +403,7 @@ func (n *Node) wire() {
 	})
 	n.push.Register(n.server.GRPC())
 	n.registerCluster()
+	n.wireNotifier()
 }
 
 // fillReport gives the report all parts.
@@ -434,6 +437,7 @@ func (n *Node) openDoors() (err error) {
 		return err
 	}
 	n.localSrv = n.router.SocketServer(service)
+	n.notifier.ServeCommands(n.localSrv)
 	links.register(n.localSrv)
 	return nil
 }

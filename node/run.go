@@ -185,6 +185,7 @@ func (n *Node) start(s *stages) {
 	s.run("leader's word", time.Second, n.report.FollowLeader)
 	s.run("readiness", 1500*time.Millisecond, n.report.AnnounceReadiness)
 	s.run("findings", time.Second, func(ctx context.Context) error { return n.report.LogFindings(ctx, n.logger) })
+	s.run("notifications", time.Second, n.notifier.Run).flushes()
 	s.run("last hour", time.Second, n.report.RecordLastHour)
 	s.run("keeper", time.Second, n.keeper.Run).flushes()
 	s.run("targets", 2*time.Second, n.upkeep.Run)

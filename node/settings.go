@@ -15,6 +15,7 @@ import (
 
 // reloadable begins the keys that can change while the node runs.
 var reloadable = []string{
+	"notify", "notify_after",
 	"http_token", "limit", "voters", "members_max", "reap_after", "history.", "ready.", "log.level",
 	"leave_on_stop", "forget_after",
 }
@@ -70,6 +71,7 @@ func (s *settings) report(reload bool) (status.Settings, error) {
 		return out, nil
 	}
 	s.now.HTTPToken, s.now.Limit, s.now.Voters, s.now.MembersMax, s.now.ReapAfter = next.HTTPToken, next.Limit, next.Voters, next.MembersMax, next.ReapAfter
+	s.now.Notify, s.now.NotifyAfter = next.Notify, next.NotifyAfter
 	s.now.LeaveOnStop, s.now.ForgetAfter = next.LeaveOnStop, next.ForgetAfter
 	s.now.History, s.now.Ready, s.now.Log.Level = next.History, next.Ready, next.Log.Level
 	for _, n := range list {

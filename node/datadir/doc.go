@@ -3,6 +3,7 @@
 //	node.json     this node's identity: id, cluster, trees (NodeFile)
 //	joining.json  exists while the node joins a cluster (Joining)
 //	peers.json    addresses of the members, a cache of package peers
+//	notified.json which findings were sent to the receiver of notifications
 //	seen.json     the last known state of the other members (SeenFile)
 //	lock          locked by the process that uses the directory
 //	spare         room on the disk for writing node.json when the disk is full

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -19,14 +20,20 @@ func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
 	log := findingLog{logger: logger}
 	_ = wait.For(ctx, diagnoseInterval) // the node is still starting; Every notices the end of ctx
 	periodic.Every(ctx, diagnoseInterval, func() {
-		asking, cancel := context.WithTimeout(ctx, statusTimeout)
-		s := r.status(asking, false)
-		cancel()
-		if ctx.Err() == nil {
-			log.update(ctx, diagnosis.Diagnose(s, time.Now()))
+		if s := r.Diagnosed(ctx); ctx.Err() == nil {
+			log.update(ctx, s.Findings)
 		}
 	})
 	return nil
+}
+
+// Diagnosed returns the status with its findings. It asks no other node, and does not add up the files.
+func (r *Report) Diagnosed(ctx context.Context) status.Status {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	s := r.status(ctx, false)
+	s.Findings = diagnosis.Diagnose(s, time.Now())
+	return s
 }
 
 // findingKey identifies a finding while its texts change.

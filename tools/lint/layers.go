@@ -71,6 +71,7 @@ var level = map[string]int{
 	"node/api":            11,
 	"node/opener":         11,
 	"node/report":         11,
+	"internal/notify":     9,
 	"internal/client":     9,
 	"internal/push":       5,
 	"internal/rsync":      6,

@@ -116,7 +116,7 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 		}
 	}
 	add("node", a.asDaemon(a.upCmd()), a.initCmd(), a.tokenCmd(), a.secretCmd(), a.joinCmd(), a.asDaemon(a.runCmd()))
-	add("look", a.statusCmd(), a.topCmd(), a.openCmd(), a.membersCmd(), a.logCmd(), a.showCmd(), a.catCmd(),
+	add("look", a.statusCmd(), a.topCmd(), a.notifyCmd(), a.openCmd(), a.membersCmd(), a.logCmd(), a.showCmd(), a.catCmd(),
 		a.diffCmd(), a.waitCmd(), a.whyCmd(), a.verifyCmd(), a.doctorCmd(), a.conflictsCmd(),
 		a.heldCmd())
 	add("act", a.publishCmd(), a.deployCmd(), a.revertCmd(), a.rollbackCmd(), a.rolloutCmd(), a.resyncCmd(), a.pushCmd(),

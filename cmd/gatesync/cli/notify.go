@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/notify"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/local"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) notifyCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "notify",
+		Short: "Show or test the notifications about problems",
+		Long: `Show which node sends the notifications of the cluster, whether its last delivery
+failed, and which of the reported findings still last.
+
+The setting notify names a webhook URL or a command. It is told when a problem or a
+warning begins and ends. Set it on several nodes, so that one can report the failure
+of another. The cluster still sends each message once.`,
+		Example: "  gatesync config set notify https://hooks.example.com/services/ID\n  gatesync notify test\n  gatesync notify",
+		Args:    noArgs,
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withNotifier(cmd.Context(), func(c pb.NotifyClient) error {
+			res, err := c.State(cmd.Context(), &pb.NotifyStateRequest{})
+			if err != nil {
+				return err
+			}
+			var s notify.State
+			if err := json.Unmarshal(res.GetJson(), &s); err != nil {
+				return err
+			}
+			if a.json {
+				return a.printJSON(s)
+			}
+			a.showNotifications(s)
+			return nil
+		})
+	}
+	cmd.AddCommand(a.notifyTestCmd())
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) showNotifications(s notify.State) {
+	fmt.Fprintf(a.Stdout, "receiver of this node: %s\n", s.Receiver)
+	if s.Sender == "" {
+		if s.Receiver == "none" {
+			fmt.Fprintf(a.Stdout, "no live node sends notifications: run `gatesync config set notify URL%s`\n", a.pastedDataDir())
+		}
+		return
+	}
+	fmt.Fprintf(a.Stdout, "sender for the cluster: %s\n", text.Name(s.Sender))
+	if s.Failure != "" && s.Unsent > 0 {
+		fmt.Fprintf(a.Stdout, "%s not delivered yet: %s\n", text.Plural(s.Unsent, "notification"), text.Printable(s.Failure))
+	}
+	for _, e := range s.Firing {
+		fmt.Fprintf(a.Stdout, "since %s  %s\n", stamp(e.Began.UnixNano()), text.Printable(e.Headline()))
+	}
+}
+
+func (a *app) notifyTestCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "test",
+		Short: "Send a test message to the receiver of this node",
+		Long: `Make the daemon send a test message to the webhook or the command in its setting
+notify. The daemon tries once, and the command fails if the message is not accepted.`,
+		Example: "  gatesync notify test",
+		Args:    noArgs,
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withNotifier(cmd.Context(), func(c pb.NotifyClient) error {
+			if _, err := c.Test(cmd.Context(), &pb.NotifyTestRequest{}); err != nil {
+				return err
+			}
+			if a.json {
+				return a.printJSON(map[string]bool{"delivered": true})
+			}
+			fmt.Fprintln(a.Stdout, "the receiver has accepted the test message")
+			return nil
+		})
+	}
+	return a.jsonFlag(cmd)
+}
+
+// withNotifier calls fn with the notifier of the running daemon.
+func (a *app) withNotifier(ctx context.Context, fn func(pb.NotifyClient) error) error {
+	conn, err := local.Dial(ctx, a.dataDir)
+	if err != nil {
+		if none := config.Missing(a.dataDir); none != nil {
+			return a.noNode(none)
+		}
+		return err
+	}
+	defer conn.Close()
+	return fn(pb.NewNotifyClient(conn))
+}

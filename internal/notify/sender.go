@@ -1,0 +1,193 @@
+package notify
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	maxPollInterval = 5 * time.Second
+	// pollTimeout bounds the polls of one round. It exceeds the time that a status waits for a hung mount.
+	pollTimeout = 7 * time.Second
+	// maxRetryInterval bounds the pause between two attempts to deliver.
+	maxRetryInterval = time.Minute
+	// maxFailures is after how many failed deliveries in a row another node gets its turn.
+	maxFailures = 3
+	// stopTimeout is how long a delivery may go on when the daemon stops. An interrupted one may arrive twice.
+	stopTimeout = 500 * time.Millisecond
+)
+
+// claimTime returns how long a poll keeps other candidates from sending. It covers the slowest round.
+func claimTime(interval time.Duration) time.Duration {
+	return 2*interval + 2*pollTimeout + deliverTimeout
+}
+
+// sender is the state of Run.
+type sender struct {
+	*Notifier
+	receiver string
+	waiting  changes
+	failures int
+	retryAt  time.Time
+}
+
+// Run sends notifications whenever it is this node's turn, until ctx ends.
+func (n *Notifier) Run(ctx context.Context) error {
+	pulse.Idle(ctx) // every step has its own timeout
+	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var background sync.WaitGroup
+	defer background.Wait()
+	defer cancel()
+	background.Go(func() {
+		<-ctx.Done()
+		_ = wait.For(work, stopTimeout) // it ends early when Run returns
+		cancel()
+	})
+	changed := wait.NewSignal()
+	background.Go(func() { n.keepSaved(work, changed) })
+	s := sender{Notifier: n}
+	for {
+		settings := n.cfg.Settings()
+		interval := min(settings.After/3, maxPollInterval)
+		s.round(work, settings, interval)
+		changed.Send()
+		if wait.For(ctx, interval) != nil {
+			return nil
+		}
+	}
+}
+
+// keepSaved saves the ledger beside the rounds, so that a disk that hangs does not stop them.
+func (n *Notifier) keepSaved(ctx context.Context, changed wait.Signal) {
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		}
+		n.save()
+	}
+}
+
+// round polls the members, updates the ledger and delivers what is due, unless another node does that.
+func (s *sender) round(ctx context.Context, settings Settings, interval time.Duration) {
+	waiting := s.waiting
+	s.waiting = nil // a finding has lasted only if every round has seen it
+	v, self := s.stand(ctx, settings.Receiver)
+	if self == nil {
+		return
+	}
+	req := Request{From: *self, For: claimTime(interval)}
+	replies := s.pollAll(ctx, v.Others, req)
+	for _, r := range replies {
+		if r.Best.outranks(self) || r.Sending {
+			return
+		}
+	}
+	seen := observe(v, replies)
+	s.mu.Lock()
+	if s.best().outranks(self) { // it has polled this node meanwhile
+		s.mu.Unlock()
+		return
+	}
+	s.waiting = s.ledger.advance(seen, waiting, settings.After, time.Now())
+	events := s.ledger.unsent()
+	due := len(events) > 0 && !time.Now().Before(s.retryAt)
+	s.sending = due
+	s.mu.Unlock()
+	if due {
+		req.From = s.send(ctx, newMessage(v, events), interval)
+		s.pollAll(ctx, v.Others, req)
+	}
+}
+
+// stand updates whether this node is a candidate. It returns nil unless the node is the best one that it knows.
+func (s *sender) stand(ctx context.Context, receiver string) (v View, self *Candidate) {
+	if receiver != "" {
+		v = s.cfg.View(ctx)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if receiver != s.receiver {
+		s.receiver, s.failures, s.retryAt, s.failure, s.failedAt = receiver, 0, time.Time{}, "", 0
+	}
+	s.own = nil
+	if receiver != "" && !v.Removed {
+		s.own = &Candidate{ID: s.cfg.Self, Name: v.Name, FailedAt: s.failedAt, Failure: s.failure}
+	}
+	if s.best().outranks(s.own) {
+		return v, nil
+	}
+	return v, s.own
+}
+
+// send delivers a message and records the result. It returns this node's rank after that.
+func (s *sender) send(ctx context.Context, m Message, interval time.Duration) Candidate {
+	err := deliver(ctx, s.receiver, m)
+	if err != nil {
+		s.cfg.Logger.Warn("a notification was not delivered, and will be retried", "err", err)
+	} else {
+		s.cfg.Logger.Info("notification sent", "findings", len(m.Findings))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sending = false
+	if err == nil {
+		s.ledger.markSent(m.Findings)
+		s.failures, s.failure = 0, ""
+	} else {
+		s.retryAt, s.failure = time.Now().Add(backoff.Delay(interval/2, maxRetryInterval, s.failures)), err.Error()
+		if s.failures++; s.failures%maxFailures == 0 {
+			s.failedAt = time.Now().UnixNano()
+		}
+	}
+	s.own = &Candidate{ID: s.cfg.Self, Name: m.Sender, FailedAt: s.failedAt, Failure: s.failure}
+	return *s.own
+}
+
+// reply is the result of polling one member.
+type reply struct {
+	Answer
+	member   Member
+	answered bool
+}
+
+// pollAll polls the live members at the same time.
+func (n *Notifier) pollAll(ctx context.Context, members []Member, req Request) []reply {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	req.Digest = n.snapshot().digest()
+	replies := make([]reply, len(members))
+	var g sync.WaitGroup
+	for i, m := range members {
+		replies[i].member = m
+		if m.Alive {
+			g.Go(func() {
+				a, err := n.poll(ctx, m, req)
+				replies[i] = reply{a, m, err == nil}
+			})
+		}
+	}
+	g.Wait()
+	return replies
+}
+
+// poll asks one member, and makes both ledgers equal.
+func (n *Notifier) poll(ctx context.Context, m Member, req Request) (Answer, error) {
+	a, err := n.cfg.Poll(ctx, m.ID, req)
+	if err != nil || a.Digest == req.Digest {
+		return a, err
+	}
+	n.mu.Lock()
+	n.ledger.merge(a.Ledger, time.Now())
+	n.mu.Unlock()
+	req.Ledger = n.snapshot()
+	if req.Digest = req.Ledger.digest(); req.Digest != a.Digest {
+		_, _ = n.cfg.Poll(ctx, m.ID, req) // the next round tries again
+	}
+	return a, nil
+}
