@@ -32,7 +32,8 @@ type fakeCluster struct {
 const (
 	ordersPath = "api/orders_v2.xml"
 	secret     = "s3cr3t"
-	ordersText = "<api name=\"orders\" context=\"/orders\">\n\t<resource methods=\"GET POST\">\n\t\t<property name=\"password\" value=\"" + secret +
+	ordersText = "<api name=\"orders\" context=\"/orders\">\n\t<resource methods=\"GET POST\">\n" +
+		"\t\t<property name=\"password\" value=\"" + secret +
 		"\"/>\n\t\t<throttle limit=\"%d\"/>\n\t</resource>\n</api>\n<script>window.pwned=1</script>\u202e\n"
 )
 
@@ -66,7 +67,8 @@ func (c *fakeCluster) write(message string, files map[string]string) {
 // troubledCluster has something to show in each view.
 func troubledCluster() *fakeCluster {
 	s := troubled()
-	c := &fakeCluster{scene: s, files: manifest.New(), content: map[manifest.Digest]string{}, saved: fmt.Sprintf(ordersText, 75) + "<more/>\n"}
+	c := &fakeCluster{scene: s, files: manifest.New(), content: map[manifest.Digest]string{}}
+	c.saved = fmt.Sprintf(ordersText, 75) + "<more/>\n"
 	c.write("first release", map[string]string{"api/": "", "api/orders.xml": fmt.Sprintf(ordersText, 10), "api.txt": "a\n", "logo.png": "\x00PNG"})
 	c.write("", map[string]string{"api/orders.xml": "", ordersPath: fmt.Sprintf(ordersText, 10)})
 	hostile := map[string]string{"a&b=c#d +%41\xff.xml": "odd\n"}

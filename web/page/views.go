@@ -57,7 +57,9 @@ func (p *Page) serve(w http.ResponseWriter, r *http.Request, t *template.Templat
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), gatherTimeout)
 	defer cancel()
-	at := &visit{browser: browse.Browser{Source: p.source}, node: p.gatherer.Source, url: r.URL, query: r.URL.Query(), names: map[string]string{}}
+	at := &visit{
+		browser: browse.Browser{Source: p.source}, node: p.gatherer.Source, url: r.URL, query: r.URL.Query(), names: map[string]string{},
+	}
 	_, at.Operator = p.operator(r)
 	for _, m := range p.source.Members() {
 		at.names[m.ID] = m.Name

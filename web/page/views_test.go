@@ -59,17 +59,19 @@ func TestViewsAnswerQuestions(t *testing.T) {
 		"/files":          {"api/ 1 file", "revision 4 · gw2"},
 		"/files?q=ORDERS": {"1 result", "/file?tree=server&path=api%2Forders_v2.xml"},
 		"/file?path=" + ordersPath: {
-			"4 changed raise the limits", "2 added, moved from api/orders.xml", "gw3 differs", "5 nodes in step", `limit="10"`, `limit="50"`,
+			"4 changed · raise the limits", "2 added, moved from api/orders.xml", "gw3 differs", "5 nodes agree", `limit="10"`, `limit="50"`,
 			"/act/revert?revision=4",
 		},
 		"/file?path=api/orders.xml&revision=1": {"The cluster has nothing", "2 deleted", "Content as of revision 1", secret},
 		"/history":                             {"4 raise the limits", "1 first release"},
 		"/revision?n=4":                        {`4 <throttle limit="10"/> 4 <throttle limit="50"/>`, "/act/revert?revision=4"},
-		"/conflicts":                           {"lost to revision 4", "/act/conflict-drop?node=gw3&id=a1", "because down: gw4"},
+		"/conflicts":                           {"lost to revision 4", "/act/conflict-drop?node=gw3&id=a1", "are down: gw4"},
 		"/conflict?node=gw3&id=a1":             {`4 <throttle limit="50"/> 4 <throttle limit="75"/>`},
-		"/held":                                {"32 paths in tree server", "/act/approve?node=gw3&tree=server ", "All 32 paths", "/act/retry?node=gw1"},
-		"/held?node=gw3":                       {"api31.xml delete"},
-		"/rollouts":                            {"health failed on gw2", "/act/rollout-resume?tree=server", "/act/rollout-abort?tree=server"},
+		"/held": {
+			"32 paths in tree server", "/act/approve?node=gw3&tree=server ", "All 32 paths", "/act/retry?node=gw1",
+		},
+		"/held?node=gw3": {"api31.xml deleted"},
+		"/rollouts":      {"health failed on gw2", "/act/rollout-resume?tree=server", "/act/rollout-abort?tree=server"},
 	} {
 		code, body := getView(h, link)
 		for _, want := range wants {
@@ -135,7 +137,8 @@ func TestViewsInABrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, link := range []string{
-		"/nodes", "/files", "/file?path=" + ordersPath, "/history", "/revision?n=3", "/conflicts", "/conflict?node=gw3&id=a1", "/held", "/rollouts",
+		"/nodes", "/files", "/file?path=" + ordersPath, "/history", "/revision?n=3", "/conflicts",
+		"/conflict?node=gw3&id=a1", "/held", "/rollouts",
 	} {
 		if err := chromedp.Do(ctx, chromedp.Navigate(server.URL+link)); err != nil {
 			t.Fatal(err)
@@ -170,7 +173,8 @@ func BenchmarkViews(b *testing.B) {
 	}
 	h := viewsOf(c, true)
 	for _, link := range []string{
-		"/nodes", "/files", "/files?dir=api&page=900", "/files?q=service", "/file?path=api/Service099999.xml", "/history", "/revision?n=5", "/held",
+		"/nodes", "/files", "/files?dir=api&page=900", "/files?q=service", "/file?path=api/Service099999.xml",
+		"/history", "/revision?n=5", "/held",
 	} {
 		b.Run(link[1:], func(b *testing.B) {
 			for b.Loop() {
