@@ -15,6 +15,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/gatesync/gatesync/node/local"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 const consoleToken = "a token that only reads"
@@ -152,12 +155,25 @@ func (v consoleVisit) restoreAConflict() {
 	first, third, path := v.c.nodes[0], v.c.nodes[2], v.dir+"/orders.xml"
 	third.waits()
 	third.term()
-	write(v.t, third.tree, path, "edited on gw3\n")
-	write(v.t, first.tree, path, "edited on gw1\n")
-	v.c.nodes[1].waitForFile(path, "edited on gw1\n")
+	unwanted := v.dir + "/unwanted.xml"
+	for _, p := range []string{path, unwanted} {
+		write(v.t, third.tree, p, "edited on gw3\n")
+		write(v.t, first.tree, p, "edited on gw1\n")
+	}
+	first.waits()
 	third.start()
-	third.waitForFile(path, "edited on gw1\n")
-	const button = `a[href*="/act/conflict-restore"][href*="node=gw3"]`
+	ids := map[string]string{}
+	eventually(v.t, time.Minute, "gw3 has two conflicts", func() error {
+		for id, p := range third.conflicts() {
+			ids[p] = id
+		}
+		if len(ids) != 2 {
+			return fmt.Errorf("it has %v", ids)
+		}
+		return nil
+	})
+	third.waits()
+	button := fmt.Sprintf(`a[href*="/act/conflict-restore"][href*="node=gw3"][href*="%s"]`, ids[path])
 	v.press(`nav a[href$="/conflicts"]`)
 	v.reloadUntil(button)
 	v.shows("conflicts", "orders.xml", "gw3")
@@ -165,6 +181,14 @@ func (v consoleVisit) restoreAConflict() {
 	v.shows("conflict", "-edited on gw1", "+edited on gw3")
 	v.confirm("conflict", "gw3")
 	v.everywhere(path, "edited on gw3\n")
+
+	v.press(`nav a[href$="/conflicts"]`)
+	v.press(fmt.Sprintf(`a[href*="/act/conflict-drop"][href*="%s"]`, ids[unwanted]))
+	v.confirm("drop", "gw3 has dropped")
+	v.everywhere(unwanted, "edited on gw1\n")
+	if left := third.conflicts(); len(left) > 0 {
+		v.t.Errorf("gw3 still has %v", left)
+	}
 }
 
 func (v consoleVisit) approveADeletion() {
@@ -175,37 +199,44 @@ func (v consoleVisit) approveADeletion() {
 		write(v.t, first.tree, name(i), name(i))
 	}
 	first.waits()
-	remove := func(from, to int) {
+	remove := func(from, to, want int) {
 		for i := from; i < to; i++ {
 			if err := os.Remove(filepath.Join(second.tree, name(i))); err != nil {
 				v.t.Fatal(err)
 			}
 		}
 		eventually(v.t, time.Minute, "gw2 holds the deletions", func() error {
-			if held := second.held(); held != to {
+			if held := second.held(); held != want {
 				return fmt.Errorf("it holds %d", held)
 			}
 			return nil
 		})
 	}
-	remove(0, files-1)
+	remove(0, files-1, 24)
 	const button = `a[href*="/act/approve"][href*="node=gw2"]:not([href*="path="])`
 	v.press(`nav a[href$="/held"]`)
 	v.reloadUntil(button)
 	v.shows("held", "gw2")
-	v.press(button)
-	v.shows("approve", "deletes 24 paths on all nodes", "old-23.xml")
+	v.press(`a[href*="/act/restore"][href*="old-00.xml"]`)
+	v.shows("restore", "Undo 1 held change on gw2")
+	v.confirm("restore", "Restored 1 path on gw2")
+	second.waitForFile(name(0), name(0))
+	remove(0, 0, 23) // only waits
 
-	remove(files-1, files) // the preview has not shown this one
+	v.press(`nav a[href$="/held"]`)
+	v.press(button)
+	v.shows("approve", "deletes 23 paths on all nodes", "old-23.xml")
+
+	remove(files-1, files, 24) // the preview has not shown this one
 	v.tabTo("main form button")
 	v.load(http.StatusConflict, chromedp.KeyEvent(kb.Enter))
-	v.shows("approve-outdated", "changed since the preview", "deletes 25 paths on all nodes")
-	if held := second.held(); held != files {
+	v.shows("approve-outdated", "changed since the preview", "deletes 24 paths on all nodes")
+	if held := second.held(); held != 24 {
 		v.t.Fatalf("an outdated preview has left %d held paths", held)
 	}
-	v.confirm("approve", "Approved 25 paths on gw2")
+	v.confirm("approve", "Approved 24 paths on gw2")
 	v.c.waitEqual(time.Minute)
-	if left, err := os.ReadDir(filepath.Join(first.tree, v.dir)); err != nil || len(left) != 1 {
+	if left, err := os.ReadDir(filepath.Join(first.tree, v.dir)); err != nil || len(left) != 3 { // the restored file, and those of the conflicts
 		v.t.Fatalf("gw1 has %v: %v", left, err)
 	}
 }
@@ -218,11 +249,36 @@ func (v consoleVisit) abortARollout() {
 	v.press(`nav a[href$="/rollouts"]`)
 	v.reloadUntil(button)
 	v.shows("rollouts", "server")
+	v.press(`a[href*="/act/rollout-pause"]`)
+	v.confirm("pause", "is paused")
+	first.waitRollout(v.t, "paused")
+	v.press(`nav a[href$="/rollouts"]`)
 	v.press(button)
 	v.shows("abort", "-a risky release", "+edited on gw3")
+
+	previewed := first.revision()
+	write(v.t, from, path, "a second release\n")
+	first.must("publish", "--from", from, "--rollout", "canary=1,health_for=1h", "--wait", "none", ".")
+	v.refusesAbortOf(previewed)
+	v.tabTo("main form button")
+	v.load(http.StatusConflict, chromedp.KeyEvent(kb.Enter))
+	v.shows("abort-outdated", "changed since the preview", "-a second release")
 	v.confirm("abort", "has taken back")
 	v.c.waitEqual(time.Minute)
 	v.everywhere(path, "edited on gw3\n")
+}
+
+// refusesAbortOf checks that the daemon itself refuses to abort a rollout that has grown since a revision.
+func (v consoleVisit) refusesAbortOf(newest uint64) {
+	conn, err := local.Dial(v.t.Context(), v.c.nodes[0].data)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	defer conn.Close()
+	_, err = pb.NewLocalClient(conn).SteerRollout(v.t.Context(), &pb.SteerRolloutRequest{Tree: "server", Action: "abort", Newest: newest})
+	if err == nil || !strings.Contains(err.Error(), "has ended or grown") {
+		v.t.Fatalf("abort of revision %d: %v", newest, err)
+	}
 }
 
 func (v consoleVisit) drainANode() {

@@ -21,6 +21,8 @@ var actionMarkup string
 const (
 	actionTimeout = 90 * time.Second
 	maxFormSize   = 4 << 10
+	// maxPreviewLines is how many lines of one file's difference a preview shows.
+	maxPreviewLines = 400
 )
 
 // actionScreen is the data of the templates of an action.
@@ -39,6 +41,9 @@ type actionLine struct{ Class, Text string }
 // Lines splits a unified difference.
 func (actionScreen) Lines(diff string) (lines []actionLine) {
 	for line := range strings.Lines(diff) {
+		if len(lines) == maxPreviewLines {
+			return append(lines, actionLine{"quiet", "The rest of this difference is not shown."})
+		}
 		class := map[byte]string{'+': "plus", '-': "minus", '@': "quiet"}[line[0]]
 		lines = append(lines, actionLine{class, strings.TrimRight(line, "\r\n")})
 	}

@@ -102,6 +102,21 @@ func TestOnlyTheSessionsOwnFormActs(t *testing.T) {
 	}
 }
 
+func TestEachActionNeedsASession(t *testing.T) {
+	b := signIn(t, nil, http.NotFoundHandler()) // a call of the daemon would panic
+	b.cookie = nil
+	for verb := range strings.FieldsSeq(`approve restore retry revert conflict-restore conflict-drop drain undrain
+		rollout-pause rollout-resume rollout-finish rollout-abort`) {
+		for _, address := range []string{"/act/" + verb, b.home + "act/" + verb} {
+			for _, method := range []string{http.MethodGet, http.MethodPost} {
+				if w := b.send(method, address+"?revision=1", nil, func(*http.Request) {}); w.Code != http.StatusForbidden {
+					t.Errorf("%s %s: %d", method, address, w.Code)
+				}
+			}
+		}
+	}
+}
+
 func TestLinksStayInTheSessionAndContentStaysAsItIs(t *testing.T) {
 	b := signIn(t, nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", r.URL.Query().Get("type"))

@@ -101,6 +101,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 	plan := Plan{Back: "/held", Total: len(items)}
 	facts, deletions, on := []string{verb, node}, 0, text.Name(node)
 	var roots []string
+	alike := !slices.ContainsFunc(items, func(it *pb.HeldItem) bool { return heldBy(it) != heldBy(items[0]) })
 	for _, it := range items {
 		facts = append(facts, it.GetTree(), string(it.GetPath()), it.GetGuard(), it.GetChange(), fmt.Sprint(it.GetTimeNs()))
 		facts = append(facts, string(it.GetEntry().GetDigest()), string(it.GetEntry().GetTarget()), fmt.Sprint(it.GetEntry().GetMode()))
@@ -111,7 +112,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 			roots = append(roots, text.Name(it.GetTree()))
 		}
 		if len(plan.Changes) < maxListed {
-			plan.Changes = append(plan.Changes, heldChange(verb, it))
+			plan.Changes = append(plan.Changes, heldChange(verb, it, alike))
 		}
 	}
 	plan.Fingerprint = fingerprint(facts...)
@@ -126,7 +127,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 		}
 		for _, tree := range roots {
 			plan.Effects = append(plan.Effects, fmt.Sprintf("The directory on %s replaces the whole tree %s. "+
-				"Every file that it lacks is deleted on all nodes.", on, tree))
+				"Every file that it lacks is deleted on all nodes, so an empty directory deletes all files.", on, tree))
 		}
 	case "restore":
 		plan.Title, plan.Button = fmt.Sprintf("Undo %s on %s", count, on), "Restore"
@@ -136,10 +137,18 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 		plan.Title, plan.Button = "Retry on "+on, "Retry"
 		plan.Effects = []string{fmt.Sprintf("%s runs its failed hooks again, and retries %s.", on, text.Plural(len(items), "path"))}
 	}
+	if alike && len(items) > 0 {
+		plan.Effects = append(plan.Effects, "Held in "+heldBy(items[0])+".")
+	}
 	return plan
 }
 
-func heldChange(verb string, it *pb.HeldItem) Change {
+func heldBy(it *pb.HeldItem) string {
+	return fmt.Sprintf("tree %s by the guard %s", text.Name(it.GetTree()), text.Name(it.GetGuard()))
+}
+
+// heldChange describes an item. If all items are alike, it leaves out the tree and the guard.
+func heldChange(verb string, it *pb.HeldItem, alike bool) Change {
 	what := verb
 	switch {
 	case verb == "approve":
@@ -147,11 +156,14 @@ func heldChange(verb string, it *pb.HeldItem) Change {
 	case verb == "restore" && it.GetChange() == "add":
 		what = "remove"
 	}
-	note := "tree " + it.GetTree() + ", " + it.GetGuard()
+	var notes []string
 	if size := it.GetEntry().GetSize(); size > 0 {
-		note += ", " + text.Size(size)
+		notes = append(notes, text.Size(size))
 	}
-	return Change{What: what, Path: cmp.Or(string(it.GetPath()), "the whole tree"), Note: note}
+	if !alike {
+		notes = append(notes, "held in "+heldBy(it))
+	}
+	return Change{What: what, Path: cmp.Or(string(it.GetPath()), "the whole tree"), Note: strings.Join(notes, ", ")}
 }
 
 // resolve gives a daemon the decision about the named paths of each tree.
