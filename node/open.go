@@ -122,6 +122,7 @@ type Node struct {
 	keeper       *content.Keeper
 	memory       *memoryLimiter
 	settings     *settings
+	rules        clusterRules
 	work         work.Board
 	renew        chan struct{} // asks for new certificates
 	page         *page.Page    // nil without an HTTP port
@@ -208,6 +209,7 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	n.openSettings()
+	n.openRules()
 	n.wire()
 	if err := n.openRouter(); err != nil {
 		return err

@@ -169,6 +169,7 @@ func (n *Node) start(s *stages) {
 		s.fail(err)
 		return
 	}
+	s.run("rules", time.Second, n.followRules).flushes()
 	if n.opts.Visit {
 		return
 	}
@@ -245,11 +246,13 @@ func (n *Node) registerCluster() {
 		WaitApplied: n.report.WaitApplied, Standings: n.voterControl.Fresh, Signer: n.signer(), Now: time.Now,
 		Explain: n.explainer(), TreeStates: n.trees.FreshStates, Deletions: n.deletions,
 	}))
+	pb.RegisterMemberRulesServer(n.server.GRPC(), n.rulesService())
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
 	join := api.JoinConfig{
 		Log: n.log, Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM, Signer: n.signer(), Addresses: n.book.Members, Now: time.Now,
 		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax },
-		Rules: n.report.CommonRules, HoldsSeat: n.voterControl.HoldsSeat, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
+		Rules: n.joinerRules, ClusterRules: n.log.Rules,
+		HoldsSeat: n.voterControl.HoldsSeat, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
 	}
 	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(join))
 	n.registerDepartures(join)
@@ -272,7 +275,7 @@ func (n *Node) localConfig() api.LocalConfig {
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
 		Diverged: n.report.Diverged,
 		Explain:  n.explainer(), Settings: n.settings.report, Drain: n.drain, Work: &n.work,
-		Leaving: n.leaving, Movers: &n.movers, Logger: n.logger, Idle: n.opts.DryRun,
+		Rules: n.rulesService(), Leaving: n.leaving, Movers: &n.movers, Logger: n.logger, Idle: n.opts.DryRun,
 	}
 }
 

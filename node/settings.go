@@ -103,9 +103,6 @@ func (n *Node) openSettings() {
 	}
 }
 
-// effective returns the settings with which the trees run, for the settings of this node.
-func (n *Node) effective(cfg config.Config) config.Config { return cfg }
-
 // startTrees opens the trees with the effective settings.
 func (n *Node) startTrees(s *stages) error {
 	n.settings.applying.Lock()

@@ -58,6 +58,9 @@ func Visit(ctx context.Context, cfg config.Config, o VisitOptions, fn func(conte
 		if err := n.reachCluster(ctx, o); err != nil {
 			return err
 		}
+		if _, err := n.applyRules(ctx); err != nil {
+			return err
+		}
 		called = true
 		recording := n.router.Recording(func(context.Context) remote.Actor { return remote.ActorOf(ctx) })
 		return local.InProcess(n.localService(), func(c pb.LocalClient) error { return fn(ctx, c) }, recording...)

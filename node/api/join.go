@@ -56,7 +56,9 @@ type JoinConfig struct {
 	MembersMax func() int
 	// HoldsSeat reports whether a member of Raft counts towards MembersMax. If it is nil, all count.
 	HoldsSeat func(cluster.Member) bool
-	// Rules returns the rules of the trees that most nodes have.
+	// ClusterRules returns the rules in the log. It may be nil.
+	ClusterRules func() *pb.ClusterRules
+	// Rules returns the rules of the trees that a joiner copies into its settings.
 	Rules func() []*pb.TreeRules
 	// Peers, Dial and Leader find out whether a member with a joiner's name or address answers.
 	// Without Peers, no joiner takes a member's place.
@@ -158,6 +160,9 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 		Incarnation: uint64(s.cfg.Log.Incarnation()),
 		ClusterId:   clusterID, CertPem: certPEM, CaPem: caPEM, ClockNs: s.cfg.Now().UnixNano(),
 		Members: s.knownMembers(), Follower: member.GetFollower(), Rules: s.cfg.Rules(), Name: member.GetName(), Predecessor: replaced,
+	}
+	if s.cfg.ClusterRules != nil {
+		res.ClusterRules = s.cfg.ClusterRules()
 	}
 	for _, t := range s.cfg.Log.Trees() {
 		res.Trees = append(res.Trees, &pb.PutTree{Name: t.Name, Id: t.ID, Generation: t.Generation})

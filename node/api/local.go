@@ -64,6 +64,7 @@ type LocalConfig struct {
 	Drain         *Drain
 	Leaving       *Leaving
 	Movers        *relocate.Movers
+	Rules         *Rules
 	Logger        *slog.Logger
 
 	// WaitApplied waits until this node has applied a revision, and returns the

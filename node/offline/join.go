@@ -126,7 +126,7 @@ func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err
 			return made, err
 		}
 	} else {
-		cfg, made.Rules = takeRules(withNewTreeRules(cfg, res), res.GetRules())
+		cfg, made.Rules = joinerSettings(cfg, res)
 		cfg.OmitGatewayRole = mayGoBack(res, j.Node, config.GatewayRoleFormat)
 		if cfg.OmitSSHTargets = mayGoBack(res, j.Node, config.SSHTargetsFormat); cfg.OmitSSHTargets {
 			if err := d.WriteSSHTargets(nil); err != nil {
@@ -237,6 +237,9 @@ func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j data
 		return err
 	}
 	if err := os.MkdirAll(d.Raft(), 0o700); err != nil {
+		return err
+	}
+	if err := d.WriteRules(res.GetClusterId(), res.GetClusterRules()); err != nil {
 		return err
 	}
 	peers.OpenBook(d.PeersPath(), slog.New(slog.DiscardHandler)).Learn(peers.FromMessages(res.GetMembers())...)

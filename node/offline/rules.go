@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -14,6 +15,23 @@ type TreeRules struct {
 	Tree   string   `json:"tree"`
 	Preset string   `json:"preset"`
 	Ignore []string `json:"ignore,omitempty"`
+}
+
+// joinerSettings returns the settings that a joiner writes, and the rules that its trees get from the
+// cluster. A preset that is in the log is not copied, because the copy would win over later changes.
+func joinerSettings(own config.Config, res *pb.JoinResponse) (config.Config, []TreeRules) {
+	cfg, taken := takeRules(withNewTreeRules(own, res), res.GetRules())
+	for i, t := range own.Trees {
+		if rules.Of(res.GetClusterRules(), t.Name).Value(rules.Preset) != "" {
+			cfg.Trees[i].Preset = t.Preset
+		}
+	}
+	for _, t := range rules.Effective(cfg, res.GetClusterRules()).Trees {
+		if i := slices.IndexFunc(taken, func(r TreeRules) bool { return r.Tree == t.Name }); i >= 0 {
+			taken[i].Preset, taken[i].Ignore = t.Preset, t.Ignore
+		}
+	}
+	return cfg, taken
 }
 
 // withNewTreeRules gives the wso2 trees that a joiner adds to the cluster the patterns that init
@@ -38,16 +56,16 @@ func withNewTreeRules(cfg config.Config, res *pb.JoinResponse) config.Config {
 // takeRules gives trees without a preset, or with the cluster's, the rules of the cluster.
 // Patterns of the tree's own settings are added. It does not change cfg. Rules that this
 // version does not know are left out.
-func takeRules(cfg config.Config, rules []*pb.TreeRules) (config.Config, []TreeRules) {
+func takeRules(cfg config.Config, common []*pb.TreeRules) (config.Config, []TreeRules) {
 	var taken []TreeRules
 	cfg.Trees = slices.Clone(cfg.Trees)
 	for i := range cfg.Trees {
 		t := &cfg.Trees[i]
-		at := slices.IndexFunc(rules, func(r *pb.TreeRules) bool { return r.GetTree() == t.Name })
-		if at < 0 || t.Preset != "" && t.Preset != rules[at].GetPreset() {
+		at := slices.IndexFunc(common, func(r *pb.TreeRules) bool { return r.GetTree() == t.Name })
+		if at < 0 || t.Preset != "" && t.Preset != common[at].GetPreset() {
 			continue
 		}
-		all := cluster.Rules{Preset: rules[at].GetPreset(), Ignore: rules[at].GetIgnore()}.With(t.Ignore)
+		all := cluster.Rules{Preset: common[at].GetPreset(), Ignore: common[at].GetIgnore()}.With(t.Ignore)
 		if _, err := manifest.NewIgnore(all.Preset, all.Ignore); err != nil {
 			continue
 		}

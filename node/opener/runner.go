@@ -130,7 +130,8 @@ func (r *treeRunner) prepare(f datadir.TreeFile) error {
 }
 
 func (r *treeRunner) maxDelete() manifest.DeleteLimit {
-	return manifest.DeleteLimit{Count: r.guard.MaxDelete.Count, Percent: r.guard.MaxDelete.Percent}
+	limit := cmp.Or(r.settings.MaxDelete, &r.guard.MaxDelete)
+	return manifest.DeleteLimit{Count: limit.Count, Percent: limit.Percent}
 }
 
 // reserved returns the directories of this node that the tree must not move into.

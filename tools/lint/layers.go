@@ -33,6 +33,7 @@ var level = map[string]int{
 	"internal/fsuser":     2,
 	"internal/systemd":    3,
 	"internal/text":       2,
+	"internal/rules":      2,
 	"blob":                2,
 	"sealed":              2,
 	"checkout":            2,

@@ -122,7 +122,8 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 	add("act", a.publishCmd(), a.deployCmd(), a.revertCmd(), a.rollbackCmd(), a.rolloutCmd(), a.resyncCmd(), a.pushCmd(),
 		a.rsyncCmd(), a.receiveCmd(), a.targetsCmd(), a.approveCmd(), a.restoreCmd(), a.retryCmd(), a.holdCmd(), a.moveCmd(),
 		a.drainCmd(), a.leaveCmd(), a.removeCmd(), a.promoteCmd(), a.demoteCmd(), a.transferCmd(), a.rotateCACmd(),
-		a.recoverCmd(), a.backupCmd(), a.restoreClusterCmd(), a.materializeCmd(), a.presetCmd(), a.configCmd())
+		a.recoverCmd(), a.backupCmd(), a.restoreClusterCmd(), a.materializeCmd(), a.presetCmd(),
+		a.rulesCmd(), a.configCmd())
 	add("more", a.probeCmd(), a.demoCmd(), a.versionCmd(), a.hookServiceCmd())
 	documentExits(root)
 	return root

@@ -1,0 +1,211 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) rulesCmd() *cobra.Command {
+	var tree string
+	cmd := &cobra.Command{
+		Use:   "rules",
+		Short: "Show or change the rules of the trees for the whole cluster",
+		Long: `Show the preset, the ignore patterns, the guard limits and the rollout rules of each
+tree, and where each value comes from: the default, the cluster, or the own settings
+of some nodes. A node's own settings win over the cluster's rules.`,
+		Example: "  gatesync rules\n  gatesync rules set 'ignore+=*.tmp'",
+		Args:    noArgs,
+	}
+	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
+			res, err := readRules(ctx, c, tree, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{}})
+			if err != nil {
+				return err
+			}
+			return a.showRules(res, tree)
+		})
+	}
+	cmd.AddCommand(a.rulesSetCmd(), a.rulesUnsetCmd(), a.rulesLogCmd())
+	return a.jsonFlag(cmd)
+}
+
+// readRules asks the daemon, and checks that the cluster has the tree, if one is named.
+func readRules(ctx context.Context, c pb.LocalClient, tree string, req *pb.RulesRequest) (*pb.RulesResponse, error) {
+	res, err := c.Rules(ctx, req)
+	switch {
+	case grpcstatus.Code(err) == codes.Unimplemented:
+		return nil, fmt.Errorf("the daemon has an older version, which has no rules for the cluster: restart it (`%s`)", restartDaemon)
+	case err == nil && tree != "" && !slices.Contains(res.GetTrees(), tree):
+		return nil, fmt.Errorf("the cluster has no tree %q; it has: %s", tree, strings.Join(res.GetTrees(), ", "))
+	}
+	return res, err
+}
+
+// jsonRule is one value of a tree's rules. Each ignore pattern is one.
+type jsonRule struct {
+	Tree  string   `json:"tree"`
+	Key   string   `json:"key"`
+	Value string   `json:"value"`
+	From  string   `json:"from"`            // default, cluster or node
+	Nodes []string `json:"nodes,omitempty"` // whose own settings have the value
+}
+
+// jsonUnanswered is a node whose report is missing or incomplete.
+type jsonUnanswered struct {
+	Node string `json:"node"`
+	Why  string `json:"why"`
+}
+
+func unanswered(reports []*pb.RulesReport) []jsonUnanswered {
+	all := []jsonUnanswered{}
+	for _, r := range reports {
+		if r.GetError() != "" {
+			all = append(all, jsonUnanswered{r.GetNode(), r.GetError()})
+		}
+	}
+	return all
+}
+
+// ownRules lists the values of a key in the nodes' own settings.
+func ownRules(reports []*pb.RulesReport, tree, key string) (rows []jsonRule) {
+	for _, r := range reports {
+		for _, value := range rules.FromProto(rules.Find(r.GetOwn(), tree).GetRules())[key] {
+			i := slices.IndexFunc(rows, func(row jsonRule) bool { return row.Value == value })
+			if i < 0 {
+				i, rows = len(rows), append(rows, jsonRule{Tree: tree, Key: key, Value: value, From: "node"})
+			}
+			rows[i].Nodes = append(rows[i].Nodes, r.GetNode())
+		}
+	}
+	return rows
+}
+
+func treeRuleRows(res *pb.RulesResponse, tree string) (rows []jsonRule) {
+	cluster, keys := rules.Of(res.GetRules(), tree), rules.Keys()
+	for _, key := range slices.Sorted(maps.Keys(cluster)) {
+		if !slices.Contains(keys, key) { // a newer version has set it
+			keys = append(keys, key)
+		}
+	}
+	for _, key := range keys {
+		values, from := cluster[key], "cluster"
+		if values == nil {
+			values, from = rules.Defaults()[key], "default"
+		}
+		for _, value := range values {
+			rows = append(rows, jsonRule{Tree: tree, Key: key, Value: value, From: from})
+		}
+		rows = append(rows, ownRules(res.GetReports(), tree, key)...)
+	}
+	return rows
+}
+
+func (a *app) showRules(res *pb.RulesResponse, only string) error {
+	all := []jsonRule{}
+	for _, tree := range res.GetTrees() {
+		if only == "" || tree == only {
+			all = append(all, treeRuleRows(res, tree)...)
+		}
+	}
+	missing := unanswered(res.GetReports())
+	if a.json {
+		return a.printJSON(struct {
+			Version    uint64           `json:"version"`
+			Rules      []jsonRule       `json:"rules"`
+			Unanswered []jsonUnanswered `json:"unanswered"`
+		}{res.GetRules().GetVersion(), all, missing})
+	}
+	rows := [][]string{{"TREE", "RULE", "VALUE", "FROM"}}
+	for _, r := range all {
+		if r.Nodes != nil {
+			r.From = "own settings of " + someNodes(r.Nodes)
+		}
+		rows = append(rows, []string{r.Tree, text.Printable(r.Key), text.Printable(r.Value), r.From})
+	}
+	table(a.Stdout, rows)
+	for _, m := range missing {
+		fmt.Fprintf(a.Stdout, "no full answer from %s: %s\n", m.Node, m.Why)
+	}
+	return nil
+}
+
+// maxRuleNodes is how many nodes a line names.
+const maxRuleNodes = 8
+
+func someNodes(names []string) string {
+	if len(names) <= maxRuleNodes {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxRuleNodes], ", "), len(names)-maxRuleNodes)
+}
+
+// jsonRuleChange is one entry of the history of the rules.
+type jsonRuleChange struct {
+	Version uint64    `json:"version"`
+	Time    time.Time `json:"time"`
+	Tree    string    `json:"tree"`
+	Author  string    `json:"author"`
+	Node    string    `json:"node"`
+	Changes []string  `json:"changes"`
+	Rules   rules.Set `json:"rules"` // after the change
+}
+
+func (a *app) rulesLogCmd() *cobra.Command {
+	var tree string
+	cmd := &cobra.Command{
+		Use:     "log",
+		Short:   "List the changes of the cluster's rules",
+		Long:    "List who changed the cluster's rules, when and how, the newest change first.\nThe cluster keeps the last 1,000 changes.",
+		Example: "  gatesync rules log --tree server",
+		Args:    noArgs,
+	}
+	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
+			res, err := readRules(ctx, c, tree, &pb.RulesRequest{History: true})
+			if err != nil {
+				return err
+			}
+			return a.showRuleChanges(res.GetHistory(), tree)
+		})
+	}
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) showRuleChanges(history []*pb.RuleChange, tree string) error {
+	all := []jsonRuleChange{}
+	for _, c := range slices.Backward(history) {
+		if put := c.GetPut(); tree == "" || put.GetTree() == tree {
+			after := rules.FromProto(put.GetRules())
+			all = append(all, jsonRuleChange{
+				Version: c.GetVersion(), Time: time.Unix(0, c.GetTimeNs()).UTC(), Tree: put.GetTree(), Author: put.GetAuthor(), Node: put.GetNode(),
+				Changes: rules.Diff(rules.FromProto(c.GetBefore()), after), Rules: after,
+			})
+		}
+	}
+	if a.json {
+		return a.printJSON(all)
+	}
+	if len(all) == 0 {
+		fmt.Fprintln(a.Stdout, "no rule has been set; `gatesync rules set` sets one")
+	}
+	for _, c := range all {
+		fmt.Fprintf(a.Stdout, "version %d  %s  tree %s  by %s on %s\n  %s\n",
+			c.Version, stamp(c.Time.UnixNano()), c.Tree, c.Author, c.Node, strings.Join(c.Changes, "\n  "))
+	}
+	return nil
+}

@@ -1,0 +1,253 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/text"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) rulesSetCmd() *cobra.Command {
+	return a.rulesEditCmd(rules.Set.Edit, &cobra.Command{
+		Use:   "set KEY=VALUE...",
+		Short: "Set rules of a tree for the whole cluster",
+		Long: `Set rules of a tree on all nodes, without a restart. The command first shows what
+changes on each node, and ends when the running nodes follow the rules. No file is
+deleted. A node's own settings still win.
+
+The keys are those of the settings: preset, ignore, guard.max_delete.count,
+guard.max_delete.percent, rollout.canary, rollout.step, rollout.health_for and
+rollout.on_failure. ignore+=PATTERN adds a pattern and ignore-=PATTERN removes one.
+ignore=PATTERN, which can be repeated, replaces all patterns of the cluster.`,
+		Example: `  gatesync rules set 'ignore+=*.tmp' --dry-run
+  gatesync rules set --tree server guard.max_delete.count=200 rollout.canary=1`,
+	})
+}
+
+func (a *app) rulesUnsetCmd() *cobra.Command {
+	return a.rulesEditCmd(rules.Set.Without, &cobra.Command{
+		Use:   "unset KEY...",
+		Short: "Remove rules of a tree from the cluster",
+		Long: `Remove rules of a tree from the cluster, so that the defaults count again. "guard"
+and "rollout" stand for all their keys. The command first shows what changes on each
+node. Files that are no longer ignored are replicated.`,
+		Example: "  gatesync rules unset --tree server rollout",
+	})
+}
+
+// rulesChange describes a change of the cluster's rules, or of a node's own.
+type rulesChange struct {
+	Tree       string           `json:"tree"`
+	Changes    []string         `json:"changes"`
+	Nodes      []rulesEffect    `json:"nodes"`     // those on which other paths are ignored
+	Overrides  []jsonRule       `json:"overrides"` // own settings that keep a change from having an effect
+	Unanswered []jsonUnanswered `json:"unanswered"`
+	Written    bool             `json:"written"`
+	Version    uint64           `json:"version,omitempty"`
+}
+
+// rulesEffect has the first paths of a node that a change affects. A directory includes its content.
+type rulesEffect struct {
+	Node           string     `json:"node"`
+	Ignored        []jsonPath `json:"ignored"`
+	IgnoredCount   uint64     `json:"ignored_count"`
+	Unignored      []jsonPath `json:"not_ignored"`
+	UnignoredCount uint64     `json:"not_ignored_count"`
+}
+
+func newRulesChange(tree string, before, after rules.Set, reports []*pb.RulesReport) rulesChange {
+	c := rulesChange{Tree: tree, Changes: rules.Diff(before, after), Nodes: []rulesEffect{}, Overrides: []jsonRule{}}
+	c.Unanswered = unanswered(reports)
+	paths := func(s *pb.PathSample) []jsonPath {
+		list := []jsonPath{}
+		for _, p := range s.GetPaths() {
+			list = append(list, newJSONPath(p))
+		}
+		return list
+	}
+	for _, r := range reports {
+		if in, out := r.GetIgnored(), r.GetUnignored(); in.GetCount()+out.GetCount() > 0 {
+			c.Nodes = append(c.Nodes, rulesEffect{r.GetNode(), paths(in), in.GetCount(), paths(out), out.GetCount()})
+		}
+	}
+	return c
+}
+
+// overridesOf lists the own settings that win over what the arguments of a command set or remove.
+func overridesOf(reports []*pb.RulesReport, tree string, before, after rules.Set, args []string) []jsonRule {
+	all := []jsonRule{}
+	for _, key := range rules.Keys() {
+		for _, own := range ownRules(reports, tree, key) {
+			named := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, key+"=") })
+			wins := named || !slices.Equal(before[key], after[key])
+			if key == rules.Ignore {
+				wins = slices.Contains(before[key], own.Value) || slices.Contains(args, "ignore-="+own.Value)
+			}
+			if wins && !slices.Contains(after[key], own.Value) {
+				all = append(all, own)
+			}
+		}
+	}
+	return all
+}
+
+// ruleFlags are the flags of the commands that change rules.
+type ruleFlags struct {
+	tree   string
+	dryRun bool
+}
+
+func (f *ruleFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.tree, "tree", "", "the tree (needed if there are several)")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show what would change")
+}
+
+// read returns the rules, and chooses the tree if the cluster has only one.
+func (f *ruleFlags) read(ctx context.Context, cmd *cobra.Command, c pb.LocalClient, req *pb.RulesRequest) (*pb.RulesResponse, error) {
+	res, err := readRules(ctx, c, f.tree, req)
+	switch trees := res.GetTrees(); {
+	case err != nil || f.tree != "":
+	case len(trees) == 0:
+		err = errors.New("this node knows no tree of the cluster yet; see `gatesync status`")
+	case len(trees) > 1:
+		err = usage(cmd, fmt.Errorf("name a tree with --tree: %s", strings.Join(trees, ", ")))
+	default:
+		f.tree = trees[0]
+	}
+	return res, err
+}
+
+// rulesEditCmd completes a command that changes the cluster's rules by its arguments.
+func (a *app) rulesEditCmd(edit func(rules.Set, []string) (rules.Set, error), cmd *cobra.Command) *cobra.Command {
+	var f ruleFlags
+	f.add(cmd)
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return usage(cmd, fmt.Errorf("name at least one rule: %s", strings.Join(rules.Keys(), ", ")))
+		}
+		return nil
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.editNode(cmd.Context(), f.dryRun, func(ctx context.Context, c pb.LocalClient) error {
+			res, err := f.read(ctx, cmd, c, &pb.RulesRequest{})
+			if err != nil {
+				return err
+			}
+			old := rules.Find(res.GetRules().GetTrees(), f.tree)
+			after, err := edit(rules.FromProto(old.GetRules()), args)
+			switch {
+			case err != nil:
+				return usage(cmd, err)
+			case res.GetNotSettable() != "":
+				return errors.New(res.GetNotSettable())
+			}
+			return a.changeRules(ctx, c, f, old, after, args)
+		})
+	}
+	return a.jsonFlag(cmd)
+}
+
+// changeRules previews new rules, commits them, and waits for the members.
+func (a *app) changeRules(ctx context.Context, c pb.LocalClient, f ruleFlags, old *pb.RuleSet, after rules.Set, args []string) error {
+	preview, err := c.Rules(ctx, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{Preview: &pb.RuleSet{Tree: f.tree, Rules: after.Proto()}}})
+	if err != nil {
+		return err
+	}
+	before := rules.FromProto(old.GetRules())
+	change := newRulesChange(f.tree, before, after, preview.GetReports())
+	change.Overrides = overridesOf(preview.GetReports(), f.tree, before, after, args)
+	a.showRulesPreview(change, f.dryRun)
+	if f.dryRun || len(change.Changes) == 0 {
+		return a.endRulesChange(change, "")
+	}
+	set, err := c.SetRules(ctx, &pb.PutRules{Tree: f.tree, Rules: after.Proto(), Expected: old.GetVersion(), Author: a.person()})
+	if err != nil {
+		return err
+	}
+	res, err := c.Rules(ctx, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{AwaitVersion: set.GetVersion()}})
+	if err != nil {
+		return fmt.Errorf("the rules were changed, but it is unknown which nodes follow them: %w", err)
+	}
+	change.Written, change.Version, change.Unanswered = true, set.GetVersion(), unanswered(res.GetReports())
+	done := fmt.Sprintf("version %d of the rules is in force on %s",
+		change.Version, text.Plural(len(res.GetReports())-len(change.Unanswered), "node"))
+	for _, r := range res.GetReports() {
+		if r.GetSilent() {
+			done += fmt.Sprintf("\n%s gets it with the log; not confirmed, because %s", r.GetNode(), r.GetError())
+		} else if r.GetError() != "" {
+			err = errors.Join(err, fmt.Errorf("the rules were changed, but %s does not follow them yet: %s", r.GetNode(), r.GetError()))
+		}
+	}
+	return errors.Join(a.endRulesChange(change, done), err)
+}
+
+func (a *app) endRulesChange(c rulesChange, done string) error {
+	if a.json {
+		return a.printJSON(c)
+	}
+	if done != "" {
+		fmt.Fprintln(a.Stdout, done)
+	}
+	return nil
+}
+
+func (a *app) showRulesPreview(c rulesChange, dryRun bool) {
+	if a.json {
+		return
+	}
+	if len(c.Changes) == 0 {
+		fmt.Fprintf(a.Stdout, "tree %s: nothing to change\n", c.Tree)
+	} else {
+		fmt.Fprintf(a.Stdout, "tree %s:\n  %s\n", c.Tree, strings.Join(c.Changes, "\n  "))
+	}
+	a.showRulesEffect("ignored from now on, and not deleted", c.Nodes,
+		func(e rulesEffect) ([]jsonPath, uint64) { return e.Ignored, e.IgnoredCount })
+	a.showRulesEffect("no longer ignored, so replicated", c.Nodes,
+		func(e rulesEffect) ([]jsonPath, uint64) { return e.Unignored, e.UnignoredCount })
+	for _, o := range c.Overrides {
+		key := o.Key
+		if key == rules.Ignore {
+			key = "'ignore=" + strings.ReplaceAll(o.Value, "'", `'\''`) + "'"
+		}
+		fmt.Fprintf(a.Stdout, "the own settings of %s win with %s: %s; `gatesync rules inherit --tree %s %s` there drops that\n",
+			someNodes(o.Nodes), o.Key, text.Printable(o.Value), c.Tree, text.Printable(key))
+	}
+	for _, m := range c.Unanswered {
+		fmt.Fprintf(a.Stdout, "no full preview for %s: %s\n", m.Node, m.Why)
+	}
+	if dryRun && len(c.Changes) > 0 {
+		fmt.Fprintln(a.Stdout, "nothing was changed: run the command without --dry-run")
+	}
+}
+
+// showRulesEffect prints one list of paths for all nodes that have the same.
+func (a *app) showRulesEffect(heading string, nodes []rulesEffect, list func(rulesEffect) ([]jsonPath, uint64)) {
+	var texts []string
+	names := map[string][]string{}
+	for _, e := range nodes {
+		paths, count := list(e)
+		if count == 0 {
+			continue
+		}
+		s := text.Plural(count, "path") + "\n"
+		for _, p := range paths[:min(len(paths), maxListed)] {
+			s += "  " + text.Path(p.Path) + "\n"
+		}
+		if count > maxListed {
+			s += "  … and " + text.Plural(count-maxListed, "more path") + "\n"
+		}
+		if names[s] = append(names[s], e.Node); len(names[s]) == 1 {
+			texts = append(texts, s)
+		}
+	}
+	for _, s := range texts {
+		fmt.Fprintf(a.Stdout, "%s, on %s: %s", heading, someNodes(names[s]), s)
+	}
+}

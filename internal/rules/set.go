@@ -1,0 +1,214 @@
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// The keys of the rules, as in the settings.
+const (
+	Preset        = "preset"
+	Ignore        = "ignore"
+	DeleteCount   = "guard.max_delete.count"
+	DeletePercent = "guard.max_delete.percent"
+	Canary        = "rollout.canary"
+	Step          = "rollout.step"
+	HealthFor     = "rollout.health_for"
+	OnFailure     = "rollout.on_failure"
+)
+
+// Keys lists all keys.
+func Keys() []string {
+	return []string{Preset, Ignore, DeleteCount, DeletePercent, Canary, Step, HealthFor, OnFailure}
+}
+
+// Set has the values of each key that is set. Only Ignore has more than one.
+type Set map[string][]string
+
+// FromProto returns the set of a list of rules.
+func FromProto(list []*pb.Rule) Set {
+	s := Set{}
+	for _, r := range list {
+		s[r.GetKey()] = append(s[r.GetKey()], r.GetValue())
+	}
+	return s
+}
+
+// Proto returns the rules as a list, sorted by key.
+func (s Set) Proto() (list []*pb.Rule) {
+	for _, key := range slices.Sorted(maps.Keys(s)) {
+		for _, value := range s[key] {
+			list = append(list, &pb.Rule{Key: key, Value: value})
+		}
+	}
+	return list
+}
+
+// Find returns the rules of a tree, or nil.
+func Find(sets []*pb.RuleSet, tree string) *pb.RuleSet {
+	if i := slices.IndexFunc(sets, func(s *pb.RuleSet) bool { return s.GetTree() == tree }); i >= 0 {
+		return sets[i]
+	}
+	return nil
+}
+
+// Of returns the cluster's rules of a tree.
+func Of(all *pb.ClusterRules, tree string) Set {
+	return FromProto(Find(all.GetTrees(), tree).GetRules())
+}
+
+// Value returns the value of a key other than Ignore, or "".
+func (s Set) Value(key string) string {
+	if len(s[key]) == 0 {
+		return ""
+	}
+	return s[key][0]
+}
+
+func (s Set) clone() Set { return FromProto(s.Proto()) }
+
+// Edit returns the set after assignments like KEY=VALUE, ignore+=PATTERN and ignore-=PATTERN. The
+// patterns of all ignore=PATTERN replace the list. A new preset brings the patterns that it has in a new tree.
+func (s Set) Edit(assignments []string) (Set, error) {
+	next, replaced := s.clone(), false
+	for _, a := range assignments {
+		key, typed, ok := strings.Cut(a, "=")
+		if !ok {
+			return nil, fmt.Errorf("%q: write KEY=VALUE, ignore+=PATTERN or ignore-=PATTERN", a)
+		}
+		name := key
+		if key == Ignore+"+" || key == Ignore+"-" {
+			name = Ignore
+		}
+		value, err := parse(name, typed)
+		if err != nil {
+			return nil, err
+		}
+		switch {
+		case name != Ignore, key == Ignore && !replaced:
+			next[name], replaced = []string{value}, replaced || name == Ignore
+		case key == Ignore+"-":
+			next[Ignore] = without(next[Ignore], []string{value})
+		case !slices.Contains(next[Ignore], value):
+			next[Ignore] = append(next[Ignore], value)
+		}
+	}
+	if preset := next.Value(Preset); preset != s.Value(Preset) {
+		next[Ignore] = slices.Concat(manifest.Additions(preset, next[Ignore]), next[Ignore])
+	}
+	return next.clone(), nil
+}
+
+// Without returns the set without some keys. The name of a group, like rollout, stands for its keys.
+func (s Set) Without(keys []string) (Set, error) {
+	next := s.clone()
+	for _, name := range keys {
+		named := func(key string) bool { return key == name || strings.HasPrefix(key, name+".") }
+		if !slices.ContainsFunc(Keys(), named) && s[name] == nil {
+			return nil, unknownKey(name)
+		}
+		maps.DeleteFunc(next, func(key string, _ []string) bool { return named(key) })
+	}
+	return next, nil
+}
+
+func unknownKey(key string) error {
+	return fmt.Errorf("%q is no rule: use one of %s; paths and hooks are settings of each node (`gatesync config set`)",
+		key, strings.Join(Keys(), ", "))
+}
+
+// parse checks a value, and returns it in its usual spelling.
+func parse(key, value string) (string, error) {
+	var err error
+	switch {
+	case !slices.Contains(Keys(), key):
+		return "", unknownKey(key)
+	case strings.TrimSpace(value) == "":
+		err = errors.New("the value is empty; `gatesync rules unset` removes a rule")
+	case !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl):
+		err = errors.New("the value has control characters or is not UTF-8")
+	case key == Preset:
+		_, err = manifest.NewIgnore(value, nil)
+	case key == Ignore:
+		_, err = manifest.NewIgnore("", []string{value})
+	case key == DeleteCount || key == DeletePercent:
+		value, err = parseLimit(value, key == DeletePercent)
+	default:
+		value, err = parseRollout(key, value)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", key, err)
+	}
+	return value, nil
+}
+
+func parseLimit(value string, percent bool) (string, error) {
+	n, err := strconv.ParseUint(value, 10, 31)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("%q is no whole number from 0 up: write digits alone, like 30", value)
+	case percent && n > 100:
+		return "", fmt.Errorf("%d is not between 0 and 100", n)
+	}
+	return strconv.FormatUint(n, 10), nil
+}
+
+func parseRollout(key, value string) (string, error) {
+	if strings.Contains(value, ",") {
+		return "", fmt.Errorf("%q is more than one value", value)
+	}
+	r, err := config.ParseRollout(strings.TrimPrefix(key, "rollout.") + "=" + value)
+	if err == nil && r == (config.Rollout{}) {
+		err = errors.New("0 stands for the default; `gatesync rules unset` removes a rule")
+	}
+	return rolloutValues(r).Value(key), err
+}
+
+// Diff describes each difference between two sets in a line.
+func Diff(before, after Set) []string {
+	lines, both := []string{}, before.clone()
+	maps.Copy(both, after)
+	for _, key := range slices.Sorted(maps.Keys(both)) {
+		was, is := before[key], after[key]
+		switch {
+		case slices.Equal(was, is):
+		case key == Ignore:
+			lines = append(lines, diffPatterns(was, is)...)
+		case len(is) == 0:
+			lines = append(lines, fmt.Sprintf("%s: unset (was %s)", key, was[0]))
+		case len(was) == 0:
+			lines = append(lines, key+": "+is[0])
+		default:
+			lines = append(lines, fmt.Sprintf("%s: %s (was %s)", key, is[0], was[0]))
+		}
+	}
+	return lines
+}
+
+func diffPatterns(was, is []string) (lines []string) {
+	for _, p := range without(was, is) {
+		lines = append(lines, "ignore: remove "+p)
+	}
+	for _, p := range without(is, was) {
+		lines = append(lines, "ignore: add "+p)
+	}
+	if lines == nil {
+		return []string{"ignore: reorder to " + strings.Join(is, " ")}
+	}
+	return lines
+}
+
+// without returns the patterns of a that b does not have.
+func without(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(p string) bool { return slices.Contains(b, p) })
+}

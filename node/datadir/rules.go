@@ -1,0 +1,38 @@
+package datadir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// rulesFile is a copy of the cluster's rules. The trees open with it before the log is read.
+type rulesFile struct {
+	Cluster string           `json:"cluster"`
+	Rules   *pb.ClusterRules `json:"rules"`
+}
+
+func (d Dir) rulesPath() string { return d.Path("rules.json") }
+
+// ReadRules returns the rules of a cluster that this node has last seen, or nil.
+func (d Dir) ReadRules(cluster string) (*pb.ClusterRules, error) {
+	var f rulesFile
+	err := ReadJSON(d.rulesPath(), &f)
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return nil, err
+	case f.Cluster != cluster:
+		return nil, nil
+	}
+	return f.Rules, nil
+}
+
+// WriteRules saves the rules of a cluster. A cluster without rules has no file.
+func (d Dir) WriteRules(cluster string, rules *pb.ClusterRules) error {
+	if rules == nil {
+		return os.RemoveAll(d.rulesPath())
+	}
+	return WriteJSON(d.rulesPath(), rulesFile{Cluster: cluster, Rules: rules})
+}
