@@ -123,7 +123,7 @@ func clusterScenarios() []scenario {
 			gw2(func(m *status.MemberStatus) {
 				m.Held, m.Conflicts, m.Stuck, m.Trees = 60, 1, []string{"x"}, []string{"y"}
 			}),
-			[]Code{MemberStuck, MemberTree, MemberHeld, MemberConflicts}, "60 paths held back by guards\nOn gw2, run `gatesync held`.", "",
+			[]Code{MemberStuck, MemberTree, MemberHeld, MemberConflicts}, "60 paths held back by guards\nRun `gatesync held --node gw2`.", "",
 		},
 		{"content on its way", gw2(func(m *status.MemberStatus) { m.Missing = 7 }), []Code{ContentFetching}, "gw2 lacks 7 blobs", ""},
 		{"content nowhere", gw2(func(m *status.MemberStatus) { m.Nowhere = []string{"a.xml"} }), []Code{ContentUnavailable}, "  a.xml", ""},

@@ -25,5 +25,5 @@ func (d *diagnoser) divergence(member string, v *status.Divergence) {
 	if member != "" {
 		f.Code, f.Member, f.On, f.Title = MemberDiverged, member, member, member+" has diverged from the cluster"
 	}
-	d.add(f)
+	d.add(d.fromHere(f))
 }

@@ -55,10 +55,10 @@ func (d *diagnoser) members() {
 // reportsOf repeats what another member says about itself.
 func (d *diagnoser) reportsOf(m status.MemberStatus) {
 	add := func(code Code, severity Severity, command, title string, details ...string) {
-		d.add(Finding{
+		d.add(d.fromHere(Finding{
 			Code: code, Severity: severity, Member: m.Name, Title: m.Name + " " + title, Detail: strings.Join(details, "\n"),
 			Command: command, On: m.Name,
-		})
+		}))
 	}
 	d.divergence(m.Name, m.Diverged)
 	if len(m.Stuck) > 0 {

@@ -180,9 +180,9 @@ func (d *diagnoser) share(c status.CarrierStatus) {
 		d.add(Finding{Code: ShareUnusable, Severity: Warning, Title: "the share cannot be used", Detail: c.Why + meanwhile, Command: RunDoctor})
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Doubts)) {
-		d.add(Finding{
+		d.add(d.fromHere(Finding{
 			Code: MemberShare, Severity: Warning, Member: name, Title: name + " could not read from the share",
 			Detail: c.Doubts[name] + meanwhile, Command: RunDoctor, On: name,
-		})
+		}))
 	}
 }

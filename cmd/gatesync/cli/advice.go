@@ -1,22 +1,45 @@
 package cli
 
 import (
+	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/diagnosis"
 )
 
 // advisedCommand matches a command in a message that is meant to be run on this node.
 var advisedCommand = regexp.MustCompile("`gatesync (held|conflicts|approve|restore|retry|hold|rollout|resync)( [^`]*)?`")
 
 // advise adds this node's data directory to the commands that a message names, so that they can be
-// pasted.
+// pasted. In a message about another node it also adds --node.
 func (a *app) advise(message string) string {
+	if a.otherNode != "" {
+		return a.elsewhere(a.otherNode).Text(message)
+	}
 	return advisedCommand.ReplaceAllStringFunc(message, func(command string) string {
 		if strings.Contains(command, "--data-dir") {
 			return command
 		}
 		return strings.TrimSuffix(command, "`") + a.pastedDataDir() + "`"
 	})
+}
+
+// elsewhere returns what turns the advice of another node into commands for this one.
+func (a *app) elsewhere(node string) diagnosis.Elsewhere {
+	dir, err := filepath.Abs(a.dataDir)
+	if err != nil {
+		dir = a.dataDir
+	}
+	return diagnosis.Elsewhere{Node: node, DataDir: dir}
+}
+
+// fromOtherNode is advise for a message of another node. It leaves those of this node as they are.
+func (a *app) fromOtherNode(message string) string {
+	if a.otherNode == "" {
+		return message
+	}
+	return a.advise(message)
 }
 
 // advisedError is an error whose message has passed through advise.

@@ -11,11 +11,11 @@ import (
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
-	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func (a *app) conflictsCmd() *cobra.Command {
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "conflicts",
 		Short: "List, show, restore or drop saved conflicts",
@@ -28,27 +28,29 @@ the local files that pushes have replaced.`,
 		Example: `  gatesync conflicts --data-dir /var/lib/gatesync
   gatesync conflicts --data-dir /var/lib/gatesync show ID > mine.xml
   gatesync conflicts --data-dir /var/lib/gatesync restore ID
-  gatesync conflicts --data-dir /var/lib/gatesync drop --all`,
+  gatesync conflicts --data-dir /var/lib/gatesync drop --all
+  gatesync conflicts --all
+  gatesync conflicts restore ID --node gw2`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd, on) },
 	}
 	a.jsonFlag(cmd)
 	ls := a.jsonFlag(&cobra.Command{
 		Use: "list", Short: "List the saved conflicts", Args: noArgs,
-		Long: `List the conflicts saved on this node: id, tree, path, size, and the revision
+		Long: `List the conflicts saved on a node: id, tree, path, size, and the revision
 that won.`,
 		Example: "  gatesync conflicts list --json",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd, on) },
 	})
 	show := &cobra.Command{
 		Use: "show ID", Short: "Print the content of a saved conflict", Args: exactArgs("ID"),
 		Long:    "Print the saved content unchanged, so that you can compare it or store it elsewhere.",
 		Example: "  gatesync conflicts show ID | diff - /opt/gateway/conf/api.xml",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if target.IsTarget(a.dataDir) {
+			if target.IsTarget(a.dataDir) && a.isHere(on) {
 				return target.KeptContent(a.dataDir, args[0], unescaped(a.Stdout))
 			}
-			return a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
+			return a.onNodes(cmd.Context(), on, a.readOwnNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
 				stream, err := c.Content(ctx, &pb.ContentRequest{Conflict: args[0]})
 				return client.Each(stream, err, func(m *pb.ContentChunk) error {
 					_, err := unescaped(a.Stdout).Write(m.GetData())
@@ -57,9 +59,12 @@ that won.`,
 			})
 		},
 	}
+	on.flags(cmd)
+	on.flags(ls)
+	on.nodeFlag(show)
 	cmd.AddCommand(ls, show,
 		a.resolveConflicts("restore", "Restore saved conflicts to the tree, as new edits", "restored",
-			`Write the saved content to its path in this node's tree. Like any other edit, it
+			`Write the saved content to its path in the node's tree. Like any other edit, it
 is replicated to all nodes. The content that it replaces stays in the history.`),
 		a.resolveConflicts("drop", "Delete saved conflicts", "dropped",
 			"Delete the saved content. The trees do not change."))
@@ -68,19 +73,25 @@ is replicated to all nodes. The content that it replaces stays in the history.`)
 
 func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command {
 	var all bool
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use: action + " ID…", Short: short, Long: long,
 		Example: fmt.Sprintf("  gatesync conflicts %s ID\n  gatesync conflicts %s --all", action, action),
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "all conflicts")
+	cmd.Flags().BoolVar(&all, "all", false, "all conflicts of the node")
+	cmd.Flags().BoolVar(&on.all, "all-nodes", false, "with --all: those of all nodes")
+	on.nodeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == (len(args) > 0) {
 			return usage(cmd, errors.New("name the conflicts by id, or use --all"))
 		}
-		if target.IsTarget(a.dataDir) {
+		if on.all && (!all || on.node != "") {
+			return usage(cmd, errors.New("--all-nodes needs --all, and takes no --node"))
+		}
+		if target.IsTarget(a.dataDir) && a.isHere(on) {
 			return a.dropKept(action, args, all)
 		}
-		resolve := func(ctx context.Context, c pb.LocalClient) error {
+		resolve := func(ctx context.Context, a *app, c pb.LocalClient) error {
 			res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: action, Ids: args, All: all})
 			if err != nil {
 				return err
@@ -97,18 +108,18 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 			return nil
 		}
 		if action == "drop" {
-			return a.readNode(cmd.Context(), node.ClusterUnneeded, resolve)
+			return a.onNodes(cmd.Context(), on, a.readOwnNode, resolve)
 		}
-		return a.changeNode(cmd.Context(), resolve)
+		return a.onNodes(cmd.Context(), on, a.changeNode, resolve)
 	}
 	return a.jsonFlag(cmd)
 }
 
-func (a *app) listConflicts(cmd *cobra.Command) error {
-	if target.IsTarget(a.dataDir) {
+func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
+	if target.IsTarget(a.dataDir) && a.isHere(on) {
 		return a.listKept()
 	}
-	return a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
+	return a.onNodes(cmd.Context(), on, a.readOwnNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
 		res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
 		if err != nil {
 			return err

@@ -2,25 +2,16 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
-	"github.com/gatesync/gatesync/doctor/probe"
-	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/checkup"
 	"github.com/gatesync/gatesync/internal/text"
-	"github.com/gatesync/gatesync/node/datadir"
-	"github.com/gatesync/gatesync/node/offline"
-	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -28,9 +19,10 @@ import (
 var errProblems = errors.New("problems found")
 
 func (a *app) doctorCmd() *cobra.Command {
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Check this node's environment for problems and suggest fixes",
+		Short: "Check a node's environment for problems and suggest fixes",
 		Long: `Check what gatesync depends on: the data directory, kernel limits, the quorum, and
 the connection to each member, including clocks and certificates. For each tree,
 check the directory, the filesystem, the mount options, the file server's clock,
@@ -43,128 +35,62 @@ later. A note needs no action.
 
 The daemon does not have to be running. The command writes test files under
 .gatesync in each tree and removes them again. A directory that hangs is reported
-after a few seconds.`,
+after a few seconds.
+
+With --node or --all, the daemon of each node makes the checks, with its own rights.`,
 		Example: `  gatesync doctor --data-dir /var/lib/gatesync
-  gatesync doctor --data-dir /var/lib/gatesync --json`,
+  gatesync doctor --data-dir /var/lib/gatesync --json
+  gatesync doctor --all`,
 		Args: noArgs,
 	}
+	on.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if !a.isHere(on) {
+			return a.onNodes(cmd.Context(), on, a.runningNode, askDoctor)
+		}
 		cfg, err := a.load(nil)
 		if err != nil {
 			return err
 		}
-		facts, now, err := a.gatherFacts(cmd.Context(), cfg)
+		report, err := checkup.Run(cmd.Context(), cfg)
 		if err != nil {
 			return err
 		}
-		checks := doctor.Examine(facts)
-		if now != nil {
-			checks = append(checks, doctor.StatusCheck(diagnosis.Diagnose(*now, time.Now()), checks, now.Data.Path))
-		}
-		problems := doctor.Count(checks, doctor.Problem)
-		if a.json {
-			err = a.printJSON(struct {
-				Problems int            `json:"problems"`
-				Warnings int            `json:"warnings"`
-				Checks   []doctor.Check `json:"checks"`
-				Facts    doctor.Facts   `json:"facts"`
-			}{problems, doctor.Count(checks, doctor.Warning), checks, facts})
-		} else {
-			a.showChecks(checks)
-		}
-		if err == nil && problems > 0 {
-			err = silent(errProblems)
-		}
-		return err
+		return a.showCheckup(report)
 	}
 	return a.jsonFlag(cmd)
 }
 
-// gatherFacts collects the facts, and the daemon's status if it answers. It visits all
-// trees at the same time, so that one that hangs does not delay the others.
-func (a *app) gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Facts, now *status.Status, err error) {
-	s, err := offline.Survey(ctx, cfg)
+// askDoctor has a daemon examine its node, and prints the result.
+func askDoctor(ctx context.Context, a *app, c pb.LocalClient) error {
+	res, err := c.Doctor(ctx, &pb.DoctorRequest{})
 	if err != nil {
-		return f, nil, err
+		return err
 	}
-	var machine probe.Machine
-	f.Now, f.User = time.Now(), doctor.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
-	f.Data = machine.Data(cfg.DataDir, s.KeyFile, int64(cfg.FreeReserve))
-	f.Data.Damaged, f.Data.DaemonPID, f.Data.DaemonHung, f.Data.DaemonStopped = s.Damaged, s.DaemonPID, s.DaemonHung, s.DaemonStopped
-	f.Data.DaemonUID = machine.Owner(s.DaemonPID)
-	f.Limits, f.WSO2 = machine.Limits(s.DaemonPID), wso2Facts(cfg)
-	if s.DaemonPID == 0 {
-		f.Ports = append(f.Ports, machine.Port(ctx, "listen", cfg.Listen))
-		if cfg.HTTP != "" {
-			f.Ports = append(f.Ports, machine.Port(ctx, "http", cfg.HTTP))
+	var report checkup.Report
+	if err := json.Unmarshal(res.GetJson(), &report); err != nil {
+		return fmt.Errorf("the daemon's answer cannot be read: %w", err)
+	}
+	for _, check := range report.Checks {
+		for i := range check.Findings {
+			f := &check.Findings[i]
+			f.What, f.Remedy = a.fromOtherNode(f.What), a.fromOtherNode(f.Remedy)
 		}
 	}
-	daemon := machine.DaemonUser(s.DaemonPID, f.Data.UID)
-	ignores, err := datadir.CompileIgnores(cfg)
-	if err != nil {
-		return f, nil, err
-	}
-	visits := make([]*probe.Visit, len(cfg.Trees))
-	var under sync.WaitGroup
-	for i, t := range cfg.Trees {
-		under.Go(func() {
-			visits[i] = machine.Visit(probe.Asked{Name: t.Name, Path: t.Path, Storage: t.Storage, Preset: t.Preset, UID: f.User.UID,
-				Daemon: daemon, Ignore: ignores[t.Name],
-				Judge: func(marker []byte) error { return s.JudgeMarker(t.Name, marker) }})
-		})
-	}
-	if cfg.Share != "" {
-		under.Go(func() {
-			v := machine.Visit(probe.Asked{Name: "share", Path: cfg.Share, UID: f.User.UID, Daemon: daemon,
-				Judge: func([]byte) error { return nil }})
-			v.Close()
-			f.Share = &v.Tree
-		})
-	}
-	under.Wait()
-	nonces := map[string]string{}
-	for _, v := range visits {
-		if v.Nonce != "" {
-			nonces[v.Tree.Name] = v.Nonce
-		}
-	}
-	f.Cluster = s.Ask(ctx, nonces)
-	if f.Cluster.Running {
-		now = a.compareWithStatus(ctx, &f.Cluster)
-	}
-	for _, v := range visits {
-		v.Close()
-		f.Trees = append(f.Trees, v.Tree)
-	}
-	for i := range f.Trees {
-		f.Trees[i].ReadOnly = now != nil && slices.ContainsFunc(now.Trees, func(t status.TreeStatus) bool {
-			return t.Name == f.Trees[i].Name && t.RootReadOnly
-		})
-	}
-	doctor.Nest(f.Trees, cfg.DataDir)
-	return f, now, nil
+	return a.showCheckup(report)
 }
 
-// compareWithStatus records which members the daemon can reach, and returns its status.
-// It returns nil when the daemon has stopped answering.
-func (a *app) compareWithStatus(ctx context.Context, c *doctor.Cluster) *status.Status {
-	var s status.Status
-	err := a.withLocal(ctx, func(conn pb.LocalClient) (err error) {
-		s, err = client.Status(ctx, conn)
-		return err
-	})
-	if err != nil {
-		return nil
+// showCheckup prints a report. It fails if the report has a problem.
+func (a *app) showCheckup(report checkup.Report) (err error) {
+	if a.json {
+		err = a.printJSON(report)
+	} else {
+		a.showChecks(report.Checks)
 	}
-	c.Address, c.LeaderOf = s.Node.Address, diagnosis.VotersOf(s).Leader
-	for i := range c.Members {
-		for _, m := range s.Members {
-			if m.Name == c.Members[i].Name && m.Address == c.Members[i].Address {
-				c.Members[i].Heard, c.Members[i].Successor = m.Alive, diagnosis.Successor(s, m)
-			}
-		}
+	if err == nil && report.Problems > 0 {
+		err = silent(errProblems)
 	}
-	return &s
+	return err
 }
 
 func (a *app) showChecks(checks []doctor.Check) {

@@ -17,25 +17,31 @@ import (
 
 func (a *app) drainCmd() *cobra.Command {
 	var stay, undo bool
+	var on nodeChoice
 	delay := 10 * time.Second
 	cmd := &cobra.Command{
 		Use:   "drain",
-		Short: "Take this gateway out of the load balancer, then stop the daemon",
+		Short: "Take a gateway out of the load balancer, then stop the daemon",
 		Long: `Make /readyz return 503, so that load balancers send no new requests to this
 gateway. After the time given by --for, the daemon stops as on SIGTERM. The command
 returns when the daemon has stopped.
 
 With --stay the daemon keeps running and replicating, for example while you replace
 the gateway. Use --undo or restart the daemon to end the drain. Interrupting the
-command also ends it.`,
+command also ends it.
+
+A daemon that has stopped can only be started on its own machine. --all therefore
+needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
 		Example: `  gatesync drain --data-dir /var/lib/gatesync --for 30s
   gatesync drain --data-dir /var/lib/gatesync --stay
-  gatesync drain --data-dir /var/lib/gatesync --undo`,
+  gatesync drain --data-dir /var/lib/gatesync --undo
+  gatesync drain --node gw2 --stay`,
 		Args: noArgs,
 	}
 	durationVar(cmd.Flags(), &delay, "for", "time for load balancers to react before the daemon stops")
 	cmd.Flags().BoolVar(&stay, "stay", false, "do not stop the daemon")
 	cmd.Flags().BoolVar(&undo, "undo", false, "end the drain")
+	on.flags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("stay", "undo")
 	cmd.MarkFlagsMutuallyExclusive("for", "stay")
 	cmd.MarkFlagsMutuallyExclusive("for", "undo")
@@ -43,28 +49,59 @@ command also ends it.`,
 		if delay < 0 {
 			return usage(cmd, errors.New("--for must not be negative"))
 		}
-		begun := time.Now()
-		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			_, err := c.Drain(cmd.Context(), &pb.DrainRequest{ForNs: int64(delay), Stay: stay, Undo: undo})
-			return err
+		if on.all && !stay && !undo {
+			return usage(cmd, errors.New("--all needs --stay or --undo, because it would stop every daemon; stop one at a time with --node"))
+		}
+		req := &pb.DrainRequest{ForNs: int64(delay), Stay: stay, Undo: undo}
+		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			return a.drain(ctx, c, req)
 		})
-		switch {
-		case undo && err == nil:
-			fmt.Fprintln(a.Stdout, "/readyz answers as usual again")
-		case stay && err == nil:
-			fmt.Fprintln(a.Stdout, "/readyz answers 503 until `gatesync drain --undo`")
-		}
-		cut := status.Code(err) == codes.Unavailable && time.Since(begun) >= delay // the daemon has ended before its answer came
-		if stay || undo || err != nil && !cut {
-			return err
-		}
-		if err := a.awaitStop(cmd.Context()); err != nil {
-			return err
-		}
-		fmt.Fprintln(a.Stdout, "the daemon has stopped")
-		return nil
 	}
 	return cmd
+}
+
+// drain begins or ends the drain of one node, and prints the result.
+func (a *app) drain(ctx context.Context, c pb.LocalClient, req *pb.DrainRequest) error {
+	begun := time.Now()
+	_, err := c.Drain(ctx, req)
+	switch {
+	case req.GetUndo() && err == nil:
+		fmt.Fprintln(a.Stdout, "/readyz answers as usual again")
+	case req.GetStay() && err == nil:
+		fmt.Fprintln(a.Stdout, a.fromOtherNode("/readyz answers 503 until `gatesync drain --undo`"))
+	}
+	// The daemon may have ended before its answer came.
+	cut := status.Code(err) == codes.Unavailable && time.Since(begun) >= time.Duration(req.GetForNs())
+	if req.GetStay() || req.GetUndo() || err != nil && !cut {
+		return err
+	}
+	if a.otherNode == "" {
+		err = a.awaitStop(ctx)
+	} else {
+		err = awaitSilence(ctx, c)
+	}
+	if err == nil {
+		fmt.Fprintln(a.Stdout, "the daemon has stopped")
+	}
+	return err
+}
+
+// remoteStopTimeout is how long the daemon of another node may take to stop after a drain.
+const remoteStopTimeout = time.Minute
+
+// awaitSilence waits until another node can no longer be reached.
+func awaitSilence(ctx context.Context, c pb.LocalClient) error {
+	ctx, cancel := context.WithTimeout(ctx, remoteStopTimeout)
+	defer cancel()
+	for {
+		_, err := c.Status(ctx, &pb.StatusRequest{})
+		if code := status.Code(err); code == codes.FailedPrecondition || code == codes.NotFound { // it has left, if NotFound
+			return nil
+		}
+		if err := wait.For(ctx, 200*time.Millisecond); err != nil {
+			return fmt.Errorf("the daemon has not stopped, or was started again: %w", err)
+		}
+	}
 }
 
 // awaitStop waits until no daemon holds the data directory.

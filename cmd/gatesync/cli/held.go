@@ -10,15 +10,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/text"
-	"github.com/gatesync/gatesync/node"
+	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func (a *app) heldCmd() *cobra.Command {
-	var all bool
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "held",
-		Short: "List the changes that are held on this node, and why",
+		Short: "List the changes that are held on a node, and why",
 		Long: `A guard is a safety check that holds a suspicious change until you decide. A held
 change is neither replicated nor undone. Guards hold:
 
@@ -29,21 +29,30 @@ change is neither replicated nor undone. Guards hold:
   - files that cannot be replicated (shown as "unfit")
 
 Use ` + "`gatesync approve`" + ` to replicate held changes, or ` + "`gatesync restore`" + ` to undo them.
-Long lists are grouped by directory. --all and --json list every path.
+Long lists are grouped by directory. --json lists every path. --all lists every
+path of every node, or with --node of that node.
 
 Without a daemon, the limit on deletions and the check hook have only judged the
 edits up to the last resync.`,
-		Example: "  gatesync held --data-dir /var/lib/gatesync",
-		Args:    noArgs,
+		Example: `  gatesync held --data-dir /var/lib/gatesync
+  gatesync held --node gw2
+  gatesync held --all`,
+		Args: noArgs,
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "list every path")
+	on.nodeFlag(cmd)
+	all := cmd.Flags().Bool("all", false, "list every path; without --node, those of all nodes")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
+		on.all = *all && on.node == ""
+		if on.all && local.Absent(cmd.Context(), a.dataDir) {
+			on.all = false
+			fmt.Fprintln(a.Stderr, "no daemon is running, so the other nodes are not asked")
+		}
+		return a.onNodes(cmd.Context(), on, a.readOwnNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
 			res, err := c.Held(ctx, &pb.HeldRequest{Look: true})
 			if err != nil {
 				return err
 			}
-			return a.showHeld(res.GetItems(), all)
+			return a.showHeld(res.GetItems(), *all)
 		})
 	}
 	return a.jsonFlag(cmd)
@@ -66,15 +75,20 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 	for _, g := range groups {
 		x := g.first
 		unfit, others = unfit || x.GetGuard() == "unfit", others || x.GetGuard() != "unfit"
-		rows = append(rows, []string{x.GetTree(), x.GetGuard(), cmp.Or(x.GetChange(), "-"), stamp(x.GetTimeNs()), g.path(), x.GetWhy()})
+		why := a.fromOtherNode(x.GetWhy())
+		rows = append(rows, []string{x.GetTree(), x.GetGuard(), cmp.Or(x.GetChange(), "-"), stamp(x.GetTimeNs()), g.path(), why})
 	}
 	table(a.Stdout, rows)
 	if len(groups) < len(items) {
 		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
 	if others {
+		where := "here"
+		if a.otherNode != "" {
+			where = "on " + text.Name(a.otherNode)
+		}
 		fmt.Fprint(a.Stderr, a.advise(
-			"\n`gatesync restore [PATH…]` restores the cluster's files here, and saves the local ones as conflicts.\n"+
+			"\n`gatesync restore [PATH…]` restores the cluster's files "+where+", and saves the local ones as conflicts.\n"+
 				"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n"))
 	}
 	if unfit {

@@ -16,20 +16,23 @@ import (
 
 func (a *app) holdCmd() *cobra.Command {
 	var end bool
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "hold TREE[@REVISION]",
-		Short: "Hold a tree on this node at a revision, for maintenance",
-		Long: `Hold a tree on this node at its current revision, or let it advance to a later
+		Short: "Hold a tree on a node at a revision, for maintenance",
+		Long: `Hold a tree on a node at its current revision, or let it advance to a later
 revision and stop there. The tree then receives no changes from other nodes, and
 local edits wait. The gateway keeps serving, and ` + "`gatesync status`" + ` shows the hold.
 The hold survives a restart of the daemon; --end releases it. Without TREE, --end
-releases all trees of this node.
+releases all trees of the node.
 
 You cannot hold a tree at an earlier revision.`,
 		Example: `  gatesync hold --data-dir /var/lib/gatesync server
-  gatesync hold --data-dir /var/lib/gatesync --end server`,
+  gatesync hold --data-dir /var/lib/gatesync --end server
+  gatesync hold --node gw2 server`,
 	}
 	cmd.Flags().BoolVar(&end, "end", false, "release the hold")
+	on.flags(cmd)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if end && len(args) == 0 {
 			return nil
@@ -38,7 +41,7 @@ You cannot hold a tree at an earlier revision.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return a.changeNode(cmd.Context(), a.endHolds)
+			return a.onNodes(cmd.Context(), on, a.changeNode, endHolds)
 		}
 		tree, at, named := strings.Cut(args[0], "@")
 		req := &pb.HoldTreeRequest{Tree: tree, End: end}
@@ -49,16 +52,18 @@ You cannot hold a tree at an earlier revision.`,
 			}
 			req.Revision = rev
 		}
+		here := a.runningNode
 		if end {
-			return a.changeNode(cmd.Context(), func(ctx context.Context, c pb.LocalClient) error { return a.hold(ctx, c, req) })
+			here = a.changeNode
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return a.hold(cmd.Context(), c, req) })
+		on.trees = []string{tree}
+		return a.onNodes(cmd.Context(), on, here, func(ctx context.Context, a *app, c pb.LocalClient) error { return a.hold(ctx, c, req) })
 	}
 	return a.jsonFlag(cmd)
 }
 
-// endHolds ends the holds of all trees of this node.
-func (a *app) endHolds(ctx context.Context, c pb.LocalClient) error {
+// endHolds ends the holds of all trees of a node.
+func endHolds(ctx context.Context, a *app, c pb.LocalClient) error {
 	s, err := client.Status(ctx, c)
 	if err != nil {
 		return err
@@ -81,8 +86,8 @@ func (a *app) hold(ctx context.Context, c pb.LocalClient, req *pb.HoldTreeReques
 	}
 	switch {
 	case !end:
-		fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; `gatesync hold --end %s` releases it\n",
-			tree, text.Count(res.GetRevision()), tree)
+		fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; %s releases it\n",
+			tree, text.Count(res.GetRevision()), a.fromOtherNode("`gatesync hold --end "+tree+"`"))
 	case res.GetRevision() == 0:
 		fmt.Fprintf(a.Stdout, "tree %s was not held\n", tree)
 	default:

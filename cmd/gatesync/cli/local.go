@@ -3,16 +3,27 @@ package cli
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/user"
+
+	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // withLocal calls fn with the running daemon of the data directory.
 func (a *app) withLocal(ctx context.Context, fn func(pb.LocalClient) error) error {
+	return a.withDaemon(ctx, func(conn grpc.ClientConnInterface) error { return fn(pb.NewLocalClient(conn)) })
+}
+
+// withDaemon calls fn with a connection to the running daemon of the data directory.
+func (a *app) withDaemon(ctx context.Context, fn func(grpc.ClientConnInterface) error) error {
 	conn, err := local.Dial(ctx, a.dataDir)
 	if err != nil {
 		if none := config.Missing(a.dataDir); none != nil {
@@ -21,7 +32,21 @@ func (a *app) withLocal(ctx context.Context, fn func(pb.LocalClient) error) erro
 		return err
 	}
 	defer conn.Close()
-	return fn(pb.NewLocalClient(conn))
+	return fn(remote.ClaimSudo(conn, a.person()))
+}
+
+// readOwnNode is readNode for a command that needs no other member.
+func (a *app) readOwnNode(ctx context.Context, fn nodeFunc) error {
+	return a.readNode(ctx, node.ClusterUnneeded, fn)
+}
+
+// actor returns the user of this command, for a node that runs in this process.
+func (a *app) actor() remote.Actor {
+	name := fmt.Sprint("uid ", os.Geteuid())
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	return remote.Actor{User: remote.Sudo(name, a.person()), Via: remote.ViaCommand}
 }
 
 // noNode explains the error about a data directory without a node, if it belongs to a

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 
 func (a *app) moveCmd() *cobra.Command {
 	req, timeout := &pb.MoveTreeRequest{}, 30*time.Minute
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "move DIR",
 		Short: "Move a tree of this node to another directory, while the daemon runs",
@@ -30,7 +32,9 @@ along, switches the gateway's path in one step, and runs apply. Writes made
 meanwhile are carried over, or saved as conflicts. The old directory is kept.
 
 If the gateway's path is a symbolic link, the link is replaced. A plain directory
-is exchanged with a link. A mount point needs the tree's hooks.switch.`,
+is exchanged with a link. A mount point needs the tree's hooks.switch.
+
+--node works only with --back, because no node may name a directory on another.`,
 		Example: `  gatesync move --data-dir /var/lib/gatesync --dry-run /srv/gateway/server
   gatesync move --data-dir /var/lib/gatesync --link /opt/apim/server /srv/gateway/server
   gatesync move --data-dir /var/lib/gatesync --back`,
@@ -41,10 +45,13 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.`,
 	cmd.Flags().BoolVar(&req.Back, "back", false, "return to the directory that the tree has left last, as from the standby copy")
 	cmd.Flags().BoolVar(&req.DryRun, "dry-run", false, "say what would happen, and change nothing")
 	durationVar(cmd.Flags(), &timeout, "timeout", "give up after this time")
+	on.nodeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch {
 		case req.Back == (len(args) == 1), len(args) == 1 && args[0] == "":
 			return usage(cmd, errors.New("expected either DIR or --back"))
+		case !a.isHere(on) && (!req.Back || req.Link != ""):
+			return usage(cmd, errors.New("--node takes only --back: to name a directory or a link, run the command on that node"))
 		case timeout <= 0:
 			return usage(cmd, errors.New("--timeout must be more than 0"))
 		case !req.Back:
@@ -57,11 +64,13 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.`,
 			return usage(cmd, err)
 		}
 		req.TimeoutNs = int64(timeout)
-		if err := a.allowMove(cmd.Context(), req); err != nil {
-			return err
+		if a.isHere(on) {
+			if err := a.allowMove(cmd.Context(), req); err != nil {
+				return err
+			}
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.MoveTree(cmd.Context(), req)
+		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			res, err := c.MoveTree(ctx, req)
 			if status.Code(err) == codes.Unavailable && !req.DryRun {
 				return errors.New("the daemon has stopped during the move; its next start completes or undoes the move, " +
 					"and `gatesync status` then shows the tree's directory")
@@ -81,7 +90,7 @@ func (a *app) reportMove(answer *pb.MoveTreeResponse) error {
 		return err
 	}
 	if !a.json {
-		fmt.Fprint(a.Stdout, describeMove(res))
+		fmt.Fprint(a.Stdout, a.fromOtherNode(describeMove(res)))
 	} else if err := a.printJSON(res); err != nil {
 		return err
 	}

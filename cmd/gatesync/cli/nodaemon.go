@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/fsuser"
+	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
@@ -106,6 +107,7 @@ func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nod
 	if err != nil {
 		return err
 	}
+	ctx = remote.WithActor(ctx, a.actor()) // before the process becomes another user
 	if !use.keepUser {
 		if err := a.becomeNodeUser(use.ReadOnly); err != nil {
 			return err

@@ -31,6 +31,8 @@ type app struct {
 	dataDir string
 	json    bool
 	daemon  daemonLinks
+	// otherNode is the name of the node that the output is about, or "" for this node.
+	otherNode string
 }
 
 // Run runs one command line and returns its exit code.
@@ -118,7 +120,7 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 	add("node", a.asDaemon(a.upCmd()), a.initCmd(), a.tokenCmd(), a.secretCmd(), a.joinCmd(), a.asDaemon(a.runCmd()))
 	add("look", a.statusCmd(), a.topCmd(), a.notifyCmd(), a.openCmd(), a.membersCmd(), a.logCmd(), a.showCmd(), a.catCmd(),
 		a.diffCmd(), a.waitCmd(), a.whyCmd(), a.verifyCmd(), a.doctorCmd(), a.conflictsCmd(),
-		a.heldCmd())
+		a.heldCmd(), a.actionsCmd())
 	add("act", a.publishCmd(), a.deployCmd(), a.revertCmd(), a.rollbackCmd(), a.rolloutCmd(), a.resyncCmd(), a.pushCmd(),
 		a.rsyncCmd(), a.receiveCmd(), a.targetsCmd(), a.approveCmd(), a.restoreCmd(), a.retryCmd(), a.holdCmd(), a.moveCmd(),
 		a.drainCmd(), a.leaveCmd(), a.removeCmd(), a.promoteCmd(), a.demoteCmd(), a.transferCmd(), a.rotateCACmd(),

@@ -25,7 +25,7 @@ func (a *app) approveCmd() *cobra.Command {
 }
 
 func (a *app) restoreCmd() *cobra.Command {
-	return a.resolveCmd("restore", "Undo held changes on this node",
+	return a.resolveCmd("restore", "Undo held changes on a node",
 		"Undo the held changes (see `gatesync held`) at and below the given paths, by\n"+
 			"restoring the cluster's files. Without PATH, undo all of them. The local content\n"+
 			"is saved as a conflict (see `gatesync conflicts`).\n\nTo restore an older version of a file, use `gatesync rollback`.", "restored")
@@ -40,13 +40,17 @@ func (a *app) retryCmd() *cobra.Command {
 // resolveCmd makes one of the three commands that decide what happens to held paths.
 func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 	var tree string
+	var on nodeChoice
 	cmd := &cobra.Command{
-		Use:     verb + " [PATH…]",
-		Short:   short,
-		Long:    long + "\n\n" + pathHelp,
-		Example: fmt.Sprintf("  gatesync %[1]s --data-dir /var/lib/gatesync\n  gatesync %[1]s --data-dir /var/lib/gatesync --tree server synapse-configs/default/api/orders.xml", verb),
+		Use:   verb + " [PATH…]",
+		Short: short,
+		Long:  long + "\n\n" + pathHelp,
+		Example: fmt.Sprintf(`  gatesync %[1]s --data-dir /var/lib/gatesync
+  gatesync %[1]s --data-dir /var/lib/gatesync --tree server synapse-configs/default/api/orders.xml
+  gatesync %[1]s --node gw2`, verb),
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "only in this tree")
+	on.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var unresolved error // reported after the mistakes that need no daemon to be seen
 		if slices.ContainsFunc(args, client.StartsWithDot) {
@@ -72,13 +76,25 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 		if unresolved != nil {
 			return unresolved
 		}
-		return a.changeNode(cmd.Context(), func(ctx context.Context, c pb.LocalClient) error {
-			if located {
-				at, err := c.Locate(ctx, &pb.LocateRequest{Tree: tree, Paths: req.GetPaths()})
-				if err != nil {
-					return err
-				}
-				req.Tree, req.Paths = at.GetTree(), at.GetPaths()
+		locate := func(ctx context.Context, c pb.LocalClient) error {
+			if !located {
+				return nil
+			}
+			at, err := c.Locate(ctx, &pb.LocateRequest{Tree: tree, Paths: req.GetPaths()})
+			req.Tree, req.Paths, located = at.GetTree(), at.GetPaths(), false
+			return err
+		}
+		if located && !a.isHere(on) { // the paths are those of this machine, and other nodes take only paths in a tree
+			if err := a.runningNode(cmd.Context(), locate); err != nil {
+				return err
+			}
+		}
+		if req.GetTree() != "" {
+			on.trees = []string{req.GetTree()}
+		}
+		return a.onNodes(cmd.Context(), on, a.changeNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			if err := locate(ctx, c); err != nil {
+				return err
 			}
 			res, err := c.Resolve(ctx, req)
 			if err != nil {
@@ -113,7 +129,8 @@ func (a *app) showResolved(res *pb.ResolveResponse, done string, daemon bool) er
 		fmt.Fprintf(a.Stdout, "started again in %s%s\n", hooks, result)
 	}
 	if res.GetResolved() == 0 && len(res.GetAgain()) == 0 && failed == nil {
-		fmt.Fprintln(a.Stdout, "nothing to do:", cmp.Or(res.GetNote(), "no path is held, refused or rejected, and no hook has failed"))
+		note := a.fromOtherNode(res.GetNote())
+		fmt.Fprintln(a.Stdout, "nothing to do:", cmp.Or(note, "no path is held, refused or rejected, and no hook has failed"))
 	}
 	return failed
 }

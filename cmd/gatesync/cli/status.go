@@ -26,6 +26,7 @@ const watchInterval = time.Second
 
 func (a *app) statusCmd() *cobra.Command {
 	var watch bool
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show members, trees, and what needs attention",
@@ -37,16 +38,18 @@ cluster. It is 5 if this node has no leader, including during an election. With
 --json, the field "findings" lists the problems, each with a stable code.`,
 		Example: `  gatesync status --data-dir /var/lib/gatesync
   gatesync status --data-dir /var/lib/gatesync --json | jq .revision
-  gatesync status --data-dir /var/lib/gatesync --watch`,
+  gatesync status --data-dir /var/lib/gatesync --watch
+  gatesync status --node gw2`,
 		Args: noArgs,
 	}
 	cmd.Flags().BoolVar(&watch, "watch", false, "print again each second until interrupted")
+	on.nodeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if watch {
-			return a.watchStatus(cmd.Context())
+			return a.watchStatus(cmd.Context(), on)
 		}
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			s, err := client.Status(cmd.Context(), c)
+		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			s, err := client.Status(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -66,22 +69,29 @@ cluster. It is 5 if this node has no leader, including during an election. With
 }
 
 // diagnosed adds the findings to a status. The command makes them, so it also has them for an older daemon.
-func diagnosed(s status.Status) status.Status {
+func (a *app) diagnosed(s status.Status) status.Status {
 	s.Findings = diagnosis.Diagnose(s, time.Now())
+	if a.otherNode != "" {
+		for i, f := range s.Findings {
+			s.Findings[i] = a.elsewhere(a.otherNode).Finding(f)
+		}
+	}
 	return s
 }
 
 func (a *app) showStatus(s status.Status) error {
 	if a.json {
-		return a.printJSON(diagnosed(s))
+		return a.printJSON(a.diagnosed(s))
 	}
-	writeStatus(a.Stdout, s, time.Now())
+	var b strings.Builder
+	writeStatus(&b, s, time.Now())
+	fmt.Fprint(a.Stdout, a.fromOtherNode(b.String()))
 	return nil
 }
 
 // watchStatus prints the status until it is interrupted. It goes on when the daemon
 // restarts.
-func (a *app) watchStatus(ctx context.Context) error {
+func (a *app) watchStatus(ctx context.Context, on nodeChoice) error {
 	clear := ""
 	if isTerminal(a.Stdout) && !a.json {
 		clear = "\x1b[H\x1b[2J"
@@ -90,13 +100,13 @@ func (a *app) watchStatus(ctx context.Context) error {
 	defer stop()
 	var failed error
 	periodic.Every(watching, watchInterval, func() {
-		err := a.withLocal(ctx, func(c pb.LocalClient) error {
+		err := a.onNodes(ctx, on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
 			s, err := client.Status(ctx, c)
 			if err != nil {
 				return err
 			}
 			if a.json {
-				return a.printLine(diagnosed(s))
+				return a.printLine(a.diagnosed(s))
 			}
 			fmt.Fprint(unescaped(a.Stdout), clear)
 			return a.showStatus(s)

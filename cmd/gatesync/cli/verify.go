@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -12,32 +14,37 @@ import (
 )
 
 func (a *app) verifyCmd() *cobra.Command {
-	var trees []string
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Reread every file and report differences",
-		Long: `Reread every file in this node's trees and content store, even if its modification
+		Long: `Reread every file in a node's trees and content store, even if its modification
 time has not changed, and compare it with the committed state. Nothing is changed.
 
 Without a quorum, the files are compared with the newest revision on this node.
 
 The exit code is 3 if something differs. It is 5 if nothing differs but there is no
 quorum, because the cluster may have newer revisions.`,
-		Example: "  gatesync verify --data-dir /var/lib/gatesync",
-		Args:    noArgs,
+		Example: `  gatesync verify --data-dir /var/lib/gatesync
+  gatesync verify --all`,
+		Args: noArgs,
 	}
-	cmd.Flags().StringArrayVar(&trees, "tree", nil, "only this tree (repeatable)")
+	cmd.Flags().StringArrayVar(&on.trees, "tree", nil, "only this tree (repeatable)")
+	on.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		r := &verifyReport{app: a, drifts: []jsonDrift{}, bar: a.newProgress("verify")}
-		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			stream, err := c.Verify(cmd.Context(), &pb.VerifyRequest{Trees: trees})
-			return client.Each(stream, err, r.take)
+		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			r := &verifyReport{app: a, drifts: []jsonDrift{}, bar: a.newProgress("verify")}
+			if on.all { // the output of a node is printed when all have ended
+				r.bar = newProgress(io.Discard, "verify", a.json)
+			}
+			stream, err := c.Verify(ctx, &pb.VerifyRequest{Trees: on.trees})
+			err = client.Each(stream, err, r.take)
+			r.bar.end()
+			if err != nil {
+				return err
+			}
+			return r.finish()
 		})
-		r.bar.end()
-		if err != nil {
-			return err
-		}
-		return r.finish()
 	}
 	return a.jsonFlag(cmd)
 }

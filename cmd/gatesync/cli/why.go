@@ -50,11 +50,24 @@ You can run this on any node. It changes nothing.
 			if a.json {
 				return a.printJSON(report)
 			}
+			a.adviseWhy(report)
 			writeWhy(a.Stdout, report)
 			return nil
 		})
 	}
 	return a.jsonFlag(cmd)
+}
+
+// adviseWhy rewrites the commands in the reasons of other nodes, so that they can be typed here.
+func (a *app) adviseWhy(r why.Report) {
+	for _, n := range r.Nodes {
+		if a.isHere(nodeChoice{node: n.Node}) {
+			continue
+		}
+		for i := range n.Reasons {
+			n.Reasons[i].Text = a.elsewhere(n.Node).Text(n.Reasons[i].Text)
+		}
+	}
 }
 
 // writeWhy prints the answers of all nodes for people.

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/internal/remote"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) actionsCmd() *cobra.Command {
+	var on nodeChoice
+	var limit uint32
+	cmd := &cobra.Command{
+		Use:   "actions",
+		Short: "List who approved, restored, held or drained something",
+		Long: `List what people have changed through a node, newest first: the command, its
+result, the user, and the node or status page on which the user acted. An action is
+recorded on the node that carries it out.
+
+The user is the one that the kernel reports for the command. SUDO_USER is shown as
+a claim beside it. The result "begun" means that the action still runs, or that the
+daemon stopped before it ended.`,
+		Example: `  gatesync actions --all
+  gatesync actions --node gw2 --limit 0 --json`,
+		Args: noArgs,
+	}
+	on.flags(cmd)
+	cmd.Flags().Uint32VarP(&limit, "limit", "n", 50, "list at most this many; 0 lists all")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		var mu sync.Mutex
+		actions := []remote.Action{}
+		collect := func(ctx context.Context, _ *app, c pb.LocalClient) error {
+			res, err := c.Actions(ctx, &pb.ActionsRequest{Limit: limit})
+			if err != nil {
+				return err
+			}
+			var list []remote.Action
+			err = json.Unmarshal(res.GetJson(), &list)
+			mu.Lock()
+			defer mu.Unlock()
+			actions = append(actions, list...)
+			return err
+		}
+		if !on.all {
+			if err := a.onNodes(cmd.Context(), on, a.readOwnNode, collect); err != nil {
+				return err
+			}
+			return a.showActions(actions)
+		}
+		results, err := a.askAll(cmd.Context(), nil, collect)
+		if err != nil {
+			return err
+		}
+		slices.SortStableFunc(actions, func(x, y remote.Action) int { return y.Time.Compare(x.Time) })
+		if limit > 0 {
+			actions = actions[:min(len(actions), int(limit))]
+		}
+		if err := a.showActions(actions); err != nil {
+			return err
+		}
+		return a.reportFailures(results)
+	}
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) showActions(actions []remote.Action) error {
+	if a.json {
+		return a.printJSON(actions)
+	}
+	if len(actions) == 0 {
+		fmt.Fprintln(a.Stdout, "no actions")
+		return nil
+	}
+	rows := [][]string{{"TIME", "NODE", "BY", "RESULT", "ACTION"}}
+	for _, x := range actions {
+		rows = append(rows, []string{stamp(x.Time.UnixNano()), x.Node, x.String(), x.Result, x.Command + because(x.Error)})
+	}
+	table(a.Stdout, rows)
+	return nil
+}
