@@ -264,7 +264,11 @@ func (n *Node) registerCluster() {
 
 // localService answers this machine's commands and the status page.
 func (n *Node) localService() pb.LocalServer {
-	return consoleService{LocalServer: api.NewLocal(n.localConfig()), journal: n.journal, settings: n.settings.current}
+	cfg := n.localConfig()
+	if !n.opts.Visit {
+		cfg.Router = n.router
+	}
+	return consoleService{LocalServer: api.NewLocal(cfg), journal: n.journal, settings: n.settings.current}
 }
 
 func (n *Node) localConfig() api.LocalConfig {

@@ -3,6 +3,7 @@ package checkup
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"os"
 	"slices"
 	"sync"
@@ -23,10 +24,10 @@ import (
 
 // Report is the result of a checkup, and the JSON of `gatesync doctor`.
 type Report struct {
-	Problems int            `json:"problems"`
-	Warnings int            `json:"warnings"`
-	Checks   []doctor.Check `json:"checks"`
-	Facts    doctor.Facts   `json:"facts"`
+	Problems int             `json:"problems"`
+	Warnings int             `json:"warnings"`
+	Checks   []doctor.Check  `json:"checks"`
+	Facts    json.RawMessage `json:"facts"` // a doctor.Facts, which is written for people and cannot be read back
 }
 
 // Run examines the node with these settings, and the machine that it is on.
@@ -39,7 +40,8 @@ func Run(ctx context.Context, cfg config.Config) (Report, error) {
 	if now != nil {
 		checks = append(checks, doctor.StatusCheck(diagnosis.Diagnose(*now, time.Now()), checks, now.Data.Path))
 	}
-	return Report{doctor.Count(checks, doctor.Problem), doctor.Count(checks, doctor.Warning), checks, facts}, nil
+	raw, err := json.Marshal(facts)
+	return Report{doctor.Count(checks, doctor.Problem), doctor.Count(checks, doctor.Warning), checks, raw}, err
 }
 
 // gatherFacts collects the facts, and the daemon's status if it answers. It visits all

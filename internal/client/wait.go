@@ -84,7 +84,7 @@ func late(res *pb.WaitResponse) []string {
 // whyLate says why members and targets are late, as far as it is known.
 func whyLate(res *pb.WaitResponse) string {
 	if len(res.GetWhy()) == 0 {
-		return "run `gatesync status` on those nodes for details"
+		return "run `gatesync status --node NAME` for details"
 	}
 	return strings.Join(res.GetWhy(), "; ")
 }

@@ -234,7 +234,7 @@ func TestDiagnose(t *testing.T) {
 // terminal, and a node that answers 503 is not well.
 func TestPromisesHoldForMixedTroubles(t *testing.T) {
 	harmless := regexp.MustCompile("^`(systemctl start gatesync|timedatectl|preset|gatesync " +
-		"(status|doctor|held|conflicts|rollout|log|retry|token|show \\d+|[a-z-]+ -h))`$")
+		"((status|doctor|held|conflicts)( --node gw\\d)?|rollout|log|retry|token|show \\d+|[a-z-]+ -h))`$")
 	random, list := rand.New(rand.NewPCG(1, 2)), scenarios()
 	for range 3000 {
 		s := healthyStatus()
@@ -293,7 +293,12 @@ func TestOnlyCommandsForThisNodeNameItsDataDirectory(t *testing.T) {
 	s := healthyStatus()
 	s.Data.Path, s.Trees[0].Held, s.Members[1].Held = "/srv/gate sync", 1, 1
 	f := Diagnose(s, testTime())
-	if f[0].Command != "gatesync held --data-dir '/srv/gate sync'" || f[1].Command != "gatesync held" {
+	if f[0].Command != "gatesync held --data-dir '/srv/gate sync'" || f[1].Command != "gatesync held --node gw2 --data-dir '/srv/gate sync'" ||
+		f[1].On != "" {
+		t.Errorf("%+v", f)
+	}
+	s.Members[1].Format = remoteFormat - 1 // it takes no commands from here
+	if f := Diagnose(s, testTime()); f[1].Command != "gatesync held" || f[1].On != "gw2" {
 		t.Errorf("%+v", f)
 	}
 }

@@ -40,6 +40,8 @@ func treeAction(req any) []string {
 		if h := r.GetHeader(); h.GetAuthor() != "" {
 			return []string{"commit", option("--tree", h.GetTree()), option("--message", h.GetMessage())}
 		}
+	case *pb.PutRules:
+		return []string{"rules set", option("--tree", r.GetTree())}
 	case *pb.BeginDeploymentRequest:
 		return []string{"deploy begin", option("--tree", r.GetHeader().GetTree())}
 	case *pb.CommitDeploymentRequest:
@@ -79,6 +81,10 @@ func clusterAction(req any) []string {
 		return []string{"targets add", r.GetTarget().GetName()}
 	case *pb.RemoveTargetRequest:
 		return []string{"targets remove", r.GetName()}
+	case *pb.OpenPageRequest:
+		return []string{"open"}
+	case *pb.ClosePageRequest:
+		return []string{"end the sessions of the page"}
 	case *pb.SettingsRequest:
 		return []string{when(r.GetReload(), "reload the settings")}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/export"
@@ -65,6 +66,7 @@ type LocalConfig struct {
 	Leaving       *Leaving
 	Movers        *relocate.Movers
 	Rules         *Rules
+	Router        *remote.Router // nil without a daemon
 	Logger        *slog.Logger
 
 	// WaitApplied waits until this node has applied a revision, and returns the

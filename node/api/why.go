@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
@@ -111,7 +112,7 @@ func (s *clusterService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyRe
 	return &pb.WhyResponse{Json: b}, err
 }
 
-// Why asks all nodes about a path.
+// Why asks all nodes about a path. Another member gets only the answer of this node.
 func (s *localService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResponse, error) {
 	tree, p, err := s.pathIn(ctx, req.GetTree(), string(req.GetPath()))
 	if err != nil {
@@ -133,6 +134,9 @@ func (s *localService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResp
 		}
 	}
 	report := why.NewReport(tree, p, committed, author)
+	if from := remote.ActorOf(ctx).Node; from != "" && from != s.cfg.Name { // that member asks the others itself
+		members = slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.ID != s.cfg.Self })
+	}
 	answers := make([]why.Answer, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
@@ -163,6 +167,11 @@ func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string
 		return why.Answer{Node: m.Name, Error: "the node does not answer"}
 	}
 	indirect := s.cfg.Peers.IsObserver(m.ID) || s.cfg.Peers.Observes() // there may be no route between the two
+	if indirect {
+		if a, ok := s.askWhyRouted(ctx, m, tree, p); ok {
+			return a
+		}
+	}
 	conn, err := s.cfg.Dial.Dial(ctx, m.ID)
 	var res *pb.WhyResponse
 	for end := time.Now().Add(reconnectTimeout); conn != nil; {
@@ -186,6 +195,25 @@ func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string
 	}
 	a.Node = m.Name
 	return a.Plain()
+}
+
+// askWhyRouted asks a member over the connections of the observers, and reports whether it has answered.
+func (s *localService) askWhyRouted(ctx context.Context, m cluster.Member, tree string, p manifest.Path) (a why.Answer, ok bool) {
+	if s.cfg.Router == nil {
+		return a, false
+	}
+	member, err := s.cfg.Router.Client(string(m.ID))
+	if err != nil {
+		return a, false
+	}
+	res, err := member.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(p)})
+	var report why.Report
+	if err != nil || json.Unmarshal(res.GetJson(), &report) != nil || len(report.Nodes) != 1 {
+		return a, false
+	}
+	a = report.Nodes[0]
+	a.Node = m.Name
+	return a.Plain(), true
 }
 
 // pathIn finds the tree that a path is in. An absolute path belongs to the tree of this

@@ -145,8 +145,10 @@ func TestOperationsNeedNoLoginOnAnotherNode(t *testing.T) {
 	root := (&app{}).root()
 	for _, m := range regexp.MustCompile("(?m)(?:^    |`)gatesync ([a-z-]+(?: [a-z]+)?)").FindAllSubmatch(page, -1) {
 		words := strings.Fields(string(m[1]))
-		cmd, _, err := root.Find(words)
-		if err != nil || cmd == root || cmd.Flags().Lookup("node") == nil && !slices.Contains(slices.Concat(forCluster, needsMachine), words[0]) {
+		if slices.Contains(forCluster, words[0]) || slices.Contains(needsMachine, words[0]) {
+			continue
+		}
+		if cmd, _, err := root.Find(words); err != nil || cmd.Flags().Lookup("node") == nil {
 			t.Errorf("`gatesync %s` cannot be run from another node (%v)", m[1], err)
 		}
 	}

@@ -124,8 +124,8 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 	}
 	if held := res.GetHeld(); len(held) > 0 {
 		fmt.Fprintf(a.Stderr, "held back by guards:\n  %s\n"+
-			"on that node, `gatesync held` lists the changes, with the reason and the command that resolves each\n",
-			strings.Join(held, "\n  "))
+			"%s lists the changes, with the reason and the command that resolves each\n",
+			strings.Join(held, "\n  "), a.advise("`gatesync held --all`"))
 	}
 	return nil
 }
