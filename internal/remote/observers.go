@@ -224,6 +224,8 @@ func (r *Router) attend(ctx context.Context, parent cluster.NodeID, calls *sync.
 
 // answer carries out a call from the parent. If the stream fails, the parent reports that.
 func (r *Router) answer(ctx context.Context, client pb.RemoteClient, parent cluster.NodeID, call *pb.RemoteCall) {
+	r.open.Add(1) // until the parent has the last reply
+	defer r.open.Add(-1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := client.Answer(ctx)

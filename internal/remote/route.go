@@ -71,7 +71,8 @@ func (r *Router) send(ctx context.Context, next cluster.NodeID, call *pb.RemoteC
 		return notBegun("%s runs an older version, which takes no commands from other nodes: upgrade it, or run the command there",
 			r.nameOf(next))
 	case code == codes.Unavailable && len(status.Convert(err).Details()) == 0:
-		return status.Errorf(code, "the connection to %s was lost, so the outcome is not known", r.nameOf(cluster.NodeID(call.GetNode())))
+		return status.Errorf(codes.Aborted, "the connection to %s was lost, so the outcome is not known",
+			r.nameOf(cluster.NodeID(call.GetNode())))
 	}
 	return err
 }

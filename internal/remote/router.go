@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -19,6 +21,14 @@ import (
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// stopTimeout is how long a daemon that stops lets open calls end. The answer to a drain is among them.
+	stopTimeout = 600 * time.Millisecond
+	// stopInterval is how often it checks whether they have ended.
+	stopInterval = 5 * time.Millisecond
 )
 
 // Config has the parts of a daemon that a Router uses.
@@ -44,6 +54,7 @@ type Router struct {
 	pipe     *grpc.ClientConn         // to this node's own API
 	own      grpc.ClientConnInterface // pipe, with the actor of each call
 	children children
+	open     atomic.Int64 // calls of members that have not ended
 }
 
 // NewRouter returns a Router whose calls wait until Run is called. The caller must close it.
@@ -63,7 +74,13 @@ func (r *Router) Run(ctx context.Context, service pb.LocalServer) {
 	server := r.newServer(service, pipeActor)
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(r.listener) }) // a listener in memory fails only when it is closed
-	r.attendParents(ctx)
+	attending, stop := context.WithCancel(context.WithoutCancel(ctx))
+	serving.Go(func() { r.attendParents(attending) })
+	<-ctx.Done()
+	for end := time.Now().Add(stopTimeout); r.open.Load() > 0 && time.Now().Before(end); {
+		_ = wait.For(attending, stopInterval) // attending has not ended
+	}
+	stop()
 	server.Stop()
 	serving.Wait()
 }
@@ -218,6 +235,8 @@ func (r *Router) accept(ctx context.Context, from cluster.NodeID, call *pb.Remot
 	if r.cfg.Visit {
 		return notBegun("%s runs no daemon", r.cfg.Name)
 	}
+	r.open.Add(1)
+	defer r.open.Add(-1)
 	call.Path = append(call.Path, string(from))
 	return r.deliver(ctx, call, reply)
 }
