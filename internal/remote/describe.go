@@ -59,6 +59,8 @@ func clusterAction(req any) []string {
 		return []string{
 			"drain", when(r.GetStay(), "--stay"), when(r.GetUndo(), "--undo"), when(stops, "--for "+time.Duration(r.GetForNs()).String()),
 		}
+	case *pb.PutRules:
+		return []string{"rules set", option("--tree", r.GetTree())}
 	case *pb.LeaveRequest:
 		return []string{"leave", when(r.GetForce(), "--force")}
 	case *pb.RemoveNodeRequest:

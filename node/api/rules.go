@@ -34,7 +34,7 @@ func (s *localService) Rules(ctx context.Context, req *pb.RulesRequest) (*pb.Rul
 		return nil, status.Error(codes.Unimplemented, "this node has no rules")
 	}
 	log := s.cfg.Rules.Log
-	if log.Quorum() { // otherwise the answer is what this node knows
+	if log.Quorum() || len(log.Trees()) == 0 { // otherwise the answer is what this node knows
 		if err := s.read(ctx); err != nil {
 			return nil, err
 		}
@@ -64,19 +64,34 @@ func (s *localService) Rules(ctx context.Context, req *pb.RulesRequest) (*pb.Rul
 	return res, asking.Wait()
 }
 
-// whyNoRules returns why the log cannot have rules yet, or "".
+// whyNoRules names a member that keeps the log from having rules, or returns "".
 func (s *localService) whyNoRules() string {
-	if s.cfg.Log.Format() >= machine.UnattendedFormat {
-		return ""
-	}
-	advice := "the cluster is about to move to it; try again"
 	for _, m := range s.cfg.Log.Members() {
-		if m.Format < machine.UnattendedFormat {
-			advice = "upgrade " + m.Name + " and any other member that `gatesync status` names"
-			break
+		if m.Format < machine.UnattendedFormat && s.cfg.Log.Format() < machine.UnattendedFormat {
+			return fmt.Sprintf("the cluster's rules need log format %d: upgrade %s and any other member that `gatesync status` names",
+				machine.UnattendedFormat, m.Name)
 		}
 	}
-	return fmt.Sprintf("the cluster's rules need log format %d: %s", machine.UnattendedFormat, advice)
+	return ""
+}
+
+// awaitRulesFormat waits while the leader is about to raise the log's format, as in a new cluster.
+func (s *localService) awaitRulesFormat(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	changed, stop := s.cfg.Log.Watch()
+	defer stop()
+	for s.cfg.Log.Format() < machine.UnattendedFormat {
+		if why := s.whyNoRules(); why != "" {
+			return status.Error(codes.FailedPrecondition, why)
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the log has not moved to format %d yet; try again: %w", machine.UnattendedFormat, s.explain(ctx.Err()))
+		case <-changed:
+		}
+	}
+	return nil
 }
 
 // askRules asks one member, which may be this node.
@@ -115,8 +130,8 @@ func (s *localService) SetRules(ctx context.Context, req *pb.PutRules) (*pb.SetR
 	if err := s.read(ctx); err != nil {
 		return nil, err
 	}
-	if why := s.whyNoRules(); why != "" {
-		return nil, status.Error(codes.FailedPrecondition, why)
+	if err := s.awaitRulesFormat(ctx); err != nil {
+		return nil, err
 	}
 	put := &pb.PutRules{
 		Tree: req.GetTree(), Rules: req.GetRules(), Expected: req.GetExpected(), Id: rand.Text(), Node: s.cfg.Name,

@@ -107,7 +107,7 @@ func exitsOf(command string) string {
 		return usual + " · 4 held by a guard · 5 no quorum"
 	case "status", "token", "token list", "token revoke", "remove", "promote", "demote", "transfer", "rotate-ca",
 		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "rollout abort", "deploy begin",
-		"approve", "restore", "retry", "conflicts restore", "hold":
+		"approve", "restore", "retry", "conflicts restore", "rules set", "rules unset", "hold":
 		return usual + " · 5 no quorum"
 	}
 	return usual
