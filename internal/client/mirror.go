@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,7 +29,8 @@ func (p *publisher) checkMirrors() error {
 			return f.info.Mode().Type() != fs.ModeDir && (dir.path == "" || f.path.Under(dir.path))
 		}
 		if !p.Force && !slices.ContainsFunc(p.files, inside) {
-			return fmt.Errorf("nothing was committed: %s has no file to publish; add --force to empty its folder in the tree", text.Path(dir.name))
+			return fmt.Errorf("nothing was committed: %s has no file to publish; add --force to empty its folder in the tree",
+				text.Path(dir.name))
 		}
 	}
 	return nil
@@ -81,7 +83,7 @@ func (p *publisher) guardDeletions(is, want *manifest.Manifest) error {
 		change.New = append(change.New, loss.New{File: loss.File{Path: f.path, Content: loss.ContentOf(e)}})
 	}
 	change.Kept, change.Present = len(kept), slices.Values(kept)
-	if !loss.Judge(p.MaxDelete, change).Hold {
+	if !loss.Judge(cmp.Or(p.MaxDelete[p.in.Tree], manifest.DefaultDeleteLimit()), change).Hold {
 		return nil
 	}
 	return fmt.Errorf("nothing was committed: --delete would delete %s of the tree's %s, including %s; "+

@@ -22,10 +22,10 @@ type PublishOptions struct {
 	Remove   []string // paths of the tree to delete
 	Expect   uint64   // refuse if a file has changed after this revision; 0 does not check
 	Rollout  Rollout
-	// Delete removes what the source lacks from each directory that is published. MaxDelete is the limit
-	// of the deletion guard. Force overrides the guard, and accepts a directory without files.
+	// Delete removes what the source lacks from each directory that is published. MaxDelete has the limit
+	// of each tree's guard. Force overrides the guard, and accepts a directory without files.
 	Delete, Force bool
-	MaxDelete     manifest.DeleteLimit
+	MaxDelete     map[string]manifest.DeleteLimit
 	Preview       bool // nothing will be committed, so the guard is not asked
 	// Ignores has the ignore rules of each tree. If it is nil, the daemon refuses ignored paths.
 	Ignores map[string]*manifest.Ignore

@@ -152,7 +152,9 @@ func TestClusterFindingIsOneEvent(t *testing.T) {
 	c := newFakeCluster(t, map[cluster.NodeID]string{"c": h.URL})
 	for _, code := range []diagnosis.Code{diagnosis.NoLeader, diagnosis.NoQuorum} {
 		for _, id := range ids() {
-			c.findings[id] = []diagnosis.Finding{{Code: code, Severity: diagnosis.Problem}, {Code: diagnosis.OldFormat, Severity: diagnosis.Warning}}
+			c.findings[id] = []diagnosis.Finding{
+				{Code: code, Severity: diagnosis.Problem}, {Code: diagnosis.OldFormat, Severity: diagnosis.Warning},
+			}
 		}
 		c.run()
 	}

@@ -138,6 +138,11 @@ func TestPublishDelete(t *testing.T) {
 			t.Errorf("%v: %+v, want %q", args, r, want)
 		}
 	}
+	n.must("rules", "set", "ignore=*.map", "guard.max_delete.count=1", "guard.max_delete.percent=1")
+	r := n.run("publish", "--from", n.release("a=1", "a.map=2"), "--to", "app", "--delete", ".")
+	if r.code != exitFailed || !strings.Contains(r.stderr, "skipped 1 path") || !strings.Contains(r.stderr, "delete 2 of") {
+		t.Errorf("the cluster's rules do not count: %+v", r)
+	}
 	n.must("publish", "--from", n.release(), "--to", "app", "--delete", "--force", ".")
 	n.wantFiles("app2/e keep")
 }

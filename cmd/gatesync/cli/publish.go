@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -58,7 +61,7 @@ interruption. --if-changed skips that wait.`,
 		if p.Force && !p.Delete {
 			return usage(cmd, errors.New("--force has a meaning only with --delete"))
 		}
-		p.Preview, p.MaxDelete = how.DryRun, manifest.DefaultDeleteLimit()
+		p.Preview = how.DryRun
 		if err := how.check(cmd); err != nil {
 			return err
 		}
@@ -67,12 +70,7 @@ interruption. --if-changed skips that wait.`,
 			return usage(cmd, err)
 		}
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			if cfg, err := a.load(nil); err == nil { // otherwise the daemon refuses ignored paths
-				p.MaxDelete = manifest.DeleteLimit(cfg.Guard.MaxDelete)
-				if rules, err := datadir.CompileIgnores(cfg); err == nil {
-					p.Ignores = rules
-				}
-			}
+			a.addTreeRules(cmd.Context(), c, &p)
 			e := editCommand{app: a, daemon: a.client(c), how: how.CommitOptions, differs: "differs from what the tree has"}
 			if e.edit, err = e.daemon.Publish(cmd.Context(), args, p); err != nil {
 				return err
@@ -81,4 +79,23 @@ interruption. --if-changed skips that wait.`,
 		})
 	}
 	return a.jsonFlag(cmd)
+}
+
+// addTreeRules gives a publish the ignore rules and the deletion limit of each tree. If the settings
+// cannot be read, the daemon refuses ignored paths and the default limit counts.
+func (a *app) addTreeRules(ctx context.Context, c pb.LocalClient, p *client.PublishOptions) {
+	cfg, err := a.load(nil)
+	if err != nil {
+		return
+	}
+	if res, err := c.Rules(ctx, &pb.RulesRequest{}); err == nil { // an older daemon follows no rules of the cluster
+		cfg = rules.Effective(cfg, res.GetRules())
+	}
+	if ignores, err := datadir.CompileIgnores(cfg); err == nil {
+		p.Ignores = ignores
+	}
+	p.MaxDelete = map[string]manifest.DeleteLimit{}
+	for _, t := range cfg.Trees {
+		p.MaxDelete[t.Name] = manifest.DeleteLimit(*cmp.Or(t.MaxDelete, &cfg.Guard.MaxDelete))
+	}
 }
