@@ -138,7 +138,7 @@ func rulesDiffer(t status.TreeStatus) Finding {
 	return Finding{
 		Code: IgnoreRulesDiffer, Severity: Warning, Title: "not all nodes ignore the same files",
 		Detail: "Some files are replicated between some nodes only. These nodes differ from most:" + b.String(),
-		Advice: "Unless you want that, set the same `preset` and `ignore` in gatesync.yaml, and restart the daemon.",
+		Advice: "Unless you want that, see `gatesync rules`, and set them for all nodes with `gatesync rules set`.",
 	}
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,7 +28,8 @@ plain, tomcat or wso2. Upgrading gatesync does not change the rules of a tree; o
 this command does. It lists the paths on this node that become ignored and those
 that stop being ignored. It changes only gatesync.yaml, and no file is deleted.
 
-Run it on every node, then restart the daemons.`,
+The preset is a setting of this node, and takes effect after "gatesync config reload".
+"gatesync rules set preset=PRESET" sets it for the whole cluster.`,
 		Example: `  gatesync preset tomcat --data-dir /var/lib/gatesync --dry-run
   gatesync preset tomcat --data-dir /var/lib/gatesync --tree webapps`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -48,7 +50,11 @@ Run it on every node, then restart the daemons.`,
 		if err != nil {
 			return usage(cmd, err)
 		}
-		s, err := newPresetSwitch(tree, args[0])
+		cluster := withClusterRules(config.Config{DataDir: cfg.DataDir, Trees: []config.Tree{{Name: tree.Name}}}).Trees[0]
+		if args[0] == "plain" && cmp.Or(cluster.Preset, "plain") != "plain" {
+			return fmt.Errorf("the cluster's preset %s wins over plain: change it with `gatesync rules set preset=plain`", cluster.Preset)
+		}
+		s, err := newPresetSwitch(tree, args[0], cluster)
 		if err != nil {
 			return err
 		}
@@ -95,19 +101,22 @@ type presetSwitch struct {
 
 func (s presetSwitch) changes() bool { return s.From != s.To || len(s.Patterns) > 0 }
 
-// newPresetSwitch compares the rules over the files that are in the tree now.
-func newPresetSwitch(t config.Tree, to string) (presetSwitch, error) {
+// newPresetSwitch compares the rules over the files that are in the tree now. cluster has the cluster's rules.
+func newPresetSwitch(t config.Tree, to string, cluster config.Tree) (presetSwitch, error) {
 	from := t.Preset
 	if from == "" {
 		from = "plain"
 	}
 	s := presetSwitch{Tree: t.Name, From: from, To: to, Ignored: []jsonPath{}, Kept: []jsonPath{}}
 	s.Patterns = manifest.Additions(to, t.Ignore)
-	before, err := rulesOnDisk(t.Path, from, t.Ignore)
+	if from == "plain" {
+		from = cmp.Or(cluster.Preset, from)
+	}
+	before, err := rulesOnDisk(t.Path, from, slices.Concat(cluster.Ignore, t.Ignore))
 	if err != nil {
 		return s, err
 	}
-	after, err := rulesOnDisk(t.Path, to, slices.Concat(t.Ignore, s.Patterns))
+	after, err := rulesOnDisk(t.Path, to, slices.Concat(cluster.Ignore, t.Ignore, s.Patterns))
 	if err != nil {
 		return s, err
 	}
@@ -160,7 +169,7 @@ func (a *app) showPresetSwitch(s presetSwitch) {
 	a.showPaths("ignored from now on; each node keeps its own copy", s.Ignored)
 	a.showPaths("no longer ignored; these will be replicated", s.Kept)
 	if s.Written {
-		fmt.Fprintln(a.Stdout, "\ngatesync.yaml was changed. Do the same on every node, then restart the daemons.")
+		fmt.Fprintln(a.Stdout, "\ngatesync.yaml was changed; `gatesync config reload` applies it. `gatesync rules` compares the nodes.")
 	} else {
 		fmt.Fprintln(a.Stdout, "\nnothing was changed: run the command without --dry-run")
 	}
