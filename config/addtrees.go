@@ -1,48 +1,88 @@
 package config
 
 import (
-	"errors"
-	"path/filepath"
+	"fmt"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// AddTrees adds trees to the settings file, with what Tree.Settings lists. Everything else in the
-// file stays as it is. Nothing is written if the new settings are not valid.
+// AddTrees adds trees to the settings file. Everything else in the file stays as it is. Nothing is
+// written if the new settings are not valid.
 func AddTrees(dataDir string, trees []Tree) error {
-	file, err := filepath.EvalSymlinks(Path(dataDir))
-	if err != nil {
-		return err
-	}
-	return editFile(file, func(old []byte) ([]byte, error) {
-		text, err := withTrees(old, trees)
-		if err != nil {
-			return nil, err
+	return editSettings(dataDir, func(text []byte) (_ []byte, err error) {
+		for _, t := range slices.Backward(trees) {
+			if text, err = withTree(text, t); err != nil {
+				return nil, err
+			}
 		}
-		_, _, err = Check(text, file, dataDir, Source{})
-		return text, err
+		return text, nil
 	})
 }
 
-// withTrees puts the trees before the first one, because the end of a list is hard to find among comments.
-func withTrees(file []byte, trees []Tree) ([]byte, error) {
-	text, doc, err := document(file)
+// withTree puts a tree before the first one, because the end of a list is hard to find among comments.
+func withTree(file []byte, t Tree) ([]byte, error) {
+	want, err := Parse(file)
 	if err != nil {
 		return nil, err
 	}
-	_, list := find(doc, "trees")
-	if list == nil || list.Kind != yaml.SequenceNode || list.Style&yaml.FlowStyle != 0 {
-		return nil, errors.New("`trees` is not a list with one tree below the other")
+	if slices.ContainsFunc(want.Trees, func(other Tree) bool { return other.Name == t.Name }) {
+		return nil, fmt.Errorf("this node already has a tree %s: `gatesync config set trees.%[1]s.KEY VALUE` changes it", t.Name)
 	}
-	indent := strings.Repeat(" ", list.Column-1)
-	var added []string
-	for _, t := range trees {
-		added = append(added, indent+"- name: "+quote(t.Name))
-		for _, line := range t.Settings() {
-			added = append(added, indent+"  "+line)
+	want.Trees = slices.Insert(want.Trees, 0, Tree{Name: t.Name})
+	file, err = rewrite(file, want, "add tree "+t.Name+" there by hand", func(e *editor, doc *yaml.Node) {
+		item := "- name: " + quote(t.Name)
+		switch key, list := find(doc, "trees"); {
+		case key == nil:
+			e.lines = append(e.lines, "trees:", "  "+item)
+		case len(list.Content) == 0:
+			e.replace(key, list, "")
+			e.lines[key.Line-1] = strings.TrimRight(e.lines[key.Line-1], " ") + "\n" + e.before(key) + "  " + item
+		case list.Style&yaml.FlowStyle != 0:
+			e.insertFirst(list, "{name: "+strconv.Quote(t.Name)+"}")
+		default:
+			e.lines = slices.Insert(e.lines, list.Line-1, strings.Repeat(" ", list.Column-1)+item)
+		}
+	})
+	for _, l := range slices.Backward(leaves(reflect.TypeFor[Tree](), "", nil)) { // each key goes right below the name
+		value, ref := reflect.ValueOf(t).FieldByIndex(l.index), keyRef{l, 0}
+		if err == nil && l.key != "name" && !value.IsZero() {
+			ref.field(&want).Set(value)
+			file, err = withField(file, want, ref, "trees."+t.Name+"."+l.key)
 		}
 	}
-	return []byte(strings.Join(slices.Insert(strings.Split(text, "\n"), list.Line-1, added...), "\n")), nil
+	return file, err
+}
+
+// RemoveTree removes a tree from the settings file. Comments and everything else in the file stay.
+func RemoveTree(dataDir, name string) error {
+	return editSettings(dataDir, func(file []byte) ([]byte, error) {
+		want, err := Parse(file)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(want.Trees, func(t Tree) bool { return t.Name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("this node has no tree %q: `gatesync trees` lists its trees", name)
+		}
+		want.Trees = slices.Delete(want.Trees, i, i+1)
+		return rewrite(file, want, "remove tree "+name+" there by hand", func(e *editor, doc *yaml.Node) {
+			key, list := find(doc, "trees")
+			switch tree := (keyRef{tree: i}).group(doc); {
+			case len(want.Trees) == 0:
+				e.replace(key, list, "[]")
+			case list.Style&yaml.FlowStyle != 0:
+				e.cutFlow(tree, tree)
+			default:
+				dash := tree.Line
+				for dash > list.Line && !strings.HasPrefix(strings.TrimSpace(e.lines[dash-1]), "-") {
+					dash--
+				}
+				e.lines = e.withoutLines(dash, e.end(tree), tree)
+			}
+		})
+	})
 }

@@ -1,21 +1,32 @@
 package config
 
 import (
-	"cmp"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// Set gives a key another value in the settings file of a data directory. Comments and
-// everything else in the file stay as they are. A file that would not be valid is not
-// written.
+// Set gives a key another value in the settings file of a data directory. The keys of a tree are
+// written like trees.server.path. Comments and everything else in the file stay as they are. A file
+// that would not be valid is not written.
 func Set(dataDir, key, value string) error {
+	return editSettings(dataDir, func(old []byte) ([]byte, error) { return withValue(old, key, value) })
+}
+
+// Unset removes a key from the settings file, in the way of Set. A key that is not there is no error.
+func Unset(dataDir, key string) error {
+	return editSettings(dataDir, func(old []byte) ([]byte, error) { return withoutKey(old, key) })
+}
+
+// editSettings replaces the settings file of a data directory, if the new text is valid.
+func editSettings(dataDir string, edit func([]byte) ([]byte, error)) error {
 	file, err := filepath.EvalSymlinks(Path(dataDir))
 	if err != nil {
 		if missing := Missing(dataDir); missing != nil {
@@ -24,7 +35,7 @@ func Set(dataDir, key, value string) error {
 		return err
 	}
 	return editFile(file, func(old []byte) ([]byte, error) {
-		text, err := withValue(old, key, value)
+		text, err := edit(old)
 		if err != nil {
 			return nil, err
 		}
@@ -33,124 +44,166 @@ func Set(dataDir, key, value string) error {
 	})
 }
 
+// keyRef is a key of the node or of one of its trees.
+type keyRef struct {
+	leaf
+	tree int // index in Config.Trees, or -1
+}
+
+// findKey looks up a key as `gatesync config` lists it.
+func (c Config) findKey(key string) (keyRef, error) {
+	refs, known := map[string]keyRef{}, []string{}
+	for _, l := range leaves(reflect.TypeFor[Config](), "", nil) {
+		refs[l.key], known = keyRef{l, -1}, append(known, l.key)
+	}
+	for i, t := range c.Trees {
+		for _, l := range leaves(reflect.TypeFor[Tree](), "", nil) {
+			full := "trees." + t.Name + "." + l.key
+			refs[full], known = keyRef{l, i}, append(known, full)
+		}
+	}
+	if ref, ok := refs[key]; ok {
+		return ref, nil
+	}
+	return keyRef{}, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
+}
+
+// LookUp returns the setting with this key, or an *UnknownKeyError.
+func LookUp(all []Setting, key string) (Setting, error) {
+	known := make([]string, len(all))
+	for i, s := range all {
+		if known[i] = s.Key; s.Key == key {
+			return s, nil
+		}
+	}
+	return Setting{}, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
+}
+
+func (k keyRef) field(c *Config) reflect.Value {
+	if k.tree < 0 {
+		return reflect.ValueOf(c).Elem().FieldByIndex(k.index)
+	}
+	return reflect.ValueOf(&c.Trees[k.tree]).Elem().FieldByIndex(k.index)
+}
+
+// group returns the mapping in which the path of the key begins.
+func (k keyRef) group(doc *yaml.Node) *yaml.Node {
+	if k.tree < 0 {
+		return doc
+	}
+	_, trees := find(doc, "trees")
+	if k.tree >= len(trees.Content) { // an alias
+		return trees
+	}
+	return trees.Content[k.tree]
+}
+
+var errRename = errors.New("a tree has the same name on all nodes and cannot be renamed: use `gatesync trees remove` and `trees add`")
+
 // withValue returns the text of a settings file with another value for one key.
 func withValue(file []byte, key, value string) ([]byte, error) {
 	want, err := Parse(file)
 	if err != nil {
 		return nil, err
 	}
-	all := leaves(reflect.TypeFor[Config](), "", nil)
-	i := slices.IndexFunc(all, func(l leaf) bool { return l.key == key })
-	if i < 0 {
-		known := make([]string, len(all))
-		for i, l := range all {
-			known[i] = l.key
-		}
-		return nil, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
-	}
-	if err := want.set(all[i], value, Place{}, keyPlaces{}); err != nil {
+	ref, err := want.findKey(key)
+	if err != nil {
 		return nil, err
 	}
+	switch field := ref.field(&want); {
+	case ref.tree < 0:
+		err = want.set(ref.leaf, value, Place{}, keyPlaces{})
+	case ref.key == "name" && Typed(value) != field.String():
+		return nil, errRename
+	case Typed(value) == "":
+		return withoutKey(file, key)
+	case field.Kind() == reflect.Slice:
+		field.Set(reflect.ValueOf(splitPatterns(value)))
+	default:
+		err = located(setField(field, Typed(value)), Place{}, key)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return withField(file, want, ref, key)
+}
+
+// splitPatterns reads a list of patterns with commas between them, or in JSON.
+func splitPatterns(typed string) (patterns []string) {
+	if json.Unmarshal([]byte(typed), &patterns) == nil && patterns != nil {
+		return patterns
+	}
+	patterns = nil
+	for _, p := range splitOptions(typed) {
+		if p = strings.TrimSpace(p); p != "" {
+			patterns = append(patterns, p)
+		}
+	}
+	return patterns
+}
+
+// withField writes the value that a key has in want.
+func withField(file []byte, want Config, ref keyRef, key string) (out []byte, err error) {
+	for _, quoting := range []func(string) string{quote, strconv.Quote} { // within {…} and […] more needs quotes
+		out, err = rewrite(file, want, "write "+key+" there by hand", func(e *editor, doc *yaml.Node) {
+			e.set(ref.group(doc), strings.Split(ref.key, "."), inYAML(ref.field(&want), quoting))
+		})
+		if err == nil {
+			break
+		}
+	}
+	return out, err
+}
+
+// withoutKey returns the text of a settings file without one key.
+func withoutKey(file []byte, key string) ([]byte, error) {
+	want, err := Parse(file)
+	if err != nil {
+		return nil, err
+	}
+	ref, err := want.findKey(key)
+	if err != nil {
+		return nil, err
+	}
+	if ref.key == "name" || ref.key == "path" {
+		return nil, fmt.Errorf("%s has no default, so it cannot be unset", key)
+	}
+	usual := Default()
+	usual.Trees = make([]Tree, len(want.Trees))
+	ref.field(&want).Set(ref.field(&usual))
+	return rewrite(file, want, "remove "+key+" there by hand", func(e *editor, doc *yaml.Node) {
+		e.unset(ref.group(doc), strings.Split(ref.key, "."))
+	})
+}
+
+// rewrite edits the lines of a settings file, and checks that the result means want.
+func rewrite(file []byte, want Config, byHand string, edit func(*editor, *yaml.Node)) ([]byte, error) {
 	text, doc, err := document(file)
 	if err != nil {
 		return nil, err
 	}
 	e := editor{lines: strings.Split(strings.TrimRight(text, "\r\n"), "\n")}
-	e.set(doc, strings.Split(key, "."), inYAML(reflect.ValueOf(want).FieldByIndex(all[i].index)))
+	edit(&e, doc)
 	out := []byte(strings.Join(e.lines, "\n") + "\n")
-	if got, err := Parse(out); err != nil || !reflect.DeepEqual(got, want) {
-		return nil, fmt.Errorf("%w: write %s there by hand", errUnusual, key)
+	sameIgnore := func(a, b Tree) bool { return slices.Equal(a.Ignore, b.Ignore) }
+	got, err := Parse(out)
+	if err != nil || len(Changed(want.settings(nil), got.settings(nil))) > 0 || !slices.EqualFunc(want.Trees, got.Trees, sameIgnore) {
+		return nil, fmt.Errorf("%s cannot be changed, because %w: %s", fileName, errUnusual, byHand)
 	}
 	return out, nil
 }
 
 // inYAML writes a value for a settings file.
-func inYAML(v reflect.Value) string {
-	if list, ok := v.Interface().([]string); ok {
-		return "[" + strings.Join(quoteAll(list), ", ") + "]"
-	}
-	if s, ok := v.Interface().(string); ok {
-		return quote(s)
+func inYAML(v reflect.Value, quoting func(string) string) string {
+	switch value := v.Interface().(type) {
+	case []string:
+		quoted := make([]string, len(value))
+		for i, s := range value {
+			quoted[i] = quoting(s)
+		}
+		return "[" + strings.Join(quoted, ", ") + "]"
+	case string:
+		return quoting(value)
 	}
 	return fmt.Sprint(v.Interface())
-}
-
-// editor changes the lines of a settings file.
-type editor struct{ lines []string }
-
-// set gives a key below a group another value, and adds what is missing of the way to it.
-func (e *editor) set(group *yaml.Node, path []string, value string) {
-	key, old := find(group, path[0])
-	switch {
-	case key == nil && group != nil && group.Style&yaml.FlowStyle != 0: // {count: 20}
-		e.insertAt(group.Line, group.Column+1, oneLine(path, value)+", ")
-	case key == nil && group != nil && len(group.Content) > 0 && group.Column > 1:
-		e.lines = slices.Insert(e.lines, group.Line-1, block(path, value, strings.Repeat(" ", group.Column-1)))
-	case key == nil:
-		e.add(path, value)
-	case len(path) > 1 && old.Kind == yaml.MappingNode:
-		e.set(old, path[1:], value)
-	case len(path) > 1: // a group without keys
-		e.lines[key.Line-1] = indentOf(e.lines[key.Line-1]) + oneLine(path, value)
-	default:
-		e.replace(key, old, value)
-	}
-}
-
-// add adds a key of the highest level. The file that init writes has a comment in its place.
-func (e *editor) add(path []string, value string) {
-	sample := slices.IndexFunc(e.lines, func(l string) bool { return strings.HasPrefix(l, "# "+path[0]+":") })
-	switch {
-	case sample < 0:
-		e.lines = append(e.lines, block(path, value, ""))
-	case len(path) == 1:
-		e.lines[sample] = block(path, value, "")
-	default:
-		for sample < len(e.lines) && strings.HasPrefix(e.lines[sample], "#") {
-			sample++
-		}
-		e.lines = slices.Insert(e.lines, sample, block(path, value, ""))
-	}
-}
-
-// replace replaces the value of a key, and leaves what follows it on its line.
-func (e *editor) replace(key, old *yaml.Node, value string) {
-	if old.Kind == yaml.ScalarNode && old.Line == key.Line {
-		line := []rune(e.lines[old.Line-1])
-		at := min(old.Column-1, len(line))
-		rest := string(line[at:])
-		if written := cmp.Or(quoted.FindString(rest), old.Value); strings.HasPrefix(rest, written) && !isNull(old) {
-			e.lines[old.Line-1] = string(line[:at]) + value + rest[len(written):]
-			return
-		}
-	}
-	from := e.lines[key.Line-1][:len(indentOf(e.lines[key.Line-1]))]
-	e.lines = slices.Replace(e.lines, key.Line-1, max(key.Line, lastLine(old)), from+key.Value+": "+value)
-}
-
-// quoted is a value in quotation marks at the beginning of a text.
-var quoted = regexp.MustCompile(`^(?:"(?:\\.|[^"\\])*"|'(?:''|[^'])*')`)
-
-func (e *editor) insertAt(line, column int, text string) {
-	l := []rune(e.lines[line-1])
-	e.lines[line-1] = string(l[:column-1]) + text + string(l[column-1:])
-}
-
-func indentOf(line string) string { return line[:len(line)-len(strings.TrimLeft(line, " "))] }
-
-// block writes a key with its groups, one a line.
-func block(path []string, value, indent string) string {
-	lines := make([]string, len(path))
-	for i, name := range path {
-		lines[i] = indent + strings.Repeat("  ", i) + name + ":"
-	}
-	return strings.Join(lines, "\n") + " " + value
-}
-
-// oneLine writes a key with its groups on one line: guard: {max_delete: {count: 5}}.
-func oneLine(path []string, value string) string {
-	if len(path) == 1 {
-		return path[0] + ": " + value
-	}
-	return path[0] + ": {" + oneLine(path[1:], value) + "}"
 }

@@ -115,6 +115,7 @@ type Node struct {
 	deletions    *samedeletion.Watcher
 	opener       *opener.Opener
 	ahead        opener.Ahead
+	standby      *standbyGuards
 	movers       relocate.Movers
 	apart        *datadir.OverlapGuard
 	counted      *opener.CountedLog
@@ -396,6 +397,8 @@ func (n *Node) wire() {
 		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.logger,
 		Launcher: n.opts.Launcher, Movers: &n.movers, Alive: n.peers.Alive,
 	}
+	n.standby = &standbyGuards{trees: n.trees, loops: &n.loops, newGuard: n.standbyGuard}
+	n.standby.prepare()
 	n.fillReport()
 	n.push.Observe(fallback.Observer{
 		Caller: func(ctx context.Context) cluster.NodeID { id, _ := transport.Peer(ctx); return id },
@@ -419,7 +422,7 @@ func (n *Node) fillReport() {
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
 		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
 		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
-		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.standbyGuards(), Movers: &n.movers,
+		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.standby.of, Movers: &n.movers,
 	}
 }
 

@@ -150,7 +150,7 @@ func (n *Node) start(s *stages) {
 	if len(n.cfg.Seeds) > 0 {
 		s.run("seeds", time.Second, (&peers.Seeds{Addresses: n.cfg.Seeds, Dial: n.server, Peers: n.peers, Logger: n.logger}).Run)
 	}
-	s.run("announcements", time.Second, (&peers.Announcer{Self: n.self(), Log: n.clusterLog(), Logger: n.logger}).Run)
+	s.run("announcements", time.Second, n.announce)
 	s.run("membership", time.Second, n.voterControl.Run)
 	s.run("dead members", time.Second, n.forgetter().Run)
 	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward,
@@ -180,7 +180,7 @@ func (n *Node) start(s *stages) {
 		Addresses: slices.Concat(n.cfg.Seeds, n.file.FormerAddresses), Dial: n.server, Peers: n.peers,
 	}).Run)
 	s.run("states of the trees", time.Second, n.trees.Observe)
-	n.startStandby(s)
+	s.run("standby copies", standbyStopTimeout, n.standby.run).flushes() // after the trees, so that no switch runs while they stop
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)
@@ -242,7 +242,7 @@ func (n *Node) renewer() *certificates.Renewer {
 
 func (n *Node) registerCluster() {
 	pb.RegisterClusterServer(n.server.GRPC(), api.NewCluster(api.ClusterConfig{
-		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, Trees: n.cfg.Trees,
+		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, CurrentTrees: n.trees.Wanted,
 		WaitApplied: n.report.WaitApplied, Standings: n.voterControl.Fresh, Signer: n.signer(), Now: time.Now,
 		Explain: n.explainer(), TreeStates: n.trees.FreshStates, Deletions: n.deletions,
 	}))
@@ -258,7 +258,7 @@ func (n *Node) registerCluster() {
 	n.registerDepartures(join)
 	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), api.NewJoinSecret(n.log, n.identity, n.server.Refusals()))
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{
-		Log: n.log, Ready: n.knowsTrees, Trees: n.cfg.Trees, Refusals: n.server.Refusals(),
+		Log: n.log, Ready: n.knowsTrees, CurrentTrees: n.trees.Wanted, Refusals: n.server.Refusals(),
 	}))
 }
 
@@ -278,7 +278,7 @@ func (n *Node) localConfig() api.LocalConfig {
 		WaitApplied: n.report.WaitApplied, Lacking: n.keeper.Lacking, KnowsCommitted: n.report.KnowsCommitted, Traffic: n.report.Traffic,
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
 		Diverged: n.report.Diverged,
-		Explain:  n.explainer(), Settings: n.settings.report, Drain: n.drain, Work: &n.work,
+		Explain:  n.explainer(), Settings: n.reportSettings, Drain: n.drain, Work: &n.work,
 		Rules: n.rulesService(), Leaving: n.leaving, Movers: &n.movers, Logger: n.logger, Idle: n.opts.DryRun,
 	}
 }

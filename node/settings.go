@@ -17,7 +17,7 @@ import (
 var reloadable = []string{
 	"notify", "notify_after",
 	"http_token", "limit", "voters", "members_max", "reap_after", "history.", "ready.", "log.level",
-	"leave_on_stop", "forget_after",
+	"leave_on_stop", "forget_after", "trees.", "guard.",
 }
 
 func isReloadable(key string) bool {
@@ -28,6 +28,7 @@ func isReloadable(key string) bool {
 type settings struct {
 	load  func() (config.Config, []config.Setting, error) // nil: nothing changes
 	apply func(config.Config)                             // tells the parts that do not ask by themselves
+	check func(now, next config.Config) error             // refuses a reload; may be nil
 
 	applying     sync.Mutex // held while the opener is given settings
 	treesStarted bool       // guarded by applying
@@ -67,18 +68,25 @@ func (s *settings) report(reload bool) (status.Settings, error) {
 			out.Waiting = append(out.Waiting, key)
 		}
 	}
-	if len(out.Applied) == 0 {
+	if !reload {
 		return out, nil
 	}
+	if s.check != nil {
+		if err := s.check(s.now, next); err != nil {
+			return out, err
+		}
+	}
+	s.now.Trees, s.now.Guard = next.Trees, next.Guard
 	s.now.HTTPToken, s.now.Limit, s.now.Voters, s.now.MembersMax, s.now.ReapAfter = next.HTTPToken, next.Limit, next.Voters, next.MembersMax, next.ReapAfter
 	s.now.Notify, s.now.NotifyAfter = next.Notify, next.NotifyAfter
 	s.now.LeaveOnStop, s.now.ForgetAfter = next.LeaveOnStop, next.ForgetAfter
 	s.now.History, s.now.Ready, s.now.Log.Level = next.History, next.Ready, next.Log.Level
-	for _, n := range list {
-		if i := slices.IndexFunc(s.list, func(old config.Setting) bool { return old.Key == n.Key }); i >= 0 && isReloadable(n.Key) {
-			s.list[i] = n
+	for i, n := range list {
+		if at := slices.IndexFunc(s.list, func(old config.Setting) bool { return old.Key == n.Key }); at >= 0 && !isReloadable(n.Key) {
+			list[i] = s.list[at]
 		}
 	}
+	s.list = list
 	out.InForce = slices.Clone(s.list)
 	s.apply(s.now)
 	return out, nil
@@ -86,7 +94,7 @@ func (s *settings) report(reload bool) (status.Settings, error) {
 
 // openSettings prepares the settings that can change while the node runs.
 func (n *Node) openSettings() {
-	n.settings = &settings{load: n.opts.Settings, now: n.cfg, apply: func(c config.Config) {
+	n.settings = &settings{load: n.opts.Settings, now: n.cfg, check: n.checkDirectories, apply: func(c config.Config) {
 		n.push.Limit(int64(c.Limit))
 		if n.page != nil {
 			n.page.SetToken(c.HTTPToken)

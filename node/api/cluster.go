@@ -51,6 +51,8 @@ type ClusterConfig struct {
 	Dial    dialer
 	Forward *observer.Forwarder
 	Trees   []config.Tree
+	// CurrentTrees replaces Trees, for a node whose trees change. It may be nil.
+	CurrentTrees func() []config.Tree
 	// WaitApplied waits until this node has applied a revision, and returns the
 	// newest one that it has.
 	WaitApplied func(ctx context.Context, rev manifest.Revision) (manifest.Revision, error)
@@ -74,7 +76,7 @@ type clusterService struct {
 
 // NewCluster returns the service for the other members.
 func NewCluster(cfg ClusterConfig) pb.ClusterServer {
-	return &clusterService{cfg: cfg, nonces: newNonceChecker(cfg.Trees)}
+	return &clusterService{cfg: cfg, nonces: newNonceChecker(cfg.Trees, cfg.CurrentTrees)}
 }
 
 // Hello takes the state of another member and answers with the state of this node.

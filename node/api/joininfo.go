@@ -24,10 +24,12 @@ type joinInfoLog interface {
 
 // JoinInfoConfig holds the dependencies of the JoinInfo service.
 type JoinInfoConfig struct {
-	Log      joinInfoLog
-	Ready    func(context.Context) error // waits until this node knows the cluster's trees
-	Trees    []config.Tree               // of this node
-	Refusals *transport.Refusals
+	Log   joinInfoLog
+	Ready func(context.Context) error // waits until this node knows the cluster's trees
+	Trees []config.Tree               // of this node
+	// CurrentTrees replaces Trees, for a node whose trees change. It may be nil.
+	CurrentTrees func() []config.Tree
+	Refusals     *transport.Refusals
 }
 
 // joinInfoServer describes the cluster to nodes that have a token. A caller without a
@@ -73,7 +75,7 @@ func (s *joinInfoServer) describe(ctx context.Context, req *pb.DescribeRequest) 
 	res := &pb.DescribeResponse{}
 	for _, known := range s.cfg.Log.Trees() {
 		tree := &pb.DescribedTree{Name: known.Name}
-		for _, t := range s.cfg.Trees {
+		for _, t := range currentTrees(s.cfg.Trees, s.cfg.CurrentTrees) {
 			if t.Name == known.Name {
 				tree.Path = t.Path
 			}

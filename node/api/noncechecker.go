@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,18 +27,22 @@ const nonceTimeout = 3 * time.Second
 // on a goroutine that is left behind if it hangs. A nonceChecker is safe for concurrent
 // use.
 type nonceChecker struct {
-	roots map[string]string
+	trees func() []config.Tree
 
 	mu   sync.Mutex
 	busy map[string]bool
 }
 
-func newNonceChecker(trees []config.Tree) *nonceChecker {
-	s := &nonceChecker{roots: map[string]string{}, busy: map[string]bool{}}
-	for _, t := range trees {
-		s.roots[t.Name] = t.Path
+func newNonceChecker(fixed []config.Tree, current func() []config.Tree) *nonceChecker {
+	return &nonceChecker{trees: func() []config.Tree { return currentTrees(fixed, current) }, busy: map[string]bool{}}
+}
+
+// currentTrees returns the result of current, or fixed if current is nil.
+func currentTrees(fixed []config.Tree, current func() []config.Tree) []config.Tree {
+	if current == nil {
+		return fixed
 	}
-	return s
+	return current()
 }
 
 var noncePattern = regexp.MustCompile(`^doctor-[0-9a-f]{16}$`)
@@ -51,8 +56,9 @@ func (s *clusterService) Sees(ctx context.Context, req *pb.SeesRequest) (*pb.See
 }
 
 func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesResponse {
-	root, ok := s.roots[req.GetTree()]
-	if !ok {
+	trees := s.trees()
+	i := slices.IndexFunc(trees, func(t config.Tree) bool { return t.Name == req.GetTree() })
+	if i < 0 {
 		return &pb.SeesResponse{}
 	}
 	res := &pb.SeesResponse{Has: true}
@@ -68,7 +74,7 @@ func (s *nonceChecker) ask(ctx context.Context, req *pb.SeesRequest) *pb.SeesRes
 	defer cancel()
 	ch := make(chan error, 1)
 	go func() {
-		err := look(root, req.GetNonce())
+		err := look(trees[i].Path, req.GetNonce())
 		s.end(req.GetTree())
 		ch <- err
 	}()

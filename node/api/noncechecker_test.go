@@ -22,7 +22,7 @@ func TestSights(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(root, ".gatesync", there), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	s := newNonceChecker([]config.Tree{{Name: "server", Path: root}, {Name: "gone", Path: filepath.Join(root, "gone")}})
+	s := newNonceChecker([]config.Tree{{Name: "server", Path: root}, {Name: "gone", Path: filepath.Join(root, "gone")}}, nil)
 	for _, c := range []struct {
 		tree, nonce string
 		has, sees   bool
@@ -49,7 +49,7 @@ func TestSightsOfAHungDirectory(t *testing.T) {
 	if err := unix.Mkfifo(fifo, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	s := newNonceChecker([]config.Tree{{Name: "server", Path: fifo}})
+	s := newNonceChecker([]config.Tree{{Name: "server", Path: fifo}}, nil)
 	req := &pb.SeesRequest{Tree: "server", Nonce: "doctor-0123456789abcdef"}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -80,9 +81,15 @@ func (o *Opener) replaceRunners(cfg config.Config) (started, stopped []*treeRunn
 	}
 	for _, r := range o.runners {
 		current := slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return r.runsWith(t, cfg.Guard) })
-		if !current && !isClosed(r.stopped) {
-			stopped = append(stopped, r)
+		if current || isClosed(r.stopped) {
+			continue
 		}
+		if !keepsDirectory(cfg, r.settings) {
+			if err := datadir.Dir(o.Config.DataDir).Detach(r.settings.Name); err != nil {
+				return nil, nil, fmt.Errorf("tree %s: %w", r.settings.Name, err)
+			}
+		}
+		stopped = append(stopped, r)
 	}
 	o.Trees.Want(cfg.Trees)
 	for _, r := range stopped {
@@ -91,6 +98,9 @@ func (o *Opener) replaceRunners(cfg config.Config) (started, stopped []*treeRunn
 	for _, r := range started {
 		if old := o.runners[r.settings.Name]; old != nil {
 			r.after = old.done
+			r.isNew = old.isNew && !isClosed(old.tried)
+		} else {
+			r.isNew = true
 		}
 		o.runners[r.settings.Name] = r
 	}
@@ -110,9 +120,7 @@ func (r *treeRunner) runsWith(t config.Tree, guard config.Guard) bool {
 
 // Run runs the trees that Apply starts, until ctx ends or one of them fails.
 func (o *Opener) Run(ctx context.Context) error {
-	o.mu.Lock()
 	o.setUp()
-	o.mu.Unlock()
 	g, ctx := errgroup.WithContext(ctx)
 	for {
 		select {

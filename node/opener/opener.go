@@ -65,8 +65,9 @@ type Opener struct {
 // ends. The cluster has to learn of a new tree first. Until then the other trees work
 // already.
 func (o *Opener) Start(run func(tree string, fn func(context.Context) error)) error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	if err := o.detachAbsent(); err != nil {
+		return err
+	}
 	o.setUp()
 	o.Trees.Want(o.Config.Trees)
 	for _, t := range o.Config.Trees {
@@ -75,7 +76,9 @@ func (o *Opener) Start(run func(tree string, fn func(context.Context) error)) er
 			return err
 		}
 		r.atStart, r.ignore = true, cmp.Or(o.Ignores[t.Name], r.ignore)
+		o.mu.Lock()
 		o.runners[t.Name] = r
+		o.mu.Unlock()
 		work, err := r.begin()
 		if err != nil {
 			return err
@@ -85,8 +88,10 @@ func (o *Opener) Start(run func(tree string, fn func(context.Context) error)) er
 	return nil
 }
 
-// setUp makes what the zero value lacks. The caller holds mu.
+// setUp makes what the zero value lacks.
 func (o *Opener) setUp() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	if o.runners == nil {
 		o.runners, o.added, o.ended = map[string]*treeRunner{}, make(chan *treeRunner), make(chan struct{})
 	}

@@ -31,6 +31,7 @@ type treeRunner struct {
 	guard    config.Guard
 	ignore   *manifest.Ignore
 	atStart  bool // Start has made it
+	isNew    bool // Apply has added the tree
 
 	after   <-chan struct{} // done of its predecessor, or nil
 	stopped chan struct{}   // closed by Apply, to end it
@@ -174,6 +175,13 @@ func (r *treeRunner) open(ctx context.Context) error {
 	if err := r.recoverMove(ctx); err != nil {
 		return err
 	}
+	detached := false
+	if first {
+		var err error
+		if detached, err = r.forgetDetached(); err != nil {
+			return err
+		}
+	}
 	at := r.mover.Location()
 	gate := vfs.NewGate(at.Root)
 	r.gate.Store(gate)
@@ -187,7 +195,9 @@ func (r *treeRunner) open(ctx context.Context) error {
 	cfg := r.worktree
 	cfg.Records, cfg.Ahead = datadir.Dir(r.Config.DataDir).Records(t.Name), r.Ahead[t.Name]
 	cfg.OpenRoot = func() (vfs.FS, error) { return r.Guard.OpenRoot(t.Name, gate, at.Root, r.rootOptions) }
-	if cfg.ClusterWins = first && r.atStart && r.Config.ClusterWins && t.Storage != syncer.StorageDirect && !r.DryRun; cfg.ClusterWins {
+	mayFill := first && t.Storage != syncer.StorageDirect && !r.DryRun
+	cfg.ClusterWins = mayFill && r.atStart && !detached && r.Config.ClusterWins
+	if cfg.ClusterWins || mayFill && (detached || r.isNew) {
 		r.makeMissingRoot(t.Name, at.Root, gate)
 	}
 	storage := t.Storage
@@ -197,7 +207,7 @@ func (r *treeRunner) open(ctx context.Context) error {
 	sy, err := syncer.Open(syncer.Config{
 		Config: cfg, Self: string(r.File.Node), Carrier: r.Carrier, Log: released, Check: checkOf(released),
 		MakeRoot: func() error { return makeRoot(at.Root) },
-		Loop:     loop.Config{Adopt: r.File.Adopt, Order: manifest.OrderOf(t.Preset), MaxDelete: r.maxDelete()},
+		Loop:     loop.Config{Adopt: r.File.Adopt && !detached, Order: manifest.OrderOf(t.Preset), MaxDelete: r.maxDelete()},
 		Mounts:   r.mounts, Storage: storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: r.Config.Scan.Std(),
 	})
 	if err != nil {

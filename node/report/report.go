@@ -58,8 +58,8 @@ type Report struct {
 	RejoinRefusal *atomic.Pointer[string] // may be nil
 
 	Trees         *trees.Set
-	Movers        *relocate.Movers          // may be nil
-	Standby       map[string]*standby.Guard // by tree
+	Movers        *relocate.Movers                 // may be nil
+	Standby       func(tree string) *standby.Guard // nil for a tree without a standby copy
 	Deletions     *samedeletion.Watcher
 	Proposals     func() map[string]uint64 // results of the trees' changesets, counted
 	Blobs         *content.Store

@@ -11,4 +11,13 @@ type Settings struct {
 	Restart []string `json:"restart"`
 	// Applied has the keys that this reload has changed.
 	Applied []string `json:"applied,omitempty"`
+	// ClusterTrees has all trees of the cluster, also those that this node does not have.
+	ClusterTrees []ClusterTree `json:"cluster_trees,omitempty"`
+}
+
+// ClusterTree is a tree of the cluster, with the rules that a node copies into its settings when it adds the tree.
+type ClusterTree struct {
+	Name   string   `json:"name"`
+	Preset string   `json:"preset,omitempty"`
+	Ignore []string `json:"ignore,omitempty"`
 }

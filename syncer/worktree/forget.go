@@ -12,6 +12,25 @@ import (
 // it refers to was not the cluster's. The next Open compares all files with the log, and keeps
 // those that the log does not have as conflicts. No Tree may have the file open.
 func ForgetAgreement(file string) error {
+	return changeClosedRecords(file, func(tx *sealed.Tx) error { return forgetAll(tx, true) })
+}
+
+// ForgetDirectory makes a record file say nothing about any directory. The next Open takes the
+// directory that it finds as a joiner does: it fills in missing files and holds additional ones.
+// Conflicts are kept. No Tree may have the file open.
+func ForgetDirectory(file string) error {
+	return changeClosedRecords(file, func(tx *sealed.Tx) error {
+		meta := map[string][]byte{metaRooted: nil, metaMarker: nil, metaPlace: nil, metaLost: nil}
+		if tx.Bucket(bucketPlan).Last() != nil {
+			meta[metaUnplanned] = []byte{1}
+		}
+		return errors.Join(
+			forgetAll(tx, false), clearBucket(tx.Bucket(bucketNotes)), clearBucket(tx.Bucket(bucketPlan)), putAll(tx.Bucket(bucketMeta), meta),
+		)
+	})
+}
+
+func changeClosedRecords(file string, change func(*sealed.Tx) error) error {
 	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -22,6 +41,6 @@ func ForgetAgreement(file string) error {
 	if err != nil {
 		return err
 	}
-	err = r.db.Update(func(tx *sealed.Tx) error { return forgetAll(tx, true) })
+	err = r.db.Update(change)
 	return errors.Join(err, r.close())
 }
