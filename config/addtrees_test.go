@@ -11,7 +11,7 @@ func TestWithTrees(t *testing.T) {
 		"name: gw1\ntrees:\n  # the site\n  - name: site\n    path: /etc/nginx\n    # hooks:\nlisten: 0.0.0.0:1\n",
 		"trees:\n- {name: site, path: /etc/nginx} # the site",
 	} {
-		text, err := withTrees([]byte(file), []Tree{added})
+		text, err := withTree([]byte(file), added)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -23,7 +23,7 @@ func TestWithTrees(t *testing.T) {
 			t.Errorf("%+v", c.Trees)
 		}
 	}
-	if _, err := withTrees([]byte("trees: []"), []Tree{added}); err == nil {
-		t.Error("a list in one line was changed")
+	if text, err := withTree([]byte("trees: [] # none"), Tree{Name: "a", Path: "/a"}); string(text) != "trees:  # none\n  - name: a\n    path: /a\n" {
+		t.Errorf("%q, %v", text, err)
 	}
 }

@@ -22,8 +22,8 @@ func TestConfigurationPage(t *testing.T) {
 	exists := map[string]bool{}
 	for _, l := range leaves(def.Type(), "", nil) {
 		exists[l.key] = true
-		if value := def.FieldByIndex(l.index); !value.IsZero() && !strings.Contains(said[l.key], "`"+inYAML(value)+"`") {
-			t.Errorf("%s: the default is %s, the page says (%s)", l.key, inYAML(value), said[l.key])
+		if value := def.FieldByIndex(l.index); !value.IsZero() && !strings.Contains(said[l.key], "`"+inYAML(value, quote)+"`") {
+			t.Errorf("%s: the default is %s, the page says (%s)", l.key, inYAML(value, quote), said[l.key])
 		}
 	}
 	for f := range reflect.TypeFor[Tree]().Fields() {

@@ -25,6 +25,15 @@ func Unset(dataDir, key string) error {
 	return editSettings(dataDir, func(old []byte) ([]byte, error) { return withoutKey(old, key) })
 }
 
+// Restore puts an earlier text of the settings file back, to undo an edit.
+func Restore(dataDir string, text []byte) error {
+	file, err := filepath.EvalSymlinks(Path(dataDir))
+	if err != nil {
+		return err
+	}
+	return editFile(file, func([]byte) ([]byte, error) { return text, nil })
+}
+
 // editSettings replaces the settings file of a data directory, if the new text is valid.
 func editSettings(dataDir string, edit func([]byte) ([]byte, error)) error {
 	file, err := filepath.EvalSymlinks(Path(dataDir))

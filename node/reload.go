@@ -43,7 +43,7 @@ func (n *Node) checkDirectories(now, next config.Config) error {
 	}
 	for _, t := range n.trees.All() {
 		if !has(next, t.Config) && t.Release.Deployment() != nil {
-			return fmt.Errorf("a deployment is running in tree %s: run `gatesync config reload` when it has ended", t.Config.Name)
+			return fmt.Errorf("a deployment is running in tree %s: try again when it has ended", t.Config.Name)
 		}
 	}
 	next.Trees = slices.DeleteFunc(slices.Clone(next.Trees), func(t config.Tree) bool { return has(now, t) }) // their mounts may hang

@@ -68,13 +68,16 @@ func (s *settings) report(reload bool) (status.Settings, error) {
 			out.Waiting = append(out.Waiting, key)
 		}
 	}
+	if s.check != nil {
+		if err = s.check(s.now, next); err != nil {
+			out.Refused = err.Error()
+		}
+	}
 	if !reload {
 		return out, nil
 	}
-	if s.check != nil {
-		if err := s.check(s.now, next); err != nil {
-			return out, err
-		}
+	if err != nil {
+		return out, err
 	}
 	s.now.Trees, s.now.Guard = next.Trees, next.Guard
 	s.now.HTTPToken, s.now.Limit, s.now.Voters, s.now.MembersMax, s.now.ReapAfter = next.HTTPToken, next.Limit, next.Voters, next.MembersMax, next.ReapAfter

@@ -58,7 +58,7 @@ since it was loaded, the command also lists the changes that are not in effect y
 		a.printPendingSettings(s)
 		return nil
 	}
-	cmd.AddCommand(a.configCheckCmd(), a.configSetCmd(), a.configReloadCmd())
+	cmd.AddCommand(a.configCheckCmd(), a.configGetCmd(), a.configSetCmd(), a.configUnsetCmd(), a.configReloadCmd())
 	return a.jsonFlag(cmd)
 }
 
@@ -69,10 +69,24 @@ func showValue(v string) string {
 	return text.Path(v)
 }
 
+// keyList joins changed keys. It names a tree that was added or removed once, instead of all its keys.
+func keyList(keys []string) string {
+	short := slices.Clone(keys)
+	for _, key := range keys {
+		if tree, ok := strings.CutSuffix(key, ".name"); ok && strings.HasPrefix(key, "trees.") {
+			short = append(slices.DeleteFunc(short, func(k string) bool { return strings.HasPrefix(k, tree+".") }), tree)
+		}
+	}
+	return strings.Join(short, ", ")
+}
+
 // printPendingSettings lists the changes in gatesync.yaml that are not in effect yet.
 func (a *app) printPendingSettings(s status.Settings) {
 	if soon := slices.DeleteFunc(slices.Clone(s.Waiting), func(k string) bool { return slices.Contains(s.Restart, k) }); len(soon) > 0 {
-		fmt.Fprintf(a.Stdout, "changed, takes effect after `gatesync config reload`: %s\n", strings.Join(soon, ", "))
+		fmt.Fprintf(a.Stdout, "changed, takes effect after `gatesync config reload`: %s\n", keyList(soon))
+	}
+	if s.Refused != "" {
+		fmt.Fprintf(a.Stdout, "a reload is refused now: %s\n", s.Refused)
 	}
 	if len(s.Restart) > 0 {
 		fmt.Fprintf(a.Stdout, "changed, takes effect after a restart (`%s`): %s\n", restartDaemon, strings.Join(s.Restart, ", "))
@@ -139,63 +153,13 @@ number. Without FILE, check the settings file of this node.`,
 	return a.jsonFlag(cmd)
 }
 
-func (a *app) configSetCmd() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "set KEY VALUE",
-		Short: "Change a setting in gatesync.yaml and in the running daemon",
-		Long: `Change one value in gatesync.yaml. The rest of the file, including comments, is
-preserved. An invalid value is refused. Separate list items with commas, and use
-"" to clear a value.
-
-A running daemon applies the change at once if it can. Otherwise the command tells
-you to restart it. To change the settings of a tree, edit the file.`,
-		Example: `  gatesync config set log.level debug
-  gatesync config set limit "10 MB/s"
-  gatesync config set history.keep "60 days"`,
-		Args: exactArgs("KEY", "VALUE"),
-	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		key := args[0]
-		if err := config.Set(a.dataDir, key, args[1]); err != nil {
-			return err
-		}
-		s, err := a.settings(cmd.Context(), true)
-		var off *local.NotRunningError
-		running := !errors.As(err, &off)
-		if err != nil && running {
-			return fmt.Errorf("gatesync.yaml was changed, but the daemon did not reload it: %w", err)
-		}
-		if a.json {
-			return a.printJSON(s)
-		}
-		a.printSetResult(key, s, running)
-		return nil
-	}
-	return a.jsonFlag(cmd)
-}
-
-// printSetResult reports whether a key that was written to the file is in effect.
-func (a *app) printSetResult(key string, s status.Settings, running bool) {
-	i := slices.IndexFunc(s.InForce, func(x config.Setting) bool { return x.Key == key })
-	switch {
-	case !running || i < 0:
-		fmt.Fprintf(a.Stdout, "%s is written; the daemon uses it from its next start\n", key)
-	case slices.Contains(s.Restart, key):
-		fmt.Fprintf(a.Stdout, "%s is written, and needs a restart: `%s`\n", key, restartDaemon)
-	case s.InForce[i].From != config.FromDefault && !strings.HasPrefix(s.InForce[i].From, "gatesync.yaml"):
-		fmt.Fprintf(a.Stdout, "%s is written, but %s overrides it: %s\n", key, s.InForce[i].From, showValue(s.InForce[i].Value))
-	default:
-		fmt.Fprintf(a.Stdout, "%s is %s now\n", key, showValue(s.InForce[i].Value))
-	}
-}
-
 func (a *app) configReloadCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reload",
 		Short: "Make the daemon reload gatesync.yaml",
 		Long: `Make the daemon reload gatesync.yaml, like ` + "`systemctl reload gatesync`" + `. The command
 lists the settings that have changed and those that need a restart. If the file
-has an error, nothing changes.`,
+has an error, nothing changes. Trees are opened, closed or reopened as needed.`,
 		Example: "  gatesync config reload",
 		Args:    noArgs,
 	}
@@ -208,7 +172,8 @@ has an error, nothing changes.`,
 			return a.printJSON(s)
 		}
 		if len(s.Applied) > 0 {
-			fmt.Fprintf(a.Stdout, "now in effect: %s\n", strings.Join(s.Applied, ", "))
+			fmt.Fprintf(a.Stdout, "now in effect: %s\n", keyList(s.Applied))
+			a.printServiceAdvice(cmd.Context(), s.Applied)
 		}
 		a.printPendingSettings(s)
 		if len(s.Applied)+len(s.Waiting) == 0 {

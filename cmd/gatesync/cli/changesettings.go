@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/standby"
+	"github.com/gatesync/gatesync/internal/systemd"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// changeSettings makes an edit of the settings file, and has a running daemon apply it. An edit that
+// cannot work is undone.
+func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.Settings, running bool, err error) {
+	text, _ := os.ReadFile(config.Path(a.dataDir)) // edit reports a file that cannot be read
+	before, beforeKeys, invalid := config.Explain(a.dataDir, config.Source{})
+	if err := edit(); err != nil {
+		return s, false, err
+	}
+	after, afterKeys, err := config.Explain(a.dataDir, config.Source{})
+	if err != nil {
+		return s, false, err
+	}
+	if invalid != nil { // the edit has repaired the file, and the daemon knows what it had before
+		before, beforeKeys = after, afterKeys
+	}
+	changed, placed := config.Changed(beforeKeys, afterKeys), otherDirectories(after, before)
+	if err := a.checkChange(ctx, after, changed, placed); err != nil {
+		return s, false, errors.Join(fmt.Errorf("nothing was changed: %w", err), config.Restore(a.dataDir, text))
+	}
+	for _, t := range otherDirectories(before, after) { // the daemon may be stopped, or be restarted below
+		if err := datadir.Dir(a.dataDir).Detach(t.Name); err != nil {
+			return s, false, errors.Join(err, config.Restore(a.dataDir, text))
+		}
+	}
+	if err := a.updateService(ctx, after, changed, placed); err != nil {
+		return s, false, fmt.Errorf("gatesync.yaml was changed, but the service was not: %w", err)
+	}
+	s, err = a.settings(ctx, true)
+	if off := new(local.NotRunningError); errors.As(err, &off) {
+		return s, false, makeDirectories(placed)
+	}
+	if err == nil {
+		err = a.checkUsable(ctx, placed)
+	}
+	if err != nil {
+		return s, true, fmt.Errorf("gatesync.yaml was changed, but the change is not in effect: %w", err)
+	}
+	return s, true, nil
+}
+
+// otherDirectories returns the trees of cfg that other does not have at the same path.
+func otherDirectories(cfg, other config.Config) []config.Tree {
+	return slices.DeleteFunc(slices.Clone(cfg.Trees), func(t config.Tree) bool {
+		return slices.ContainsFunc(other.Trees, func(o config.Tree) bool { return o.Name == t.Name && o.Path == t.Path })
+	})
+}
+
+// checkChange refuses new settings whose directories cannot work, or that the daemon would refuse now.
+func (a *app) checkChange(ctx context.Context, cfg config.Config, changed []string, placed []config.Tree) error {
+	if len(placed) > 0 {
+		if _, err := datadir.CheckOverlap(cfg); err != nil {
+			return err
+		}
+	}
+	for _, t := range placed {
+		if info, err := os.Stat(t.Path); err == nil && !info.IsDir() {
+			return fmt.Errorf("%s is no directory", t.Path)
+		}
+	}
+	for _, t := range cfg.Trees {
+		if slices.Contains(changed, "trees."+t.Name+".standby") {
+			if err := standby.Check(t); err != nil {
+				return err
+			}
+		}
+	}
+	if s, err := a.settings(ctx, false); err == nil && s.Refused != "" { // the reload reports other errors
+		return errors.New(s.Refused)
+	}
+	return nil
+}
+
+// makeDirectories creates the missing directories of trees, as a running daemon does.
+func makeDirectories(trees []config.Tree) error {
+	for _, t := range trees {
+		if t.Storage == "direct" {
+			continue
+		}
+		if err := os.MkdirAll(t.Path, 0o755); err != nil {
+			return fmt.Errorf("gatesync.yaml was changed, but the directory of tree %s is missing: %w", t.Name, err)
+		}
+	}
+	return nil
+}
+
+// checkUsable returns an error if the daemon cannot use the directory of one of these trees.
+func (a *app) checkUsable(ctx context.Context, trees []config.Tree) error {
+	if len(trees) == 0 {
+		return nil
+	}
+	return a.withLocal(ctx, func(c pb.LocalClient) error {
+		s, err := client.Status(ctx, c)
+		for _, t := range s.Trees {
+			if t.Root != "" && slices.ContainsFunc(trees, func(placed config.Tree) bool { return placed.Name == t.Name }) {
+				err = errors.Join(err, fmt.Errorf("tree %s: %s", t.Name, t.Root))
+			}
+		}
+		return err
+	})
+}
+
+// concernsService reports whether changed keys may need other units for a running systemd service.
+func (a *app) concernsService(ctx context.Context, changed []string) bool {
+	inUnits := func(key string) bool {
+		return isTreeKey(key, ".path", ".link", ".standby", ".hooks.apply", ".hooks.switch", ".hooks.privileged")
+	}
+	return slices.ContainsFunc(changed, inUnits) && config.HasService(a.dataDir) && systemd.Active(ctx)
+}
+
+// printServiceAdvice says how the systemd service gets the rights for changed keys.
+func (a *app) printServiceAdvice(ctx context.Context, changed []string) {
+	if a.concernsService(ctx, changed) {
+		fmt.Fprintf(a.Stderr, "the service may use a new directory or run a new hook only after `%s`\n", config.StartCommand(a.dataDir))
+	}
+}
+
+// updateService gives the systemd service the rights that new settings need, and restarts it if they are new.
+// Only root can do that; other users get the command.
+func (a *app) updateService(ctx context.Context, cfg config.Config, changed []string, placed []config.Tree) error {
+	if os.Geteuid() != 0 || !a.concernsService(ctx, changed) {
+		a.printServiceAdvice(ctx, changed)
+		return nil
+	}
+	user, err := a.chooseServiceUser(ctx, cfg.Trees)
+	for _, t := range placed {
+		if err == nil && t.Storage != "direct" {
+			err = systemd.MakePlace(t, t.Path, user)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	layout, policy, err := a.serviceLayout(ctx, cfg, nil)
+	if err != nil || systemd.RunsWith(ctx, layout) {
+		return err
+	}
+	fmt.Fprintln(a.Stderr, "restarting the service, because systemd sets its rights at the start; the gateway is not affected")
+	for _, reload := range policy.Reloads {
+		fmt.Fprintf(a.Stderr, "the apply hook may run: systemctl %s\n", reload)
+	}
+	for _, name := range slices.Sorted(maps.Keys(policy.Switches)) {
+		fmt.Fprintf(a.Stderr, "the switch hook of tree %s runs as root: %s\n", name, policy.Switches[name])
+	}
+	if err := systemd.Install(ctx, layout); err != nil {
+		return err
+	}
+	return a.awaitDaemon(ctx)
+}

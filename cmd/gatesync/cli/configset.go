@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+func (a *app) configGetCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "get KEY",
+		Short: "Print the value of one setting",
+		Long: `Print the value that is in effect for one key, and nothing else. The keys are those
+that ` + "`gatesync config --all`" + ` lists. --json adds the default and the source. The
+value of http_token is never shown.`,
+		Example: "  gatesync config get log.level\n  gatesync config get trees.server.path",
+		Args:    exactArgs("KEY"),
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		s, err := a.settings(cmd.Context(), false)
+		if err != nil {
+			return err
+		}
+		setting, err := config.LookUp(s.InForce, args[0])
+		if err != nil {
+			return err
+		}
+		if slices.Contains(s.Waiting, setting.Key) {
+			fmt.Fprintln(a.Stderr, "gatesync.yaml has another value, which is not in effect yet: see `gatesync config`")
+		}
+		if a.json {
+			return a.printJSON(setting)
+		}
+		fmt.Fprintln(a.Stdout, setting.Value)
+		return nil
+	}
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) configSetCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "set KEY VALUE",
+		Short: "Change a setting in gatesync.yaml and in the running daemon",
+		Long: `Change one value in gatesync.yaml. The rest of the file, including comments, is
+preserved. An invalid value is refused. Separate list items with commas, and use
+"" to clear a value. The keys are those that ` + "`gatesync config --all`" + ` lists.
+
+A running daemon applies the change at once if it can. Otherwise the command tells
+you to restart it. The settings of a tree need no restart. A tree that gets another
+path is filled there as on a new node, and its old directory is left as it is.`,
+		Example: `  gatesync config set log.level debug
+  gatesync config set limit "10 MB/s"
+  gatesync config set history.keep "60 days"
+  gatesync config set trees.server.hooks.apply "systemctl reload nginx"`,
+		Args: exactArgs("KEY", "VALUE"),
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		key, value := args[0], args[1]
+		if value != "" && isTreeKey(key, ".path", ".link", ".standby") {
+			if value, err = config.TypedPath(value); err != nil {
+				return err
+			}
+		}
+		return a.changeKey(cmd.Context(), key, func() error { return config.Set(a.dataDir, key, value) })
+	}
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) configUnsetCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "unset KEY",
+		Short: "Remove a setting from gatesync.yaml and from the running daemon",
+		Long: `Remove one key from gatesync.yaml, so that the cluster's rule or the default applies
+again. The rest of the file, including comments, is preserved. A running daemon
+applies the change as after ` + "`gatesync config set`" + `.`,
+		Example: "  gatesync config unset limit\n  gatesync config unset trees.server.hooks.health",
+		Args:    exactArgs("KEY"),
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.changeKey(cmd.Context(), args[0], func() error { return config.Unset(a.dataDir, args[0]) })
+	}
+	return a.jsonFlag(cmd)
+}
+
+// isTreeKey reports whether a key belongs to a tree and has one of these endings.
+func isTreeKey(key string, endings ...string) bool {
+	return strings.HasPrefix(key, "trees.") && slices.ContainsFunc(endings, func(end string) bool { return strings.HasSuffix(key, end) })
+}
+
+// changeKey makes an edit of one key, and reports the result.
+func (a *app) changeKey(ctx context.Context, key string, edit func() error) error {
+	s, running, err := a.changeSettings(ctx, edit)
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(s)
+	}
+	a.printSetResult(key, s, running)
+	return nil
+}
+
+// printSetResult reports whether a key that was written to the file is in effect.
+func (a *app) printSetResult(key string, s status.Settings, running bool) {
+	now, err := config.LookUp(s.InForce, key)
+	switch {
+	case !running || err != nil:
+		fmt.Fprintf(a.Stdout, "%s is written; the daemon uses it from its next start\n", key)
+	case slices.Contains(s.Restart, key):
+		fmt.Fprintf(a.Stdout, "%s is written, and needs a restart: `%s`\n", key, restartDaemon)
+	case strings.HasPrefix(now.From, config.EnvPrefix) || strings.HasPrefix(now.From, "--"):
+		fmt.Fprintf(a.Stdout, "%s is written, but %s overrides it: %s\n", key, now.From, showValue(now.Value))
+	default:
+		fmt.Fprintf(a.Stdout, "%s is %s now\n", key, showValue(now.Value))
+	}
+}

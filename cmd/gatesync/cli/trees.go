@@ -1,0 +1,194 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// listedTree is a tree in the output of `trees`. Path is empty if only other nodes have the tree.
+type listedTree struct {
+	Name string `json:"name"`
+	Path string `json:"path"`
+}
+
+func (a *app) treesCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "trees",
+		Short: "List, add or remove the trees of this node",
+		Long: `List the trees of this node with their directories. If the daemon runs, the list also
+has the trees of the cluster that this node does not have.`,
+		Example: "  gatesync trees\n  gatesync trees add certs=/etc/gateway/certs\n  gatesync trees remove certs",
+		Args:    noArgs,
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.printTrees(cmd.Context()) }
+	cmd.AddCommand(a.treesAddCmd(), a.treesRemoveCmd())
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) printTrees(ctx context.Context) error {
+	s, err := a.settings(ctx, false)
+	if err != nil {
+		return err
+	}
+	trees := listTrees(s)
+	if a.json {
+		return a.printJSON(list(trees))
+	}
+	rows := [][]string{{"TREE", "PATH"}}
+	for _, t := range trees {
+		path := "(not on this node)"
+		if t.Path != "" {
+			path = text.Path(t.Path)
+		}
+		rows = append(rows, []string{t.Name, path})
+	}
+	table(a.Stdout, rows)
+	return nil
+}
+
+func listTrees(s status.Settings) (trees []listedTree) {
+	for _, x := range s.InForce {
+		if isTreeKey(x.Key, ".path") {
+			trees = append(trees, listedTree{strings.TrimSuffix(strings.TrimPrefix(x.Key, "trees."), ".path"), x.Value})
+		}
+	}
+	for _, t := range s.ClusterTrees {
+		if !slices.ContainsFunc(trees, func(own listedTree) bool { return own.Name == t.Name }) {
+			trees = append(trees, listedTree{Name: t.Name})
+		}
+	}
+	slices.SortFunc(trees, func(a, b listedTree) int { return strings.Compare(a.Name, b.Name) })
+	return trees
+}
+
+func (a *app) treesAddCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "add NAME=PATH[,OPTION=VALUE…]",
+		Short: "Add a tree to this node",
+		Long: `Add a tree to gatesync.yaml and to the running daemon. The options are those of
+--tree in ` + "`gatesync up`" + `. A missing directory is created. Run the command on each
+node that is to have the tree.
+
+If the cluster has no tree of this name, the files in the directory become its
+content. Otherwise this node gets the cluster's files and rules, like a node that
+joins: a file that differs is saved as a conflict, and an additional one is held.`,
+		Example: "  gatesync trees add certs=/etc/gateway/certs\n  gatesync trees add sites=/etc/nginx/conf.d,preset=nginx",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && strings.Contains(args[0], "=") || len(args) == 2 && !strings.Contains(args[0], "=") {
+				return nil
+			}
+			return usage(cmd, errors.New("name one tree as NAME=PATH, for example certs=/etc/gateway/certs"))
+		},
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		t, err := config.ParseTree(strings.Join(args, "="))
+		if err != nil {
+			return usage(cmd, errors.New(strings.TrimPrefix(err.Error(), "--tree ")))
+		}
+		before, err := a.settings(cmd.Context(), false)
+		if err != nil {
+			return err
+		}
+		t, known := withFirstRules(t, before.ClusterTrees)
+		_, running, err := a.changeSettings(cmd.Context(), func() error { return config.AddTrees(a.dataDir, []config.Tree{t}) })
+		switch {
+		case err != nil:
+			return err
+		case a.json:
+			return a.printTrees(cmd.Context())
+		case !running:
+			fmt.Fprintf(a.Stdout, "tree %s is written; the daemon uses it from its next start\n"+
+				"if other nodes have this tree, `gatesync status` then shows whether their rules differ\n", t.Name)
+		case known:
+			fmt.Fprintf(a.Stdout, "tree %s is replicated to %s now; `gatesync wait` returns when it is complete\n", t.Name, text.Path(t.Path))
+		default:
+			fmt.Fprintf(a.Stdout, "the cluster has a new tree %s, with the files of %s\n"+
+				"on each other node that is to have it, run: gatesync trees add %[1]s=PATH\n", t.Name, text.Path(t.Path))
+		}
+		return nil
+	}
+	return a.jsonFlag(cmd)
+}
+
+// withFirstRules gives a tree the rules of a new tree, or those of the other nodes, and reports whether
+// the cluster has the tree.
+func withFirstRules(t config.Tree, all []status.ClusterTree) (_ config.Tree, known bool) {
+	i := slices.IndexFunc(all, func(c status.ClusterTree) bool { return c.Name == t.Name })
+	switch {
+	case i < 0:
+		t.Ignore = slices.Concat(manifest.Additions(t.Preset, t.Ignore), t.Ignore)
+	case t.Preset == "" || t.Preset == all[i].Preset:
+		rules := cluster.Rules{Preset: all[i].Preset, Ignore: all[i].Ignore}.With(t.Ignore)
+		t.Preset, t.Ignore = rules.Preset, rules.Ignore
+	}
+	return t, i >= 0
+}
+
+func (a *app) treesRemoveCmd() *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{
+		Use:   "remove NAME",
+		Short: "Stop replicating a tree on this node",
+		Long: `Remove a tree from gatesync.yaml and from the running daemon. No file is deleted: the
+directory stays as it is, and the other nodes and the history keep the tree.
+
+A tree with saved conflicts is refused, because the node would not keep their content.`,
+		Example: "  gatesync trees remove certs",
+		Args:    exactArgs("NAME"),
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "remove the tree even if it has saved conflicts")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		name := args[0]
+		if !force {
+			if err := a.checkNoConflicts(cmd.Context(), name); err != nil {
+				return err
+			}
+		}
+		_, running, err := a.changeSettings(cmd.Context(), func() error { return config.RemoveTree(a.dataDir, name) })
+		switch {
+		case err != nil:
+			return err
+		case a.json:
+			return a.printTrees(cmd.Context())
+		case !running:
+			fmt.Fprintf(a.Stdout, "tree %s is removed from gatesync.yaml; no file was deleted\n", name)
+		default:
+			fmt.Fprintf(a.Stdout, "this node no longer replicates tree %s; no file was deleted, and other nodes keep the tree\n", name)
+		}
+		return nil
+	}
+	return a.jsonFlag(cmd)
+}
+
+// checkNoConflicts returns an error if a running daemon has saved conflicts in a tree.
+func (a *app) checkNoConflicts(ctx context.Context, tree string) error {
+	err := a.withLocal(ctx, func(c pb.LocalClient) error {
+		s, err := client.Status(ctx, c)
+		for _, t := range s.Trees {
+			if t.Name == tree && t.Conflicts > 0 {
+				return fmt.Errorf("tree %s has %s on this node: restore or drop what `gatesync conflicts` lists, or add --force",
+					tree, text.Plural(t.Conflicts, "saved conflict"))
+			}
+		}
+		return err
+	})
+	if off := new(local.NotRunningError); errors.As(err, &off) {
+		fmt.Fprintln(a.Stderr, "no daemon runs, so the tree was not checked for saved conflicts")
+		return nil
+	}
+	return err
+}
