@@ -27,7 +27,9 @@ func TestConfigurationPage(t *testing.T) {
 		}
 	}
 	for f := range reflect.TypeFor[Tree]().Fields() {
-		exists[tag(f)] = true
+		if tag(f) != "-" {
+			exists[tag(f)] = true
+		}
 	}
 	for key := range exists {
 		if _, found := said[key]; !found {

@@ -6,20 +6,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/transport"
 )
 
 // treesTrial is a node gw1 with the tree conf, which has three files.
-type treesTrial struct{ secretTrial }
+type treesTrial struct {
+	secretTrial
+	secret string // the variable with the cluster's secret
+}
 
 func newTreesTrial(t *testing.T) (treesTrial, *daemontest.Process) {
-	s := treesTrial{newSecretTrial(t)}
+	s := treesTrial{newSecretTrial(t), "GATESYNC_SECRET=" + transport.NewSecretText()}
 	s.put("gw1-tree/a", "gw1-tree/b", "gw1-tree/c")
-	p := s.up()
+	p := s.up(s.secret)
+	t.Cleanup(func() { p.Stop(time.Minute) })
 	s.ok("wait")
 	return s, p
 }
@@ -59,20 +63,19 @@ func (s treesTrial) has(names ...string) {
 	})
 }
 
-func (s treesTrial) runDaemon(name string) *daemontest.Process {
+func (s treesTrial) runDaemon(name string) {
 	s.t.Helper()
 	cmd := exec.Command(os.Args[0], "run", "--data-dir", s.path(name))
 	cmd.Env = append(os.Environ(), asProgram, "GATESYNC_HTTP=off")
 	p := daemontest.Start(s.t, cmd, s.path(name+".log"))
+	s.t.Cleanup(func() { p.Stop(time.Minute) })
 	s.eventually(name+" answers", func() error { return says(run(s.t, "secret", "--data-dir", s.path(name)), exitDone, "secret") })
-	return p
 }
 
 func TestTreesAreAddedAndRemovedWithoutARestart(t *testing.T) {
 	t.Parallel()
 	s, _ := newTreesTrial(t)
-	token := strings.TrimSpace(s.ok("token", "--quiet"))
-	s.want(s.join("gw2", "GATESYNC_TOKEN="+token), exitDone, "joined")
+	s.want(s.join("gw2", s.secret), exitDone, "joined")
 	s.runDaemon("gw2")
 	gw2 := func(args ...string) result { return run(t, append(args, "--data-dir", s.path("gw2"))...) }
 
