@@ -51,6 +51,27 @@ func (c Config) settings(at keyPlaces) (list []Setting) {
 	return list
 }
 
+// FromCluster is From, or its end, for a value that the cluster's rules have changed.
+const FromCluster = "the cluster's rules"
+
+// WithClusterRules returns the settings of a node with the values of the trees in effective, which has
+// the cluster's rules merged in.
+func WithClusterRules(own []Setting, effective Config) []Setting {
+	all := slices.Clone(own)
+	for _, s := range effective.settings(nil) {
+		i := slices.IndexFunc(all, func(o Setting) bool { return o.Key == s.Key })
+		if i < 0 || !strings.HasPrefix(s.Key, "trees.") || all[i].raw == s.raw {
+			continue
+		}
+		from := FromCluster
+		if strings.HasSuffix(s.Key, ".ignore") && all[i].raw != "" {
+			from = all[i].From + ", and " + FromCluster
+		}
+		all[i].Value, all[i].raw, all[i].From = s.Value, s.raw, from
+	}
+	return all
+}
+
 // origin names the place that has set a key.
 func (p keyPlaces) origin(key string) string {
 	place, ok := p[key]

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/status"
@@ -17,19 +18,22 @@ func (n *Node) reportSettings(reload bool) (status.Settings, error) {
 	if err == nil && reload {
 		err = n.applyTrees(context.Background()) // it has its own timeout
 	}
-	s.ClusterTrees = n.clusterTrees()
+	s.InForce, s.ClusterTrees = config.WithClusterRules(s.InForce, n.effective(n.settings.current())), n.clusterTrees()
 	return s, err
 }
 
 // clusterTrees lists the trees of the cluster with the rules that a node copies when it adds one.
 func (n *Node) clusterTrees() (all []status.ClusterTree) {
-	common := n.report.CommonRules()
+	common := n.joinerRules()
 	for _, t := range n.log.Trees() {
 		tree := status.ClusterTree{Name: t.Name}
 		for _, r := range common {
 			if r.GetTree() == t.Name {
 				tree.Preset, tree.Ignore = r.GetPreset(), r.GetIgnore()
 			}
+		}
+		if rules.Of(n.log.Rules(), t.Name).Value(rules.Preset) != "" { // a copy would win over later changes
+			tree.Preset = ""
 		}
 		all = append(all, tree)
 	}

@@ -116,6 +116,8 @@ func (a *app) printSetResult(key string, s status.Settings, running bool) {
 		fmt.Fprintf(a.Stdout, "%s is written, and needs a restart: `%s`\n", key, restartDaemon)
 	case strings.HasPrefix(now.From, config.EnvPrefix) || strings.HasPrefix(now.From, "--"):
 		fmt.Fprintf(a.Stdout, "%s is written, but %s overrides it: %s\n", key, now.From, showValue(now.Value))
+	case strings.HasSuffix(now.From, config.FromCluster):
+		fmt.Fprintf(a.Stdout, "%s is %s now, with %s (see `gatesync rules`)\n", key, showValue(now.Value), config.FromCluster)
 	default:
 		fmt.Fprintf(a.Stdout, "%s is %s now\n", key, showValue(now.Value))
 	}

@@ -155,5 +155,9 @@ func TestHooksAndPatternsChangeWithoutARestart(t *testing.T) {
 	s.ok("config", "unset", "trees.conf.ignore")
 	s.has("gw1-tree/a")
 	s.eventually("x.skip is replicated", func() error { return says(s.command("cat", "x.skip"), exitDone, "x.skip") })
+	s.ok("rules", "set", "--tree", "conf", "preset=nginx")
+	s.want(s.command("config", "get", "trees.conf.preset"), exitDone, "nginx")
+	s.want(s.command("config", "set", "trees.conf.preset", "envoy"), exitDone, "is envoy now")
+	s.want(s.command("config", "unset", "trees.conf.preset"), exitDone, "is nginx now, with the cluster's rules")
 	s.want(s.command("config", "get", "trees.conf.pth"), exitFailed, `did you mean "trees.conf.path"`)
 }
