@@ -194,7 +194,7 @@ func (v consoleVisit) restoreAConflict() {
 func (v consoleVisit) approveADeletion() {
 	first, second := v.c.nodes[0], v.c.nodes[1]
 	name := func(i int) string { return fmt.Sprintf("%s/old-%02d.xml", v.dir, i) }
-	const files = 25
+	const files = 48 // each half is a mass deletion
 	for i := range files {
 		write(v.t, first.tree, name(i), name(i))
 	}
@@ -212,7 +212,7 @@ func (v consoleVisit) approveADeletion() {
 			return nil
 		})
 	}
-	remove(0, files-1, 24)
+	remove(0, files/2, 24)
 	const button = `a[href*="/act/approve"][href*="node=gw2"]:not([href*="path="])`
 	v.press(`nav a[href$="/held"]`)
 	v.reloadUntil(button)
@@ -227,14 +227,14 @@ func (v consoleVisit) approveADeletion() {
 	v.press(button)
 	v.shows("approve", "deletes 23 paths on all nodes", "old-23.xml")
 
-	remove(files-1, files, 24) // the preview has not shown this one
+	remove(files/2, files, 47) // the preview has not shown these
 	v.tabTo("main form button")
 	v.load(http.StatusConflict, chromedp.KeyEvent(kb.Enter))
-	v.shows("approve-outdated", "changed since the preview", "deletes 24 paths on all nodes")
-	if held := second.held(); held != 24 {
+	v.shows("approve-outdated", "changed since the preview", "deletes 47 paths on all nodes")
+	if held := second.held(); held != 47 {
 		v.t.Fatalf("an outdated preview has left %d held paths", held)
 	}
-	v.confirm("approve", "Approved 24 paths on gw2")
+	v.confirm("approve", "Approved 47 paths on gw2")
 	v.c.waitEqual(time.Minute)
 	if left, err := os.ReadDir(filepath.Join(first.tree, v.dir)); err != nil || len(left) != 3 { // the restored file, and those of the conflicts
 		v.t.Fatalf("gw1 has %v: %v", left, err)
