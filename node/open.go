@@ -432,7 +432,8 @@ func (n *Node) openDoors() (err error) {
 	if n.cfg.HTTP != "" {
 		n.page = n.statusPage(service)
 		console := page.NewConsole(n.page, links.sessions, n.file.Name, n.router.Client)
-		n.web, err = listenHTTP(web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger}, n.cfg.HTTPUnset)
+		cfg := web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger}
+		n.web, err = listenHTTP(cfg, n.cfg.HTTPUnset)
 		if err != nil {
 			return err
 		}
