@@ -236,7 +236,7 @@ func (v consoleVisit) approveADeletion() {
 	}
 	v.confirm("approve", "Approved 47 paths on gw2")
 	v.c.waitEqual(time.Minute)
-	if left, err := os.ReadDir(filepath.Join(first.tree, v.dir)); err != nil || len(left) != 3 { // the restored file, and those of the conflicts
+	if left, err := os.ReadDir(filepath.Join(first.tree, v.dir)); err != nil || len(left) != 3 { // one restored, two of conflicts
 		v.t.Fatalf("gw1 has %v: %v", left, err)
 	}
 }

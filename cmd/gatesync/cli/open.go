@@ -10,12 +10,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
-	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/internal/session"
 	"github.com/gatesync/gatesync/internal/text"
-	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -49,19 +47,12 @@ The link works once, within five minutes. The session ends after the time given 
 		if base = strings.TrimSuffix(base, "/"); base != "" && !isOrigin(base) {
 			return usage(cmd, fmt.Errorf("--url %q: give a scheme and a host without a path, like http://127.0.0.1:8000", base))
 		}
-		conn, err := local.Dial(cmd.Context(), a.dataDir)
-		if err != nil {
-			if none := config.Missing(a.dataDir); none != nil {
-				return a.noNode(none)
+		return a.withDaemon(cmd.Context(), func(conn grpc.ClientConnInterface) error {
+			if revoke {
+				return a.closePage(cmd.Context(), pb.NewPageClient(conn))
 			}
-			return err
-		}
-		defer conn.Close()
-		daemon := pb.NewPageClient(remote.ClaimSudo(conn, a.person()))
-		if revoke {
-			return a.closePage(cmd.Context(), daemon)
-		}
-		return a.openPage(cmd.Context(), daemon, base, duration)
+			return a.openPage(cmd.Context(), pb.NewPageClient(conn), base, duration)
+		})
 	}
 	return a.jsonFlag(cmd)
 }
