@@ -47,6 +47,7 @@ func Run(ctx context.Context, cfg config.Config) (Report, error) {
 // gatherFacts collects the facts, and the daemon's status if it answers. It visits all
 // trees at the same time, so that one that hangs does not delay the others.
 func gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Facts, now *status.Status, err error) {
+	cfg = datadir.WithClusterRules(cfg)
 	s, err := offline.Survey(ctx, cfg)
 	if err != nil {
 		return f, nil, err

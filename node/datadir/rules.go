@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/rules"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -30,9 +32,20 @@ func (d Dir) ReadRules(cluster string) (*pb.ClusterRules, error) {
 }
 
 // WriteRules saves the rules of a cluster. A cluster without rules has no file.
-func (d Dir) WriteRules(cluster string, rules *pb.ClusterRules) error {
-	if rules == nil {
+func (d Dir) WriteRules(cluster string, all *pb.ClusterRules) error {
+	if all == nil {
 		return os.RemoveAll(d.rulesPath())
 	}
-	return WriteJSON(d.rulesPath(), rulesFile{Cluster: cluster, Rules: rules})
+	return WriteJSON(d.rulesPath(), rulesFile{Cluster: cluster, Rules: all})
+}
+
+// WithClusterRules returns the settings with the cluster's rules that this node has last seen, if it can read them.
+func WithClusterRules(cfg config.Config) config.Config {
+	dir := Dir(cfg.DataDir)
+	file, err := dir.ReadNode()
+	if err != nil {
+		return cfg
+	}
+	saved, _ := dir.ReadRules(file.Cluster) // the daemon reports a damaged copy
+	return rules.Effective(cfg, saved)
 }

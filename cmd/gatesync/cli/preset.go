@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/datadir"
 )
 
 func (a *app) presetCmd() *cobra.Command {
@@ -50,7 +51,7 @@ The preset is a setting of this node, and takes effect after "gatesync config re
 		if err != nil {
 			return usage(cmd, err)
 		}
-		cluster := withClusterRules(config.Config{DataDir: cfg.DataDir, Trees: []config.Tree{{Name: tree.Name}}}).Trees[0]
+		cluster := datadir.WithClusterRules(config.Config{DataDir: cfg.DataDir, Trees: []config.Tree{{Name: tree.Name}}}).Trees[0]
 		if args[0] == "plain" && cmp.Or(cluster.Preset, "plain") != "plain" {
 			return fmt.Errorf("the cluster's preset %s wins over plain: change it with `gatesync rules set preset=plain`", cluster.Preset)
 		}

@@ -12,11 +12,9 @@ import (
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node"
-	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -41,7 +39,7 @@ of some nodes. A node's own settings win over the cluster's rules.`,
 			return a.showRules(res, tree)
 		})
 	}
-	cmd.AddCommand(a.rulesSetCmd(), a.rulesUnsetCmd(), a.rulesLogCmd())
+	cmd.AddCommand(a.rulesSetCmd(), a.rulesUnsetCmd(), a.rulesInheritCmd(), a.rulesLogCmd())
 	return a.jsonFlag(cmd)
 }
 
@@ -55,17 +53,6 @@ func readRules(ctx context.Context, c pb.LocalClient, tree string, req *pb.Rules
 		return nil, fmt.Errorf("the cluster has no tree %q; it has: %s", tree, strings.Join(res.GetTrees(), ", "))
 	}
 	return res, err
-}
-
-// withClusterRules returns the settings with the cluster's rules that this node has last seen, if it can read them.
-func withClusterRules(cfg config.Config) config.Config {
-	dir := datadir.Dir(cfg.DataDir)
-	file, err := dir.ReadNode()
-	if err != nil {
-		return cfg
-	}
-	saved, _ := dir.ReadRules(file.Cluster) // the daemon reports a damaged copy
-	return rules.Effective(cfg, saved)
 }
 
 // jsonRule is one value of a tree's rules. Each ignore pattern is one.

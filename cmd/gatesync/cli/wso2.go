@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/checkup"
+	"github.com/gatesync/gatesync/node/datadir"
 )
 
 // proposeWorkerRole prints the setting that a node needs beside a WSO2 worker.
@@ -13,7 +14,7 @@ func (a *app) proposeWorkerRole() {
 	if err != nil {
 		return // the start of the daemon reports it
 	}
-	facts := checkup.WSO2Facts(cfg)
+	facts := checkup.WSO2Facts(datadir.WithClusterRules(cfg))
 	if facts == nil || facts.WorkerPID == 0 {
 		return
 	}

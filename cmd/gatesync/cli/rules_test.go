@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/transport"
+)
+
+func TestRulesAreSetPreviewedAndInherited(t *testing.T) {
+	s := newSecretTrial(t)
+	if err := os.Mkdir(s.path("gw1-tree"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"a.bak", "b", "c", "d", "e"} {
+		s.save("gw1-tree/"+name, name)
+	}
+	p := s.up("GATESYNC_SECRET=" + transport.NewSecretText())
+	t.Cleanup(func() { p.Stop(time.Minute) })
+	s.want(s.command("wait"), exitDone, "")
+
+	s.want(s.command("rules", "set", "hooks.apply=true"), exitUsage, "is no rule")
+	s.want(s.command("rules", "set", "--tree", "other", "preset=nginx"), exitFailed, "no tree")
+	s.want(s.command("rules", "set", "ignore+=*.bak", "--dry-run"), exitDone, "on gw1: 1 path\n  a.bak\n")
+	s.want(s.command("rules", "log"), exitDone, "no rule has been set")
+	s.want(s.command("rules", "set", "ignore+=*.bak", "ignore+=*~", "guard.max_delete.count=1", "guard.max_delete.percent=1"),
+		exitDone, "version 1 of the rules is in force on 1 node")
+	s.want(s.command("rules", "log"), exitDone, " on gw1\n  guard.max_delete.count: 1\n")
+	s.want(s.command("why", "a.bak"), exitDone, "*.bak")
+
+	// init has written *~ into the node's settings, so it stays ignored until the node inherits it.
+	s.want(s.command("rules"), exitDone, "own settings of gw1")
+	s.want(s.command("rules", "set", "ignore-=*~", "--dry-run"), exitDone, "the own settings of gw1 win with ignore: *~")
+	s.want(s.command("rules", "inherit"), exitDone, "ignore: remove *~\ngatesync.yaml was changed")
+	s.save("gw1-tree/b~", "b")
+	s.want(s.command("rules", "unset", "ignore", "--dry-run"), exitDone, "so replicated, on gw1: 2 paths\n  a.bak\n  b~\n")
+
+	for _, name := range []string{"b", "c"} { // the default guard allows this
+		if err := os.Remove(s.path("gw1-tree/" + name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.eventually("the guard holds", func() error { return says(s.command("wait"), exitHeld, "") })
+}

@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/rules"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func (a *app) rulesInheritCmd() *cobra.Command {
+	var f ruleFlags
+	cmd := &cobra.Command{
+		Use:   "inherit [KEY...]",
+		Short: "Drop this node's own rules, so that the cluster's count",
+		Long: `Remove rules of a tree from this node's gatesync.yaml, and reload it. Without KEY, the
+command removes the keys and the ignore patterns that the cluster sets, too. The key
+"ignore" removes all own patterns, and ignore=PATTERN removes one. A node's guard
+limits are the same for all its trees. The daemon must run.`,
+		Example: "  gatesync rules inherit --dry-run\n  gatesync rules inherit --tree server preset",
+		Args:    cobra.ArbitraryArgs,
+	}
+	f.add(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return a.inheritRules(cmd.Context(), cmd, c, f, args) })
+	}
+	return a.jsonFlag(cmd)
+}
+
+func (a *app) inheritRules(ctx context.Context, cmd *cobra.Command, c pb.LocalClient, f ruleFlags, args []string) error {
+	res, err := f.read(ctx, cmd, c, &pb.RulesRequest{})
+	if err != nil {
+		return err
+	}
+	cfg, err := config.Load(a.dataDir, config.Source{})
+	if err != nil {
+		return err
+	}
+	tree, err := oneTree(cfg.Trees, f.tree)
+	if err != nil {
+		return fmt.Errorf("this node does not have tree %s: %w", f.tree, err)
+	}
+	cluster, own := rules.Of(res.GetRules(), f.tree), rules.Own(cfg.Guard, tree)
+	rest, err := remainingRules(cluster, own, args)
+	if err != nil {
+		return usage(cmd, err)
+	}
+	ask := &pb.ReportRulesRequest{Preview: &pb.RuleSet{Tree: f.tree, Rules: cluster.Proto()}, PreviewOwn: &pb.RuleSet{Rules: rest.Proto()}}
+	if res, err = c.Rules(ctx, &pb.RulesRequest{Ask: ask, OnlySelf: true}); err != nil {
+		return err
+	}
+	change := newRulesChange(f.tree, own, rest, res.GetReports())
+	a.showRulesPreview(change, f.dryRun)
+	if f.dryRun {
+		return a.endRulesChange(change, "")
+	}
+	done := ""
+	if change.Written = len(change.Changes) > 0; change.Written {
+		if err := a.dropOwnRules(ctx, f.tree, own, rest); err != nil {
+			return err
+		}
+		done = "gatesync.yaml was changed and reloaded"
+	}
+	if res, err = c.Rules(ctx, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{}, OnlySelf: true}); err != nil {
+		return err
+	}
+	for _, r := range res.GetReports() {
+		now := rules.FromProto(rules.Find(r.GetOwn(), f.tree).GetRules())
+		if wanted, _ := remainingRules(cluster, now, args); len(rules.Diff(now, wanted)) > 0 {
+			err = errors.New("the daemon still has own rules: run `gatesync config reload`; `gatesync config` shows if a variable sets them")
+		}
+	}
+	return errors.Join(a.endRulesChange(change, done), err)
+}
+
+// remainingRules returns the own rules that are left after the arguments of `rules inherit`.
+func remainingRules(cluster, own rules.Set, args []string) (rest rules.Set, err error) {
+	if len(args) == 0 {
+		return rules.Inherit(cluster, own), nil
+	}
+	rest = own
+	for _, arg := range args {
+		if pattern, ok := strings.CutPrefix(arg, "ignore="); ok {
+			rest, err = rest.Edit([]string{"ignore-=" + pattern})
+		} else {
+			rest, err = rest.Without([]string{arg})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return rest, nil
+}
+
+// dropOwnRules removes from the settings what rest lacks, and makes the daemon reload them.
+func (a *app) dropOwnRules(ctx context.Context, tree string, own, rest rules.Set) (err error) {
+	for _, key := range rules.Keys() {
+		setting := "trees." + tree + "." + key
+		if key == rules.DeleteCount || key == rules.DeletePercent {
+			setting = key
+		}
+		switch {
+		case slices.Equal(own[key], rest[key]):
+		case len(rest[key]) == 0:
+			err = config.Unset(a.dataDir, setting)
+		default:
+			err = config.Set(a.dataDir, setting, strings.Join(rest[key], "\n"))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if _, err := a.settings(ctx, true); err != nil {
+		return fmt.Errorf("gatesync.yaml was changed, but the daemon did not reload it: %w", err)
+	}
+	return nil
+}
