@@ -23,7 +23,8 @@ func TestWithTrees(t *testing.T) {
 			t.Errorf("%+v", c.Trees)
 		}
 	}
-	if text, err := withTree([]byte("trees: [] # none"), Tree{Name: "a", Path: "/a"}); string(text) != "trees:  # none\n  - name: a\n    path: /a\n" {
+	text, err := withTree([]byte("trees: [] # none"), Tree{Name: "a", Path: "/a"})
+	if string(text) != "trees:  # none\n  - name: a\n    path: /a\n" {
 		t.Errorf("%q, %v", text, err)
 	}
 }

@@ -57,7 +57,7 @@ func TestReloadableKeysAreTakenOver(t *testing.T) {
 		"http_token": "correct horse battery", "limit": "5MB/s", "voters": "3", "members_max": "9", "reap_after": "1h",
 		"leave_on_stop": "true", "forget_after": "2h", "history.keep": "5d", "history.revisions": "500",
 		"ready.max_lag": "9s", "ready.without_quorum": "drain", "log.level": "debug",
-		"guard.max_delete.count": "7", "guard.max_delete.percent": "70",
+		"guard.max_delete.count": "7", "guard.max_delete.percent": "70", "notify": "http://127.0.0.1:1/", "notify_after": "7m",
 	}
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "gatesync.yaml"), []byte("name: gw1\n"), 0o600); err != nil {

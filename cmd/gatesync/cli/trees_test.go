@@ -161,3 +161,24 @@ func TestHooksAndPatternsChangeWithoutARestart(t *testing.T) {
 	s.want(s.command("config", "unset", "trees.conf.preset"), exitDone, "is nginx now, with the cluster's rules")
 	s.want(s.command("config", "get", "trees.conf.pth"), exitFailed, `did you mean "trees.conf.path"`)
 }
+
+func TestStandbyCopyStartsWithoutARestart(t *testing.T) {
+	t.Parallel()
+	s, _ := newTreesTrial(t)
+	if err := os.Symlink(s.path("gw1-tree"), s.path("link")); err != nil {
+		t.Fatal(err)
+	}
+	s.ok("config", "set", "trees.conf.link", s.path("link"))
+	s.ok("config", "set", "trees.conf.standby", s.path("standby"))
+	s.has("standby/a")
+	s.ok("config", "set", "guard.max_delete.count", "5") // reopens the tree under the same guard of the copy
+	s.put("gw1-tree/d")
+	s.has("standby/d")
+	s.ok("config", "unset", "trees.conf.standby")
+	s.eventually("status has no standby copy", func() error {
+		if says(s.command("status", "--json"), exitDone, s.path("standby")) == nil {
+			return errors.New("it is still listed")
+		}
+		return nil
+	})
+}
