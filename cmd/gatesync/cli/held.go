@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -30,7 +31,8 @@ change is neither replicated nor undone. Guards hold:
 
 Use ` + "`gatesync approve`" + ` to replicate held changes, or ` + "`gatesync restore`" + ` to undo them.
 Long lists are grouped by directory. --json lists every path. --all lists every
-path of every node, or with --node of that node.
+path of every node that answers, or with --node of that node. --all-nodes fails
+if a node does not answer.
 
 Without a daemon, the limit on deletions and the check hook have only judged the
 edits up to the last resync.`,
@@ -41,9 +43,13 @@ edits up to the last resync.`,
 	}
 	on.nodeFlag(cmd)
 	all := cmd.Flags().Bool("all", false, "list every path; without --node, those of all nodes")
+	allNodes := cmd.Flags().Bool("all-nodes", false, "list the held changes of all nodes, and fail if one does not answer")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		on.all = *all && on.node == ""
-		if on.all && local.Absent(cmd.Context(), a.dataDir) {
+		if *allNodes && on.node != "" {
+			return usage(cmd, errors.New("use either --node or --all-nodes"))
+		}
+		on.all, on.ownExit = *allNodes || *all && on.node == "", !*allNodes
+		if on.all && on.ownExit && local.Absent(cmd.Context(), a.dataDir) {
 			on.all = false
 			fmt.Fprintln(a.Stderr, "no daemon is running, so the other nodes are not asked")
 		}

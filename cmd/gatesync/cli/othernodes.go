@@ -29,6 +29,8 @@ type nodeChoice struct {
 	node  string
 	all   bool
 	trees []string // with all, nodes that have none of these are left out
+	// ownExit makes the exit code that of this node alone, for an --all that scripts know from one node.
+	ownExit bool
 }
 
 // nodeFlag adds --node to a command.
@@ -81,7 +83,11 @@ func (a *app) onNodes(ctx context.Context, c nodeChoice, here func(context.Conte
 	if err != nil {
 		return err
 	}
-	return errors.Join(a.printResults(results), a.reportFailures(results))
+	printErr, failures := a.printResults(results), a.reportFailures(results)
+	if c.ownExit && !slices.ContainsFunc(results, func(r *nodeResult) bool { return r.own && r.err != nil }) {
+		failures = nil
+	}
+	return errors.Join(printErr, failures)
 }
 
 // runningNode reaches this node for a command that needs the daemon.
@@ -104,6 +110,7 @@ func (a *app) nameNode(err error) error {
 // nodeResult is what a command has printed for one node.
 type nodeResult struct {
 	node           string
+	own            bool
 	stdout, stderr bytes.Buffer
 	err            error
 }
@@ -119,7 +126,7 @@ func (a *app) askAll(ctx context.Context, trees []string, work nodeWork) (result
 		var asking errgroup.Group
 		asking.SetLimit(maxParallelNodes)
 		for _, m := range s.Members {
-			r, there, conn := &nodeResult{node: m.Name}, *a, pb.NewLocalClient(daemon)
+			r, there, conn := &nodeResult{node: m.Name, own: m.ID == s.Node.ID}, *a, pb.NewLocalClient(daemon)
 			results = append(results, r)
 			there.Stdout, there.Stderr = &r.stdout, &r.stderr
 			if m.ID != s.Node.ID {

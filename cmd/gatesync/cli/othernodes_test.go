@@ -132,6 +132,8 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	s.want(s.command("move", "/srv", "--node", "edge"), exitUsage, "only --back")
 	s.want(s.command("drain", "--node", "edge", "--for", "0s"), exitDone, "the daemon has stopped")
 	s.want(s.command("conflicts", "--all"), exitFailed, "edge does not answer")
+	s.want(s.command("held", "--all"), exitDone, "gw1: nothing is held") // as in releases that asked no other node
+	s.want(s.command("held", "--all-nodes"), exitFailed, "edge does not answer")
 }
 
 // Each gatesync command of docs/operations.md acts on the cluster, or takes --node, or is known to need the machine.
