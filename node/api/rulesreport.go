@@ -102,7 +102,8 @@ func (p *ignorePreview) unpacked(dir manifest.Path) bool {
 }
 
 func (p *ignorePreview) walk(ctx context.Context, dir manifest.Path) error {
-	entries, err := vfs.PassLong(p.gate, "readdir", func() ([]fs.DirEntry, error) { return os.ReadDir(filepath.Join(p.root, string(dir))) }, nil)
+	list := func() ([]fs.DirEntry, error) { return os.ReadDir(filepath.Join(p.root, string(dir))) }
+	entries, err := vfs.PassLong(p.gate, "readdir", list, nil)
 	if err != nil && (dir == "" || !errors.Is(err, fs.ErrNotExist)) || ctx.Err() != nil {
 		return errors.Join(err, ctx.Err())
 	}
