@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -69,7 +70,9 @@ func (n *Node) announce(ctx context.Context) error {
 			return err
 		case <-changed:
 			cancel()
-			<-ended
+			if err := <-ended; err != nil && !errors.Is(err, context.Canceled) {
+				return err
+			}
 		}
 	}
 }

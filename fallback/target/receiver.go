@@ -152,7 +152,9 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 	if err := admitted(); err != nil {
 		return err
 	}
-	welcome := &pb.PushWelcome{Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true}
+	welcome := &pb.PushWelcome{
+		Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true,
+	}
 	welcome.TakesRules, welcome.TakesCopy = true, true
 	if seconds := hello.GetCopy().GetTimeoutSeconds(); seconds > 0 {
 		l.beat.Reset(min(heartbeatInterval, time.Duration(seconds)*time.Second/4))

@@ -101,7 +101,8 @@ func (r *Receiver) receiveTree(
 	ctx context.Context, l *link, hello *pb.PushHello, m *pb.PushTree, tree config.Tree, timeout time.Duration,
 ) error {
 	var release func()
-	if err := retryFor(ctx, timeout, func() (err error) { release, err = r.claim(tree.Name, hello.GetDryRun()); return err }, isBusy); err != nil {
+	claim := func() (err error) { release, err = r.claim(tree.Name, hello.GetDryRun()); return err }
+	if err := retryFor(ctx, timeout, claim, isBusy); err != nil {
 		return err
 	}
 	x := &treeReceiver{

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
@@ -109,11 +110,11 @@ func (o *Options) localRoute() (dialer, error) {
 			return connection{}, err
 		}
 		here, there := net.Pipe()
-		served := make(chan error, 1)
-		go func() { served <- receiver.Serve(ctx, there) }() // end waits for it
+		var serving sync.WaitGroup
+		serving.Go(func() { _ = receiver.Serve(ctx, there) }) // the push has the same error
 		return connection{here, func(err error) error {
 			_ = here.Close()
-			<-served // the push has the same error
+			serving.Wait()
 			return errors.Join(err, receiver.Close())
 		}}, nil
 	}, nil

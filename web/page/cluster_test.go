@@ -69,7 +69,9 @@ func troubledCluster() *fakeCluster {
 	s := troubled()
 	c := &fakeCluster{scene: s, files: manifest.New(), content: map[manifest.Digest]string{}}
 	c.saved = fmt.Sprintf(ordersText, 75) + "<more/>\n"
-	c.write("first release", map[string]string{"api/": "", "api/orders.xml": fmt.Sprintf(ordersText, 10), "api.txt": "a\n", "logo.png": "\x00PNG"})
+	c.write("first release", map[string]string{
+		"api/": "", "api/orders.xml": fmt.Sprintf(ordersText, 10), "api.txt": "a\n", "logo.png": "\x00PNG",
+	})
 	c.write("", map[string]string{"api/orders.xml": "", ordersPath: fmt.Sprintf(ordersText, 10)})
 	hostile := map[string]string{"a&b=c#d +%41\xff.xml": "odd\n"}
 	for _, name := range hostileNames {
