@@ -55,12 +55,15 @@ func (c Config) settings(at keyPlaces) (list []Setting) {
 const FromCluster = "the cluster's rules"
 
 // WithClusterRules returns the settings of a node with the values of the trees in effective, which has
-// the cluster's rules merged in.
+// the cluster's rules merged in. The guard has the limits of these rules if all trees have the same.
 func WithClusterRules(own []Setting, effective Config) []Setting {
 	all := slices.Clone(own)
+	if limit := commonLimit(effective.Trees); limit != nil {
+		effective.Guard.MaxDelete = *limit
+	}
 	for _, s := range effective.settings(nil) {
 		i := slices.IndexFunc(all, func(o Setting) bool { return o.Key == s.Key })
-		if i < 0 || !strings.HasPrefix(s.Key, "trees.") || all[i].raw == s.raw {
+		if i < 0 || !strings.HasPrefix(s.Key, "trees.") && !strings.HasPrefix(s.Key, "guard.") || all[i].raw == s.raw {
 			continue
 		}
 		from := FromCluster
@@ -70,6 +73,17 @@ func WithClusterRules(own []Setting, effective Config) []Setting {
 		all[i].Value, all[i].raw, all[i].From = s.Value, s.raw, from
 	}
 	return all
+}
+
+// commonLimit returns the limit that the cluster's rules give to all of the trees, or nil.
+func commonLimit(trees []Tree) (limit *MaxDelete) {
+	for _, t := range trees {
+		if t.MaxDelete == nil || limit != nil && *limit != *t.MaxDelete {
+			return nil
+		}
+		limit = t.MaxDelete
+	}
+	return limit
 }
 
 // origin names the place that has set a key.
