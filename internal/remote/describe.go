@@ -40,8 +40,12 @@ func treeAction(req any) []string {
 		if h := r.GetHeader(); h.GetAuthor() != "" {
 			return []string{"commit", option("--tree", h.GetTree()), option("--message", h.GetMessage())}
 		}
-	case *pb.PutRules:
-		return []string{"rules set", option("--tree", r.GetTree())}
+	case *pb.PutRules: // it has all rules that the tree gets
+		var rules []string
+		for _, rule := range r.GetRules() {
+			rules = append(rules, rule.GetKey()+"="+rule.GetValue())
+		}
+		return []string{"set the rules of", text.Quote(r.GetTree()), "to", listed(rules), when(len(rules) == 0, "none")}
 	case *pb.BeginDeploymentRequest:
 		return []string{"deploy begin", option("--tree", r.GetHeader().GetTree())}
 	case *pb.CommitDeploymentRequest:
@@ -59,8 +63,6 @@ func clusterAction(req any) []string {
 		return []string{
 			"drain", when(r.GetStay(), "--stay"), when(r.GetUndo(), "--undo"), when(stops, "--for "+time.Duration(r.GetForNs()).String()),
 		}
-	case *pb.PutRules:
-		return []string{"rules set", option("--tree", r.GetTree())}
 	case *pb.LeaveRequest:
 		return []string{"leave", when(r.GetForce(), "--force")}
 	case *pb.RemoveNodeRequest:
