@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -128,6 +129,9 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	if verb == loop.Approve && r.ruled > 0 {
 		r.dropRefused(ctx, trees, paths)
 	}
+	if verb == loop.Restore && r.ruled > 0 {
+		awaitRestored(ctx, trees)
+	}
 	if missing != nil {
 		r.failed = append(r.failed, missing.Error())
 	}
@@ -158,6 +162,20 @@ func rule(ctx context.Context, trees []*trees.Tree, verb loop.Verb, paths []mani
 		r.ruled += n
 	}
 	return r
+}
+
+// restoreTimeout bounds the wait for restored files, whose content may have to come from another node.
+const restoreTimeout = 10 * time.Second
+
+// awaitRestored gives the trees time to put the files back, so that a script finds them after the command.
+func awaitRestored(ctx context.Context, list []*trees.Tree) {
+	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
+	defer cancel()
+	for _, t := range list {
+		if t.Release.Status().Hold == nil { // edits wait for the end of a hold
+			_ = t.Syncer.Settle(ctx) // the tree goes on, and `gatesync wait` reports what it lacks
+		}
+	}
 }
 
 // dropRefused waits until the check has judged approved paths (none: all), and counts those that it
