@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -129,7 +130,9 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 			return a.printJSON(newJSONConflicts(all))
 		}
 		if len(all) == 0 {
-			fmt.Fprintln(a.Stdout, "no conflicts")
+			if fmt.Fprintln(a.Stdout, "no conflicts"); a.isHere(on) {
+				a.pointToOthers(ctx, c, diagnosis.MemberConflicts, "gatesync conflicts --all")
+			}
 			return nil
 		}
 		rows := [][]string{{"ID", "TREE", "TIME", "WINNER", "SIZE", "PATH"}}

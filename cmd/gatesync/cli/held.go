@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -57,6 +58,9 @@ edits up to the last resync.`,
 			res, err := c.Held(ctx, &pb.HeldRequest{Look: true})
 			if err != nil {
 				return err
+			}
+			if len(res.GetItems()) == 0 && a.isHere(on) {
+				defer a.pointToOthers(ctx, c, diagnosis.MemberHeld, "gatesync held --all")
 			}
 			return a.showHeld(res.GetItems(), *all)
 		})

@@ -32,7 +32,7 @@ func startMember(s secretTrial, name string, flags ...string) {
 		"--tree", "conf=" + s.path(name+"-tree"),
 	}, flags...)...)
 	cmd.Env = append(os.Environ(), asProgram)
-	daemontest.Start(s.t, cmd, s.path(name+".log"))
+	s.t.Cleanup(daemontest.Start(s.t, cmd, s.path(name+".log")).Kill)
 	s.eventually(name+" answers", func() error { return says(s.command("verify", "--node", name), exitDone, "no drift") })
 }
 
@@ -70,11 +70,15 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	}
 	soon(exitDone, "`gatesync held --node edge"+here, "status")
 	s.want(s.command("held", "--node", "edge"), exitDone, "`gatesync restore [PATH…] --node edge"+here)
+	soon(exitDone, "other nodes have some: `gatesync held --all", "held")
 	s.want(s.command("held", "--all"), exitDone, "gw1: nothing is held")
 	s.want(s.command("held", "--all", "--json"), exitDone, `"node": "edge"`)
 	s.want(s.command("why", "api/1.xml"), exitDone, "`gatesync held --node edge"+here)
 	s.want(s.command("status", "--node", "edge"), exitDone, "--node edge"+here)
 	s.want(runWith(t, []string{"SUDO_USER=alice"}, "restore", "--node", "edge", "--data-dir", s.path("gw1")), exitDone, "restored")
+	if back, err := os.ReadDir(s.path("edge-tree/api")); len(back) != files {
+		t.Errorf("%d of %d files are back when restore returns: %v", len(back), files, err)
+	}
 	soon(exitDone, "no drift", "verify", "--node", "edge")
 
 	// An edit of a held tree loses against the one that is committed meanwhile.

@@ -44,6 +44,7 @@ func (s secretTrial) up(environ ...string) *daemontest.Process {
 		"--tree", "conf="+s.path("gw1-tree"))
 	cmd.Env = append(append(os.Environ(), asProgram), environ...)
 	p := daemontest.Start(s.t, cmd, s.path("log"))
+	s.t.Cleanup(p.Kill)
 	s.eventually("gw1 answers", func() error { return says(s.command("secret"), exitDone, "secret") })
 	return p
 }

@@ -167,7 +167,7 @@ A tree with saved conflicts is refused, because the node would not keep their co
 		case !running:
 			fmt.Fprintf(a.Stdout, "tree %s is removed from gatesync.yaml; no file was deleted\n", name)
 		default:
-			fmt.Fprintf(a.Stdout, "this node no longer replicates tree %s; no file was deleted, and other nodes keep the tree\n", name)
+			fmt.Fprintf(a.Stdout, "this node no longer replicates tree %s; no file was deleted, and the cluster keeps the tree\n", name)
 		}
 		return nil
 	}
