@@ -69,6 +69,10 @@ func TestNoDaemon_AdviceOfResyncWorks(t *testing.T) {
 	b.must("conflicts", "restore", "--all")
 	expectAnswer(t, a.ask("cat", "a.xml"), 0, "mine")
 
+	remove(t, b.tree, "")
+	expectAnswer(t, b.follow(b.ask("resync", "--quiet"), "restore"), 0, "restored")
+	expectFiles(t, map[string]string{"a.xml": "mine", "apis/59.xml": "59"}, b)
+
 	for _, verb := range []string{"restore", "approve"} {
 		remove(t, b.tree, "apis")
 		resync := b.ask("resync", "--quiet")

@@ -88,7 +88,7 @@ func runFor(ctx context.Context, cfg config.Config, o VisitOptions, work func(co
 		ran <- err
 	}()
 	err = work(ctx, n)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
+	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(cause, context.Canceled) {
 		err = cause // the node failed first, and err is only a result of that
 	}
 	cancel(nil)

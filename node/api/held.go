@@ -129,7 +129,7 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	if verb == loop.Approve && r.ruled > 0 {
 		r.dropRefused(ctx, trees, paths)
 	}
-	if verb == loop.Restore && r.ruled > 0 {
+	if verb == loop.Restore && r.ruled > 0 && len(r.failed) == 0 {
 		awaitRestored(ctx, trees)
 	}
 	if missing != nil {
@@ -173,9 +173,33 @@ func awaitRestored(ctx context.Context, list []*trees.Tree) {
 	defer cancel()
 	for _, t := range list {
 		if t.Release.Status().Hold == nil { // edits wait for the end of a hold
-			_ = t.Syncer.Settle(ctx) // the tree goes on, and `gatesync wait` reports what it lacks
+			_ = awaitFiles(ctx, t) // the tree goes on, and `gatesync wait` reports what it lacks
 		}
 	}
+}
+
+// awaitFiles waits until a tree has its root, which may just be made anew, and all files that it may place.
+func awaitFiles(ctx context.Context, t *trees.Tree) error {
+	for {
+		next := t.Syncer.NextRound()
+		st, err := t.Syncer.Status(ctx)
+		if err != nil {
+			return err
+		}
+		if st.Loop.RootLost == "" {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-next:
+		}
+	}
+	if err := t.Syncer.Settle(ctx); err != nil {
+		return err
+	}
+	view, _ := t.Release.View(t.Config.Name)
+	return t.Syncer.WaitApplied(ctx, view.Revision)
 }
 
 // dropRefused waits until the check has judged approved paths (none: all), and counts those that it

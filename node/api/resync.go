@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/wait"
 	"github.com/gatesync/gatesync/work"
 )
@@ -98,8 +100,16 @@ func (r Resync) Run(ctx context.Context, set *trees.Set) error {
 	return r.Send(&pb.ResyncEvent{Of: &pb.ResyncEvent_Summary{Summary: sum}})
 }
 
+// rootMissing reports whether a tree has no directory that it could use. An emptied one names its remedies itself.
+func rootMissing(t *trees.Tree) bool {
+	lost, bare := t.Syncer.Worktree().Root().State()
+	return lost != "" && !bare
+}
+
 func (r Resync) converge(ctx context.Context, set *trees.Set) error {
-	if err := set.Settle(ctx, r.Trees); err != nil {
+	if err := set.Settle(ctx, r.Trees); errors.Is(err, worktree.ErrRootLost) && slices.ContainsFunc(r.Trees, rootMissing) {
+		return fmt.Errorf("%w; mount it if it is on another disk, or `gatesync restore` makes it anew", err)
+	} else if err != nil {
 		return err
 	}
 	if err := r.Log.Barrier(ctx); err != nil {

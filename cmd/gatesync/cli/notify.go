@@ -6,11 +6,10 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/notify"
 	"github.com/gatesync/gatesync/internal/text"
-	"github.com/gatesync/gatesync/node/local"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -91,13 +90,5 @@ notify. The daemon tries once, and the command fails if the message is not accep
 
 // withNotifier calls fn with the notifier of the running daemon.
 func (a *app) withNotifier(ctx context.Context, fn func(pb.NotifyClient) error) error {
-	conn, err := local.Dial(ctx, a.dataDir)
-	if err != nil {
-		if none := config.Missing(a.dataDir); none != nil {
-			return a.noNode(none)
-		}
-		return err
-	}
-	defer conn.Close()
-	return fn(pb.NewNotifyClient(conn))
+	return a.withDaemon(ctx, func(daemon grpc.ClientConnInterface) error { return fn(pb.NewNotifyClient(daemon)) })
 }

@@ -2,12 +2,14 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node"
@@ -73,6 +75,9 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 		err := a.resync(ctx, &pb.ResyncRequest{DryRun: dryRun, Trees: trees}, use, r)
 		r.bar.end()
 		if err != nil && ctx.Err() != nil && cmd.Context().Err() == nil {
+			if errors.Is(err, cluster.ErrNoQuorum) {
+				r.waiting = "no leader has answered"
+			}
 			return fmt.Errorf("the resync has not ended within %s%s; run it again to continue", timeout, because(a.advise(r.waiting)))
 		}
 		if err != nil {
