@@ -24,7 +24,8 @@ QUICKLY     := -gcflags='github.com/...=-N -l -dwarf=false' -ldflags='-s -w'
 RACETEST    := $(if $(shell command -v gcc cc),CGO_ENABLED=1 go test -race,go test) -json -vet=off
 # How many packages, or tests with real processes, run at once. They mostly wait, so this number keeps two cores busy.
 WAITING     ?= 4
-# How many tests of one package run at once. Most wait for a timer or a disk.
+# How many tests of one package run at once. Most wait for a timer or a disk. Under the race detector
+# they compute instead, and so many would miss the timeouts of Raft.
 TOGETHER    ?= 8
 # The tests that also run with the next format of the log (raftstore/machine/newest_next.go).
 NEXT        := Format|Version|Snapshot|Machine|Authority
@@ -72,7 +73,7 @@ test-all: ## the rest: the race detector, all scenarios with real processes, fau
 	@{ guests=$$(mktemp); trap 'rm -f "$$guests"' EXIT; \
 	   chrt --idle 0 go test -json -count=1 -timeout 90m $(TESTFLAGS) ./integration/nfs >"$$guests" 2>&1 & \
 	   $(if $(ALSO),go test -json -count=1 -timeout 15m $(TESTFLAGS) $(ALSO);) \
-	   $(RACETEST) -parallel $(TOGETHER) -timeout 30m $(TESTFLAGS) $(CONCURRENT); \
+	   $(RACETEST) -parallel $(WAITING) -timeout 30m $(TESTFLAGS) $(CONCURRENT); \
 	   go test -json -vet=off -tags gatesync_nextformat $(TESTFLAGS) -run '$(NEXT)' ./raftstore/...; \
 	   go test -json -count=1 -timeout 60m -parallel $(WAITING) -skip '$(FIRST)$(if $(WITHOUT),|$(WITHOUT))' $(TESTFLAGS) ./integration; \
 	   wait; cat "$$guests"; } 2>&1 | $(SUMMARY)
@@ -83,7 +84,7 @@ screenshots: ## the status page in all sizes and colours, as pictures in bin/scr
 	cp bin/screenshots/well-1400-light.png docs/status-page.png
 
 test-unit: ## the tests without other processes, under the race detector
-	@$(RACETEST) -parallel $(TOGETHER) -timeout 30m $(TESTFLAGS) $(IN_PROCESS) 2>&1 | $(SUMMARY)
+	@$(RACETEST) -parallel $(WAITING) -timeout 30m $(TESTFLAGS) $(IN_PROCESS) 2>&1 | $(SUMMARY)
 
 test-integration: ## real processes alone; TESTFLAGS='-run X', GATESYNC_LONG=1 for the full lengths
 	go test -v -count=1 -timeout 60m -parallel $(WAITING) $(TESTFLAGS) ./integration

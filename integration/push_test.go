@@ -190,7 +190,7 @@ func TestPushToNoTarget(t *testing.T) {
 	b := newPushBed(t)
 	files(t, b.src, some(1))
 	for what, c := range map[string]struct{ script, says string }{
-		"no binary":        {"echo 'sh: 1: gatesync: not found' >&2; exit 127", "--remote-binary"},
+		"no binary":        {"echo 'sh: 1: gatesync: not found' >&2; exit 127", "--rsync-path"},
 		"ssh fails":        {"echo 'Permission denied (publickey).' >&2; exit 255", "Permission denied"},
 		"an older one":     {"echo 'unknown command \"receive\"' >&2; exit 2", "same version"},
 		"chatter":          {"echo welcome to this host; exit 0", "welcome to this host"},

@@ -48,7 +48,7 @@ func newGateway(t *testing.T, name string) *gateway {
 		}
 		if t.Failed() {
 			lines := strings.Split(g.log.String(), "\n")
-			t.Logf("--- %s\n%s", name, strings.Join(lines[max(0, len(lines)-40):], "\n"))
+			t.Logf("---- %s\n%s", name, strings.Join(lines[max(0, len(lines)-40):], "\n"))
 		}
 	})
 	return g

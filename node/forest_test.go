@@ -36,9 +36,8 @@ func memory(t *testing.T) string {
 
 // Many observers join one member. All of them get everything, and no node sends content more often
 // than it has children. If inner nodes of the tree die, the others are delayed only for moments.
-// GATESYNC_LONG=1 runs a hundred observers.
+// GATESYNC_LONG=1 runs a hundred observers. The test runs alone, because its nodes need the processor.
 func TestPromise_Converge_TreeOfFollowers(t *testing.T) {
-	t.Parallel()
 	n := 14
 	if os.Getenv("GATESYNC_LONG") != "" {
 		n = 100

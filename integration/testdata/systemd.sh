@@ -85,7 +85,7 @@ step start # the test looks for this line
 echo one >"$root/srv/conf/one"
 on gatesync up --service --name gw1 --listen 127.0.0.1:7946 --tree conf=/srv/conf
 within 60 on sh -c 'gatesync log one | grep one'
-if on gatesync status | grep -A9 attention; then false; fi
+within 30 on sh -c 'gatesync status >/tmp/status && ! grep -A9 attention /tmp/status' # it is ready a moment after its election
 
 step reload
 on systemctl reload gatesync
