@@ -50,7 +50,7 @@ func (c Client) Find(ctx context.Context, tree string, paths []string, at histor
 	return l, nil
 }
 
-// FindTree is Find for commands that need one tree.
+// FindTree is Find for commands that need one tree. It defaults to the only tree of this node.
 func (c Client) FindTree(ctx context.Context, tree string, paths []string, at history.Point) (Location, error) {
 	l, err := c.Find(ctx, tree, paths, at)
 	if err != nil || l.Tree != "" {
@@ -59,6 +59,9 @@ func (c Client) FindTree(ctx context.Context, tree string, paths []string, at hi
 	s, err := Status(ctx, c)
 	if err != nil {
 		return l, err
+	}
+	if len(s.Trees) == 1 {
+		return c.Find(ctx, s.Trees[0].Name, paths, at)
 	}
 	var names []string
 	for _, t := range s.Trees {

@@ -250,6 +250,7 @@ func (s *localService) pathIn(ctx context.Context, tree, path string) (string, m
 			having = append(having, t.Name)
 		}
 	}
+	own := s.cfg.Trees.Wanted()
 	switch {
 	case len(all) == 1:
 		return all[0], p, nil
@@ -257,6 +258,8 @@ func (s *localService) pathIn(ctx context.Context, tree, path string) (string, m
 		return having[0], p, nil
 	case len(all) == 0:
 		return "", "", errors.New("this node does not know yet which trees there are: try again in a moment")
+	case len(own) == 1 && (len(having) == 0 || slices.Contains(having, own[0].Name)):
+		return own[0].Name, p, nil
 	}
 	return "", "", status.Errorf(codes.InvalidArgument, "choose a tree with --tree: %s", strings.Join(all, ", "))
 }
