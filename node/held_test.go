@@ -109,7 +109,7 @@ func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
 		}
 		return g.local(func(ctx context.Context, c pb.LocalClient) error {
 			res, err := c.Resolve(ctx, &pb.ResolveRequest{Action: "approve"})
-			if err == nil && !strings.Contains(res.GetNote(), "held on gw2: run the command there") {
+			if err == nil && !strings.Contains(res.GetNote(), "held on gw2: repeat the command with --node gw2") {
 				err = errors.New("it does not name gw2")
 			}
 			return err

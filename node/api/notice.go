@@ -38,7 +38,7 @@ func notice(ctx context.Context, list []*trees.Tree) error {
 }
 
 // nothingHeld says that a decision about paths (none: all) has no object on this node, and
-// where it has one.
+// in a second line where it has one.
 func (s *localService) nothingHeld(tree string, paths []manifest.Path) string {
 	what := "nothing is held, refused or rejected on this node"
 	if len(paths) > 0 {
@@ -57,7 +57,7 @@ func (s *localService) nothingHeld(tree string, paths []manifest.Path) string {
 		}
 	}
 	if len(others) > 0 {
-		what += fmt.Sprintf(". Something is held on %s: run the command there", strings.Join(others, ", "))
+		what += fmt.Sprintf("\nSomething is held on %s: repeat the command with --node %s", strings.Join(others, ", "), others[0])
 	}
 	return what
 }

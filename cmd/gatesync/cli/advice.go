@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 // advisedCommand matches a command in a message that is meant to be run on this node.
@@ -57,4 +58,18 @@ func (a *app) adviseError(err error) error {
 		return nil
 	}
 	return &advisedError{a.advise(err.Error()), err}
+}
+
+// adviseUnknownConflict points to the other nodes if err says that this node lacks a conflict. It compares
+// the text, because the error has come over gRPC.
+func (a *app) adviseUnknownConflict(err error) error {
+	if err == nil || a.otherNode != "" {
+		return err
+	}
+	id, unknown := strings.CutSuffix(message(err), worktree.ErrNoConflict.Error())
+	if !unknown {
+		return err
+	}
+	advice := a.advise("no such conflict on this node; find its node with `gatesync conflicts --all`, and add --node NAME")
+	return &advisedError{id + advice, err}
 }

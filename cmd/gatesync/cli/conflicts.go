@@ -53,10 +53,10 @@ that won.`,
 			}
 			return a.onNodes(cmd.Context(), on, a.readOwnNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
 				stream, err := c.Content(ctx, &pb.ContentRequest{Conflict: args[0]})
-				return client.Each(stream, err, func(m *pb.ContentChunk) error {
+				return a.adviseUnknownConflict(client.Each(stream, err, func(m *pb.ContentChunk) error {
 					_, err := unescaped(a.Stdout).Write(m.GetData())
 					return err
-				})
+				}))
 			})
 		},
 	}
@@ -95,7 +95,7 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 		resolve := func(ctx context.Context, a *app, c pb.LocalClient) error {
 			res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: action, Ids: args, All: all})
 			if err != nil {
-				return err
+				return a.adviseUnknownConflict(err)
 			}
 			if a.json {
 				return a.printJSON(newJSONConflicts(res.GetConflicts()))

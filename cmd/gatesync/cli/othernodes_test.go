@@ -72,6 +72,11 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	s.want(s.command("held", "--node", "edge"), exitDone, "`gatesync restore [PATH…] --node edge"+here)
 	soon(exitDone, "other nodes have some: `gatesync held --all", "held")
 	s.want(s.command("held", "--all"), exitDone, "gw1: nothing is held")
+	soon(exitDone, "repeat the command with --node edge", "approve")
+	s.want(s.command("retry", "--node", "edge"), exitDone, "no path can be retried")
+	if r := s.command("restore", "none.xml", "--all"); !strings.Contains(r.out, "gw1: nothing to do") || strings.Contains(r.out, "repeat") {
+		t.Errorf("--all must not point to other nodes: %+v", r)
+	}
 	s.want(s.command("held", "--all", "--json"), exitDone, `"node": "edge"`)
 	s.want(s.command("why", "api/1.xml"), exitDone, "`gatesync held --node edge"+here)
 	s.want(s.command("status", "--node", "edge"), exitDone, "--node edge"+here)
@@ -90,6 +95,8 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	soon(exitDone, "api/1.xml", "conflicts", "--all")
 	id := regexp.MustCompile(`x-\w+`).FindString(s.command("conflicts", "--node", "edge").out)
 	s.want(s.command("conflicts", "show", id, "--node", "edge"), exitDone, "the loser")
+	s.want(s.command("conflicts", "show", id), exitFailed, "`gatesync conflicts --all"+here)
+	s.want(s.command("conflicts", "restore", id), exitFailed, "add --node NAME")
 	s.want(s.command("conflicts", "drop", "--all"), exitDone, "no conflicts") // only those of gw1
 	s.want(s.command("conflicts", "restore", id, "--node", "edge"), exitDone, "restored "+id)
 	soon(exitDone, "the loser", "cat", "api/1.xml")

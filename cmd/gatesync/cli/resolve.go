@@ -100,6 +100,9 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if on.all { // the second line points to the other nodes, which get the command too
+				res.Note, _, _ = strings.Cut(res.GetNote(), "\n")
+			}
 			return a.showResolved(res, done, !local.Absent(ctx, a.dataDir))
 		})
 	}
@@ -130,7 +133,7 @@ func (a *app) showResolved(res *pb.ResolveResponse, done string, daemon bool) er
 	}
 	if res.GetResolved() == 0 && len(res.GetAgain()) == 0 && failed == nil {
 		note := a.fromOtherNode(res.GetNote())
-		fmt.Fprintln(a.Stdout, "nothing to do:", cmp.Or(note, "no path is held, refused or rejected, and no hook has failed"))
+		fmt.Fprintln(a.Stdout, "nothing to do:", cmp.Or(note, "no path can be retried, and no hook has failed"))
 	}
 	return failed
 }
