@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -320,6 +321,9 @@ const maxTroubles = 10
 // has, because the disk itself may hang.
 func (r *Report) dataStatus() status.DataStatus {
 	d := status.DataStatus{Path: r.Config.DataDir, Free: r.Log.Free(), Reserve: int64(r.Config.FreeReserve), Trouble: r.Log.Trouble(), Silent: r.Log.Silent()}
+	if abs, err := filepath.Abs(d.Path); err == nil { // advice names the path, and is typed in any directory
+		d.Path = abs
+	}
 	if d.Trouble == "" && d.Free < d.Reserve {
 		d.Trouble = fmt.Sprintf("no room for content: %s are free and %s are kept in reserve; free some space, "+
 			"and the node continues by itself", config.Size(d.Free).Rounded(), config.Size(d.Reserve).Rounded())

@@ -28,9 +28,10 @@ func startMember(s secretTrial, name string, flags ...string) {
 		s.t.Fatal(err)
 	}
 	cmd := exec.Command(os.Args[0], append([]string{
-		"up", s.addr, "--token", made.Token, "--data-dir", s.path(name), "--name", name, "--listen", addr, "--http", "",
+		"up", s.addr, "--token", made.Token, "--data-dir", name, "--name", name, "--listen", addr, "--http", "",
 		"--tree", "conf=" + s.path(name+"-tree"),
 	}, flags...)...)
+	cmd.Dir = s.path(".") // the data directory is relative
 	cmd.Env = append(os.Environ(), asProgram)
 	s.t.Cleanup(daemontest.Start(s.t, cmd, s.path(name+".log")).Kill)
 	s.eventually(name+" answers", func() error { return says(s.command("verify", "--node", name), exitDone, "no drift") })
@@ -78,6 +79,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 		t.Errorf("--all must not point to other nodes: %+v", r)
 	}
 	s.want(s.command("held", "--all", "--json"), exitDone, `"node": "edge"`)
+	s.want(run(t, "status", "--data-dir", s.path("edge")), exitDone, "`gatesync held --data-dir "+s.path("edge")+"`")
 	s.want(s.command("why", "api/1.xml"), exitDone, "`gatesync held --node edge"+here)
 	s.want(s.command("status", "--node", "edge"), exitDone, "--node edge"+here)
 	s.want(runWith(t, []string{"SUDO_USER=alice"}, "restore", "--node", "edge", "--data-dir", s.path("gw1")), exitDone, "restored")
