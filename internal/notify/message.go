@@ -40,7 +40,12 @@ func (e Event) describe() string {
 	if e.State == Resolved {
 		return fmt.Sprintf("RESOLVED after %s: %s", text.Span(e.Ended.Sub(e.Began)), e.Headline())
 	}
-	return strings.TrimSpace(strings.ToUpper(string(e.Severity)) + ": " + e.Headline() + "\n" + diagnosis.Explanation(e.Finding))
+	f := e.Finding
+	if e.Node != "" && f.Member == "" && (f.On == "" || f.On == e.Node) { // the reader may log in to any node
+		f.On = ""
+		f = diagnosis.Elsewhere{Node: e.Node}.Finding(f)
+	}
+	return strings.TrimSpace(strings.ToUpper(string(e.Severity)) + ": " + e.Headline() + "\n" + diagnosis.Explanation(f))
 }
 
 // Message is what a receiver gets, as JSON. Slack reads only Text.

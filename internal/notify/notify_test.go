@@ -241,11 +241,26 @@ func TestCommandGetsTextAndJSON(t *testing.T) {
 	if err := errors.Join(err, err1, err2, json.Unmarshal(body, &got)); err != nil {
 		t.Fatal(err)
 	}
-	want := "gatesync cluster c-1\nPROBLEM: gw2: tree server: <!channel> @here $(id)\n" + diagnosis.Action(f)
+	want := "gatesync cluster c-1\nPROBLEM: gw2: tree server: <!channel> @here $(id)\nRun `gatesync held --node gw2`."
 	if string(plain) != want {
 		t.Errorf("the text is %q, want %q", plain, want)
 	}
 	if !strings.Contains(got.Text, "&lt;!channel&gt; @\u200bhere") || got.Findings[0].Title != f.Title {
 		t.Errorf("the JSON is %s", body)
+	}
+}
+
+func TestTextHasCommandsForAnyNode(t *testing.T) {
+	own := held
+	own.On, own.Advice = "gw2", "Then run `gatesync restore`."
+	for want, f := range map[string]diagnosis.Finding{
+		"Run `gatesync held --node gw2`.\nThen run `gatesync restore --node gw2`.": own,
+
+		"On gw2, run `systemctl start gatesync`.": diagnosis.Down{Name: "gw2"}.Finding(),
+	} {
+		m := newMessage(View{}, []Event{{State: Firing, Subject: Subject{f, "gw2"}}})
+		if !strings.Contains(m.Text, want) || m.Findings[0].Command != f.Command || m.Findings[0].On != "gw2" {
+			t.Errorf("want %q and unchanged fields: %+v", want, m)
+		}
 	}
 }
