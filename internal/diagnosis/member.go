@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/status"
@@ -159,4 +160,15 @@ func OneWay(name, address, why string) Finding {
 		Detail: "One direction is blocked (" + address + "): " + why,
 		Advice: fmt.Sprintf("Open port %s of %s for connections from this machine.", port(address), name),
 	}
+}
+
+// RoleName returns the name of a role in messages.
+func RoleName(role string) string {
+	switch role {
+	case string(cluster.NonVoter):
+		return "non-voter"
+	case string(cluster.Follower):
+		return "observer"
+	}
+	return role
 }

@@ -82,10 +82,7 @@ func (e Elsewhere) Finding(f Finding) Finding {
 // fromHere changes a finding whose command is for another member, so that it is typed on this node.
 // It changes nothing if this node cannot give commands to the member.
 func (d *diagnoser) fromHere(f Finding) Finding {
-	if !slices.ContainsFunc(d.status.Members, func(m status.MemberStatus) bool {
-		older := m.Format > 0 && m.Format < remoteFormat
-		return m.Name == f.On && m.Alive && m.OneWay == "" && !older
-	}) {
+	if !takesCommands(d.status, f.On) {
 		return f
 	}
 	f.Detail = Elsewhere{Node: f.On, DataDir: d.status.Data.Path}.Text(f.Detail)
@@ -93,4 +90,21 @@ func (d *diagnoser) fromHere(f Finding) Finding {
 		f.Command, f.On = here, ""
 	}
 	return f
+}
+
+// MemberText rewrites the commands in a member's message, so that they are typed on the node with the status s.
+// It changes nothing if that is the member itself, or if it cannot give commands to the member.
+func MemberText(s status.Status, member, message string) string {
+	if member == s.Node.Name || !takesCommands(s, member) {
+		return message
+	}
+	return Elsewhere{Node: member, DataDir: s.Data.Path}.Text(message)
+}
+
+// takesCommands reports whether --node reaches the member with this name.
+func takesCommands(s status.Status, member string) bool {
+	return slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool {
+		older := m.Format > 0 && m.Format < remoteFormat
+		return m.Name == member && m.Alive && m.OneWay == "" && !older
+	})
 }

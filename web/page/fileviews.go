@@ -92,6 +92,7 @@ func (v *visit) Row(c manifest.Commit) revisionRow {
 
 type fileView struct {
 	*visit
+	adviser
 	browse.File
 	Tree   string
 	Path   manifest.Path
@@ -151,6 +152,11 @@ func (d *fileView) askNodes(ctx context.Context) {
 			d.Same = append(d.Same, a.Node)
 		} else {
 			d.Different = append(d.Different, a)
+		}
+	}
+	if len(d.Different) > 0 {
+		if d.status, err = d.node.Status(ctx); err != nil {
+			d.NodesError = err.Error()
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web/overview"
 )
@@ -34,6 +35,7 @@ func Templates(markup string) *template.Template {
 
 		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": overview.HeldActions,
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
+		"role":    diagnosis.RoleName,
 		"capital": func(word string) string { return strings.ToUpper(word[:1]) + word[1:] },
 	}).Parse(layout + markup))
 }

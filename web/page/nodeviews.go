@@ -20,8 +20,17 @@ const (
 	rowsPerPage    = 100 // in the list of one node
 )
 
+// adviser lets a view show the messages of other nodes. The zero value changes no message.
+type adviser struct{ status status.Status }
+
+// Advise returns a message of a node with its commands as they are typed on this one.
+func (a adviser) Advise(node, message string) string {
+	return diagnosis.MemberText(a.status, node, message)
+}
+
 type nodesView struct {
 	*visit
+	adviser
 	Revision          uint64
 	Gateways, Serving int
 	Nodes             []nodeRow
@@ -48,7 +57,7 @@ func (v *visit) nodes(ctx context.Context) (string, any, error) {
 	for _, m := range v.browser.Members() {
 		trees[m.ID] = m.Trees
 	}
-	d := nodesView{visit: v, Revision: s.Revision}
+	d := nodesView{visit: v, adviser: adviser{s}, Revision: s.Revision}
 	for _, m := range s.Members {
 		row := nodeRow{MemberStatus: m, Self: m.ID == s.Node.ID, Leads: m.ID == s.Leader, State: o.Member(m), Gateways: trees[m.ID]}
 		row.Traffic, row.Reasons = traffic(s, m, row.Gateways)

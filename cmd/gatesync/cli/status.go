@@ -129,7 +129,7 @@ func (a *app) watchStatus(ctx context.Context, on nodeChoice) error {
 func writeStatus(w io.Writer, s status.Status, now time.Time) {
 	names, findings := memberNames(s), diagnosis.Diagnose(s, now)
 	head := [][]string{
-		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, roleForPeople(s.Node.Role),
+		{"node", fmt.Sprintf("%s (%s), %s, up %s", s.Node.Name, s.Node.ID, diagnosis.RoleName(s.Node.Role),
 			text.Duration(now.Sub(s.Node.Started).Round(time.Second)))},
 		{"version", s.Node.Version},
 		{"cluster", s.Cluster},
@@ -343,7 +343,7 @@ func memberRow(s status.Status, m status.MemberStatus, now time.Time) []string {
 	if m.Alive && m.Loading {
 		applied += ", loading"
 	}
-	role := roleForPeople(m.Role)
+	role := diagnosis.RoleName(m.Role)
 	if m.Chosen != "" {
 		role += " (chosen)"
 	}
@@ -355,17 +355,6 @@ func leaderName(s status.Status, names map[string]string) string {
 		return "none"
 	}
 	return names[s.Leader]
-}
-
-// roleForPeople returns the name of a role in messages.
-func roleForPeople(role string) string {
-	switch role {
-	case string(cluster.NonVoter):
-		return "non-voter"
-	case string(cluster.Follower):
-		return "observer"
-	}
-	return role
 }
 
 func quorumLine(s status.Status) string {
