@@ -59,6 +59,12 @@ func TestJudge(t *testing.T) {
 			change: func(s *status.Status) { s.Members[2].Alive, s.Trees[0].Conflicts = false, 1 },
 			want:   Verdict{Level: Problem, Title: "gw-c is down", Command: diagnosis.StartDaemon, On: "gw-c"},
 		},
+		"a conflict hides no gateway without traffic": {
+			change: func(s *status.Status) {
+				s.Trees[0].Conflicts, s.Members[1].Conflicts, s.Members[2].Unready = 1, 1, "files are missing"
+			},
+			want: Verdict{Level: Warning, Title: "gw-c is not ready, so its /readyz answers 503", Command: "gatesync status --node gw-c"},
+		},
 		"no majority": {
 			change: func(s *status.Status) {
 				s.Members[1].Alive, s.Members[2].Alive, s.VotersAlive, s.Quorum = false, false, 1, false

@@ -50,6 +50,9 @@ func Judge(s status.Status, remarks []Remark, now time.Time) Verdict {
 func verdictOf(s status.Status, findings []status.Finding) Verdict {
 	for _, urgent := range []func(status.Finding) bool{
 		func(f status.Finding) bool { return f.Severity == diagnosis.Problem },
+		func(f status.Finding) bool { // a saved conflict can stay for weeks, and affects no gateway
+			return f.Severity == diagnosis.Warning && f.Code != diagnosis.Conflicts && f.Code != diagnosis.MemberConflicts
+		},
 		func(f status.Finding) bool { return f.Severity == diagnosis.Warning },
 		func(f status.Finding) bool { return f.Code == diagnosis.RolloutRunning },
 	} {
