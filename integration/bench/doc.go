@@ -10,5 +10,6 @@
 // The time of a row ends when the last copy has the last change (arrival.go). Processor time and
 // bytes also include what a daemon does right after that. All servers listen on the loopback of a
 // network namespace of their own (namespace.go). Therefore its counters have the bytes of this run
-// alone.
+// alone. In the scenarios between data centres (far.go), each directory has a further namespace
+// (host.go), and the benchmark carries the packets between them with a delay (network.go).
 package main

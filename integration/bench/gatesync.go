@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"syscall"
 
 	"google.golang.org/grpc"
@@ -22,6 +23,7 @@ import (
 // node is a gatesync daemon with its tree.
 type node struct {
 	b                  *sandbox
+	host               *host
 	binary, data, tree string
 	name, addr, http   string
 	daemon             *daemon
@@ -46,7 +48,7 @@ func gatesync(name, binary string) program {
 		c.status = func() error { return first.ask("status", "--json") }
 		c.leave = func() error { b.stop(other.daemon, syscall.SIGTERM); return nil }
 		c.back = other.start
-		c.store = first.data
+		c.store, c.nodes = first.data, nodes
 		return c, nil
 	}}
 }
@@ -54,20 +56,16 @@ func gatesync(name, binary string) program {
 // newCluster starts a node for each tree and waits until all of them take part.
 func newCluster(b *sandbox, binary string, trees []string) (nodes []*node, err error) {
 	for i, tree := range trees {
-		name := fmt.Sprint("gw", i+1)
-		n := &node{b: b, binary: binary, data: filepath.Join(b.dir, name), tree: tree, name: name, addr: b.addr(), http: b.addr()}
+		n := newNode(b, binary, i, tree)
 		args := []string{"init"}
 		if i > 0 {
-			out, err := b.runCmd(nodes[0].command("token"))
+			token, err := nodes[0].token()
 			if err != nil {
 				return nil, err
 			}
-			args = []string{"join", nodes[0].addr, "--token", string(regexp.MustCompile(`\bgs1-\S+`).Find(out))}
+			args = []string{"join", nodes[0].addr, "--token", token}
 		}
-		if err := n.ask(args[0], append(args[1:], "--name", name, "--listen", n.addr, "--tree", "server="+tree)...); err != nil {
-			return nil, err
-		}
-		if err := n.start(); err != nil {
+		if err := n.create(args[0], args[1:]...); err != nil {
 			return nil, err
 		}
 		nodes = append(nodes, n)
@@ -75,13 +73,62 @@ func newCluster(b *sandbox, binary string, trees []string) (nodes []*node, err e
 	return nodes, b.until("all nodes take part", func() error { return complete(nodes) })
 }
 
+// newNode describes the i-th node of a cluster, counted from 0.
+func newNode(b *sandbox, binary string, i int, tree string) *node {
+	name, h := fmt.Sprint("gw", i+1), b.host(i)
+	return &node{b: b, host: h, binary: binary, data: filepath.Join(b.dir, name), tree: tree, name: name, addr: b.addrOn(h), http: b.addr()}
+}
+
+// create runs init or join, and starts the daemon.
+func (n *node) create(verb string, args ...string) error {
+	args = append(args, "--name", n.name, "--listen", n.addr, "--tree", "server="+n.tree)
+	if err := n.host.do(func() error { return n.ask(verb, args...) }); err != nil {
+		return err
+	}
+	return n.start()
+}
+
+func (n *node) token() (string, error) {
+	out, err := n.b.runCmd(n.command("token"))
+	return string(regexp.MustCompile(`\bgs1-\S+`).Find(out)), err
+}
+
+// clusterStatus is a part of what `status --json` prints.
+type clusterStatus struct {
+	Leader  string
+	Members []struct {
+		ID, Name     string
+		Alive, Votes bool
+	}
+}
+
+func (n *node) status() (s clusterStatus, err error) {
+	out, err := n.b.runCmd(n.command("status", "--json"))
+	err = errors.Join(err, json.Unmarshal(out, &s))
+	return s, err
+}
+
+// roles returns the indexes of the leader and of another node. Both are 0 without nodes.
+func roles(nodes []*node) (leader, follower int, err error) {
+	if len(nodes) == 0 {
+		return 0, 0, nil
+	}
+	s, err := nodes[0].status()
+	if err != nil {
+		return 0, 0, err
+	}
+	for _, m := range s.Members {
+		if i := slices.IndexFunc(nodes, func(n *node) bool { return n.name == m.Name }); i >= 0 && m.ID == s.Leader {
+			return i, (i + len(nodes) - 1) % len(nodes), nil
+		}
+	}
+	return 0, 0, errors.New("the cluster has no leader")
+}
+
 // complete returns an error until the first node sees all members, and an odd number of voters.
 func complete(nodes []*node) error {
-	out, err := nodes[0].b.runCmd(nodes[0].command("status", "--json"))
-	var s struct {
-		Members []struct{ Alive, Votes bool }
-	}
-	if err = errors.Join(err, json.Unmarshal(out, &s)); err != nil {
+	s, err := nodes[0].status()
+	if err != nil {
 		return err
 	}
 	alive, votes := 0, 0
@@ -119,8 +166,12 @@ func (n *node) quiet(verb string, args ...string) error {
 }
 
 // start starts the daemon and returns once its socket exists.
-func (n *node) start() (err error) {
-	if n.daemon, err = n.b.start(n.command("run")); err != nil {
+func (n *node) start() error {
+	err := n.host.do(func() (err error) {
+		n.daemon, err = n.b.start(n.command("run"))
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	return n.b.until(n.name+" answers", func() error {

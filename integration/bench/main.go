@@ -23,6 +23,7 @@ const baseSuffix = ", base"
 type options struct {
 	rows, programs *regexp.Regexp
 	rounds         int
+	nodes          int
 	scale          float64
 	out            string
 	add            bool
@@ -59,6 +60,7 @@ func parse(args []string) (o options, err error) {
 	rows := f.String("scenarios", ".", "only the scenarios that match this `regexp`, such as '^(L|L2)$'")
 	programs := f.String("programs", ".", "only the programs that match this `regexp`")
 	f.IntVar(&o.rounds, "rounds", 3, "how often each program does everything")
+	f.IntVar(&o.nodes, "nodes", 40, "how many nodes the scenario fleet has")
 	f.Float64Var(&o.scale, "scale", 1, "size of the trees; 0.1 has a tenth of the files")
 	f.StringVar(&o.out, "out", "bin/bench.json", "`file` for the samples; the table is beside it")
 	f.BoolVar(&o.add, "add", false, "add the rounds to those that the file has")
@@ -67,6 +69,9 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.corpora, "corpora", "", "keep the generated files in this `directory` for later runs of the same scale")
 	if err := f.Parse(args); err != nil {
 		return o, err
+	}
+	if o.nodes < 2 {
+		return o, errors.New("-nodes must be 2 or more")
 	}
 	if o.rows, err = regexp.Compile(*rows); err == nil {
 		o.programs, err = regexp.Compile(*programs)
@@ -103,7 +108,7 @@ func run(ctx context.Context, o options) (err error) {
 	var absent []string
 	var failed []error
 rows:
-	for _, s := range scenarios(c, binary, base) {
+	for _, s := range scenarios(c, binary, base, o.nodes) {
 		if !o.rows.MatchString(s.name) {
 			continue
 		}

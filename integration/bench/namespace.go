@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -38,26 +37,34 @@ func enterNamespace() (int, error) {
 }
 
 // raiseLoopback switches the loopback of a new namespace on.
-func raiseLoopback() error {
+func raiseLoopback() error { return raise("lo") }
+
+func raise(device string) error {
+	return configure(device, unix.SIOCSIFFLAGS, func(r *unix.Ifreq) error { r.SetUint16(unix.IFF_UP); return nil })
+}
+
+// configure changes one setting of a network device. See netdevice(7).
+func configure(device string, setting uint, fill func(*unix.Ifreq) error) error {
+	req, err := unix.NewIfreq(device)
+	if err != nil {
+		return err
+	}
+	if err := fill(req); err != nil {
+		return err
+	}
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
-	defer unix.Close(fd)
-	req, err := unix.NewIfreq("lo")
-	if err != nil {
-		return err
-	}
-	req.SetUint16(unix.IFF_UP)
-	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), unix.SIOCSIFFLAGS, uintptr(unsafe.Pointer(req))); errno != 0 {
-		return fmt.Errorf("the loopback cannot be switched on: %w", errno)
+	if err := errors.Join(unix.IoctlIfreq(fd, setting, req), unix.Close(fd)); err != nil {
+		return fmt.Errorf("configure the network device %s: %w", device, err)
 	}
 	return nil
 }
 
 // loopbackBytes returns how many bytes the loopback has carried so far.
 func loopbackBytes() (int64, error) {
-	text, err := os.ReadFile("/proc/net/dev")
+	text, err := os.ReadFile("/proc/thread-self/net/dev")
 	if err != nil {
 		return 0, err
 	}

@@ -1,6 +1,9 @@
 package main
 
-import "os/exec"
+import (
+	"fmt"
+	"os/exec"
+)
 
 // program is a way to keep copies of a directory.
 type program struct {
@@ -15,6 +18,7 @@ type copies struct {
 	source string
 	roots  []string
 
+	prepare    func() error          // reads a source that was filled before the program started
 	sync       func(count int) error // makes the first copies equal, and returns then
 	bring      func([]change) error  // the same for a program that is told what has changed
 	again      func() error          // finds out that nothing has changed
@@ -27,6 +31,7 @@ type copies struct {
 	sent       func() int64          // bytes so far that did not go over the loopback
 	status     func() error          // asks the program how it is
 
+	nodes   []*node // of a cluster; the first one has the source
 	clients clients // of a program that is a log and has no directories
 }
 
@@ -37,7 +42,7 @@ func (b *sandbox) newCopies(count int) (*copies, error) {
 	for i := range count {
 		if err == nil {
 			var root string
-			root, err = b.sub("copy" + string(rune('1'+i)))
+			root, err = b.sub(fmt.Sprint("copy", i+1))
 			c.roots = append(c.roots, root)
 		}
 	}

@@ -62,13 +62,14 @@ func (r *result) median() (m sample) {
 	m.Seconds = median(r.Samples, func(s sample) float64 { return s.Seconds })
 	m.Processor = median(r.Samples, func(s sample) float64 { return s.Processor })
 	m.Rate = median(r.Samples, func(s sample) float64 { return s.Rate })
+	m.RoundTrips = median(r.Samples, func(s sample) float64 { return s.RoundTrips })
 	m.Sent = median(r.Samples, func(s sample) int64 { return s.Sent })
 	m.Memory = median(r.Samples, func(s sample) int64 { return s.Memory })
 	m.Disk = median(r.Samples, func(s sample) int64 { return s.Disk })
 	return m
 }
 
-func median[T cmp.Ordered](all []sample, of func(sample) T) T {
+func median[S any, T cmp.Ordered](all []S, of func(S) T) T {
 	var values []T
 	for _, s := range all {
 		values = append(values, of(s))

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -26,8 +27,11 @@ func rsync(name string, flags ...string) program {
 			var all errgroup.Group
 			for _, url := range urls[:count] {
 				all.Go(func() error {
-					_, err := b.run("rsync", append(append(append([]string{"-a", "--delete", "--sockopts=TCP_NODELAY"}, flags...), more...), c.source+"/", url)...)
-					return err
+					args := slices.Concat([]string{"-a", "--delete", "--sockopts=TCP_NODELAY"}, flags, more, []string{c.source + "/", url})
+					return b.host(0).do(func() error {
+						_, err := b.run("rsync", args...)
+						return err
+					})
 				})
 			}
 			return all.Wait()
@@ -57,24 +61,33 @@ func thenFlush(name string, p program) program {
 	}}
 }
 
-// serveRsync starts a daemon that has each directory as a module, and returns their URLs.
+// serveRsync serves each copy on its host, and returns their URLs.
 func (b *sandbox) serveRsync(dirs []string) (urls []string, err error) {
-	addr := b.addr()
-	_, port, _ := strings.Cut(addr, ":")
+	for i, dir := range dirs {
+		h := b.host(i + 1)
+		addr := b.addrOn(h)
+		if err := h.do(func() error { return b.startRsync(addr, dir) }); err != nil {
+			return nil, err
+		}
+		urls = append(urls, fmt.Sprintf("rsync://%s/copy/", addr))
+	}
+	return urls, nil
+}
+
+// startRsync starts a daemon that has a directory as its module.
+func (b *sandbox) startRsync(addr, dir string) error {
+	ip, port, _ := strings.Cut(addr, ":")
 	// Without the option, its two ends wait for each other's delayed acknowledgements.
 	conf := "socket options = TCP_NODELAY\nuse chroot = no\nreverse lookup = no\nlog file = /dev/null\n"
-	for i, dir := range dirs {
-		conf += fmt.Sprintf("[m%d]\npath = %s\nread only = no\nuid = %d\ngid = %d\n", i, dir, os.Getuid(), os.Getgid())
-		urls = append(urls, fmt.Sprintf("rsync://%s/m%d/", addr, i))
-	}
-	file, err := b.file("rsyncd.conf", conf, 0o644)
+	conf += fmt.Sprintf("[copy]\npath = %s\nread only = no\nuid = %d\ngid = %d\n", dir, os.Getuid(), os.Getgid())
+	file, err := b.file("rsyncd"+port+".conf", conf, 0o644)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if _, err := b.start(exec.Command("rsync", "--daemon", "--no-detach", "--address=127.0.0.1", "--port="+port, "--config="+file)); err != nil {
-		return nil, err
+	if _, err := b.start(exec.Command("rsync", "--daemon", "--no-detach", "--address="+ip, "--port="+port, "--config="+file)); err != nil {
+		return err
 	}
-	return urls, b.listens(addr)
+	return b.listens(addr)
 }
 
 // listens waits until a server accepts connections.

@@ -28,6 +28,8 @@ type sandbox struct {
 	dir  string
 	port int // the last one that was given away
 
+	network *network // nil if all processes share the loopback
+
 	mu      sync.Mutex
 	daemons []*daemon
 	ended   time.Duration // processor time of the processes that have ended
@@ -66,7 +68,25 @@ func (b *sandbox) close() error {
 	for _, d := range b.daemons {
 		b.stop(d, syscall.SIGKILL)
 	}
-	return os.RemoveAll(b.dir)
+	var err error
+	if b.network != nil {
+		err = b.network.close()
+	}
+	return errors.Join(err, os.RemoveAll(b.dir))
+}
+
+// host returns where a directory is served. Host 0 has the source, and the copies follow.
+func (b *sandbox) host(i int) *host {
+	if b.network == nil {
+		return loopbackHost()
+	}
+	return b.network.hosts[i]
+}
+
+// addrOn returns an address of a host on which no process listens.
+func (b *sandbox) addrOn(h *host) string {
+	_, port, _ := strings.Cut(b.addr(), ":")
+	return net.JoinHostPort(h.ip.String(), port)
 }
 
 // sub creates a directory.
@@ -215,9 +235,9 @@ func processes(of ...*daemon) (all []process) {
 	return all
 }
 
-// memory returns the most memory that one daemon has used, in bytes.
-func (b *sandbox) memory() (most int64) {
-	for _, p := range processes(b.daemons...) {
+// peakMemory returns the most memory that one of the daemons has used, in bytes.
+func peakMemory(of ...*daemon) (most int64) {
+	for _, p := range processes(of...) {
 		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.pid))
 		_, line, _ := strings.Cut(string(text), "VmHWM:")
 		if fields := strings.Fields(line); len(fields) > 0 {

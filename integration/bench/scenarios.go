@@ -21,11 +21,13 @@ type scenario struct {
 
 // scenarios returns all scenarios for the programs under test. With a base there are two, and the
 // older one comes second.
-func scenarios(c corpora, binary, base string) []scenario {
+func scenarios(c corpora, binary, base string, fleetSize int) []scenario {
 	daemons, pushes := []program{gatesync("gatesync", binary)}, []program{push("push", binary)}
+	joiners := []program{joiner("gatesync", binary)}
 	logs := []replicatedLog{etcd, gatesyncLog("gatesync", binary)}
 	if base != "" {
 		daemons = append(daemons, gatesync("gatesync, base", base))
+		joiners = append(joiners, joiner("gatesync, base", base))
 		pushes = append(pushes, push("push, base", base))
 		logs = append(logs, gatesyncLog("gatesync, base", base))
 	}
@@ -60,7 +62,13 @@ func scenarios(c corpora, binary, base string) []scenario {
 	for _, nodes := range []int{2, 4} {
 		list = append(list, scenario{fmt.Sprint("S", nodes), with(plain, daemons), nodes, whole("S", c.params('S'))})
 	}
-	return append(list, ordered(logs))
+	million := c.params('H')
+	million.Configs = c.count(1_000_000)
+	return append(append(list, farScenarios(c, daemons, joiners)...),
+		scenario{"fleet", with(daemons), fleetSize - 1, fleet},
+		scenario{"million", with(joiners), 1, joinWith(fmt.Sprintf("a new node gets %d files", million.Configs), million)},
+		ordered(logs),
+	)
 }
 
 // whole creates a tree and measures the operations on the tree as a whole.
@@ -100,7 +108,7 @@ func whole(name string, p gen.Params) func(l *trial) error {
 			}
 		}
 		if l.store != "" && len(l.roots) == 1 {
-			s := sample{Memory: l.memory()}
+			s := sample{Memory: peakMemory(l.daemons...)}
 			if s.Disk, err = diskUse(l.store); err != nil {
 				return err
 			}

@@ -21,6 +21,9 @@ func (r *results) table() string {
 			if m.Rate > 0 {
 				time += ", " + beside(m.Rate, first.Rate, i, func(v float64) string { return fmt.Sprintf("%.0f/s", v) })
 			}
+			if m.RoundTrips > 0 {
+				time += fmt.Sprintf(", %.2f round trips", m.RoundTrips)
+			}
 			lines = append(lines, []string{
 				name, p.Program, time, beside(m.Processor, first.Processor, i, seconds),
 				beside(float64(m.Sent), float64(first.Sent), i, size), beside(float64(m.Memory), float64(first.Memory), i, size),
@@ -33,7 +36,7 @@ func (r *results) table() string {
 
 // against returns a table of the program under test and its base, or "" if there is no base.
 func (r *results) against() string {
-	lines := [][]string{{"work", "program", "time", "processor", "sent"}}
+	lines := [][]string{{"work", "program", "time", "processor", "sent", "memory"}}
 	for _, row := range r.Rows {
 		for _, p := range row.Programs {
 			old := row.of(p.Program + baseSuffix)
@@ -45,7 +48,10 @@ func (r *results) against() string {
 			if m.Rate > 0 {
 				time += ", rate " + ratio(m.Rate, o.Rate)
 			}
-			lines = append(lines, []string{row.Name, p.Program, time, ratio(m.Processor, o.Processor), ratio(float64(m.Sent), float64(o.Sent))})
+			lines = append(lines, []string{
+				row.Name, p.Program, time, ratio(m.Processor, o.Processor),
+				ratio(float64(m.Sent), float64(o.Sent)), ratio(float64(m.Memory), float64(o.Memory)),
+			})
 		}
 	}
 	if len(lines) == 1 {

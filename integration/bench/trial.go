@@ -27,6 +27,8 @@ type sample struct {
 	Memory    int64   `json:"memory,omitempty"`    // the most that one daemon used, in bytes
 	Disk      int64   `json:"disk,omitempty"`      // what the program keeps beside the tree, in bytes
 	Rate      float64 `json:"rate,omitempty"`      // a second
+
+	RoundTrips float64 `json:"round_trips,omitempty"` // Seconds, in round trips of the line
 }
 
 // time measures do, and adds the result to a row of the table.
