@@ -60,10 +60,21 @@ func (s *Store) flushPacks() error {
 	if err := s.rescue(); err != nil {
 		return err
 	}
+	return s.syncCurrentPack()
+}
+
+// syncCurrentPack flushes the current pack. After it has succeeded, all records are durable.
+func (s *Store) syncCurrentPack() error {
 	s.appending.Lock()
+	if len(s.failed) > 0 { // a rescue would put its records behind end
+		defer s.appending.Unlock()
+		return s.room.explain(s.failed[0].failed, 0)
+	}
 	p, end := s.current, int64(0)
 	if p != nil {
 		end = p.end
+		p.refs.Add(1)
+		defer p.release()
 	}
 	s.appending.Unlock()
 	var err error
@@ -145,7 +156,7 @@ func (s *Store) move(p *pack, r record) error {
 		s.forgetCorrupt(r.digest, locationOf(r, p.number))
 		return &CorruptError{Digest: r.digest, File: p.file.Name()}
 	}
-	return s.append(r.digest, r.size, buf, true)
+	return s.append(r.digest, r.size, buf, fromPack)
 }
 
 // recordsOf lists the records of a pack according to the index, in order.

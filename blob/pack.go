@@ -44,10 +44,19 @@ func packNumber(name string) (uint32, bool) {
 	return uint32(n), err == nil && n > 0 && uint32(n) < pending && packName(uint32(n)) == name
 }
 
+// recordSource says why a record is appended.
+type recordSource uint8
+
+const (
+	fromPut  recordSource = iota
+	fromLog               // may use the reserve, as the log does
+	fromPack              // is moved; may use the reserve, because that frees space in the end
+)
+
 // append writes a record to the current pack. buf has space for the header, followed by the
 // content, which can be compressed. size is its real size. A blob that is already here is
-// stored again only if move is set.
-func (s *Store) append(d manifest.Digest, size int64, buf []byte, move bool) error {
+// stored again only if it is moved.
+func (s *Store) append(d manifest.Digest, size int64, buf []byte, source recordSource) error {
 	rec := record{digest: d, size: size, stored: int64(len(buf) - headerSize)}
 	putHeader(buf, rec)
 	s.appending.Lock()
@@ -58,10 +67,10 @@ func (s *Store) append(d manifest.Digest, size int64, buf []byte, move bool) err
 	if s.isClosed() {
 		return ErrClosed
 	}
-	if _, ok := s.lookup(d); ok && !move {
+	if _, ok := s.lookup(d); ok && source != fromPack {
 		return nil
 	}
-	if !move { // moving may use the reserve, because it frees space in the end
+	if source == fromPut {
 		if err := s.room.take(int64(len(buf))); err != nil {
 			return err
 		}

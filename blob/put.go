@@ -107,7 +107,7 @@ func (s *Store) PutKnown(ref manifest.BlobRef, r io.Reader) error {
 	if have := (manifest.BlobRef{Digest: manifest.DigestOf(content), Size: int64(n)}); have != ref {
 		return &MismatchError{Want: ref, Have: have}
 	}
-	return s.keep(ref, (*buf)[:headerSize+n])
+	return s.keep(ref, (*buf)[:headerSize+n], fromPut)
 }
 
 // PutFile moves a file into the store if its content matches ref. Otherwise it returns a
@@ -151,20 +151,20 @@ func (s *Store) buffer() *[]byte { return s.buffers.Get().(*[]byte) }
 func (s *Store) putSmall(buf []byte) (manifest.BlobRef, error) {
 	content := buf[headerSize:]
 	ref := manifest.BlobRef{Digest: manifest.DigestOf(content), Size: int64(len(content))}
-	if err := s.keep(ref, buf); err != nil {
+	if err := s.keep(ref, buf, fromPut); err != nil {
 		return manifest.BlobRef{}, err
 	}
 	return ref, nil
 }
 
 // keep appends the content in buf to a pack, unless the blob is already here.
-func (s *Store) keep(ref manifest.BlobRef, buf []byte) error {
+func (s *Store) keep(ref manifest.BlobRef, buf []byte, source recordSource) error {
 	if !s.Has(ref.Digest) { // otherwise append has nothing to write
 		into := s.packing.Get().(*[]byte)
 		defer s.packing.Put(into)
 		buf = s.compressed(buf, *into)
 	}
-	return s.append(ref.Digest, ref.Size, buf, false)
+	return s.append(ref.Digest, ref.Size, buf, source)
 }
 
 // putLarge stores the content of r, which takes at least size bytes.

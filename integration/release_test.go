@@ -117,7 +117,7 @@ func upgradeFrom(t *testing.T, r release) {
 	c.spreads(joiner, "from-a-new-member")
 	c.spreads(old[0], "from-an-old-member")
 	publishBesideOldMembers(t, c, leader)
-	leader.waitFormat(r.format, 5, old[0].name, old[1].name)
+	leader.waitFormat(r.format, 6, old[0].name, old[1].name)
 	if r.format < 4 {
 		newCommandsBesideOldMembers(t, c, leader, old)
 		noRolloutsBesideOldMembers(t, c, leader, old)
@@ -145,7 +145,7 @@ func upgradeFrom(t *testing.T, r release) {
 		upgraded(n)
 	}
 	for _, n := range c.nodes {
-		n.waitFormat(5, 5)
+		n.waitFormat(6, 6)
 		waitUnmarked(t, n.tree)
 	}
 	target.tls.stop()

@@ -92,6 +92,7 @@ type Changeset struct {
 	Message  string
 	Changes  []Change
 	Receipts []Receipt
+	Content  []byte        // instead of receipts: the packed content of all files of a small changeset
 	Rollout  *RolloutRules // nil: all nodes take the changes at once
 	// Unchecked is true if all nodes take the resulting files without their check hook. Such a
 	// changeset makes a revision even if it has no changes.

@@ -305,6 +305,7 @@ func (n *Node) openLog() (err error) {
 		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Log: n.logger,
 		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops,
 		FirstSequence: n.file.CurrentIncarnation().Number() << 40, KnownRevision: n.treesRevision,
+		KeepContent: func(files [][]byte) error { return n.blobs.PutDurable(files) }, // no changeset arrives before Run
 	})
 	if err != nil {
 		return fmt.Errorf("open the log: %w", err)
@@ -378,7 +379,7 @@ func (n *Node) wire() {
 	n.divergence = n.newDivergence()
 	n.counted = opener.NewCountedLog(n.log)
 	n.useShare()
-	n.carrier = &content.Carrier{Self: n.file.Node, Members: n.log, Alive: n.peers.Alive, Way: n.push, Follows: n.ownRole.Observes, Upstream: n.following.Upstream}
+	n.carrier = n.newCarrier()
 	n.memory = newMemoryKeeper(n.logger)
 	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming,
 		Dropped: n.blobs.Dropped, Work: &n.work, Logger: n.logger}

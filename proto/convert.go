@@ -94,7 +94,7 @@ func ToID(m *pb.ChangesetID) manifest.ChangesetID {
 func FromChangeset(c manifest.Changeset) *pb.Changeset {
 	m := &pb.Changeset{
 		Id: fromID(c.ID), Tree: c.Tree, Mode: uint32(c.Mode), Origin: fromOrigin(c.Origin),
-		TimeNs: c.Time, Message: c.Message, Unchecked: c.Unchecked,
+		TimeNs: c.Time, Message: c.Message, Unchecked: c.Unchecked, Content: c.Content,
 		Changes: make([]*pb.Change, len(c.Changes)), Receipts: make([]*pb.Receipt, len(c.Receipts)),
 	}
 	for i, ch := range c.Changes {

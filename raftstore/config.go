@@ -34,6 +34,10 @@ type Config struct {
 	// entries up to it are committed, even if the log had no time to note that. It may be nil.
 	KnownRevision func() manifest.Revision
 
+	// KeepContent makes the files inside log entries durable, before these entries are stored. It may
+	// be nil if no changeset has content.
+	KeepContent func(files [][]byte) error
+
 	free func(dir string) (int64, error) // nil: asks the file system
 	// saves lets a test put a faulty disk under Raft's term and vote.
 	saves func(raft.StableStore) raft.StableStore

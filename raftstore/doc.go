@@ -22,6 +22,7 @@
 //     without a quorum (resume.go).
 //   - A member that is back gets what it has missed at once (offlinepeers.go).
 //   - The members store an entry while the leader does (early.go).
+//   - A node that has stored an entry has flushed the content inside it (inlinecontent.go).
 //
 // An observer is no member of Raft. Its Store gets committed entries, or a
 // snapshot, from the log of another node: Feed there, Take and Spool here.

@@ -200,7 +200,7 @@ func open(cfg Config, wrap func(logs) logs) (*Store, error) {
 		// If the mark cannot be saved now, the caller of Abandon tries again.
 		_ = s.diverge(0, "the leader's snapshot of entry %d lacks revision %d as this node has applied it", snapshot, revision)
 	}
-	s.logs = &watchedLogs{logs: wrap(disk)}
+	s.logs = &watchedLogs{logs: contentLogs{wrap(disk), cfg.KeepContent}}
 	s.stable = &retryingStableStore{
 		StableStore: cfg.saves(guardedStable{disk, s}), logger: s.logger, closing: s.closing, failed: s.failed,
 		fence: func() { s.stream.fence(termNotSaved) },

@@ -45,6 +45,9 @@ type Config struct {
 	MakeRoot func() error
 	Carrier  Carrier
 	Log      Log
+	// Inline returns the packed content of changes if it can travel inside their log entry, and
+	// otherwise nil. It may be nil.
+	Inline func([]manifest.Change) []byte
 	// Check judges changes before they are proposed. nil: all pass.
 	Check Check
 	// Placed is called after steps have changed files of the tree. It must not block. It

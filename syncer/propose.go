@@ -69,7 +69,10 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 	if s.cfg.Check != nil {
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together
 	}
-	if len(refs) > 0 {
+	if s.cfg.Inline != nil {
+		set.Content = s.cfg.Inline(e.Changes)
+	}
+	if len(refs) > 0 && set.Content == nil {
 		view, _ := s.cfg.Log.View(s.cfg.Tree)
 		receipts, err := s.spread(ctx, refs, view.Replaced(e.Changes), size)
 		if err != nil {

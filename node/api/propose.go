@@ -331,8 +331,11 @@ func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 	if err := p.permit(ctx); err != nil {
 		return manifest.Result{}, cluster.NotCommitted(err)
 	}
+	if len(refs) > 0 {
+		set.Content = p.of.cfg.Carrier.Inline.Pack(p.changes)
+	}
 	for {
-		if len(refs) > 0 {
+		if len(refs) > 0 && set.Content == nil {
 			receipts, err := p.spread(ctx, refs)
 			if err != nil {
 				return manifest.Result{}, cluster.NotCommitted(err)

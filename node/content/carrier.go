@@ -29,6 +29,8 @@ type Carrier struct {
 	// Follows reports whether this node is an observer. Upstream returns its parent.
 	Follows  func() bool
 	Upstream func() (parent cluster.NodeID, path []string, ok bool)
+	// Inline is the way of small content. It may be nil.
+	Inline *Inliner
 
 	mu     sync.Mutex
 	asking map[manifest.Digest]int // being fetched now, by how many

@@ -96,6 +96,14 @@ func (b *Store) PutKnown(ref manifest.BlobRef, r io.Reader) error {
 	return b.Store.PutKnown(ref, r)
 }
 
+// PutDurable is the store's, remembered before it begins.
+func (b *Store) PutDurable(blobs [][]byte) error {
+	for _, content := range blobs {
+		b.Touch(manifest.DigestOf(content))
+	}
+	return b.Store.PutDurable(blobs)
+}
+
 // PutRest is the store's, remembered before it begins.
 func (b *Store) PutRest(ref manifest.BlobRef, begun int64, r io.Reader) error {
 	b.Touch(ref.Digest)

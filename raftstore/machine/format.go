@@ -25,6 +25,9 @@ const Newest = 4
 // that the previous release cannot read.
 const UnattendedFormat = 5
 
+// InlineFormat is the format from which a small changeset may contain its content instead of receipts.
+const InlineFormat = 6
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/gatesync/gatesync/internal/inline"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -44,7 +45,7 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 		return refuse(CodeUnknownTree, "the cluster has no tree %q; see gatesync status for its trees", c.GetTree())
 	}
 	changes, refused := parse(c.GetChanges())
-	if o := s.receiptsSuffice(changes, c.GetReceipts()); o != nil {
+	if o := s.contentDurable(c, changes); o != nil {
 		return o
 	}
 	atomic := manifest.Mode(c.GetMode()) == manifest.Atomic
@@ -138,6 +139,18 @@ func inOrder(changes []manifest.Change) {
 		}
 		return manifest.Compare(a.Path, b.Path)
 	})
+}
+
+// contentDurable returns nil if a majority of the voters hold the content of a changeset. Content
+// inside the entry needs no receipts, because a majority has stored the entry.
+func (s *state) contentDurable(c *pb.Changeset, changes []manifest.Change) *pb.Outcome {
+	if len(c.GetContent()) == 0 || !s.has(InlineFormat) {
+		return s.receiptsSuffice(changes, c.GetReceipts())
+	}
+	if _, err := inline.Unpack(c); err != nil {
+		return refuse(CodeMalformed, "%v", err)
+	}
+	return nil
 }
 
 // receiptsSuffice returns nil if a majority of the voters hold the content of the

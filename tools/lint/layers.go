@@ -33,6 +33,7 @@ var level = map[string]int{
 	"internal/fsuser":     2,
 	"internal/systemd":    3,
 	"internal/text":       2,
+	"internal/inline":     2,
 	"internal/rules":      2,
 	"blob":                2,
 	"sealed":              2,
@@ -41,7 +42,7 @@ var level = map[string]int{
 	"delta":               2,
 	"fallback/target":     4,
 	"raftstore":           4,
-	"raftstore/machine":   2,
+	"raftstore/machine":   3,
 	"transport":           3,
 	"fallback":            3,
 	"fallback/share":      3, // beside fallback, which declares what it needs of it

@@ -395,10 +395,13 @@ type Changeset struct {
 	Receipts []*Receipt             `protobuf:"bytes,8,rep,name=receipts,proto3" json:"receipts,omitempty"`
 	// A changeset that does not fit into one log entry is split into parts with the numbers
 	// 0 to parts-1. The last part commits it. With 0 parts it is whole.
-	Part          uint32        `protobuf:"varint,9,opt,name=part,proto3" json:"part,omitempty"`
-	Parts         uint32        `protobuf:"varint,10,opt,name=parts,proto3" json:"parts,omitempty"`
-	Rollout       *RolloutRules `protobuf:"bytes,120,opt,name=rollout,proto3" json:"rollout,omitempty"`      // absent: all nodes take it at once. Since format 4
-	Unchecked     bool          `protobuf:"varint,200,opt,name=unchecked,proto3" json:"unchecked,omitempty"` // no node runs its check hook on the result. Since format 5
+	Part      uint32        `protobuf:"varint,9,opt,name=part,proto3" json:"part,omitempty"`
+	Parts     uint32        `protobuf:"varint,10,opt,name=parts,proto3" json:"parts,omitempty"`
+	Rollout   *RolloutRules `protobuf:"bytes,120,opt,name=rollout,proto3" json:"rollout,omitempty"`      // absent: all nodes take it at once. Since format 4
+	Unchecked bool          `protobuf:"varint,200,opt,name=unchecked,proto3" json:"unchecked,omitempty"` // no node runs its check hook on the result. Since format 5
+	// Instead of receipts: the content of all files, in the order of the changes, as one S2 block.
+	// Since format 6
+	Content       []byte `protobuf:"bytes,11,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -515,6 +518,13 @@ func (x *Changeset) GetUnchecked() bool {
 		return x.Unchecked
 	}
 	return false
+}
+
+func (x *Changeset) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
 }
 
 // RolloutRules say how the nodes get a change, one group after the other.
@@ -1044,7 +1054,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"3\n" +
 	"\aReceipt\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05store\x18\x02 \x01(\tR\x05store\"\x9c\x03\n" +
+	"\x05store\x18\x02 \x01(\tR\x05store\"\xb6\x03\n" +
 	"\tChangeset\x12(\n" +
 	"\x02id\x18\x01 \x01(\v2\x18.gatesync.v1.ChangesetIDR\x02id\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x12\n" +
@@ -1058,7 +1068,8 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x05parts\x18\n" +
 	" \x01(\rR\x05parts\x123\n" +
 	"\arollout\x18x \x01(\v2\x19.gatesync.v1.RolloutRulesR\arollout\x12\x1d\n" +
-	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\"\xa2\x01\n" +
+	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\x12\x18\n" +
+	"\acontent\x18\v \x01(\fR\acontent\"\xa2\x01\n" +
 	"\fRolloutRules\x12\x16\n" +
 	"\x06canary\x18\x01 \x01(\rR\x06canary\x12!\n" +
 	"\fstep_percent\x18\x02 \x01(\rR\vstepPercent\x12\x1d\n" +
