@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -64,15 +65,13 @@ func (k *memoryLimiter) run(ctx context.Context) error {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"},
 	}
-	tick := time.NewTicker(budgetInterval)
-	defer tick.Stop()
 	looked, percent, collected := time.Now(), gcPercent, nextCollection()
 	for {
 		pulse.Idle(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-periodic.Next(budgetInterval):
 		case <-collected:
 			collected = nextCollection()
 		}

@@ -16,6 +16,6 @@ func (n *Node) wireObservers() {
 	n.forward.SetParent(n.topology.Parent)
 	n.feeding = &observer.Feeder{
 		Self: n.file.Node, Log: n.log, Path: n.topology.Path, LogUnread: n.members.Uncertain, Address: n.book.Address, Logger: n.logger,
-		Barrier: n.log.Barrier,
+		Barrier: n.log.Barrier, Watch: n.clusterLog().Watch,
 	}
 }

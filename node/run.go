@@ -185,6 +185,7 @@ func (n *Node) start(s *stages) {
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)
 	s.run("readiness", 1500*time.Millisecond, n.report.AnnounceReadiness)
+	s.run("acknowledgements", time.Second, n.report.Acknowledge)
 	s.run("findings", time.Second, func(ctx context.Context) error { return n.report.LogFindings(ctx, n.logger) })
 	s.run("notifications", time.Second, n.notifier.Run).flushes()
 	s.run("last hour", time.Second, n.report.RecordLastHour)
@@ -241,11 +242,13 @@ func (n *Node) renewer() *certificates.Renewer {
 }
 
 func (n *Node) registerCluster() {
-	pb.RegisterClusterServer(n.server.GRPC(), api.NewCluster(api.ClusterConfig{
+	service := api.NewCluster(api.ClusterConfig{
 		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, CurrentTrees: n.trees.Wanted,
 		WaitApplied: n.report.WaitApplied, Standings: n.voterControl.Fresh, Signer: n.signer(), Now: time.Now,
 		Explain: n.explainer(), TreeStates: n.trees.FreshStates, Deletions: n.deletions,
-	}))
+	})
+	pb.RegisterClusterServer(n.server.GRPC(), service)
+	pb.RegisterHeartbeatServer(n.server.GRPC(), peers.HelloServer{Hello: service.Hello})
 	pb.RegisterMemberRulesServer(n.server.GRPC(), n.rulesService())
 	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
 	join := api.JoinConfig{

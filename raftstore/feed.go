@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 )
 
 // An observer gets its log from a parent, which is any node that has the log. The
@@ -100,7 +101,7 @@ const (
 	feedBytes   = 32 << 10
 	// feedPollInterval is how often a feed checks for entries that belong to Raft itself,
 	// which no event announces.
-	feedPollInterval = 100 * time.Millisecond
+	feedPollInterval = time.Second
 )
 
 // Feed begins after the entries that an observer has. The error is ErrBehind if
@@ -158,18 +159,14 @@ func (f *Feed) Next(ctx context.Context) (Portion, error) {
 		if max(f.s.raft.CommitIndex(), f.s.raft.AppliedIndex()) > f.prev {
 			return f.behind()
 		}
-		timer := time.NewTimer(feedPollInterval)
 		select {
 		case <-moved:
-		case <-timer.C:
+		case <-periodic.Next(feedPollInterval):
 		case <-f.s.closing:
-			timer.Stop()
 			return Portion{}, ErrClosed
 		case <-ctx.Done():
-			timer.Stop()
 			return Portion{}, ctx.Err()
 		}
-		timer.Stop()
 	}
 }
 

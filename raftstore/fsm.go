@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -30,6 +32,24 @@ type fsm struct {
 	replaced func(snapshot uint64, revision manifest.Revision)
 
 	checkpoints checkpoints
+	lastMembers atomic.Pointer[memberList]
+}
+
+// memberList is the machine's list of members at an entry of the log.
+type memberList struct {
+	index   uint64
+	members []cluster.Member
+}
+
+// members returns a copy of the machine's members. Many background tasks ask for them each second,
+// so they are collected and sorted once for each entry.
+func (f *fsm) members() []cluster.Member {
+	index, list := f.applied.Load(), f.lastMembers.Load()
+	if list == nil || list.index != index {
+		list = &memberList{index, f.machine.Members()}
+		f.lastMembers.Store(list)
+	}
+	return slices.Clone(list.members)
 }
 
 // Apply implements raft.FSM; its answer is a *pb.Outcome.

@@ -123,7 +123,7 @@ func (s *Store) Members() []cluster.Member {
 	for _, srv := range s.raft.GetConfiguration().Configuration().Servers {
 		roles[cluster.NodeID(srv.ID)] = roleOf(srv.Suffrage)
 	}
-	members := s.machine.Members()
+	members := s.fsm.members()
 	for i := range members {
 		role := roles[members[i].ID]
 		if role == cluster.Voter && members[i].Role == cluster.Follower {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 )
@@ -70,14 +71,12 @@ func (s *Store) resume(proven manifest.Revision) error {
 // markCommitted notes the newest committed entry for the next start, until the
 // store closes.
 func (s *Store) markCommitted(ctx context.Context) {
-	tick := time.NewTicker(markInterval)
-	defer tick.Stop()
 	for noted := uint64(0); ; {
 		pulse.Idle(ctx)
 		select {
 		case <-s.closing:
 			return
-		case <-tick.C:
+		case <-periodic.Next(markInterval):
 		}
 		pulse.Busy(ctx, pulse.Short)
 		if now := s.fsm.applied.Load(); now != noted && s.noteCommitted(now) == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -47,14 +48,12 @@ func (w *watchedLogs) stalled(limit time.Duration) bool {
 // leader whose disk is full hands leadership over.
 func (s *Store) watchdog(ctx context.Context) {
 	var yielded time.Time
-	tick := time.NewTicker(min(s.cfg.Tuning.Stall/4, time.Second))
-	defer tick.Stop()
 	for {
 		pulse.Idle(ctx)
 		select {
 		case <-s.closing:
 			return
-		case <-tick.C:
+		case <-periodic.Next(min(s.cfg.Tuning.Stall/4, time.Second)):
 		}
 		pulse.Busy(ctx, pulse.Short)
 		s.lookAtDisk()

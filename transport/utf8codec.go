@@ -31,9 +31,22 @@ func (c utf8Codec) Marshal(v any) (mem.BufferSlice, error) {
 	if !ok {
 		return nil, err
 	}
+	return c.CodecV2.Marshal(withValidTexts(m))
+}
+
+// Marshal encodes a message as calls do, with invalid texts escaped. Equal messages give equal bytes.
+func Marshal(m proto.Message) ([]byte, error) {
+	options := proto.MarshalOptions{Deterministic: true}
+	if data, err := options.Marshal(m); err == nil {
+		return data, nil
+	}
+	return options.Marshal(withValidTexts(m))
+}
+
+func withValidTexts(m proto.Message) proto.Message {
 	m = proto.Clone(m) // the caller's may be in use elsewhere
 	escapeTexts(m.ProtoReflect())
-	return c.CodecV2.Marshal(m)
+	return m
 }
 
 // escapeTexts makes all texts of a message valid, those of messages in it too.

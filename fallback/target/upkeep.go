@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -98,8 +99,6 @@ func NewUpkeep(cfg UpkeepConfig) *Upkeep {
 func (u *Upkeep) Run(ctx context.Context) error {
 	news, stop := u.cfg.Log.Watch()
 	defer stop()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -114,7 +113,7 @@ func (u *Upkeep) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-news:
-		case <-tick.C:
+		case <-periodic.Next(pollInterval):
 		}
 	}
 }

@@ -7,7 +7,17 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 )
 
-// Every calls fn at once and then at each interval, until ctx ends. The loop counts as stuck if a call
+// Next returns a channel that delivers when the clock next shows a multiple of interval. So all
+// background work wakes the process at the same moments. Waking costs more than most of that work.
+func Next(interval time.Duration) <-chan time.Time { return time.After(UntilNext(interval)) }
+
+// UntilNext returns the time until then. It is at most interval, however the clock is set.
+func UntilNext(interval time.Duration) time.Duration {
+	now := time.Now()
+	return interval - now.Sub(now.Truncate(interval))
+}
+
+// Every calls fn at once and then at each Next(interval), until ctx ends. The loop counts as stuck if a call
 // takes longer than pulse.Short. A function that may take longer calls pulse.Busy itself.
 func Every(ctx context.Context, interval time.Duration, fn func()) {
 	_ = UntilError(ctx, interval, func() error { fn(); return nil })
@@ -15,8 +25,6 @@ func Every(ctx context.Context, interval time.Duration, fn func()) {
 
 // UntilError is like Every, but also ends when fn fails, and returns that error. It returns nil when ctx ends.
 func UntilError(ctx context.Context, interval time.Duration, fn func() error) error {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	for ctx.Err() == nil {
 		pulse.Busy(ctx, pulse.Short)
 		err := fn()
@@ -26,7 +34,7 @@ func UntilError(ctx context.Context, interval time.Duration, fn func() error) er
 		}
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-Next(interval):
 		}
 	}
 	return nil

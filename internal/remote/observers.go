@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -189,7 +190,7 @@ func (r *Router) attendParents(ctx context.Context) {
 				oldParent, askedOld = parent, time.Now()
 			}
 		}
-		if wait.For(ctx, parentInterval) != nil {
+		if wait.For(ctx, periodic.UntilNext(parentInterval)) != nil {
 			return
 		}
 	}
@@ -205,7 +206,7 @@ func (r *Router) attend(ctx context.Context, parent cluster.NodeID, calls *sync.
 	defer cancel()
 	calls.Go(func() {
 		defer cancel()
-		for wait.For(attending, parentInterval) == nil {
+		for wait.For(attending, periodic.UntilNext(parentInterval)) == nil {
 			if now, ok := r.cfg.Parent(); !ok || now != parent {
 				return
 			}

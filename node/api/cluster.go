@@ -89,8 +89,8 @@ func (s *clusterService) Hello(ctx context.Context, req *pb.HelloRequest) (*pb.H
 		return nil, err
 	}
 	s.cfg.Peers.HearRelayed(caller, req.GetBelow())
-	if req.GetAll() && s.cfg.Peers.Observes() {
-		s.cfg.Peers.Refresh(ctx) // and so on, up to a member of Raft
+	if req.GetAll() {
+		s.cfg.Peers.AskedForAll(ctx, caller)
 	}
 	known := s.cfg.Peers.KnownAddresses()
 	if s.cfg.Peers.IsObserver(caller) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/wait"
@@ -158,18 +159,13 @@ func (s *localService) awake(ctx context.Context, id cluster.NodeID, after time.
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	for {
-		h, alive := s.cfg.Peers.Last(id)
-		if alive && !h.At.Before(after) {
-			return nil
-		}
-		if wait.For(ctx, 50*time.Millisecond) != nil {
-			if alive && within < answerTimeout {
-				return context.DeadlineExceeded
-			}
-			return errSilent
-		}
+	switch err := s.cfg.Peers.Await(ctx, id, func(h peers.Heard, alive bool) bool { return alive && !h.At.Before(after) }); {
+	case err == nil:
+		return nil
+	case s.cfg.Peers.Alive(id) && within < answerTimeout:
+		return context.DeadlineExceeded
 	}
+	return errSilent
 }
 
 // addStates adds the last known state of the members whose answers contain none.

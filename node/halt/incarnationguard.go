@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/members"
 	"github.com/gatesync/gatesync/node/peers"
@@ -140,8 +141,6 @@ func (l *IncarnationGuard) Doubted() string {
 // without it, Run first writes that to node.json and then returns a *YieldError.
 func (l *IncarnationGuard) Run(ctx context.Context, record *datadir.Record) error {
 	log := l.log.Load()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	led := time.Now() // when this node last knew a leader, or started
 	var err error
 	for err == nil {
@@ -149,7 +148,7 @@ func (l *IncarnationGuard) Run(ctx context.Context, record *datadir.Record) erro
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-periodic.Next(time.Second):
 		case err = <-l.refused:
 		}
 		pulse.Busy(ctx, pulse.Short)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -37,8 +38,6 @@ func eachTermAnd(ctx context.Context, wake <-chan struct{}, self cluster.NodeID,
 ) error {
 	ch, stop := log.Watch()
 	defer stop()
-	tick := time.NewTicker(dutyInterval)
-	defer tick.Stop()
 	var since time.Time
 	for {
 		switch leader, ok := log.Leader(); {
@@ -53,7 +52,7 @@ func eachTermAnd(ctx context.Context, wake <-chan struct{}, self cluster.NodeID,
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-periodic.Next(dutyInterval):
 		case <-ch:
 		case <-wake:
 		}

@@ -169,7 +169,6 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 	defer stop()
 	look := time.NewTicker(pollInterval)
 	defer look.Stop()
-	unread := look.C
 	var last []cluster.Member
 	for {
 		pulse.Busy(ctx, pulse.Short)
@@ -178,7 +177,7 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 			last = all
 			m.take(all, server, instances)
 			if !m.Uncertain() {
-				unread = nil
+				look.Stop()
 			}
 		}
 		pulse.Idle(ctx)
@@ -186,7 +185,7 @@ func (m *Members) Run(ctx context.Context, server *transport.Server, instances *
 		case <-ctx.Done():
 			return nil
 		case <-ch:
-		case <-unread:
+		case <-look.C:
 		}
 	}
 }

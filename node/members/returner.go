@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	returnCheckInterval = 500 * time.Millisecond
+	returnCheckInterval = time.Second
 	// leaderlessTimeout is how long a node is without a leader before it asks whether it is still a
 	// member. A node that the others refuse asks at once.
 	leaderlessTimeout = 4 * time.Second

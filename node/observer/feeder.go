@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
@@ -26,8 +27,9 @@ const (
 	// FeedChildren is how many observers one node feeds. It sends further ones on to its
 	// children.
 	FeedChildren = 8
-	// pulseInterval is how often a parent tells its children about the state of the cluster.
-	pulseInterval = 250 * time.Millisecond
+	// pulseInterval is how often a parent tells its children about the state of the cluster. Raft on
+	// a child forgets the leader after a second without that.
+	pulseInterval = 500 * time.Millisecond
 	// maxUnacknowledged is how many portions may be under way unacknowledged.
 	maxUnacknowledged = 8
 	// feedChunk is the size of one part of a snapshot. Also on a slow link, the next part
@@ -54,6 +56,8 @@ type Feeder struct {
 	Logger    *slog.Logger
 	// Barrier waits until Log has everything that is committed. It may be nil.
 	Barrier func(context.Context) error
+	// Watch reports changes of the leader and the members, which the children then learn at once. It may be nil.
+	Watch func() (ch <-chan struct{}, stop func())
 
 	mu       sync.Mutex
 	children map[cluster.NodeID]*childStream
@@ -174,8 +178,13 @@ func (f *Feeder) send(
 	ctx context.Context, stream grpc.BidiStreamingServer[pb.FollowRequest, pb.FollowResponse],
 	id cluster.NodeID, child *childStream, portions <-chan raftstore.Portion, failed <-chan error,
 ) error {
-	tick := time.NewTicker(pulseInterval)
-	defer tick.Stop()
+	tick := periodic.Next(pulseInterval)
+	var changed <-chan struct{}
+	if f.Watch != nil {
+		var stop func()
+		changed, stop = f.Watch()
+		defer stop()
+	}
 	var ahead []uint64 // last index of each portion that is not acknowledged
 	if err := stream.Send(f.pulse()); err != nil {
 		return err
@@ -197,7 +206,10 @@ func (f *Feeder) send(
 			}
 			ahead = append(ahead, last)
 		case <-child.news:
-		case <-tick.C:
+		case <-changed:
+			tick = time.After(0)
+		case <-tick:
+			tick = periodic.Next(pulseInterval)
 			if why := f.unfit(id); why != nil && why.GetWhy() != pb.FollowRedirect_NO_UPSTREAM { // it has a moment to find one
 				return stream.Send(&pb.FollowResponse{Redirect: why})
 			}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
@@ -77,8 +78,6 @@ type Receiver struct {
 // observer.
 func (f *Receiver) Run(ctx context.Context) error {
 	f.parents.self = f.Self
-	tick := time.NewTicker(roleInterval)
-	defer tick.Stop()
 	ch, stop := f.Log.Watch()
 	defer stop()
 	was := false
@@ -97,7 +96,7 @@ func (f *Receiver) Run(ctx context.Context) error {
 			select {
 			case <-ctx.Done():
 			case <-ch:
-			case <-tick.C:
+			case <-periodic.Next(roleInterval):
 			}
 			continue
 		}

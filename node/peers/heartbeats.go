@@ -38,9 +38,12 @@ type Dialer interface {
 // hellos also carry addresses. Run works on one goroutine, with one more for each call. All
 // other methods are safe for concurrent use.
 type Heartbeats struct {
-	cfg      Config
-	stopping atomic.Bool
-	stops    wait.Signal
+	cfg       Config
+	stopping  atomic.Bool
+	stops     wait.Signal
+	acks      wait.Signal    // see Acknowledge
+	subscribe wait.Signal    // see askForAll
+	news      wait.Broadcast // a state has arrived
 
 	mu    sync.Mutex
 	heard map[cluster.NodeID]*Heard
@@ -81,7 +84,10 @@ func New(cfg Config) *Heartbeats {
 	if cfg.LogUnread == nil {
 		cfg.LogUnread = func() bool { return false }
 	}
-	return &Heartbeats{cfg: cfg, heard: map[cluster.NodeID]*Heard{}, below: map[cluster.NodeID]relayedState{}, stops: wait.NewSignal()}
+	return &Heartbeats{
+		cfg: cfg, heard: map[cluster.NodeID]*Heard{}, below: map[cluster.NodeID]relayedState{},
+		stops: wait.NewSignal(), acks: wait.NewSignal(), subscribe: wait.NewSignal(),
+	}
 }
 
 // Heard is the last known state of one member.
@@ -92,26 +98,43 @@ type Heard struct {
 	Reached time.Time // when this node last reached it; zero if never
 	Since   time.Time // since when it is heard without a pause
 	calling bool
+	stream  *helloStream // belongs to the open call, if there is one
+
+	subscribed time.Time // when it last asked for all states
 }
 
 // Run says hello until ctx ends, and then waits for the open calls.
 func (p *Heartbeats) Run(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
+	calls.Go(func() { p.sendAcks(ctx, &calls) })
 	periodic.Every(ctx, helloInterval, func() { p.round(ctx, &calls, p.asksForAll()) })
 	return nil
 }
 
+// round says hello to all members.
 func (p *Heartbeats) round(ctx context.Context, calls *sync.WaitGroup, all bool) {
 	members := p.cfg.Members()
-	req := p.HelloRequest(ctx)
-	req.All = all && p.cfg.Topology.Observes()
+	p.call(ctx, calls, members, all)
+	p.forget(members)
+}
+
+// call says hello to members. It returns those that it has left out, because a call to them is open.
+func (p *Heartbeats) call(ctx context.Context, calls *sync.WaitGroup, members []cluster.Member, all bool) (busy []cluster.NodeID) {
+	request := sync.OnceValue(func() *pb.HelloRequest {
+		req := p.HelloRequest(ctx)
+		req.All = all
+		return req
+	})
 	for _, m := range members {
-		if p.begin(m.ID) {
-			calls.Go(func() { p.hello(ctx, m.ID, req) })
+		if stream, free := p.begin(m.ID); free {
+			req := request()
+			calls.Go(func() { p.hello(ctx, m.ID, stream, req) })
+		} else {
+			busy = append(busy, m.ID)
 		}
 	}
-	p.forget(members)
+	return busy
 }
 
 // Refresh says hello to all members now and waits for their answers until ctx ends. A
@@ -124,13 +147,13 @@ func (p *Heartbeats) Refresh(ctx context.Context) {
 
 // begin reports whether a member may be called. There is one call at a time for each
 // member.
-func (p *Heartbeats) begin(id cluster.NodeID) bool {
+func (p *Heartbeats) begin(id cluster.NodeID) (stream *helloStream, free bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	h := p.of(id)
-	free := !h.calling
+	free = !h.calling
 	h.calling = true
-	return free
+	return h.stream, free
 }
 
 // HelloRequest returns the hello of this node.
@@ -139,13 +162,13 @@ func (p *Heartbeats) HelloRequest(ctx context.Context) *pb.HelloRequest {
 }
 
 // hello exchanges states with one member.
-func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, req *pb.HelloRequest) {
+func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, stream *helloStream, req *pb.HelloRequest) {
 	ctx, cancel := context.WithTimeout(ctx, HelloTimeout)
 	defer cancel()
 	conn, err := p.cfg.Dial.Dial(ctx, id)
 	var res *pb.HelloResponse
 	if err == nil {
-		res, err = pb.NewClusterClient(conn).Hello(ctx, req)
+		res, err = stream.call(ctx, conn, req)
 	}
 	if err == nil {
 		err = p.Hear(id, res.GetState(), res.GetMembers())
@@ -161,19 +184,6 @@ func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, req *pb.Hello
 		h.Reached = p.cfg.Now()
 	}
 }
-
-// These constants bound the state that a member may report.
-const (
-	maxVersion    = 64 // bytes
-	maxDigest     = 64 // bytes
-	maxLacks      = 5
-	maxLackText   = 512 // bytes of each
-	maxTreeStates = 256
-	maxPatterns   = 256 // of each tree
-	maxHooks      = 4   // of each tree
-	maxHookLines  = 5
-	maxVerdict    = 4 << 10 // bytes of what a check or a hook said
-)
 
 // Hear takes the state that a member sent, in an answer or in a call of its own. from is the node
 // that its certificate names. An address that from reports for another member is only tried.
@@ -209,8 +219,11 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 	if silent {
 		h.Since = now
 	}
+	before := h.State
 	h.At, h.State = now, s
 	p.mu.Unlock()
+	p.noteProgress(from, before, s)
+	p.news.Send()
 	if s.GetStopping() {
 		p.stops.Send()
 	}
@@ -220,64 +233,11 @@ func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Me
 	return nil
 }
 
-// clean bounds a member's reported state and makes it printable.
-func clean(s *pb.NodeState) {
-	s.Lacks = s.GetLacks()[:min(len(s.GetLacks()), maxLacks)]
-	for i, what := range s.GetLacks() {
-		s.Lacks[i] = cluster.PlainText(what, maxLackText)
-	}
-	s.Stuck = s.GetStuck()[:min(len(s.GetStuck()), maxLacks)]
-	for i, what := range s.GetStuck() {
-		s.Stuck[i] = cluster.PlainText(what, maxLackText)
-	}
-	for _, t := range s.GetTrees() {
-		t.Name, t.HeldWhat = cluster.PlainText(t.GetName(), maxLackText), cluster.PlainText(t.GetHeldWhat(), maxLackText)
-		if h := t.GetHealth(); h != nil {
-			h.Failed = cluster.PlainText(h.GetFailed(), maxLackText)
-		}
-		t.Stays, t.Failed = cluster.PlainText(t.GetStays(), maxVerdict), cluster.PlainText(t.GetFailed(), maxVerdict)
-		t.Deletions = t.GetDeletions()[:min(len(t.GetDeletions()), maxDigest)]
-		cleanRules(t.GetRules())
-		cleanHooks(t)
-	}
-	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
-	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
-	s.Zone = cluster.PlainText(s.GetZone(), maxVersion)
-	cleanTargets(s)
-	if c := s.GetCheck(); c != nil {
-		c.Diverged, c.Digest = cluster.PlainText(c.GetDiverged(), maxLackText), c.GetDigest()[:min(len(c.GetDigest()), maxDigest)]
-	}
-}
-
-// cleanRules makes the rules of a tree fit to be printed, and to be given to a joiner.
-func cleanRules(r *pb.TreeRules) {
-	if r == nil {
-		return
-	}
-	r.Preset = cluster.PlainText(r.GetPreset(), maxVersion)
-	r.Ignore = r.GetIgnore()[:min(len(r.GetIgnore()), maxPatterns)]
-	for i, pattern := range r.GetIgnore() {
-		r.Ignore[i] = cluster.PlainText(pattern, maxLackText)
-	}
-}
-
-// cleanHooks does the same for the results of a tree's hooks.
-func cleanHooks(t *pb.TreeState) {
-	t.Hooks = t.GetHooks()[:min(len(t.GetHooks()), maxHooks)]
-	for _, run := range t.GetHooks() {
-		run.Hook, run.Why = cluster.PlainText(run.GetHook(), maxVersion), cluster.PlainText(run.GetWhy(), maxLackText)
-		run.Output = run.GetOutput()[:min(len(run.GetOutput()), maxHookLines)]
-		for i, line := range run.GetOutput() {
-			run.Output[i] = cluster.PlainText(line, maxLackText)
-		}
-	}
-}
-
 // of returns the last known state of a member. The caller holds the lock.
 func (p *Heartbeats) of(id cluster.NodeID) *Heard {
 	h, ok := p.heard[id]
 	if !ok {
-		h = &Heard{}
+		h = &Heard{stream: new(helloStream)}
 		p.heard[id] = h
 	}
 	return h
@@ -292,7 +252,11 @@ func (p *Heartbeats) forget(members []cluster.Member) {
 		keep[m.ID] = true
 	}
 	for id, h := range p.heard {
-		if !keep[id] && !h.calling && !p.cfg.Topology.IsObserver(id) {
+		if keep[id] || h.calling {
+			continue
+		}
+		h.stream.close()
+		if !p.cfg.Topology.IsObserver(id) {
 			delete(p.heard, id)
 		}
 	}
@@ -427,21 +391,6 @@ func FromMessages(members []*pb.Member) []cluster.Member {
 		}
 	}
 	return out
-}
-
-const (
-	// maxTargetStates bounds how many targets a member may report. maxTargetError bounds
-	// the text of an error, in bytes.
-	maxTargetStates = 1024
-	maxTargetError  = 512
-)
-
-// cleanTargets bounds the reported states of a member's targets and makes them printable.
-func cleanTargets(s *pb.NodeState) {
-	s.Targets = s.GetTargets()[:min(len(s.GetTargets()), maxTargetStates)]
-	for _, t := range s.GetTargets() {
-		t.Error, t.State = cluster.PlainText(t.GetError(), maxTargetError), cluster.PlainText(t.GetState(), maxVersion)
-	}
 }
 
 // TargetState returns the state of a target as its pusher reported it. It returns nil if

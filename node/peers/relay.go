@@ -1,17 +1,14 @@
 package peers
 
 import (
-	"context"
-	"fmt"
+	"cmp"
 	"slices"
 	"time"
 
 	gproto "google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -55,6 +52,7 @@ func (noObservers) Disowned() bool                 { return false }
 // report, and the newest state.
 func (p *Heartbeats) HearRelayed(from cluster.NodeID, states []*pb.NodeState) {
 	now := p.cfg.Now()
+	defer p.news.Send()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range states {
@@ -65,6 +63,7 @@ func (p *Heartbeats) HearRelayed(from cluster.NodeID, states []*pb.NodeState) {
 		if old, ok := p.below[id]; !ok || at.After(old.at) {
 			clean(s)
 			p.below[id] = relayedState{at, s, from}
+			p.noteProgress(from, old.state, s)
 		}
 	}
 }
@@ -123,6 +122,7 @@ func (p *Heartbeats) passOn(meant func(about, via cluster.NodeID) bool) (out []*
 			add(id, b.via, b.at, b.state)
 		}
 	}
+	slices.SortFunc(out, func(a, b *pb.NodeState) int { return cmp.Compare(a.GetId(), b.GetId()) }) // so that hellos resemble each other
 	return out
 }
 
@@ -202,34 +202,6 @@ func (p *Heartbeats) forgetBelow() {
 	for id := range p.below {
 		if !p.cfg.Topology.IsMember(id) {
 			delete(p.below, id)
-		}
-	}
-}
-
-// hasApplied reports whether a member has applied a revision, and its hooks have run for it.
-func hasApplied(s *pb.NodeState, rev manifest.Revision) bool {
-	return s.GetApplied() >= uint64(rev) && !slices.ContainsFunc(s.GetTrees(), func(t *pb.TreeState) bool {
-		return t.GetHooksDue() > 0 && t.GetHooksDue() <= uint64(rev) && t.GetGateway().GetWaits() == ""
-	})
-}
-
-// WaitApplied waits until a member says that it has applied a revision and that its hooks have
-// run, directly or through others. It fails if the member is silent.
-func (p *Heartbeats) WaitApplied(ctx context.Context, id cluster.NodeID, rev manifest.Revision) error {
-	const look, ask = 50 * time.Millisecond, 10 // every tenth look asks
-	for i := 0; ; i++ {
-		h, alive := p.Last(id)
-		switch {
-		case hasApplied(h.State, rev):
-			return nil
-		case !alive:
-			return fmt.Errorf("%s does not answer any more", id)
-		}
-		if p.cfg.Topology.Observes() && i%ask == 0 {
-			p.Refresh(ctx)
-		}
-		if err := wait.For(ctx, look); err != nil {
-			return err
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/transport"
@@ -55,8 +56,6 @@ const (
 // Run writes seen.json once a minute, at the end, and when a member started again, was lost
 // or came back. now returns what to write, and which members are alive.
 func (s *Seen) Run(ctx context.Context, now func() (datadir.SeenFile, map[cluster.NodeID]bool)) error {
-	tick := time.NewTicker(seenCheckInterval)
-	defer tick.Stop()
 	written := time.Time{}
 	var before map[cluster.NodeID]bool
 	for {
@@ -74,7 +73,7 @@ func (s *Seen) Run(ctx context.Context, now func() (datadir.SeenFile, map[cluste
 			return nil
 		case <-s.wake:
 			before = nil
-		case <-tick.C:
+		case <-periodic.Next(seenCheckInterval):
 		}
 	}
 }

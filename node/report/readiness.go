@@ -20,7 +20,7 @@ import (
 
 const (
 	// leaderPollInterval is how often a node records the leader's committed revision.
-	leaderPollInterval = 250 * time.Millisecond
+	leaderPollInterval = time.Second
 	// leaderLossDelay is the longest time that a node needs to notice that the leader is gone.
 	// Until then it still names that leader.
 	leaderLossDelay = 2 * time.Second
@@ -31,12 +31,14 @@ const (
 
 // FollowLeader records the committed revision that the leader reports, until ctx ends.
 func (r *Report) FollowLeader(ctx context.Context) error {
-	periodic.Every(ctx, leaderPollInterval, func() {
-		if revision, at, ok := r.leaderRevision(); ok {
-			r.History.Told(revision, at)
-		}
-	})
+	periodic.Every(ctx, leaderPollInterval, r.recordLeaderRevision)
 	return nil
+}
+
+func (r *Report) recordLeaderRevision() {
+	if revision, at, ok := r.leaderRevision(); ok {
+		r.History.Told(revision, at)
+	}
 }
 
 // leaderRevision returns the committed revision that the leader last reported, and when.
@@ -88,6 +90,7 @@ func (r *Report) askTrees(ctx context.Context) []treeAnswer {
 }
 
 func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
+	r.recordLeaderRevision()
 	now := time.Now()
 	others, newest := r.othersFacts(now)
 	limits := r.Settings().Ready

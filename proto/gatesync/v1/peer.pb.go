@@ -87,7 +87,7 @@ type HelloRequest struct {
 	Members       []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"` // those that the caller knows; the highest address_epoch is valid
 	State         *NodeState             `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`     // of the caller
 	Below         []*NodeState           `protobuf:"bytes,60,rep,name=below,proto3" json:"below,omitempty"`    // of the observers that get the log through the caller
-	All           bool                   `protobuf:"varint,61,opt,name=all,proto3" json:"all,omitempty"`       // an observer asks for the states of all members
+	All           bool                   `protobuf:"varint,61,opt,name=all,proto3" json:"all,omitempty"`       // an observer asks for the states of all members; a Raft member for extra hellos with news
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

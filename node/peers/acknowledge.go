@@ -1,0 +1,152 @@
+package peers
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// An observer acknowledges a revision with an extra hello to its parent, and each node passes that on
+// in the same way. A member of Raft passes it on to the members that have subscribed, because a
+// command waits there.
+const (
+	// ackDelay is the time in which the acknowledgements of several children gather.
+	ackDelay = 20 * time.Millisecond
+	// ackBurst and acksPerSecond bound the extra hellos under constant writes.
+	ackBurst      = 10
+	acksPerSecond = 4
+	// subscriptionTTL is how long a subscription lasts. It is renewed after half of that.
+	subscriptionTTL = 2 * time.Second
+	// maxAskDelay bounds the pause of an observer that waits for other nodes.
+	maxAskDelay = 500 * time.Millisecond
+)
+
+// Acknowledge sends the state of this node before the next regular hello. It does not wait.
+func (p *Heartbeats) Acknowledge() { p.acks.Send() }
+
+// sendAcks sends the extra hellos until ctx ends.
+func (p *Heartbeats) sendAcks(ctx context.Context, calls *sync.WaitGroup) {
+	limit := rate.NewLimiter(acksPerSecond, ackBurst)
+	var subscribed time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.subscribe:
+			if time.Since(subscribed) > subscriptionTTL/2 {
+				subscribed = time.Now()
+				p.round(ctx, calls, true)
+			}
+			continue
+		case <-p.acks:
+		}
+		if wait.For(ctx, max(ackDelay, limit.Reserve().Delay())) != nil {
+			return
+		}
+		select {
+		case <-p.acks: // this round covers it
+		default:
+		}
+		if busy := p.call(ctx, calls, p.subscribers(), false); slices.ContainsFunc(busy, p.Alive) {
+			p.acks.Send() // the open call has an older state
+		}
+	}
+}
+
+// subscribers returns the members that get the extra hellos.
+func (p *Heartbeats) subscribers() []cluster.Member {
+	partners, now := p.cfg.Members(), p.cfg.Now()
+	if p.Observes() {
+		return partners
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(partners), func(m cluster.Member) bool { return now.Sub(p.of(m.ID).subscribed) > subscriptionTTL })
+}
+
+// AskedForAll handles a hello in which the caller asks for the states of all members.
+func (p *Heartbeats) AskedForAll(ctx context.Context, caller cluster.NodeID) {
+	if p.Observes() || p.IsObserver(caller) {
+		p.askForAll(ctx)
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.of(caller).subscribed = p.cfg.Now()
+}
+
+// askForAll makes a member of Raft subscribe at the others. No node can call an observer, so that
+// asks its parent instead, and waits for the answer.
+func (p *Heartbeats) askForAll(ctx context.Context) {
+	if p.Observes() {
+		p.Refresh(ctx)
+	} else {
+		p.subscribe.Send()
+	}
+}
+
+// noteProgress passes on what a child has acknowledged, for itself or for a node below it.
+func (p *Heartbeats) noteProgress(from cluster.NodeID, before, now *pb.NodeState) {
+	if loadedUpTo(now) <= loadedUpTo(before) || !p.cfg.Topology.IsObserver(from) {
+		return
+	}
+	if parent, _ := p.cfg.Topology.Parent(); from != parent {
+		p.acks.Send()
+	}
+}
+
+// loadedUpTo returns the revision that a member has applied, and for which its hooks have run.
+func loadedUpTo(s *pb.NodeState) manifest.Revision {
+	rev := s.GetApplied()
+	for _, t := range s.GetTrees() {
+		if t.GetHooksDue() > 0 && t.GetGateway().GetWaits() == "" {
+			rev = min(rev, t.GetHooksDue()-1)
+		}
+	}
+	return manifest.Revision(rev)
+}
+
+// WaitApplied waits until a member says that it has applied a revision and that its hooks have
+// run, directly or through others. It fails if the member is silent.
+func (p *Heartbeats) WaitApplied(ctx context.Context, id cluster.NodeID, rev manifest.Revision) error {
+	applied := false
+	err := p.Await(ctx, id, func(h Heard, alive bool) bool {
+		applied = loadedUpTo(h.State) >= rev
+		return applied || !alive
+	})
+	if err == nil && !applied {
+		return fmt.Errorf("%s does not answer any more", id)
+	}
+	return err
+}
+
+// Await waits until done accepts what Last returns for a member.
+func (p *Heartbeats) Await(ctx context.Context, id cluster.NodeID, done func(h Heard, alive bool) bool) error {
+	pause := backoff.Backoff{First: ackDelay, Max: maxAskDelay}
+	timer := time.NewTimer(0) // also notices that the member has become silent
+	defer timer.Stop()
+	for {
+		news := p.news.Next()
+		if done(p.Last(id)) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-news:
+		case <-timer.C:
+			timer.Reset(pause.Next())
+			p.askForAll(ctx)
+		}
+	}
+}

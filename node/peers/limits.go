@@ -1,0 +1,87 @@
+package peers
+
+import (
+	"github.com/gatesync/gatesync/cluster"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// These constants bound the state that a member may report.
+const (
+	maxVersion    = 64 // bytes
+	maxDigest     = 64 // bytes
+	maxLacks      = 5
+	maxLackText   = 512 // bytes of each
+	maxTreeStates = 256
+	maxPatterns   = 256 // of each tree
+	maxHooks      = 4   // of each tree
+	maxHookLines  = 5
+	maxVerdict    = 4 << 10 // bytes of what a check or a hook said
+)
+
+// clean bounds a member's reported state and makes it printable.
+func clean(s *pb.NodeState) {
+	s.Lacks = s.GetLacks()[:min(len(s.GetLacks()), maxLacks)]
+	for i, what := range s.GetLacks() {
+		s.Lacks[i] = cluster.PlainText(what, maxLackText)
+	}
+	s.Stuck = s.GetStuck()[:min(len(s.GetStuck()), maxLacks)]
+	for i, what := range s.GetStuck() {
+		s.Stuck[i] = cluster.PlainText(what, maxLackText)
+	}
+	for _, t := range s.GetTrees() {
+		t.Name, t.HeldWhat = cluster.PlainText(t.GetName(), maxLackText), cluster.PlainText(t.GetHeldWhat(), maxLackText)
+		if h := t.GetHealth(); h != nil {
+			h.Failed = cluster.PlainText(h.GetFailed(), maxLackText)
+		}
+		t.Stays, t.Failed = cluster.PlainText(t.GetStays(), maxVerdict), cluster.PlainText(t.GetFailed(), maxVerdict)
+		t.Deletions = t.GetDeletions()[:min(len(t.GetDeletions()), maxDigest)]
+		cleanRules(t.GetRules())
+		cleanHooks(t)
+	}
+	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
+	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
+	s.Zone = cluster.PlainText(s.GetZone(), maxVersion)
+	cleanTargets(s)
+	if c := s.GetCheck(); c != nil {
+		c.Diverged, c.Digest = cluster.PlainText(c.GetDiverged(), maxLackText), c.GetDigest()[:min(len(c.GetDigest()), maxDigest)]
+	}
+}
+
+// cleanRules makes the rules of a tree fit to be printed, and to be given to a joiner.
+func cleanRules(r *pb.TreeRules) {
+	if r == nil {
+		return
+	}
+	r.Preset = cluster.PlainText(r.GetPreset(), maxVersion)
+	r.Ignore = r.GetIgnore()[:min(len(r.GetIgnore()), maxPatterns)]
+	for i, pattern := range r.GetIgnore() {
+		r.Ignore[i] = cluster.PlainText(pattern, maxLackText)
+	}
+}
+
+// cleanHooks does the same for the results of a tree's hooks.
+func cleanHooks(t *pb.TreeState) {
+	t.Hooks = t.GetHooks()[:min(len(t.GetHooks()), maxHooks)]
+	for _, run := range t.GetHooks() {
+		run.Hook, run.Why = cluster.PlainText(run.GetHook(), maxVersion), cluster.PlainText(run.GetWhy(), maxLackText)
+		run.Output = run.GetOutput()[:min(len(run.GetOutput()), maxHookLines)]
+		for i, line := range run.GetOutput() {
+			run.Output[i] = cluster.PlainText(line, maxLackText)
+		}
+	}
+}
+
+const (
+	// maxTargetStates bounds how many targets a member may report. maxTargetError bounds
+	// the text of an error, in bytes.
+	maxTargetStates = 1024
+	maxTargetError  = 512
+)
+
+// cleanTargets bounds the reported states of a member's targets and makes them printable.
+func cleanTargets(s *pb.NodeState) {
+	s.Targets = s.GetTargets()[:min(len(s.GetTargets()), maxTargetStates)]
+	for _, t := range s.GetTargets() {
+		t.Error, t.State = cluster.PlainText(t.GetError(), maxTargetError), cluster.PlainText(t.GetState(), maxVersion)
+	}
+}
