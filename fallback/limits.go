@@ -21,8 +21,8 @@ const (
 	maxOpenBatches = 32 // offered and not yet answered, per lane
 	maxTransfers   = 64 // to one peer at a time, those in the background included
 
-	fetchChunk    = 256     // blobs per request; as many again may be under way
-	fetchBytes    = 4 << 20 // the same in bytes of content
+	fetchChunk    = 1024    // blobs per request; as many again may be under way
+	fetchBytes    = 8 << 20 // the same in bytes of content
 	fetchPeers    = 4       // nodes asked at a time, unless more are needed
 	maxKeepalives = 600     // consecutive messages that only say that the peer is still working; about ten minutes
 )

@@ -72,7 +72,7 @@ func TestPushedBlobIsNotFetched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNet(t)
 		a, b := net.node("n-a"), net.node("n-b")
-		large, small := a.store.add(content(1, 5<<20, 32)[0]), a.store.add(content(1, 100<<10, 33)[0])
+		large, small := a.store.add(content(1, fetchBytes+1<<20, 32)[0]), a.store.add(content(1, 100<<10, 33)[0])
 		begun, release := make(chan struct{}, 2), make(chan struct{})
 		a.store.onOpen = func(d manifest.Digest, r Reader) Reader {
 			if d != large.Digest {

@@ -193,6 +193,7 @@ func (n *Node) open() (err error) {
 	n.life = halt.NewIncarnationGuard(n.file, n.began, n.members, n.book)
 	n.format = halt.NewFormat(n.began.Format)
 	n.seen = peers.OpenSeen(n.dir.SeenPath(), n.logger)
+	n.memory = newMemoryKeeper(n.logger)
 	if err := n.listen(instance); err != nil {
 		return err
 	}
@@ -276,7 +277,8 @@ func (n *Node) listen(instance transport.Instance) (err error) {
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.members.Is, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: machine.MaxFormat, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.life.Refused, Proof: n.life.Proof, Outsider: n.otherClusters.Met,
-		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
+		MemoryBudget: n.memory.budget.budget,
+		Arrived:      func() { n.log.Redial() }, // the log is open before the server runs
 	})
 	if err != nil {
 		return err
@@ -380,7 +382,6 @@ func (n *Node) wire() {
 	n.counted = opener.NewCountedLog(n.log)
 	n.useShare()
 	n.carrier = n.newCarrier()
-	n.memory = newMemoryKeeper(n.logger)
 	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming,
 		Dropped: n.blobs.Dropped, Work: &n.work, Logger: n.logger}
 	n.repair = &content.Repair{Cleanup: n.cleanup(), Blobs: n.blobs, Trees: n.trees, Current: n.current, Fetch: n.carrier.Fetch,

@@ -30,12 +30,8 @@ const (
 	// maxJoinRequest bounds one message of an unknown caller.
 	maxJoinRequest = 64 << 10
 	// maxHeader bounds a call's headers, as they are unpacked.
-	maxHeader = 16 << 10
-	// The windows are fixed, so that a stream without a reader costs no more than
-	// this.
-	streamWindow = 1 << 20
-	connWindow   = 4 << 20
-	maxStreams   = 256 // per connection
+	maxHeader  = 16 << 10
+	maxStreams = 256 // per connection
 
 	keepaliveInterval = 10 * time.Second
 	keepaliveTimeout  = 5 * time.Second
@@ -113,7 +109,7 @@ func serverOptions() []grpc.ServerOption {
 }
 
 // newMemberServer is the server for members.
-func newMemberServer(member func(cluster.NodeID) bool, refusals *Refusals) *grpc.Server {
+func newMemberServer(member func(cluster.NodeID) bool, refusals *Refusals, window int32) *grpc.Server {
 	check := func(ctx context.Context) error {
 		id, ok := Peer(ctx)
 		if !ok || !member(id) {
@@ -123,7 +119,7 @@ func newMemberServer(member func(cluster.NodeID) bool, refusals *Refusals) *grpc
 	}
 	return grpc.NewServer(append(serverOptions(),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.MaxRecvMsgSize(maxRequest),
-		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connWindow),
+		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(connWindows*window),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout}),
 		grpc.StatsHandler(refusalRecorder{refusals}),
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
@@ -181,7 +177,7 @@ func newJoinServer() *grpc.Server {
 
 // newClient makes a gRPC connection over dial, which returns identified
 // connections. translate changes the errors, see translateWith.
-func newClient(dial func(context.Context) (*peerConn, error), translate func(error) error) (*grpc.ClientConn, error) {
+func newClient(dial func(context.Context) (*peerConn, error), translate func(error) error, window int32) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///gatesync", append(translateWith(translate),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			c, err := dial(ctx)
@@ -193,7 +189,7 @@ func newClient(dial func(context.Context) (*peerConn, error), translate func(err
 		grpc.WithTransportCredentials(securedCredentials{}),
 		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
-		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connWindow),
+		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(connWindows*window),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout, PermitWithoutStream: true}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
@@ -229,7 +225,7 @@ func (f *firstThenDial) take() *peerConn {
 // is ready.
 func clientOver(ctx context.Context, c *peerConn, again func(context.Context) (*peerConn, error)) (*grpc.ClientConn, error) {
 	f := &firstThenDial{first: c, again: again}
-	cc, err := newClient(f.dial, FromStatus)
+	cc, err := newClient(f.dial, FromStatus, minWindow)
 	if err != nil {
 		_ = c.Close()
 		return nil, err

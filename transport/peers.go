@@ -116,7 +116,7 @@ func (s *Server) openPeer(id cluster.NodeID) (*peerLink, error) {
 		}
 		l.conn, l.addr = c, addr
 		return c, nil
-	}, l.translate)
+	}, l.translate, windowFor(s.cfg.MemoryBudget))
 	l.cc = cc
 	return l, err
 }

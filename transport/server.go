@@ -62,6 +62,8 @@ type Config struct {
 	Log      *slog.Logger // nil: silent
 	// Now is the clock that certificates are judged by; nil: the system's.
 	Now func() time.Time
+	// MemoryBudget is how many bytes this process may use; 0: any amount. It sizes the windows of members.
+	MemoryBudget int64
 
 	HandshakeTimeout time.Duration // 0: 10 s
 	MaxHandshakes    int           // at a time; 0: 128. A further one closes the oldest.
@@ -134,7 +136,7 @@ func Listen(cfg Config) (*Server, error) {
 	refusals := NewRefusals(cfg.Log)
 	s := &Server{
 		cfg: cfg, listener: l, refusals: refusals,
-		members: newMemberServer(cfg.Member, refusals), joins: newJoinServer(),
+		members: newMemberServer(cfg.Member, refusals, windowFor(cfg.MemoryBudget)), joins: newJoinServer(),
 		toGRPC: newHandoff(l.Addr()), toJoin: newHandoff(l.Addr()),
 		pending: &conns{max: cfg.MaxHandshakes}, joiners: &conns{max: cfg.MaxJoins, spare: isJoining},
 		stop: make(chan struct{}),
