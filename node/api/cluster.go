@@ -85,20 +85,7 @@ func (s *clusterService) Hello(ctx context.Context, req *pb.HelloRequest) (*pb.H
 	if err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Peers.Hear(caller, req.GetState(), req.GetMembers()); err != nil {
-		return nil, err
-	}
-	s.cfg.Peers.HearRelayed(caller, req.GetBelow())
-	if req.GetAll() {
-		s.cfg.Peers.AskedForAll(ctx, caller)
-	}
-	known := s.cfg.Peers.KnownAddresses()
-	if s.cfg.Peers.IsObserver(caller) {
-		known = append(known, cluster.Member{ID: caller, Role: cluster.Follower}) // it may not know
-	}
-	return &pb.HelloResponse{
-		Members: peers.ToMessages(known), State: s.cfg.Peers.State(ctx), Below: s.cfg.Peers.RelayTo(caller, req.GetAll()),
-	}, nil
+	return s.cfg.Peers.Answer(ctx, caller, req)
 }
 
 // HeldDeletions sends the deletions that this node announces.

@@ -1,7 +1,7 @@
 package content
 
 import (
-	"io"
+	"bytes"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/inline"
@@ -54,5 +54,7 @@ func (in *Inliner) read(ref manifest.BlobRef) ([]byte, error) {
 		return nil, err
 	}
 	defer r.Close()
-	return io.ReadAll(r)
+	content := bytes.NewBuffer(make([]byte, 0, ref.Size+bytes.MinRead)) // for a single read
+	_, err = content.ReadFrom(r)
+	return content.Bytes(), err
 }

@@ -74,8 +74,8 @@ func (p *Heartbeats) subscribers() []cluster.Member {
 	return slices.DeleteFunc(slices.Clone(partners), func(m cluster.Member) bool { return now.Sub(p.of(m.ID).subscribed) > subscriptionTTL })
 }
 
-// AskedForAll handles a hello in which the caller asks for the states of all members.
-func (p *Heartbeats) AskedForAll(ctx context.Context, caller cluster.NodeID) {
+// askedForAll handles a hello in which the caller asks for the states of all members.
+func (p *Heartbeats) askedForAll(ctx context.Context, caller cluster.NodeID) {
 	if p.Observes() || p.IsObserver(caller) {
 		p.askForAll(ctx)
 		return

@@ -185,6 +185,22 @@ func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, stream *hello
 	}
 }
 
+// Answer takes the hello of a member, and returns the state of this node.
+func (p *Heartbeats) Answer(ctx context.Context, caller cluster.NodeID, req *pb.HelloRequest) (*pb.HelloResponse, error) {
+	if err := p.Hear(caller, req.GetState(), req.GetMembers()); err != nil {
+		return nil, err
+	}
+	p.HearRelayed(caller, req.GetBelow())
+	if req.GetAll() {
+		p.askedForAll(ctx, caller)
+	}
+	known := p.KnownAddresses()
+	if p.IsObserver(caller) {
+		known = append(known, cluster.Member{ID: caller, Role: cluster.Follower}) // it may not know
+	}
+	return &pb.HelloResponse{Members: ToMessages(known), State: p.State(ctx), Below: p.RelayTo(caller, req.GetAll())}, nil
+}
+
 // Hear takes the state that a member sent, in an answer or in a call of its own. from is the node
 // that its certificate names. An address that from reports for another member is only tried.
 func (p *Heartbeats) Hear(from cluster.NodeID, s *pb.NodeState, members []*pb.Member) error {
