@@ -40,6 +40,6 @@
 //
 // syncer stores the content that it finds in a tree, and reads what it materializes.
 // fallback stores content from other nodes, serves their requests, and flushes before it
-// gives a receipt. All methods are safe for concurrent use. A Store starts no goroutines.
+// gives a receipt. All methods are safe for concurrent use. No goroutine outlives a call.
 // It does not lock its directory, because the daemon has locked the data directory.
 package blob

@@ -54,6 +54,7 @@ func open(dir string, o Options, d disk) (_ *Store, err error) {
 		return &b
 	}}
 	s.unpackers.New = func() any { return new(unpacker) }
+	s.arrivals = make(chan *Arrival)
 	s.room.spare = func() bool { return s.trimPartials(0) }
 	defer func() {
 		if err != nil {

@@ -6,10 +6,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
+
+// copyChunk is how much of a large blob is copied at a time.
+const copyChunk = 256 << 10
 
 // Sized is a reader that knows how many bytes of a disk its whole content takes at least.
 // That can be less than its length, because a file can have holes.
@@ -198,8 +202,11 @@ func (s *Store) putKnownLarge(ref manifest.BlobRef, r io.Reader) error {
 
 // putSpooled appends the content of r to f and takes the file into the store. f and h already
 // have the first begun bytes. If r fails, the file is kept for PutRest.
-func (s *Store) putSpooled(ref manifest.BlobRef, f *os.File, h manifest.Hasher, begun int64, r io.Reader) error {
-	have, cut, err := s.copyInto(f, h, begun, r, true)
+func (s *Store) putSpooled(ref manifest.BlobRef, f *os.File, h manifest.Hasher, begun int64, r io.Reader) (err error) {
+	arrival := s.announce(ref, f.Name())
+	arrival.grow(begun)
+	defer func() { arrival.end(err) }()
+	have, cut, err := s.copyInto(f, h, begun, r, arrival)
 	err = errors.Join(err, f.Close())
 	switch {
 	case err != nil && cut && have.Size <= ref.Size:
@@ -233,7 +240,7 @@ func (s *Store) spool(size int64, r io.Reader) (path string, ref manifest.BlobRe
 			err = f.Truncate(ref.Size) // the file may have grown before it was cloned
 		}
 	case errors.Is(err, errors.ErrUnsupported):
-		ref, _, err = s.copyInto(f, manifest.NewHasher(), 0, r, false)
+		ref, _, err = s.copyInto(f, manifest.NewHasher(), 0, r, nil)
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		_ = s.disk.remove(f.Name())
@@ -275,29 +282,39 @@ func (s *Store) newSpool(size int64) (*os.File, error) {
 
 // copyInto writes the content of r after the first begun bytes of f, which h has already
 // digested. It returns the digest and size of the whole. cut is set if the error came from r.
-// Unless the size was known, it checks the free space as it goes.
-func (s *Store) copyInto(f *os.File, h manifest.Hasher, begun int64, r io.Reader, known bool) (ref manifest.BlobRef, cut bool, err error) {
+// known is nil if the size is not known. Then copyInto checks the free space as it goes.
+func (s *Store) copyInto(
+	f *os.File, h manifest.Hasher, begun int64, r io.Reader, known *Arrival,
+) (ref manifest.BlobRef, cut bool, err error) {
 	ref.Size = begun
-	buf := make([]byte, 256<<10)
+	// One buffer is hashed while it is written and the other one is filled.
+	buf, other := make([]byte, copyChunk), make([]byte, copyChunk)
+	var hashing sync.WaitGroup
+	defer hashing.Wait()
 	var back vfs.Writeback
-	for {
+	for ; ; buf, other = other, buf {
 		n, rerr := fill(r, buf)
 		if n > 0 {
-			if !known {
+			if known == nil {
 				if err := s.room.take(int64(n)); err != nil {
 					return ref, false, err
 				}
 			}
-			_, _ = h.Write(buf[:n]) // never fails
-			if _, err := vfs.WriteSparse(f, buf[:n], ref.Size, s.disk.write); err != nil {
+			chunk := buf[:n]
+			hashing.Wait()
+			hashing.Go(func() { _, _ = h.Write(chunk) }) // never fails
+			if _, err := vfs.WriteSparse(f, chunk, ref.Size, s.disk.write); err != nil {
 				return ref, false, s.room.explain(err, int64(n))
 			}
-			ref.Size += int64(n)
+			if ref.Size += int64(n); known != nil {
+				known.grow(ref.Size)
+			}
 			if err := back.Wrote(f, ref.Size); err != nil {
 				return ref, false, s.room.explain(err, int64(n))
 			}
 		}
 		if errors.Is(rerr, io.EOF) {
+			hashing.Wait()
 			ref.Digest = h.Digest()
 			return ref, false, nil
 		}

@@ -72,7 +72,8 @@ type Store struct {
 	hurt      wait.Signal         // see Hurt
 	corrupt   atomic.Uint64       // see Corrupt
 
-	compress atomic.Bool // see Compress
+	compress atomic.Bool   // see Compress
+	arrivals chan *Arrival // see Arrivals
 }
 
 // blobLocation is where a blob is stored. It is small, because there is one for each blob.

@@ -181,6 +181,7 @@ func (n *Node) start(s *stages) {
 	}).Run)
 	s.run("states of the trees", time.Second, n.trees.Observe)
 	s.run("standby copies", standbyStopTimeout, n.standby.run).flushes() // after the trees, so that no switch runs while they stop
+	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("leader's word", time.Second, n.report.FollowLeader)

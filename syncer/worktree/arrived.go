@@ -13,18 +13,25 @@ import (
 // keeps its name until it is there, so it survives a crash and a step that fails.
 type Arrived map[manifest.Path]string
 
-// stageFile makes the staged file of a job. It is empty unless the job has adopted one.
+// stageFile makes the staged file of a job. It is empty unless it sets j.filled.
 func (a *applier) stageFile(j *stepJob) (vfs.WFile, error) {
 	e := j.step.New.Entry
 	if file, ok := a.arrived[j.step.Path]; ok && !a.t.cfg.Blobs.Has(e.Digest) {
 		w, err := a.fs.Adopt(j.name, a.t.diskMode(e), file)
 		if !errors.Is(err, errors.ErrUnsupported) {
-			j.adopted = err == nil
+			j.adopted, j.filled = err == nil, err == nil
 			return w, err
 		}
 		if err := a.t.cfg.Blobs.TakeFile(e.Blob(), file); err != nil {
 			return nil, err
 		}
+	}
+	if early := a.t.early.take(a.ctx, e.Blob()); early != nil {
+		if w, err := early.Stage(a.fs, j.name, a.t.diskMode(e)); err == nil {
+			j.filled = true
+			return w, nil
+		}
+		early.Discard()
 	}
 	return a.fs.Create(j.name, a.t.diskMode(e))
 }

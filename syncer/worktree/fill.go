@@ -84,7 +84,7 @@ func (f *fillPool) finish() error {
 // fill writes the content of a job, sets its times, and closes it.
 func (a *applier) fill(j *stepJob, w vfs.WFile, buf []byte, flush bool) (err error) {
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if !j.adopted {
+	if !j.filled {
 		if err := a.copyContent(w, j.step.New.Entry, buf); err != nil {
 			return err
 		}

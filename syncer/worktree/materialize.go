@@ -45,6 +45,7 @@ type stepJob struct {
 	conflict    string // id of the conflict that was recorded in advance
 	outdated    string // staged name of the displaced file, if that was as expected and can be deleted
 	adopted     bool   // the staged file is one that has Arrived
+	filled      bool   // the staged file had its content before the step
 	secondName  bool   // the displaced file has, or may have, the staged name besideName
 	planDone    bool   // nothing of the job is left in the staging directory
 	leftTree    bool   // the displaced file has left the tree, as far as is known

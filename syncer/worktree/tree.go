@@ -150,6 +150,7 @@ type Tree struct {
 	persister  *persister
 	quarantine *quarantine
 	rests      *quietTracker
+	early      earlyFiles
 
 	neverMarked atomic.Bool            // the root has never had a marker of this node
 	groupWrite  atomic.Bool            // of the root that was opened last
@@ -308,7 +309,10 @@ func (t *Tree) Displaced() int { return t.quarantine.len() }
 func (t *Tree) WrapRecords(wrap func(Database) Database) { t.records.db = wrap(t.records.db) }
 
 // Close closes root and records. RunRecords must have returned.
-func (t *Tree) Close() error { return errors.Join(t.root.close(), t.records.close()) }
+func (t *Tree) Close() error {
+	t.early.close()
+	return errors.Join(t.root.close(), t.records.close())
+}
 
 // RunRecords writes the queued jobs until ctx ends, and then the ones that were
 // queued before.

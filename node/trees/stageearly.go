@@ -1,0 +1,37 @@
+package trees
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/pulse"
+)
+
+// StageEarly lets a tree copy large blobs while they arrive, until ctx ends.
+func (s *Set) StageEarly(ctx context.Context, arrivals <-chan *blob.Arrival) error {
+	pulse.Idle(ctx) // the transfer has a watchdog of its own
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case a := <-arrivals:
+			if err := errors.Join(s.stageEarly(ctx, a), a.Close()); err != nil {
+				s.logger.Debug("a large file is staged after its arrival", "blob", a.Ref.Digest.Short(), "err", err)
+			}
+		}
+	}
+}
+
+// stageEarly chooses the tree that last got a large file, because a blob names no tree.
+func (s *Set) stageEarly(ctx context.Context, a *blob.Arrival) error {
+	all := s.All()
+	if len(all) == 0 {
+		return nil
+	}
+	likely := slices.MaxFunc(all, func(a, b *Tree) int {
+		return a.Syncer.Worktree().LastLargeFile().Compare(b.Syncer.Worktree().LastLargeFile())
+	})
+	return likely.Syncer.Worktree().StageEarly(ctx, a)
+}
