@@ -13,10 +13,14 @@ import (
 func (s *Syncer) watchLog(ctx context.Context) {
 	ch, stop := s.cfg.Log.Watch()
 	defer stop()
+	joining := s.initial.Joiner
 	for {
 		pulse.Busy(ctx, pulse.Short)
-		s.hasCaughtUp()
-		n := s.readLog()
+		caughtUp := s.hasCaughtUp()
+		n := s.readLog(joining)
+		if caughtUp && s.logRead {
+			joining = false
+		}
 		pulse.Idle(ctx)
 		s.flood.gather(ctx, n, s.readUpTo)
 		select {
@@ -40,8 +44,8 @@ func (s *Syncer) hasCaughtUp() bool {
 	return s.caughtUp.Load()
 }
 
-// readLog posts the commits since the last call, and returns their number.
-func (s *Syncer) readLog() int {
+// readLog posts the commits since the last call, and returns their number. See loop.Committed for joining.
+func (s *Syncer) readLog(joining bool) int {
 	view, ok := s.cfg.Log.View(s.cfg.Tree)
 	// Raft restarts at its snapshot and applies the log again. Until that has
 	// reached the revisions that this disk may have, the log has no news.
@@ -57,8 +61,8 @@ func (s *Syncer) readLog() int {
 	if !s.logRead && (s.initial.Lost || s.starting.Load()) && !s.cfg.Log.CaughtUp() {
 		return 0
 	}
-	ev := loop.Committed{View: view}
-	commits, whole := s.cfg.Log.Since(s.cfg.Tree, s.readUpTo)
+	ev := loop.Committed{View: view, Joining: joining}
+	commits, whole := s.unreadCommits()
 	ev.Jump = !whole
 	if !s.logRead {
 		ev.Lately = s.lately(view.Revision)
@@ -75,6 +79,15 @@ func (s *Syncer) readLog() int {
 	s.readUpTo, s.logRead, s.initial = view.Revision, true, loop.State{}
 	s.inbox.post(ev)
 	return len(ev.Commits)
+}
+
+// unreadCommits returns the commits that the loop has not seen, and whether these are all. A new joiner
+// needs no copy of the history, because none of it is news to its disk (loop.State.News).
+func (s *Syncer) unreadCommits() (commits []manifest.Commit, whole bool) {
+	if s.initial.Joiner && !s.initial.Begun {
+		return nil, false
+	}
+	return s.cfg.Log.Since(s.cfg.Tree, s.readUpTo)
 }
 
 // lately lists the commits up to a revision that are within the window of the

@@ -153,10 +153,11 @@ func (n *node) openTree() {
 	for p, note := range n.saved.notes {
 		st.Notes[p] = note
 	}
-	n.reader = reader{at: st.Followed, floor: st.Floor(), began: st}
+	n.reader = reader{at: st.Followed, floor: st.Floor(), began: st, joiner: st.Joiner}
 	n.reader.began.Ancestors = st.Ancestors.Clone()
 	cfg := loop.DefaultConfig(n.id, treeName)
 	cfg.BatchChanges = cmp.Or(w.opt.Batch, cfg.BatchChanges)
+	cfg.JoinPortion = 1
 	n.edits = n.settings()
 	cfg.MaxDelete, cfg.Adopt, cfg.Edits = w.opt.Limit, n.adopt, n.edits
 	n.saved.closed = n.saved.closed || n.edits != manifest.EditsOffered
@@ -254,6 +255,8 @@ type reader struct {
 	floor manifest.Revision // the log is ignored until it has reached this revision
 	read  bool              // the loop has received a part of the log in this run
 	began loop.State        // the state at the start, until the log was read once
+
+	joiner bool // the run began as a joiner; all its commits may use the backlog, so that faults meet it often
 }
 
 // readLog passes new commits to the loop.
@@ -264,9 +267,12 @@ func (n *node) readLog() {
 		return
 	}
 	commits, whole := n.machine.Since(treeName, r.at)
-	ev := loop.Committed{View: view, Jump: !whole}
+	ev := loop.Committed{View: view, Jump: !whole, Joining: r.joiner}
 	if !whole {
 		n.excuseUnrecorded()
+	}
+	if r.began.Joiner && !r.began.Begun {
+		commits, ev.Jump = nil, true
 	}
 	if !r.read {
 		ev.Lately = n.lately()

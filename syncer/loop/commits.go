@@ -17,7 +17,7 @@ func (l *Loop) committed(ev Committed) {
 		l.takeOver()
 	}
 	if !live {
-		l.compareViews(was, ev.Jump)
+		l.compareViews(was, ev)
 	}
 	if first {
 		l.countCommits(ev.Lately)
@@ -27,7 +27,11 @@ func (l *Loop) committed(ev Committed) {
 	othersDeleted := ev.Jump // another node has deleted something, or may have
 	for _, c := range ev.Commits {
 		fromHere := l.location.ours(c) && c.ID.Node == l.cfg.Self
+		mayPostpone := live && l.usesBacklog(ev) && l.onlyCreates(c)
 		for _, ch := range c.Changes {
+			if mayPostpone && l.postponeCreation(c, ch) {
+				continue
+			}
 			othersDeleted = othersDeleted || live && ch.Old.Entry.IsLeaf() && !ch.New.IsLeaf() && !fromHere
 			l.takeChange(c, ch, live)
 		}
@@ -42,7 +46,8 @@ func (l *Loop) committed(ev Committed) {
 }
 
 // compareViews marks the paths that differ from the view before. It compares the first view with the ancestors.
-func (l *Loop) compareViews(was manifest.View, jump bool) {
+func (l *Loop) compareViews(was manifest.View, ev Committed) {
+	mayPostpone := l.usesBacklog(ev) && l.anc.Len() == 0 // without ancestors, no file is renamed
 	changed := func(p manifest.Path, is manifest.Node) {
 		rev := is.Revision
 		if is.Entry.Absent() {
@@ -50,10 +55,12 @@ func (l *Loop) compareViews(was manifest.View, jump bool) {
 		}
 		if l.root.joiner() { // followed is only the revision with which it was first compared
 			rev = min(rev, was.Revision+1)
-		} else if jump { // no commits say which earlier revisions changed p, too
+		} else if ev.Jump { // no commits say which earlier revisions changed p, too
 			rev = min(rev, max(was.Revision, l.progress.followed)+1)
 		}
-		l.markRemoteChange(p, rev)
+		if !mayPostpone || !l.postpone(backlogFile{path: p, pending: rev}, is.Entry) {
+			l.markRemoteChange(p, rev)
+		}
 	}
 	if was.Tree == "" {
 		l.anc = l.anc.compareWithLog(l.view.Manifest, changed)
@@ -70,7 +77,7 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	if agreed && c.Revision <= a.Revision {
 		return // the disk is past it, which was recorded after the last Follow
 	}
-	if !live && l.works.get(ch.Path) == nil {
+	if !live && !l.works.has(ch.Path) {
 		if _, committed := l.view.Manifest.Get(ch.Path); agreed || committed || c.Revision <= l.progress.followed {
 			return // the comparison has found that it agrees
 		}

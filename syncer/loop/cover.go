@@ -110,7 +110,7 @@ func (l *Loop) acceptVolumes() {
 // being worked on.
 func (l *Loop) hidesAnything(cover manifest.Path) (hides bool) {
 	l.works.under(cover, func(*work) bool { hides = true; return false })
-	if hides {
+	if hides || l.works.backlog.hasAtOrUnder(cover) {
 		return true
 	}
 	for _, n := range l.notes.under(cover) {

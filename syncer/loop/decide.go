@@ -10,7 +10,7 @@ func (l *Loop) decideReady() {
 		return
 	}
 	l.root.compareWith(l.view.Revision)
-	for len(l.ready) > 0 {
+	for l.admitPortion() || len(l.ready) > 0 {
 		// Directories come before their content. Paths that a decision marks are
 		// decided in the next round.
 		round := l.ready.sorted()

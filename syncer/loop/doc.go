@@ -82,6 +82,6 @@
 // in the right order and together.
 //
 // Special cases have files of their own: shared directories (shared.go), trees that take
-// no edits (readonly.go), hidden files (cover.go), unreadable directories (unread.go) and
-// temporary names (temporary.go).
+// no edits (readonly.go), hidden files (cover.go), unreadable directories (unread.go),
+// temporary names (temporary.go) and the files of a joiner that have no work yet (backlog.go).
 package loop

@@ -113,6 +113,8 @@ type Committed struct {
 	// Lately, with the first one: everything that was committed within Config.Window,
 	// including what the disk has followed.
 	Lately []manifest.Commit
+	// Joining is true while a tree that began this run as a joiner reads the revisions from before the run.
+	Joining bool
 }
 
 // Proposed answers a Propose. With Err there was no quorum or there were not enough

@@ -41,8 +41,9 @@ func (l *Loop) Explain(p manifest.Path) Explanation {
 			e.Unread = t
 		}
 	}
+	e.Working = l.works.has(p)
 	if w := l.works.get(p); w != nil {
-		e.Working, e.Why, e.Failing, e.Unsent, e.Since = true, w.trouble.why, w.trouble.failing, w.proposal.failed, l.firstFailure[p]
+		e.Why, e.Failing, e.Unsent, e.Since = w.trouble.why, w.trouble.failing, w.proposal.failed, l.firstFailure[p]
 		if w.delayed {
 			e.Why = whyDelayed
 		}

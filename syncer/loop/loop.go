@@ -26,6 +26,8 @@ type Config struct {
 	BatchChanges int
 	BatchBytes   int
 	BatchContent int64
+	// JoinPortion is how many missing files a joiner begins to fetch at a time; 0: all.
+	JoinPortion int
 	// Adopt proposes the files in the tree of a joiner instead of holding them.
 	Adopt bool
 	// ClusterWins makes the disk give up what differs from the log at the start of this run.
@@ -49,6 +51,7 @@ func DefaultConfig(self, tree string) Config {
 		Settle: time.Second, Burst: 15 * time.Second, Window: time.Minute,
 		MaxDelete: manifest.DefaultDeleteLimit(),
 		BigFile:   4 << 20, BatchChanges: 400, BatchBytes: 48 << 10, BatchContent: 32 << 20,
+		JoinPortion: 8192,
 	}
 }
 
@@ -99,6 +102,7 @@ type Loop struct {
 // New starts from saved state. Handle(now, Tick{}) returns its first effects.
 func New(cfg Config, st State) *Loop {
 	works, timers := newWorkMap(), &timerHeap{}
+	works.backlog.order = cfg.Order
 	l := &Loop{
 		cfg: cfg, timers: timers, out: []Effect{Rescan{}},
 		view: manifest.View{Manifest: manifest.New()}, anc: st.Ancestors, changedDirs: newChangedDirs(), volumes: pathSet{},

@@ -54,6 +54,7 @@ func (l *Loop) dropAncestors() {
 	l.changedDirs.all()
 	clear(l.volumes)
 	l.progress.reset()
+	l.admitAll()
 	l.works.each(func(w *work) bool {
 		l.works.touch(w)
 		w.news.chain, w.evidence.here, w.evidence.looked, w.evidence.missed = nil, false, false, false

@@ -79,6 +79,9 @@ func (l *Loop) locationChanged(p LocationChanged) {
 		l.emit(Started{})
 	}
 	l.knownMount()
+	if l.location.shared() {
+		l.admitAll()
+	}
 	if was != p {
 		l.works.each(func(w *work) bool {
 			l.works.touch(w)

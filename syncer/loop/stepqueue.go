@@ -119,7 +119,8 @@ func (q *stepQueue) releaseDeferred(committed *manifest.Manifest) {
 	waits := func(p manifest.Path) bool {
 		w := q.works.get(p)
 		if w.step.Op == PutSymlink {
-			return q.works.linkTargetHas(p, w.step.New.Entry.Target, func(to *work) bool { return q.isUnplaced(to, committed) })
+			return q.works.linkTargetPostponed(p, w.step.New.Entry.Target) ||
+				q.works.linkTargetHas(p, w.step.New.Entry.Target, func(to *work) bool { return q.isUnplaced(to, committed) })
 		}
 		return q.awaitsNewName(w, committed) || manifest.AtOrUnderAny(p, ledTo)
 	}

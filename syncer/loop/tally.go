@@ -171,6 +171,9 @@ func (l *Loop) Miscounted() (wrong string) {
 		sum.add(w.counted, 1)
 		return true
 	})
+	for f := range l.works.backlog.all {
+		sum.add(f.count(), 1)
+	}
 	t := l.works.tally
 	if wrong == "" && (t.activities != sum.activities || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck ||
 		!maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {

@@ -8,13 +8,15 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// workMap holds works in path order.
+// workMap holds works in path order. The files of its backlog count in len and in the tally. get, each and
+// under do not find such a file until ensure has made its work.
 type workMap struct {
 	tree    *btree.BTreeG[workItem]
 	byPath  map[manifest.Path]*work // the same works; most questions are for one path
 	most    int                     // works that byPath has had at a time
 	hint    btree.PathHint          // where the last change was, because most come in path order
 	mark    uint32                  // the newest, see Loop.Mark
+	backlog backlog
 	tally   tally
 	touched []*work // to be counted again
 }
@@ -42,11 +44,23 @@ func (m *workMap) ensure(p manifest.Path) *work {
 		return w
 	}
 	w := &work{path: p, unsettledSince: m.mark, obs: &unseen}
+	if f, postponed := m.backlog.take(p); postponed {
+		f.fill(w)
+	}
 	m.tree.SetHint(workItem{p, w}, &m.hint)
 	m.byPath[p] = w
 	m.most = max(m.most, len(m.byPath))
 	m.touch(w)
 	return w
+}
+
+// has reports whether p has a work or is in the backlog.
+func (m *workMap) has(p manifest.Path) bool { return m.byPath[p] != nil || m.backlog.has(p) }
+
+func (m *workMap) postpone(f backlogFile) {
+	f.since = m.mark
+	m.backlog.add(f)
+	m.tally.add(f.count(), 1)
 }
 
 func (m *workMap) drop(p manifest.Path) {
@@ -60,7 +74,7 @@ func (m *workMap) drop(p manifest.Path) {
 	}
 }
 
-func (m *workMap) len() int { return m.tree.Len() }
+func (m *workMap) len() int { return m.tree.Len() + m.backlog.len }
 
 // each calls fn for each work until it returns false. Here and in under, fn changes the
 // state of a work with Loop.enter alone, which counts it again.
@@ -77,8 +91,8 @@ func (m *workMap) under(dir manifest.Path, fn func(*work) bool) {
 // linkTargetHas reports whether unfinished is true for a work at or below the target of the link at p.
 // Releases and certificates are switched by a link, so a link must come after its target.
 func (m *workMap) linkTargetHas(p manifest.Path, target string, unfinished func(*work) bool) (found bool) {
-	to := manifest.LeadsTo(p, target)
-	if to == "" || to == p || p.Under(to) || to.Under(p) {
+	to, ok := separateTarget(p, target)
+	if !ok {
 		return false
 	}
 	if w := m.get(to); w != nil && unfinished(w) {
@@ -86,6 +100,18 @@ func (m *workMap) linkTargetHas(p manifest.Path, target string, unfinished func(
 	}
 	m.under(to, func(w *work) bool { found = unfinished(w); return !found })
 	return found
+}
+
+// linkTargetPostponed reports whether the backlog has a file at or below the target of the link at p.
+func (m *workMap) linkTargetPostponed(p manifest.Path, target string) bool {
+	to, ok := separateTarget(p, target)
+	return ok && m.backlog.hasAtOrUnder(to)
+}
+
+// separateTarget returns where the link at p leads, and reports whether that can be complete before the link.
+func separateTarget(p manifest.Path, target string) (to manifest.Path, ok bool) {
+	to = manifest.LeadsTo(p, target)
+	return to, to != "" && to != p && !p.Under(to) && !to.Under(p)
 }
 
 // stillLooking reports whether any path is due for a look, now or after its proposal
