@@ -36,6 +36,9 @@ const (
 	// one begins.
 	maxFetchBlobs = 1024
 	maxFetchBytes = 64 << 20
+	// manyMissing is the number of missing blobs from which the node is taken to be catching up. No
+	// author pushes that many at a time, so they get no grace period.
+	manyMissing = 1 << 14
 )
 
 // keeperLog has the methods of the log that a Keeper uses.
@@ -165,6 +168,9 @@ func (k *Keeper) lacks(upTo manifest.Revision, all bool) (missing []manifest.Blo
 	from := k.CompleteTo()
 	if all || from == 0 || from > upTo || from+1 < k.Log.Oldest() {
 		eachCurrent(k.Log, note)
+		if len(missing) >= manyMissing {
+			slices.Reverse(missing) // a joining tree fetches from the front, and both would ask for the same blobs
+		}
 		eachChange(allCommits(k.Log), func(ref manifest.BlobRef, at referrer) {
 			if !k.Dropped.Has(ref.Digest) {
 				note(ref, at)
@@ -177,12 +183,15 @@ func (k *Keeper) lacks(upTo manifest.Revision, all bool) (missing []manifest.Blo
 }
 
 // overdue returns the content that has been missing for longer than fetchGracePeriod, and when
-// the next one will be.
+// the next one will be. It may overwrite missing.
 func (k *Keeper) overdue(missing []manifest.BlobRef, missed map[manifest.Digest]time.Time) (overdue []manifest.BlobRef, next time.Duration) {
+	if len(missing) >= manyMissing {
+		return slices.DeleteFunc(missing, func(ref manifest.BlobRef) bool { return k.Coming(ref.Digest) }), fetchGracePeriod
+	}
 	now, still := time.Now(), map[manifest.Digest]bool{}
 	next = fetchGracePeriod
 	for _, ref := range missing {
-		if k.Coming(ref.Digest) { // on a node that joins, nearly all content is
+		if k.Coming(ref.Digest) {
 			continue
 		}
 		still[ref.Digest] = true
@@ -202,22 +211,22 @@ func (k *Keeper) overdue(missing []manifest.BlobRef, missed map[manifest.Digest]
 }
 
 // bring fetches blobs, batch by batch. full are those that others have, and that
-// this node has no room for.
+// this node has no room for. got includes the blobs that a tree has asked for meanwhile.
 func (k *Keeper) bring(ctx context.Context, refs []manifest.BlobRef) (got int, full map[manifest.Digest]bool, err error) {
 	full = map[manifest.Digest]bool{}
-	bases := k.deltaBases(refs)
-	sizes := map[manifest.Digest]int64{}
-	for _, ref := range refs {
-		sizes[ref.Digest] = ref.Size
-	}
+	bases := k.deltaBases()
 	for len(refs) > 0 && ctx.Err() == nil {
 		pulse.Busy(ctx, pulse.Long)
-		n, size := 0, int64(0)
-		for n < len(refs) && n < maxFetchBlobs && (n == 0 || size+refs[n].Size <= maxFetchBytes) {
-			size += refs[n].Size
-			n++
+		batch, used := k.nextBatch(refs)
+		refs, got = refs[used:], got+used-len(batch)
+		if len(batch) == 0 {
+			break
 		}
-		ferr := k.Fetch(ctx, refs[:n], bases, func(d manifest.Digest, e error) {
+		sizes := make(map[manifest.Digest]int64, len(batch))
+		for _, ref := range batch {
+			sizes[ref.Digest] = ref.Size
+		}
+		ferr := k.Fetch(ctx, batch, bases, func(d manifest.Digest, e error) {
 			switch {
 			case e == nil:
 				got++
@@ -229,12 +238,27 @@ func (k *Keeper) bring(ctx context.Context, refs []manifest.BlobRef) (got int, f
 		if err == nil {
 			err = ferr
 		}
-		refs = refs[n:]
 	}
 	if got > 0 {
 		k.Logger.Info("fetched content that was missing here", "blobs", got)
 	}
 	return got, full, err
+}
+
+// nextBatch returns the blobs of one fetch, and how many of refs it has used up. It skips blobs that have
+// arrived or are on their way.
+func (k *Keeper) nextBatch(refs []manifest.BlobRef) (batch []manifest.BlobRef, used int) {
+	var size int64
+	for i, ref := range refs {
+		if k.Coming(ref.Digest) || k.Blobs.Has(ref.Digest) {
+			continue
+		}
+		if size += ref.Size; len(batch) == maxFetchBlobs || len(batch) > 0 && size > maxFetchBytes {
+			return batch, i
+		}
+		batch = append(batch, ref)
+	}
+	return batch, len(refs)
 }
 
 func amount(refs []manifest.BlobRef) (a work.Amount) {
@@ -244,20 +268,17 @@ func amount(refs []manifest.BlobRef) (a work.Amount) {
 	return a
 }
 
-// deltaBases picks a delta base for each blob. That is the previous version if it is stored
+// deltaBases picks a delta base for each missing blob. That is the previous version if it is stored
 // here, and otherwise the next version.
-func (k *Keeper) deltaBases(refs []manifest.BlobRef) manifest.Bases {
-	missing := make(map[manifest.Digest]bool, len(refs))
-	for _, ref := range refs {
-		missing[ref.Digest] = true
-	}
+func (k *Keeper) deltaBases() manifest.Bases {
 	bases := manifest.Bases{}
 	for c := range allCommits(k.Log) {
 		for _, ch := range c.Changes {
 			switch old, content := ch.Old.Entry, ch.New; {
-			case missing[content.Digest] && k.Blobs.Has(old.Digest):
+			case !old.HasContent() || !content.HasContent():
+			case !k.Blobs.Has(content.Digest) && k.Blobs.Has(old.Digest):
 				bases.Note(content, old)
-			case missing[old.Digest] && bases[old.Digest].IsZero():
+			case !k.Blobs.Has(old.Digest) && bases[old.Digest].IsZero():
 				bases.Note(old, content)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -193,6 +194,32 @@ func TestPromise_NoLoss_KeeperBringsManifestAndHistory(t *testing.T) {
 
 // The keeper names a base for each blob, so that only the difference is sent. That is the version
 // before, if this node has it. Otherwise it is the version after, which is fetched first.
+func TestKeeperSkipsWhatATreeHasFetchedMeanwhile(t *testing.T) {
+	l := newFakeCluster()
+	for i := range manyMissing {
+		l.commit(strconv.Itoa(i), strconv.Itoa(i), false)
+	}
+	k := &Keeper{Log: l, Blobs: l, Fetch: l.fetch, Coming: l.coming, Logger: slog.New(slog.DiscardHandler)}
+	missing, _ := k.lacks(l.Revision(), true)
+	overdue, _ := k.overdue(missing, map[manifest.Digest]time.Time{})
+	if len(overdue) != manyMissing {
+		t.Fatalf("%d of %d blobs are fetched without a grace period", len(overdue), manyMissing)
+	}
+	l.here[overdue[1].Digest], l.busy[overdue[maxFetchBlobs+5].Digest] = true, true
+	if got, _, err := k.bring(t.Context(), overdue); got != manyMissing || err != nil {
+		t.Fatalf("%d blobs, %v", got, err)
+	}
+	asked := 0
+	for _, batch := range l.asked {
+		if asked += len(batch); len(batch) > maxFetchBlobs {
+			t.Errorf("one fetch has %d blobs", len(batch))
+		}
+	}
+	if asked != manyMissing-2 {
+		t.Errorf("%d blobs were asked for, want %d", asked, manyMissing-2)
+	}
+}
+
 func TestKeeperNamesTheBases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newFakeCluster()
