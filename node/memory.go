@@ -20,6 +20,10 @@ const (
 	// gcPercent trades a little time for memory, because the gateway on the same machine
 	// needs the memory.
 	gcPercent = 50
+	// maxGarbage is how much garbage may accumulate in a large heap. minPercent limits how often
+	// that makes the daemon collect.
+	maxGarbage = 128 << 20
+	minPercent = 25
 	// minGarbage is how much garbage may accumulate before a collection, however small the
 	// heap is. A daemon with a small tree would otherwise collect after every few writes.
 	minGarbage = 16 << 20
@@ -95,7 +99,9 @@ func (k *memoryLimiter) run(ctx context.Context) error {
 
 // percentFor returns by how many percent the memory in use may grow until the next collection.
 func percentFor(live uint64) int {
-	return max(gcPercent, int(100*minGarbage/max(live, minHeap)))
+	live = max(live, minHeap)
+	usual := max(gcPercent, int(100*minGarbage/live))
+	return max(minPercent, min(usual, int(100*maxGarbage/live)))
 }
 
 // nextCollection returns a signal that is sent after the next collection of garbage.
