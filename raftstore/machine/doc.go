@@ -12,7 +12,7 @@
 //     the same bytes;
 //   - every entry of a tree has a parent directory;
 //   - a changeset with content is accepted only with receipts from a majority of
-//     the voters at that place in the log;
+//     the voters at that place in the log, or with that content inside it;
 //   - a retry under the same id changes nothing and has the same outcome;
 //   - an atomic changeset is applied whole or not at all;
 //   - the active format in the state decides what the machine does, never the
