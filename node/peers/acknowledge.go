@@ -76,6 +76,9 @@ func (p *Heartbeats) subscribers() []cluster.Member {
 
 // askedForAll handles a hello in which the caller asks for the states of all members.
 func (p *Heartbeats) askedForAll(ctx context.Context, caller cluster.NodeID) {
+	if p.Observes() {
+		p.awaitOpenCall(ctx)
+	}
 	if p.Observes() || p.IsObserver(caller) {
 		p.askForAll(ctx)
 		return
@@ -83,6 +86,24 @@ func (p *Heartbeats) askedForAll(ctx context.Context, caller cluster.NodeID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.of(caller).subscribed = p.cfg.Now()
+}
+
+// awaitOpenCall waits a moment for the end of this observer's own hello, which may not ask for all
+// states. All nodes say hello on the same second, so the hello of a child often meets it.
+func (p *Heartbeats) awaitOpenCall(ctx context.Context) {
+	parent, _ := p.cfg.Topology.Parent()
+	ctx, cancel := context.WithTimeout(ctx, maxAskDelay)
+	defer cancel()
+	for ctx.Err() == nil {
+		news := p.news.Next()
+		if h, _ := p.Last(parent); !h.calling {
+			return
+		}
+		select {
+		case <-news:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // askForAll makes a member of Raft subscribe at the others. No node can call an observer, so that

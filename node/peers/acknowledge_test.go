@@ -18,6 +18,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // fleet is a cluster in memory, by id.
@@ -28,6 +29,7 @@ type fleetNode struct {
 	fleet
 	parent  cluster.NodeID // "": a member of Raft
 	older   bool           // it has no stream of hellos
+	delay   time.Duration  // of its answers
 	applied atomic.Uint64
 	beats   *Heartbeats
 	conn    *grpc.ClientConn
@@ -44,6 +46,9 @@ func (f fleet) Dial(_ context.Context, id cluster.NodeID) (*grpc.ClientConn, err
 }
 
 func (n *fleetNode) Hello(ctx context.Context, req *pb.HelloRequest) (*pb.HelloResponse, error) {
+	if err := wait.For(ctx, n.delay); err != nil {
+		return nil, err
+	}
 	return n.beats.Answer(ctx, cluster.NodeID(req.GetState().GetId()), req)
 }
 
@@ -101,4 +106,20 @@ func TestAcknowledgementNeedsNoRegularHello(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestObserverHearsAllThroughABusyParent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fleet{
+			"top": {delay: 80 * time.Millisecond}, "cousin": {parent: "top"},
+			"child": {parent: "top", delay: time.Millisecond}, "leaf": {parent: "child"},
+		}
+		f.start(t)
+		time.Sleep(2500 * time.Millisecond) // virtual
+		f["leaf"].beats.HearAll()
+		time.Sleep(time.Second)
+		if !f["leaf"].beats.Alive("cousin") {
+			t.Error("the leaf has not heard of its cousin")
+		}
+	})
 }

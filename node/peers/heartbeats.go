@@ -43,7 +43,7 @@ type Heartbeats struct {
 	stops     wait.Signal
 	acks      wait.Signal    // see Acknowledge
 	subscribe wait.Signal    // see askForAll
-	news      wait.Broadcast // a state has arrived
+	news      wait.Broadcast // a state has arrived, or a call has ended
 
 	mu    sync.Mutex
 	heard map[cluster.NodeID]*Heard
@@ -180,6 +180,7 @@ func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, stream *hello
 	defer p.mu.Unlock()
 	h := p.of(id)
 	h.calling, h.Err = false, err
+	p.news.Send()
 	if err == nil {
 		h.Reached = p.cfg.Now()
 	}
