@@ -31,9 +31,10 @@ func TestCheckOfAnImport(t *testing.T) {
 	}
 	b.write("site/z", "the last one")
 	b.settle()
-	if v, _ := b.node.View("t"); v.Manifest.Len() != 3002 {
-		t.Errorf("%d entries are committed, want 3002", v.Manifest.Len())
-	}
+	b.until("all 3002 entries are committed", func() bool { // Settle does not wait for refused paths
+		v, _ := b.node.View("t")
+		return v.Manifest.Len() == 3002
+	})
 }
 
 // Another node changes a file while the check runs. What has passed together is then not committed
