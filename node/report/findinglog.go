@@ -3,8 +3,10 @@ package report
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/status"
@@ -21,7 +23,7 @@ func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
 	_ = wait.For(ctx, diagnoseInterval) // the node is still starting; Every notices the end of ctx
 	periodic.Every(ctx, diagnoseInterval, func() {
 		if s := r.Diagnosed(ctx); ctx.Err() == nil {
-			log.update(ctx, s.Findings)
+			log.update(ctx, certainFindings(s))
 		}
 	})
 	return nil
@@ -34,6 +36,16 @@ func (r *Report) Diagnosed(ctx context.Context) status.Status {
 	s := r.status(ctx, false)
 	s.Findings = diagnosis.Diagnose(s, time.Now())
 	return s
+}
+
+// certainFindings leaves out what a node cannot know without asking. An observer does not hear most
+// other observers, so only the members of Raft log that one is down.
+func certainFindings(s status.Status) []diagnosis.Finding {
+	const observer = string(cluster.Follower)
+	return slices.DeleteFunc(slices.Clone(s.Findings), func(f diagnosis.Finding) bool {
+		return s.Node.Role == observer && f.Code == diagnosis.MemberDown &&
+			slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.Name == f.Member && m.Role == observer })
+	})
 }
 
 // findingKey identifies a finding while its texts change.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/node/status"
 )
 
 func TestFindingsAreLoggedOnceWhenTheyLast(t *testing.T) {
@@ -27,6 +28,19 @@ func TestFindingsAreLoggedOnceWhenTheyLast(t *testing.T) {
 		log.update(t.Context(), step.findings)
 		if _, got, _ := strings.Cut(out.String(), " "); got != step.want {
 			t.Errorf("step %d: got %q, want %q", i, got, step.want)
+		}
+	}
+}
+
+func TestObserverDoesNotLogOtherObserversAsDown(t *testing.T) {
+	s := status.Status{
+		Members:  []status.MemberStatus{{Name: "gw1", Role: "voter"}, {Name: "gw2", Role: "follower"}},
+		Findings: []diagnosis.Finding{{Code: diagnosis.MemberDown, Member: "gw1"}, {Code: diagnosis.MemberDown, Member: "gw2"}},
+	}
+	for role, want := range map[string]int{"voter": 2, "follower": 1} {
+		s.Node.Role = role
+		if got := certainFindings(s); len(got) != want || got[0].Member != "gw1" {
+			t.Errorf("a %s logs %+v", role, got)
 		}
 	}
 }
