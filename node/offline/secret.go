@@ -3,6 +3,7 @@ package offline
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -12,6 +13,9 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
+
+// deriveTimeout is the time for deriving the keys of a secret. That takes seconds on a throttled processor.
+const deriveTimeout = 30 * time.Second
 
 // joinToken returns the token with which a node joins. The secret comes first, because a
 // token may have expired.
@@ -30,9 +34,11 @@ func joinToken(ctx context.Context, o JoinOptions) (transport.Token, error) {
 // has the secret. The token is valid for two minutes. A wrong secret is refused with
 // codes.PermissionDenied, like a wrong token.
 func RedeemSecret(ctx context.Context, via string, secret transport.Secret) (transport.Token, error) {
-	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deriveTimeout+admitTimeout)
 	defer cancel()
 	return secret.Redeem(ctx, via, func(conn *grpc.ClientConn, proof []byte) (string, []byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, admitTimeout)
+		defer cancel()
 		res, err := pb.NewJoinSecretClient(conn).RedeemSecret(ctx, &pb.RedeemSecretRequest{Proof: proof})
 		switch {
 		case status.Code(err) == codes.Unimplemented:
