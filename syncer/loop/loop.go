@@ -228,7 +228,7 @@ func (l *Loop) reportProgress() {
 	if !l.mayAct() {
 		return
 	}
-	if l.root.awaitsIdle() && l.works.allStuck() && l.root.idle() {
+	if l.root.awaitsIdle() && (l.works.allStuck() || l.sharedJoinSettled()) && l.root.idle() {
 		l.emit(Joined{})
 	}
 	if follow, ok := l.progress.advance(l.view.Revision, l.works, len(l.root.unread) == 0); ok {

@@ -75,6 +75,7 @@ type rootState struct {
 
 	begun      *manifest.Revision // the view that a joiner of this run was compared with first
 	begunSaved bool               // State.Begun: an earlier run has saved that revision
+	joinedMark uint32             // see markJoined; 0: none yet
 
 	invalidTransition string // see Loop.InvalidTransition
 }
@@ -180,9 +181,18 @@ func (r *rootState) compareWith(view manifest.Revision) {
 // endJoin records that the cluster knows the files in the root.
 func (r *rootState) endJoin() {
 	r.enter(joined)
+	r.joinedMark = 0
 	if r.refilling() {
 		r.ruling = 0
 	}
+}
+
+// markJoined returns the mark that the first call after the end of a join has made.
+func (r *rootState) markJoined(mark func() uint32) uint32 {
+	if r.joinedMark == 0 {
+		r.joinedMark = mark()
+	}
+	return r.joinedMark
 }
 
 // takeOver records that an approved root has become the ancestor.

@@ -109,6 +109,12 @@ func (l *Loop) knownMount() {
 	}
 }
 
+// sharedJoinSettled reports whether the works from before the end of a join on a mount are done. Each
+// write on a mount takes a second, so the loop is never idle while the gateways keep writing.
+func (l *Loop) sharedJoinSettled() bool {
+	return l.location.shared() && l.root.phase == joined && l.Unsettled(l.root.markJoined(l.Mark)) == 0
+}
+
 // handleSharedDifference decides about a difference on a shared disk, which may come from a stale
 // cache. It reports whether the verdict needs no further action.
 func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool {
