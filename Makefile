@@ -44,7 +44,9 @@ IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integrat
 # These packages start no goroutine, so the race detector finds nothing in them, and it makes them slow.
 # All of their tests run in `make test`.
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
-CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL))$$')
+# The tests of the command line start whole daemons, whose code package node covers. Under the race detector
+# they take four minutes, so only `make test-unit` runs them that way.
+CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL)|cmd/gatesync/cli)$$')
 
 .PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-guides test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
 
@@ -137,7 +139,7 @@ soak-procs: ## real processes with random kills, partitions and disk failures; t
 
 # The results are in bin/bench.md, the samples in bin/bench.json. GATESYNC_BENCH_BASE=file also measures
 # an older program. BENCHFLAGS='-scenarios "^(S|L)$$" -rounds 1 -add' measures a part, `-help` lists all.
-bench: build ## gatesync beside rsync, unison, Syncthing, lsyncd and etcd; an hour and a half, 10 GB of disk
+bench: build ## gatesync beside rsync, unison, Syncthing, lsyncd and etcd; some hours, 20 GB of disk
 	go run ./integration/bench $(BENCHFLAGS)
 
 bench-smoke: build ## the same with small trees in two minutes, compared with the ratios that were last recorded
