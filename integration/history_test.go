@@ -27,6 +27,9 @@ func (c *cluster) revised(n *node, path, content string) uint64 {
 		}
 		return nil
 	})
+	if len(c.nodes) == 1 { // no other node shows that the edit is committed
+		n.waits()
+	}
 	return n.revision()
 }
 

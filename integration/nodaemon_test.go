@@ -73,6 +73,7 @@ func TestNoDaemon_AdviceOfResyncWorks(t *testing.T) {
 	expectAnswer(t, b.follow(b.ask("resync", "--quiet"), "restore"), 0, "restored")
 	expectFiles(t, map[string]string{"a.xml": "mine", "apis/59.xml": "59"}, b)
 
+	first := a.revision() + 1
 	for _, verb := range []string{"restore", "approve"} {
 		remove(t, b.tree, "apis")
 		resync := b.ask("resync", "--quiet")
@@ -85,7 +86,7 @@ func TestNoDaemon_AdviceOfResyncWorks(t *testing.T) {
 		}
 	}
 	expectAnswer(t, a.ask("cat", "apis/59.xml"), 1, "there was no")
-	b.must("revert", strings.Fields(b.must("log", "--limit", "1"))[0])
+	b.must("revert", fmt.Sprintf("%d..%d", first, a.revision())) // the deletions may take several revisions
 	expectFiles(t, map[string]string{"apis/59.xml": "59"}, b)
 
 	write(t, a.tree, "a.xml", "last")
