@@ -75,8 +75,7 @@ type Push struct {
 	deltas   *deltaCache
 	stats    counters
 	observer Observer
-	share    Share      // nil: none
-	early    EarlyStore // nil: no blob travels before its digest is known
+	share    Share // nil: none
 
 	ctx    context.Context // until Close
 	cancel context.CancelFunc
@@ -86,8 +85,7 @@ type Push struct {
 	closed       bool
 	lanes        map[laneKey]*lane
 	transfers    map[cluster.NodeID]int // running ones, per node
-	sendingEarly map[cluster.NodeID]bool
-	openStreams  map[callKey]int // that peers have opened to this node
+	openStreams  map[callKey]int        // that peers have opened to this node
 	capabilities map[cluster.NodeID]capabilities
 }
 
@@ -109,7 +107,6 @@ func NewPush(self cluster.NodeID, store Store, peers Peers, logger *slog.Logger)
 		self: self, store: store, peers: peers, logger: logger, limits: defaultLimits(),
 		limiter: newSendLimiter(0), deltas: newDeltaCache(store), capabilities: map[cluster.NodeID]capabilities{},
 		lanes: map[laneKey]*lane{}, transfers: map[cluster.NodeID]int{}, openStreams: map[callKey]int{},
-		sendingEarly: map[cluster.NodeID]bool{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p

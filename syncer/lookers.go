@@ -6,7 +6,6 @@ import (
 
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
-	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 const (
@@ -148,11 +147,7 @@ func (l *lookers) chunk(ctx context.Context, paths []loop.LookAt, big bool) {
 	}
 	if err == nil {
 		for _, at := range paths {
-			into := worktree.PutContent(l.s.cfg.Blobs)
-			if big && l.s.maySendEarly(ctx, at.Path) {
-				into = earlySender{into, l.s.cfg.PutAndSend}
-			}
-			obs, later := l.s.tree.Look(ctx, g.FS, at, big, into)
+			obs, later := l.s.tree.Look(ctx, g.FS, at, big, l.s.cfg.Blobs)
 			if later {
 				left := l.pace.wait(at.Path, obs.Stamp.Size, l.s.cfg.Now())
 				if left == 0 {
