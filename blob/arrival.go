@@ -11,18 +11,19 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// minArrival is the size from which it pays to copy a blob while it arrives.
-const minArrival = 16 << 20
+// MinArrival is the size from which it pays to copy a blob while it arrives.
+const MinArrival = 16 << 20
 
-// Arrival is a large blob that the store is still receiving. The store never waits for its reader.
+// Arrival is a large blob that the store is still receiving. The store never waits for its readers.
 type Arrival struct {
-	Ref manifest.BlobRef
+	Ref manifest.BlobRef // PutWatched leaves out the digest
 
-	file  *os.File // the reader's own
+	file  *os.File // the readers' own
 	grown wait.Broadcast
 
 	mu      sync.Mutex
 	written int64
+	digest  manifest.Digest
 	ended   bool
 	err     error
 }
@@ -34,7 +35,7 @@ func (s *Store) Arrivals() <-chan *Arrival { return s.arrivals }
 // announce offers the blob that is being written to path, and returns its Arrival in any case.
 func (s *Store) announce(ref manifest.BlobRef, path string) *Arrival {
 	a := &Arrival{Ref: ref}
-	if ref.Size < minArrival {
+	if ref.Size < MinArrival {
 		return a
 	}
 	var err error
@@ -55,14 +56,22 @@ func (a *Arrival) grow(written int64) {
 	a.grown.Send()
 }
 
-func (a *Arrival) end(err error) {
+func (a *Arrival) end(digest manifest.Digest, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.ended, a.err = true, err
+	a.ended, a.digest, a.err = true, digest, err
 	a.grown.Send()
 }
 
-// CopyTo writes the content as it arrives. It returns nil only after the store has verified the digest.
+// Digest returns the digest once the store has all of the content.
+func (a *Arrival) Digest() (d manifest.Digest, known bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.digest, a.ended && a.err == nil
+}
+
+// CopyTo writes the content as it arrives. It returns nil only after the store has verified or computed
+// the digest. Several copies may run at once.
 func (a *Arrival) CopyTo(ctx context.Context, w io.Writer) error {
 	buf := make([]byte, copyChunk)
 	for copied := int64(0); ctx.Err() == nil; {

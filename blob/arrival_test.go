@@ -12,7 +12,7 @@ import (
 
 func TestABlobIsCopiedWhileItArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, want := openAt(t, t.TempDir(), Options{}), content(1, minArrival)
+		s, want := openAt(t, t.TempDir(), Options{}), content(1, MinArrival)
 		var got bytes.Buffer
 		ended := make(chan error, 2)
 		go func() {
@@ -21,7 +21,7 @@ func TestABlobIsCopiedWhileItArrives(t *testing.T) {
 		}()
 		synctest.Wait()
 		r, w := io.Pipe()
-		go func() { ended <- s.PutKnown(manifest.BlobRef{Digest: manifest.DigestOf(want), Size: minArrival}, r) }()
+		go func() { ended <- s.PutKnown(manifest.BlobRef{Digest: manifest.DigestOf(want), Size: MinArrival}, r) }()
 		for _, end := range []int{1 << 20, len(want)} {
 			_, err := w.Write(want[got.Len():end])
 			must(t, err)

@@ -205,7 +205,7 @@ func (s *Store) putKnownLarge(ref manifest.BlobRef, r io.Reader) error {
 func (s *Store) putSpooled(ref manifest.BlobRef, f *os.File, h manifest.Hasher, begun int64, r io.Reader) (err error) {
 	arrival := s.announce(ref, f.Name())
 	arrival.grow(begun)
-	defer func() { arrival.end(err) }()
+	defer func() { arrival.end(ref.Digest, err) }()
 	have, cut, err := s.copyInto(f, h, begun, r, arrival)
 	err = errors.Join(err, f.Close())
 	switch {
@@ -230,22 +230,29 @@ func (s *Store) spool(size int64, r io.Reader) (path string, ref manifest.BlobRe
 	if err != nil {
 		return "", ref, err
 	}
+	ref, err = s.fillSpool(f, r, &Arrival{})
+	return f.Name(), ref, err
+}
+
+// fillSpool clones or copies the content of r to f, and closes f. After an error it removes the file.
+func (s *Store) fillSpool(f *os.File, r io.Reader, arrival *Arrival) (ref manifest.BlobRef, err error) {
 	err = errors.ErrUnsupported
 	if c, ok := r.(Cloner); ok {
 		err = c.Clone(f)
 	}
 	switch {
 	case err == nil:
+		arrival.grow(arrival.Ref.Size)
 		if ref, err = digest(r); err == nil {
 			err = f.Truncate(ref.Size) // the file may have grown before it was cloned
 		}
 	case errors.Is(err, errors.ErrUnsupported):
-		ref, _, err = s.copyInto(f, manifest.NewHasher(), 0, r, nil)
+		ref, _, err = s.copyInto(f, manifest.NewHasher(), 0, r, arrival)
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		_ = s.disk.remove(f.Name())
 	}
-	return f.Name(), ref, err
+	return ref, err
 }
 
 // digest reads r to its end and keeps nothing.
@@ -282,9 +289,9 @@ func (s *Store) newSpool(size int64) (*os.File, error) {
 
 // copyInto writes the content of r after the first begun bytes of f, which h has already
 // digested. It returns the digest and size of the whole. cut is set if the error came from r.
-// known is nil if the size is not known. Then copyInto checks the free space as it goes.
+// Without a digest the size is not certain either. Then copyInto checks the free space as it goes.
 func (s *Store) copyInto(
-	f *os.File, h manifest.Hasher, begun int64, r io.Reader, known *Arrival,
+	f *os.File, h manifest.Hasher, begun int64, r io.Reader, arrival *Arrival,
 ) (ref manifest.BlobRef, cut bool, err error) {
 	ref.Size = begun
 	// One buffer is hashed while it is written and the other one is filled.
@@ -295,7 +302,7 @@ func (s *Store) copyInto(
 	for ; ; buf, other = other, buf {
 		n, rerr := fill(r, buf)
 		if n > 0 {
-			if known == nil {
+			if arrival.Ref.Digest.IsZero() {
 				if err := s.room.take(int64(n)); err != nil {
 					return ref, false, err
 				}
@@ -306,9 +313,8 @@ func (s *Store) copyInto(
 			if _, err := vfs.WriteSparse(f, chunk, ref.Size, s.disk.write); err != nil {
 				return ref, false, s.room.explain(err, int64(n))
 			}
-			if ref.Size += int64(n); known != nil {
-				known.grow(ref.Size)
-			}
+			ref.Size += int64(n)
+			arrival.grow(ref.Size)
 			if err := back.Wrote(f, ref.Size); err != nil {
 				return ref, false, s.room.explain(err, int64(n))
 			}

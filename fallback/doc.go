@@ -6,8 +6,8 @@
 // calls Spread before it proposes a change, and Fetch before it materializes one.
 // Package node creates the Push, connects it with the blob store and with the
 // connections of package transport, and registers its receiving end. All methods are
-// safe for concurrent use after the set-up (Limit, Scratch, UseShare, Observe,
-// Register).
+// safe for concurrent use after the set-up (Limit, Scratch, UseShare, UseEarly,
+// Observe, Register).
 //
 // What Push promises:
 //
@@ -43,5 +43,6 @@
 // receivewait.go for batches that wait for a share or a fetch. fetch.go and
 // fetchpeer.go fetch, and server.go answers them. cut.go cuts blobs into pieces,
 // packing.go compresses them, and assemble.go puts them together again. deltas.go and
-// receivedelta.go send and apply differences between versions.
+// receivedelta.go send and apply differences between versions. sendearly.go and
+// receiveearly.go move a large blob while its author still reads it.
 package fallback

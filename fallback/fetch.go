@@ -108,7 +108,7 @@ func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
 		switch {
 		case f.push.store.Has(ref.Digest):
 			here = append(here, it)
-		case f.push.incoming.find(ref.Digest) != nil:
+		case f.push.incoming.find(ref) != nil:
 			it.waited = true
 			f.incoming = append(f.incoming, it)
 		default:
@@ -128,7 +128,7 @@ func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
 // progress, and queues those that did not come.
 func (f *fetch) awaitIncoming() {
 	for it := f.nextIncoming(); it != nil; it = f.nextIncoming() {
-		if v := f.push.incoming.find(it.ref.Digest); v != nil {
+		if v := f.push.incoming.find(it.ref); v != nil {
 			v.wait(f.ctx, f.push.limits.switchTimeout)
 		}
 		if f.push.store.Has(it.ref.Digest) {

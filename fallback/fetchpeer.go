@@ -74,8 +74,8 @@ func (f *fetch) ask(peer cluster.NodeID) (err error) {
 		if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(cause, context.Canceled) {
 			err = cause
 		}
-		for d, q := range a.asked {
-			f.push.incoming.end(d, q.incoming)
+		for _, q := range a.asked {
+			f.push.incoming.end(q.incoming)
 			if f.ctx.Err() == nil { // otherwise Fetch reports the reason for all blobs
 				f.requeue(q.fetchItem, peer, err)
 			}
@@ -129,7 +129,7 @@ func (a *peerFetch) request(items []*fetchItem) error {
 			a.fetch.finish(it, nil)
 			continue
 		}
-		q := &requestedBlob{fetchItem: it, incoming: p.incoming.begin(it.ref.Digest, &a.activity, true)}
+		q := &requestedBlob{fetchItem: it, incoming: p.incoming.begin(it.ref, &a.activity, true)}
 		if q.incoming == nil && !it.waited {
 			a.fetch.leaveToOtherStream(it)
 			continue
@@ -257,7 +257,7 @@ func (a *peerFetch) find(digest []byte) (*requestedBlob, error) {
 func (a *peerFetch) remove(q *requestedBlob) {
 	delete(a.asked, q.ref.Digest)
 	a.bytes -= q.ref.Size
-	a.fetch.push.incoming.end(q.ref.Digest, q.incoming)
+	a.fetch.push.incoming.end(q.incoming)
 	a.dog.progress(len(a.asked) > 0)
 }
 

@@ -335,3 +335,10 @@ func nodes(ids ...string) (out []cluster.NodeID) {
 	}
 	return out
 }
+
+// count returns how many blobs are said to be arriving.
+func (a *incomingBlobs) count() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.m)
+}

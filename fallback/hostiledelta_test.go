@@ -107,7 +107,7 @@ func TestWrongDeltas(t *testing.T) {
 			if r := answerTo(t, s, &pb.PushRequest{Pieces: []*pb.Piece{p}, End: 1}); !strings.Contains(r.GetRefused(), "did not come") {
 				t.Fatalf("answer %v", r)
 			}
-			if n.store.Has(e.ref.Digest) || n.incoming.find(e.ref.Digest) != nil {
+			if n.store.Has(e.ref.Digest) || n.incoming.find(e.ref) != nil {
 				t.Error("something was stored, or is still expected")
 			}
 			r = answerTo(t, s, &pb.PushRequest{Offer: offerOf(2, true, e.content), Pieces: []*pb.Piece{pieceOf(e.content, 0, 2000)}, End: 2})

@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -10,17 +11,18 @@ import (
 )
 
 // incomingBlobs are the blobs that are arriving now. A node does not request what
-// another stream already brings.
+// another stream already brings. A blob whose digest is not known yet stands for all of its size.
 type incomingBlobs struct {
 	mu sync.Mutex
-	m  map[manifest.Digest]*incomingBlob
+	m  map[manifest.BlobRef]*incomingBlob
 }
 
 // incomingBlob is a blob that is arriving.
 type incomingBlob struct {
-	done      chan struct{} // closed when the blob is here, or will not come through this stream
-	activity  *activity     // of the stream that brings it
-	requested bool          // this node has requested it, so it comes even if no push brings it
+	ref       manifest.BlobRef // guarded by incomingBlobs.mu
+	done      chan struct{}    // closed when the blob is here, or will not come through this stream
+	activity  *activity        // of the stream that brings it
+	requested bool             // it is fetched or sent early, so its stream waits for no offer
 }
 
 // activity is the time of a stream's last progress. It uses the monotonic clock,
@@ -35,38 +37,60 @@ func (p *activity) touch() {
 // idleFor may only be called after touch.
 func (p *activity) idleFor() time.Duration { return time.Since(*p.at.Load()) }
 
-// begin notes that a stream brings d. It returns nil if another stream does already.
-func (a *incomingBlobs) begin(d manifest.Digest, p *activity, asked bool) *incomingBlob {
+// begin notes that a stream brings a blob. It returns nil if another stream does already, or may.
+func (a *incomingBlobs) begin(ref manifest.BlobRef, p *activity, asked bool) *incomingBlob {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.m[d] != nil {
+	if a.match(ref) != nil {
 		return nil
 	}
 	if a.m == nil {
-		a.m = map[manifest.Digest]*incomingBlob{}
+		a.m = map[manifest.BlobRef]*incomingBlob{}
 	}
-	v := &incomingBlob{done: make(chan struct{}), activity: p, requested: asked}
-	a.m[d] = v
+	v := &incomingBlob{ref: ref, done: make(chan struct{}), activity: p, requested: asked}
+	a.m[ref] = v
 	return v
 }
 
-// end ends the wait for d. v is the result of begin.
-func (a *incomingBlobs) end(d manifest.Digest, v *incomingBlob) {
+// name records the digest of a blob that began without one. No other blob of its size can have begun since.
+func (a *incomingBlobs) name(v *incomingBlob, d manifest.Digest) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.m, v.ref)
+	v.ref.Digest = d
+	a.m[v.ref] = v
+}
+
+// end ends the wait for a blob. v is the result of begin.
+func (a *incomingBlobs) end(v *incomingBlob) {
 	if v == nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.m[d] == v {
-		delete(a.m, d)
+	if a.m[v.ref] == v {
+		delete(a.m, v.ref)
 		close(v.done)
 	}
 }
 
-func (a *incomingBlobs) find(d manifest.Digest) *incomingBlob {
+func (a *incomingBlobs) find(ref manifest.BlobRef) *incomingBlob {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.m[d]
+	return a.match(ref)
+}
+
+// match returns an arriving blob that is or may be ref. mu is held.
+func (a *incomingBlobs) match(ref manifest.BlobRef) *incomingBlob {
+	if !ref.Digest.IsZero() {
+		return cmp.Or(a.m[ref], a.m[manifest.BlobRef{Size: ref.Size}])
+	}
+	for other, v := range a.m {
+		if other.Size == ref.Size {
+			return v
+		}
+	}
+	return nil
 }
 
 // wait returns when the blob is here or will not come, when its stream has made no

@@ -126,7 +126,7 @@ func TestSilentStreamIsAwaitedOnce(t *testing.T) {
 		p.touch()
 		var coming []*incomingBlob
 		for _, c := range content(300, 16, 34) {
-			coming = append(coming, a.begin(manifest.DigestOf(c), &p, false))
+			coming = append(coming, a.begin(manifest.BlobRef{Digest: manifest.DigestOf(c)}, &p, false))
 		}
 		begun := time.Now()
 		for _, v := range coming {

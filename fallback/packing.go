@@ -36,16 +36,9 @@ func (u *unpacker) unpack(pieces []*pb.Piece, packed []byte) error {
 	if len(packed) == 0 {
 		return nil // a piece that says otherwise has no data, and is refused as an empty one
 	}
-	n, err := s2.DecodedLen(packed)
-	if err != nil || n > maxPiece {
-		return &ProtocolError{What: "packed data that is damaged or too large"}
-	}
-	if u.buf == nil {
-		u.buf = make([]byte, maxPiece)
-	}
-	data, err := s2.Decode(u.buf, packed)
+	data, err := u.decode(packed)
 	if err != nil {
-		return &ProtocolError{What: "packed data that is damaged"}
+		return err
 	}
 	for _, p := range pieces {
 		n := int(p.GetPacked())
@@ -58,6 +51,20 @@ func (u *unpacker) unpack(pieces []*pb.Piece, packed []byte) error {
 		return &ProtocolError{What: "pieces that do not match their packed data"}
 	}
 	return nil
+}
+
+func (u *unpacker) decode(packed []byte) ([]byte, error) {
+	if n, err := s2.DecodedLen(packed); err != nil || n > maxPiece {
+		return nil, &ProtocolError{What: "packed data that is damaged or too large"}
+	}
+	if u.buf == nil {
+		u.buf = make([]byte, maxPiece)
+	}
+	data, err := s2.Decode(u.buf, packed)
+	if err != nil {
+		return nil, &ProtocolError{What: "packed data that is damaged"}
+	}
+	return data, nil
 }
 
 // wireSize returns how many bytes of content a message carries as it is sent.

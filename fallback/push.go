@@ -75,7 +75,8 @@ type Push struct {
 	deltas   *deltaCache
 	stats    counters
 	observer Observer
-	share    Share // nil: none
+	share    Share      // nil: none
+	early    EarlyStore // nil: no blob travels before its digest is known
 
 	ctx    context.Context // until Close
 	cancel context.CancelFunc
@@ -85,7 +86,8 @@ type Push struct {
 	closed       bool
 	lanes        map[laneKey]*lane
 	transfers    map[cluster.NodeID]int // running ones, per node
-	openStreams  map[callKey]int        // that peers have opened to this node
+	sendingEarly map[cluster.NodeID]bool
+	openStreams  map[callKey]int // that peers have opened to this node
 	capabilities map[cluster.NodeID]capabilities
 }
 
@@ -107,6 +109,7 @@ func NewPush(self cluster.NodeID, store Store, peers Peers, logger *slog.Logger)
 		self: self, store: store, peers: peers, logger: logger, limits: defaultLimits(),
 		limiter: newSendLimiter(0), deltas: newDeltaCache(store), capabilities: map[cluster.NodeID]capabilities{},
 		lanes: map[laneKey]*lane{}, transfers: map[cluster.NodeID]int{}, openStreams: map[callKey]int{},
+		sendingEarly: map[cluster.NodeID]bool{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p

@@ -84,8 +84,8 @@ func newReceiver(p *Push, peer cluster.NodeID, stream grpc.BidiStreamingServer[p
 func (r *receiver) run() error {
 	defer r.cancel(nil)
 	defer func() { // goroutines that wait for a blob that did not arrive have to get it another way
-		for d, w := range r.wants {
-			r.push.incoming.end(d, w.incoming)
+		for _, w := range r.wants {
+			r.push.incoming.end(w.incoming)
 		}
 	}()
 	for _, f := range []func(){
@@ -235,7 +235,7 @@ func (r *receiver) blob() error {
 		r.push.countWasted(r.peer, d, blobErr)
 		return nil // it is requested again at the end of the batch
 	}
-	r.push.incoming.end(d, w.incoming)
+	r.push.incoming.end(w.incoming)
 	if blobErr != nil {
 		w.err = blobErr
 		return r.refuseAll(d, blobErr)
@@ -294,7 +294,7 @@ func (r *receiver) finish(id uint64) error {
 		w := r.wants[ref.Digest]
 		if w.batches--; w.batches == 0 {
 			delete(r.wants, ref.Digest)
-			r.push.incoming.end(ref.Digest, w.incoming)
+			r.push.incoming.end(w.incoming)
 		}
 		switch {
 		case w.err != nil:

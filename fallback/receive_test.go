@@ -131,7 +131,7 @@ func TestHostileStreams(t *testing.T) {
 			if n.store.Has(digest) {
 				t.Error("something was stored")
 			}
-			if v := n.incoming.find(digest); v != nil {
+			if n.incoming.count() > 0 {
 				t.Error("somebody is still expected to bring the blob")
 			}
 		})

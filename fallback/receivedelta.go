@@ -105,7 +105,7 @@ func (t *blobReceiver) patch(form uint32, base manifest.Digest, in *spool) error
 
 // awaitSlot waits until a delta may be applied; only a few are at a time.
 func (t *blobReceiver) awaitSlot() error {
-	tick := time.NewTicker(t.push.limits.stallTimeout / 4)
+	tick := time.NewTicker(t.push.limits.switchTimeout / 3)
 	defer tick.Stop()
 	for {
 		select {
@@ -130,7 +130,7 @@ func (b *keepAliveReader) Read(p []byte) (int, error) {
 	if b.t.push.ctx.Err() != nil {
 		return 0, ErrClosed
 	}
-	if time.Since(b.last) > b.t.push.limits.stallTimeout/4 {
+	if time.Since(b.last) > b.t.push.limits.switchTimeout/3 {
 		b.last = time.Now()
 		b.t.keepAlive()
 	}

@@ -71,8 +71,8 @@ func (r *receiver) expect(b blobInfo, w *want) (fetched *incomingBlob) {
 	if w.incoming != nil || r.push.store.Has(b.Digest) {
 		return nil
 	}
-	if w.incoming = r.push.incoming.begin(b.Digest, &r.activity, false); w.incoming == nil {
-		if v := r.push.incoming.find(b.Digest); v != nil && v.requested {
+	if w.incoming = r.push.incoming.begin(b.BlobRef, &r.activity, false); w.incoming == nil {
+		if v := r.push.incoming.find(b.BlobRef); v != nil && v.requested {
 			return v
 		}
 	}
@@ -117,7 +117,7 @@ func (r *receiver) sendNeeds(in *inboundBatch, shareTrouble string) error {
 	for _, b := range in.blobs {
 		w := r.wants[b.Digest]
 		if r.push.store.Has(b.Digest) {
-			r.push.incoming.end(b.Digest, w.incoming)
+			r.push.incoming.end(w.incoming)
 			continue
 		}
 		r.expect(b, w)

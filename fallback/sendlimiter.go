@@ -29,6 +29,8 @@ func (p sendLimiter) set(perSecond int64) {
 	p.bytes.SetLimit(limit)
 }
 
+func (p sendLimiter) limited() bool { return p.bytes.Limit() != rate.Inf }
+
 // piece returns the size of a message. It is small under a low limit, so that every receiver gets data
 // before it times out.
 func (p sendLimiter) piece() int {

@@ -203,6 +203,7 @@ func (n *Node) open() (err error) {
 	n.ownRole.Open(n.file, n.log, func(observer bool, at uint64) error { return n.record.SaveRole(observer, at) })
 	n.push = fallback.NewPush(n.file.Node, fallback.StoreOf(n.blobs), connections{n.server}, n.logger)
 	n.push.Scratch(n.blobs.Scratch())
+	n.push.UseEarly(n.blobs)
 	n.push.Limit(int64(n.cfg.Limit))
 	if err := n.announceAddress(); err != nil {
 		return err

@@ -2,6 +2,7 @@ package syncer
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -48,6 +49,9 @@ type Config struct {
 	// Inline returns the packed content of changes if it can travel inside their log entry, and
 	// otherwise nil. It may be nil.
 	Inline func([]manifest.Change) []byte
+	// PutAndSend is Blobs.Put for a large new file that will be proposed. It may send the content
+	// while it reads it. It may be nil.
+	PutAndSend func(r io.Reader, size int64) (manifest.BlobRef, error)
 	// Check judges changes before they are proposed. nil: all pass.
 	Check Check
 	// Placed is called after steps have changed files of the tree. It must not block. It

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 const (
@@ -147,7 +148,11 @@ func (l *lookers) chunk(ctx context.Context, paths []loop.LookAt, big bool) {
 	}
 	if err == nil {
 		for _, at := range paths {
-			obs, later := l.s.tree.Look(ctx, g.FS, at, big, l.s.cfg.Blobs)
+			into := worktree.PutContent(l.s.cfg.Blobs)
+			if big && l.s.maySendEarly(ctx, at.Path) {
+				into = earlySender{into, l.s.cfg.PutAndSend}
+			}
+			obs, later := l.s.tree.Look(ctx, g.FS, at, big, into)
 			if later {
 				left := l.pace.wait(at.Path, obs.Stamp.Size, l.s.cfg.Now())
 				if left == 0 {

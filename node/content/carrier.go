@@ -3,6 +3,7 @@ package content
 import (
 	"context"
 	"fmt"
+	"io"
 	"sync"
 	"time"
 
@@ -40,18 +41,13 @@ type Carrier struct {
 // Raft, also to those without a vote, because all of them will need it.
 func (c *Carrier) Spread(ctx context.Context, blobs []manifest.BlobRef, bases manifest.Bases) ([]manifest.Receipt, error) {
 	voters := map[string]string{} // id → store
-	var to []cluster.NodeID
 	reachable := 0
 	for _, m := range c.Members.Members() {
-		alive := c.Alive(m.ID)
 		if m.Role == cluster.Voter {
 			voters[string(m.ID)] = m.Store
-			if alive {
+			if c.Alive(m.ID) {
 				reachable++
 			}
-		}
-		if alive && m.ID != c.Self && m.Role != cluster.Follower { // which asks for it, and cannot be dialed
-			to = append(to, m.ID)
 		}
 	}
 	need := machine.Majority(len(voters))
@@ -60,9 +56,24 @@ func (c *Carrier) Spread(ctx context.Context, blobs []manifest.BlobRef, bases ma
 	}
 	ctx, cancel := context.WithTimeout(ctx, receiptTimeout)
 	defer cancel()
-	return c.Way.Spread(ctx, blobs, bases, to, func(receipts []manifest.Receipt) bool {
+	return c.Way.Spread(ctx, blobs, bases, c.others(), func(receipts []manifest.Receipt) bool {
 		return majority(voters, need, receipts)
 	})
+}
+
+// PutAndSend stores size bytes of new content, and gives the Spread that will follow a head start.
+func (c *Carrier) PutAndSend(r io.Reader, size int64) (manifest.BlobRef, error) {
+	return c.Way.PutAndSend(r, size, c.others())
+}
+
+// others returns the other living members of Raft. An observer cannot be dialed, and asks for its content.
+func (c *Carrier) others() (ids []cluster.NodeID) {
+	for _, m := range c.Members.Members() {
+		if m.ID != c.Self && m.Role != cluster.Follower && c.Alive(m.ID) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // majority counts the voters that gave a receipt with their present blob store.
@@ -83,13 +94,7 @@ func (c *Carrier) Fetch(ctx context.Context, blobs []manifest.BlobRef, bases man
 	if c.Follows() {
 		return c.fetchUp(ctx, blobs, bases, done)
 	}
-	var from []cluster.NodeID
-	for _, m := range c.Members.Members() {
-		if m.ID != c.Self && m.Role != cluster.Follower && c.Alive(m.ID) {
-			from = append(from, m.ID)
-		}
-	}
-	return c.Way.Fetch(ctx, blobs, bases, from, done)
+	return c.Way.Fetch(ctx, blobs, bases, c.others(), done)
 }
 
 func (c *Carrier) ask(blobs []manifest.BlobRef, more int) {

@@ -96,6 +96,26 @@ func (b *Store) PutKnown(ref manifest.BlobRef, r io.Reader) error {
 	return b.Store.PutKnown(ref, r)
 }
 
+// PutWatched is the store's, remembered.
+func (b *Store) PutWatched(r io.Reader, size int64, watch func(*blob.Arrival)) (manifest.BlobRef, error) {
+	ref, err := b.Store.PutWatched(r, size, watch)
+	if err == nil {
+		b.Touch(ref.Digest)
+	}
+	return ref, err
+}
+
+// PutEarly is the store's, remembered as soon as the digest is known.
+func (b *Store) PutEarly(size int64, head io.Reader, remainder blob.Remainder) error {
+	return b.Store.PutEarly(size, head, func() (manifest.Digest, io.Reader, error) {
+		d, rest, err := remainder()
+		if err == nil {
+			b.Touch(d)
+		}
+		return d, rest, err
+	})
+}
+
 // PutDurable is the store's, remembered before it begins.
 func (b *Store) PutDurable(blobs [][]byte) error {
 	for _, content := range blobs {

@@ -205,7 +205,8 @@ func (r *treeRunner) open(ctx context.Context) error {
 		storage = syncer.StorageAuto
 	}
 	sy, err := syncer.Open(syncer.Config{
-		Config: cfg, Self: string(r.File.Node), Carrier: r.Carrier, Inline: r.Carrier.Inline.Pack, Log: released, Check: checkOf(released),
+		Config: cfg, Self: string(r.File.Node), Log: released, Check: checkOf(released),
+		Carrier: r.Carrier, Inline: r.Carrier.Inline.Pack, PutAndSend: r.Carrier.PutAndSend,
 		MakeRoot: func() error { return makeRoot(at.Root) },
 		Loop:     loop.Config{Adopt: r.File.Adopt && !detached, Order: manifest.OrderOf(t.Preset), MaxDelete: r.maxDelete()},
 		Mounts:   r.mounts, Storage: storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: r.Config.Scan.Std(),

@@ -53,6 +53,27 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 	}
 }
 
+// WouldProposeNew reports whether a file that the running look finds at p is new to the cluster, and would
+// pass all guards whatever it contains.
+func (l *Loop) WouldProposeNew(p manifest.Path) bool {
+	w := l.works.get(p)
+	if w == nil || l.location.shared() || l.root.refilling() {
+		return false
+	}
+	f := l.facts(w)
+	f.disk, f.look = manifest.Entry{Kind: manifest.File, Size: l.cfg.BigFile}, &Observation{Result: Seen}
+	if !f.committed.Entry.Absent() || !f.ancestor.Entry.Absent() || f.ruling != 0 || f.needsRepair() || isTemporary(p, f.disk) {
+		return false
+	}
+	for at := p; at != ""; at = at.Dir() {
+		if _, held := l.notes.get(at); held {
+			return false
+		}
+	}
+	_, held := firstHold(onNewEdit, f)
+	return !held
+}
+
 // holdOrRepairEdit asks the guards about a local edit, and undoes the edit if the tree repairs edits.
 // It reports false if the edit may be proposed.
 func (l *Loop) holdOrRepairEdit(w *work, f *pathFacts) bool {

@@ -361,6 +361,9 @@ func (r *watchedReader) Clone(to *os.File) error {
 	return err
 }
 
+// Size returns the length of the file.
+func (r *watchedReader) Size() int64 { return r.size }
+
 // Space implements blob.Sized.
 func (r *watchedReader) Space() int64 { return r.space }
 

@@ -21,6 +21,111 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// EarlyPiece is the next part of a blob. Only the last piece has no data.
+type EarlyPiece struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Size          int64                  `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`    // of the whole blob
+	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"` // from when the sender knows it
+	Packed        []byte                 `protobuf:"bytes,3,opt,name=packed,proto3" json:"packed,omitempty"` // at most 256 KiB of data, as one S2 block
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EarlyPiece) Reset() {
+	*x = EarlyPiece{}
+	mi := &file_gatesync_v1_content_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EarlyPiece) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EarlyPiece) ProtoMessage() {}
+
+func (x *EarlyPiece) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_content_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EarlyPiece.ProtoReflect.Descriptor instead.
+func (*EarlyPiece) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *EarlyPiece) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *EarlyPiece) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+func (x *EarlyPiece) GetPacked() []byte {
+	if x != nil {
+		return x.Packed
+	}
+	return nil
+}
+
+type PushEarlyResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stored        bool                   `protobuf:"varint,1,opt,name=stored,proto3" json:"stored,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PushEarlyResponse) Reset() {
+	*x = PushEarlyResponse{}
+	mi := &file_gatesync_v1_content_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PushEarlyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PushEarlyResponse) ProtoMessage() {}
+
+func (x *PushEarlyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_content_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PushEarlyResponse.ProtoReflect.Descriptor instead.
+func (*PushEarlyResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PushEarlyResponse) GetStored() bool {
+	if x != nil {
+		return x.Stored
+	}
+	return false
+}
+
 type BlobInfo struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Digest []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`
@@ -35,7 +140,7 @@ type BlobInfo struct {
 
 func (x *BlobInfo) Reset() {
 	*x = BlobInfo{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[0]
+	mi := &file_gatesync_v1_content_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -47,7 +152,7 @@ func (x *BlobInfo) String() string {
 func (*BlobInfo) ProtoMessage() {}
 
 func (x *BlobInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[0]
+	mi := &file_gatesync_v1_content_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -60,7 +165,7 @@ func (x *BlobInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlobInfo.ProtoReflect.Descriptor instead.
 func (*BlobInfo) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{0}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *BlobInfo) GetDigest() []byte {
@@ -105,7 +210,7 @@ type PushRequest struct {
 
 func (x *PushRequest) Reset() {
 	*x = PushRequest{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[1]
+	mi := &file_gatesync_v1_content_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -117,7 +222,7 @@ func (x *PushRequest) String() string {
 func (*PushRequest) ProtoMessage() {}
 
 func (x *PushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[1]
+	mi := &file_gatesync_v1_content_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -130,7 +235,7 @@ func (x *PushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushRequest.ProtoReflect.Descriptor instead.
 func (*PushRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{1}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PushRequest) GetOffer() *Offer {
@@ -177,7 +282,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[2]
+	mi := &file_gatesync_v1_content_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -189,7 +294,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[2]
+	mi := &file_gatesync_v1_content_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -202,7 +307,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{2}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Offer) GetBatch() uint64 {
@@ -257,7 +362,7 @@ type Piece struct {
 
 func (x *Piece) Reset() {
 	*x = Piece{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[3]
+	mi := &file_gatesync_v1_content_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -269,7 +374,7 @@ func (x *Piece) String() string {
 func (*Piece) ProtoMessage() {}
 
 func (x *Piece) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[3]
+	mi := &file_gatesync_v1_content_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -282,7 +387,7 @@ func (x *Piece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Piece.ProtoReflect.Descriptor instead.
 func (*Piece) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{3}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Piece) GetDigest() []byte {
@@ -368,7 +473,7 @@ type PushResponse struct {
 
 func (x *PushResponse) Reset() {
 	*x = PushResponse{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[4]
+	mi := &file_gatesync_v1_content_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +485,7 @@ func (x *PushResponse) String() string {
 func (*PushResponse) ProtoMessage() {}
 
 func (x *PushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[4]
+	mi := &file_gatesync_v1_content_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +498,7 @@ func (x *PushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushResponse.ProtoReflect.Descriptor instead.
 func (*PushResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{4}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PushResponse) GetBatch() uint64 {
@@ -485,7 +590,7 @@ type Needs struct {
 
 func (x *Needs) Reset() {
 	*x = Needs{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[5]
+	mi := &file_gatesync_v1_content_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +602,7 @@ func (x *Needs) String() string {
 func (*Needs) ProtoMessage() {}
 
 func (x *Needs) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[5]
+	mi := &file_gatesync_v1_content_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +615,7 @@ func (x *Needs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Needs.ProtoReflect.Descriptor instead.
 func (*Needs) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{5}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Needs) GetDigests() [][]byte {
@@ -550,7 +655,7 @@ type BatchReceipt struct {
 
 func (x *BatchReceipt) Reset() {
 	*x = BatchReceipt{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[6]
+	mi := &file_gatesync_v1_content_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -562,7 +667,7 @@ func (x *BatchReceipt) String() string {
 func (*BatchReceipt) ProtoMessage() {}
 
 func (x *BatchReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[6]
+	mi := &file_gatesync_v1_content_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -575,7 +680,7 @@ func (x *BatchReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReceipt.ProtoReflect.Descriptor instead.
 func (*BatchReceipt) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{6}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BatchReceipt) GetStore() string {
@@ -599,7 +704,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[7]
+	mi := &file_gatesync_v1_content_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -611,7 +716,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[7]
+	mi := &file_gatesync_v1_content_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -624,7 +729,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{7}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *FetchRequest) GetWant() []*BlobInfo {
@@ -659,7 +764,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_gatesync_v1_content_proto_msgTypes[8]
+	mi := &file_gatesync_v1_content_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -671,7 +776,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_content_proto_msgTypes[8]
+	mi := &file_gatesync_v1_content_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -684,7 +789,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{8}
+	return file_gatesync_v1_content_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FetchResponse) GetPieces() []*Piece {
@@ -712,7 +817,14 @@ var File_gatesync_v1_content_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_content_proto_rawDesc = "" +
 	"\n" +
-	"\x19gatesync/v1/content.proto\x12\vgatesync.v1\"`\n" +
+	"\x19gatesync/v1/content.proto\x12\vgatesync.v1\"P\n" +
+	"\n" +
+	"EarlyPiece\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x03R\x04size\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\x12\x16\n" +
+	"\x06packed\x18\x03 \x01(\fR\x06packed\"+\n" +
+	"\x11PushEarlyResponse\x12\x16\n" +
+	"\x06stored\x18\x01 \x01(\bR\x06stored\"`\n" +
 	"\bBlobInfo\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x12\n" +
@@ -760,10 +872,11 @@ const file_gatesync_v1_content_proto_rawDesc = "" +
 	"\rFetchResponse\x12*\n" +
 	"\x06pieces\x18\x01 \x03(\v2\x12.gatesync.v1.PieceR\x06pieces\x12\x18\n" +
 	"\amissing\x18\x02 \x03(\fR\amissing\x12\x16\n" +
-	"\x06packed\x18\x03 \x01(\fR\x06packed2\x8e\x01\n" +
+	"\x06packed\x18\x03 \x01(\fR\x06packed2\xd6\x01\n" +
 	"\aContent\x12?\n" +
 	"\x04Push\x12\x18.gatesync.v1.PushRequest\x1a\x19.gatesync.v1.PushResponse(\x010\x01\x12B\n" +
-	"\x05Fetch\x12\x19.gatesync.v1.FetchRequest\x1a\x1a.gatesync.v1.FetchResponse(\x010\x01B;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
+	"\x05Fetch\x12\x19.gatesync.v1.FetchRequest\x1a\x1a.gatesync.v1.FetchResponse(\x010\x01\x12F\n" +
+	"\tPushEarly\x12\x17.gatesync.v1.EarlyPiece\x1a\x1e.gatesync.v1.PushEarlyResponse(\x01B;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (
 	file_gatesync_v1_content_proto_rawDescOnce sync.Once
@@ -777,33 +890,37 @@ func file_gatesync_v1_content_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_content_proto_rawDescData
 }
 
-var file_gatesync_v1_content_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_gatesync_v1_content_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_gatesync_v1_content_proto_goTypes = []any{
-	(*BlobInfo)(nil),      // 0: gatesync.v1.BlobInfo
-	(*PushRequest)(nil),   // 1: gatesync.v1.PushRequest
-	(*Offer)(nil),         // 2: gatesync.v1.Offer
-	(*Piece)(nil),         // 3: gatesync.v1.Piece
-	(*PushResponse)(nil),  // 4: gatesync.v1.PushResponse
-	(*Needs)(nil),         // 5: gatesync.v1.Needs
-	(*BatchReceipt)(nil),  // 6: gatesync.v1.BatchReceipt
-	(*FetchRequest)(nil),  // 7: gatesync.v1.FetchRequest
-	(*FetchResponse)(nil), // 8: gatesync.v1.FetchResponse
+	(*EarlyPiece)(nil),        // 0: gatesync.v1.EarlyPiece
+	(*PushEarlyResponse)(nil), // 1: gatesync.v1.PushEarlyResponse
+	(*BlobInfo)(nil),          // 2: gatesync.v1.BlobInfo
+	(*PushRequest)(nil),       // 3: gatesync.v1.PushRequest
+	(*Offer)(nil),             // 4: gatesync.v1.Offer
+	(*Piece)(nil),             // 5: gatesync.v1.Piece
+	(*PushResponse)(nil),      // 6: gatesync.v1.PushResponse
+	(*Needs)(nil),             // 7: gatesync.v1.Needs
+	(*BatchReceipt)(nil),      // 8: gatesync.v1.BatchReceipt
+	(*FetchRequest)(nil),      // 9: gatesync.v1.FetchRequest
+	(*FetchResponse)(nil),     // 10: gatesync.v1.FetchResponse
 }
 var file_gatesync_v1_content_proto_depIdxs = []int32{
-	2,  // 0: gatesync.v1.PushRequest.offer:type_name -> gatesync.v1.Offer
-	3,  // 1: gatesync.v1.PushRequest.pieces:type_name -> gatesync.v1.Piece
-	0,  // 2: gatesync.v1.Offer.blobs:type_name -> gatesync.v1.BlobInfo
-	5,  // 3: gatesync.v1.PushResponse.needs:type_name -> gatesync.v1.Needs
-	6,  // 4: gatesync.v1.PushResponse.receipt:type_name -> gatesync.v1.BatchReceipt
-	0,  // 5: gatesync.v1.Needs.begun:type_name -> gatesync.v1.BlobInfo
-	0,  // 6: gatesync.v1.FetchRequest.want:type_name -> gatesync.v1.BlobInfo
-	3,  // 7: gatesync.v1.FetchResponse.pieces:type_name -> gatesync.v1.Piece
-	1,  // 8: gatesync.v1.Content.Push:input_type -> gatesync.v1.PushRequest
-	7,  // 9: gatesync.v1.Content.Fetch:input_type -> gatesync.v1.FetchRequest
-	4,  // 10: gatesync.v1.Content.Push:output_type -> gatesync.v1.PushResponse
-	8,  // 11: gatesync.v1.Content.Fetch:output_type -> gatesync.v1.FetchResponse
-	10, // [10:12] is the sub-list for method output_type
-	8,  // [8:10] is the sub-list for method input_type
+	4,  // 0: gatesync.v1.PushRequest.offer:type_name -> gatesync.v1.Offer
+	5,  // 1: gatesync.v1.PushRequest.pieces:type_name -> gatesync.v1.Piece
+	2,  // 2: gatesync.v1.Offer.blobs:type_name -> gatesync.v1.BlobInfo
+	7,  // 3: gatesync.v1.PushResponse.needs:type_name -> gatesync.v1.Needs
+	8,  // 4: gatesync.v1.PushResponse.receipt:type_name -> gatesync.v1.BatchReceipt
+	2,  // 5: gatesync.v1.Needs.begun:type_name -> gatesync.v1.BlobInfo
+	2,  // 6: gatesync.v1.FetchRequest.want:type_name -> gatesync.v1.BlobInfo
+	5,  // 7: gatesync.v1.FetchResponse.pieces:type_name -> gatesync.v1.Piece
+	3,  // 8: gatesync.v1.Content.Push:input_type -> gatesync.v1.PushRequest
+	9,  // 9: gatesync.v1.Content.Fetch:input_type -> gatesync.v1.FetchRequest
+	0,  // 10: gatesync.v1.Content.PushEarly:input_type -> gatesync.v1.EarlyPiece
+	6,  // 11: gatesync.v1.Content.Push:output_type -> gatesync.v1.PushResponse
+	10, // 12: gatesync.v1.Content.Fetch:output_type -> gatesync.v1.FetchResponse
+	1,  // 13: gatesync.v1.Content.PushEarly:output_type -> gatesync.v1.PushEarlyResponse
+	11, // [11:14] is the sub-list for method output_type
+	8,  // [8:11] is the sub-list for method input_type
 	8,  // [8:8] is the sub-list for extension type_name
 	8,  // [8:8] is the sub-list for extension extendee
 	0,  // [0:8] is the sub-list for field type_name
@@ -814,7 +931,7 @@ func file_gatesync_v1_content_proto_init() {
 	if File_gatesync_v1_content_proto != nil {
 		return
 	}
-	file_gatesync_v1_content_proto_msgTypes[4].OneofWrappers = []any{
+	file_gatesync_v1_content_proto_msgTypes[6].OneofWrappers = []any{
 		(*PushResponse_Needs)(nil),
 		(*PushResponse_Receipt)(nil),
 		(*PushResponse_Refused)(nil),
@@ -825,7 +942,7 @@ func file_gatesync_v1_content_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_content_proto_rawDesc), len(file_gatesync_v1_content_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,8 +19,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Content_Push_FullMethodName  = "/gatesync.v1.Content/Push"
-	Content_Fetch_FullMethodName = "/gatesync.v1.Content/Fetch"
+	Content_Push_FullMethodName      = "/gatesync.v1.Content/Push"
+	Content_Fetch_FullMethodName     = "/gatesync.v1.Content/Fetch"
+	Content_PushEarly_FullMethodName = "/gatesync.v1.Content/PushEarly"
 )
 
 // ContentClient is the client API for Content service.
@@ -35,6 +36,9 @@ type ContentClient interface {
 	Push(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PushRequest, PushResponse], error)
 	// Fetch asks for blobs by their digests. The callee sends those that it has.
 	Fetch(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[FetchRequest, FetchResponse], error)
+	// PushEarly sends one large blob while the caller still reads it. It gives no receipt; a later
+	// offer asks for that. A receiver that does not want the blob answers at once.
+	PushEarly(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[EarlyPiece, PushEarlyResponse], error)
 }
 
 type contentClient struct {
@@ -71,6 +75,19 @@ func (c *contentClient) Fetch(ctx context.Context, opts ...grpc.CallOption) (grp
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Content_FetchClient = grpc.BidiStreamingClient[FetchRequest, FetchResponse]
 
+func (c *contentClient) PushEarly(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[EarlyPiece, PushEarlyResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Content_ServiceDesc.Streams[2], Content_PushEarly_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[EarlyPiece, PushEarlyResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Content_PushEarlyClient = grpc.ClientStreamingClient[EarlyPiece, PushEarlyResponse]
+
 // ContentServer is the server API for Content service.
 // All implementations must embed UnimplementedContentServer
 // for forward compatibility.
@@ -83,6 +100,9 @@ type ContentServer interface {
 	Push(grpc.BidiStreamingServer[PushRequest, PushResponse]) error
 	// Fetch asks for blobs by their digests. The callee sends those that it has.
 	Fetch(grpc.BidiStreamingServer[FetchRequest, FetchResponse]) error
+	// PushEarly sends one large blob while the caller still reads it. It gives no receipt; a later
+	// offer asks for that. A receiver that does not want the blob answers at once.
+	PushEarly(grpc.ClientStreamingServer[EarlyPiece, PushEarlyResponse]) error
 	mustEmbedUnimplementedContentServer()
 }
 
@@ -98,6 +118,9 @@ func (UnimplementedContentServer) Push(grpc.BidiStreamingServer[PushRequest, Pus
 }
 func (UnimplementedContentServer) Fetch(grpc.BidiStreamingServer[FetchRequest, FetchResponse]) error {
 	return status.Error(codes.Unimplemented, "method Fetch not implemented")
+}
+func (UnimplementedContentServer) PushEarly(grpc.ClientStreamingServer[EarlyPiece, PushEarlyResponse]) error {
+	return status.Error(codes.Unimplemented, "method PushEarly not implemented")
 }
 func (UnimplementedContentServer) mustEmbedUnimplementedContentServer() {}
 func (UnimplementedContentServer) testEmbeddedByValue()                 {}
@@ -134,6 +157,13 @@ func _Content_Fetch_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Content_FetchServer = grpc.BidiStreamingServer[FetchRequest, FetchResponse]
 
+func _Content_PushEarly_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(ContentServer).PushEarly(&grpc.GenericServerStream[EarlyPiece, PushEarlyResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Content_PushEarlyServer = grpc.ClientStreamingServer[EarlyPiece, PushEarlyResponse]
+
 // Content_ServiceDesc is the grpc.ServiceDesc for Content service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -152,6 +182,11 @@ var Content_ServiceDesc = grpc.ServiceDesc{
 			StreamName:    "Fetch",
 			Handler:       _Content_Fetch_Handler,
 			ServerStreams: true,
+			ClientStreams: true,
+		},
+		{
+			StreamName:    "PushEarly",
+			Handler:       _Content_PushEarly_Handler,
 			ClientStreams: true,
 		},
 	},

@@ -1,0 +1,131 @@
+package fallback
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// EarlyStore has the methods of a blob store for content whose digest is not known yet.
+type EarlyStore interface {
+	HasSize(size int64) bool
+	Put(r io.Reader) (manifest.BlobRef, error)
+	PutWatched(r io.Reader, size int64, watch func(*blob.Arrival)) (manifest.BlobRef, error)
+	PutEarly(size int64, head io.Reader, remainder blob.Remainder) error
+}
+
+// UseEarly enables PutAndSend and its receiving end. store is the one that NewPush got. Call it before Register.
+func (p *Push) UseEarly(store EarlyStore) { p.early = store }
+
+// PutAndSend puts size bytes into the own store. If they are a large new blob, it also sends them while it
+// reads them. It does not wait for the transfers, whose failures do not count: Spread sends what is
+// missing, and gets the receipts.
+func (p *Push) PutAndSend(r io.Reader, size int64, to []cluster.NodeID) (manifest.BlobRef, error) {
+	nodes := otherNodes(to, p.self)
+	shared := p.share != nil && len(p.share.Readers(nodes)) >= minShareReaders
+	if size < blob.MinArrival || len(nodes) == 0 || shared || p.limiter.limited() || p.early.HasSize(size) {
+		return p.early.Put(r)
+	}
+	return p.early.PutWatched(r, size, func(a *blob.Arrival) {
+		if !p.spawn(func() { p.sendEarlyToAll(a, nodes) }) {
+			_ = a.Close() // it was only opened for reading
+		}
+	})
+}
+
+func (p *Push) sendEarlyToAll(a *blob.Arrival, nodes []cluster.NodeID) {
+	defer a.Close()
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	for _, peer := range nodes {
+		if !p.beginEarly(peer) {
+			continue
+		}
+		sending.Go(func() {
+			defer p.endEarly(peer)
+			if err := p.sendEarly(a, peer); err != nil {
+				p.logger.Debug("a large file is sent after it was read", "peer", string(peer), "error", err)
+			}
+		})
+	}
+}
+
+// beginEarly allows one early transfer to a peer at a time, because that fills the line.
+func (p *Push) beginEarly(peer cluster.NodeID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	busy := p.sendingEarly[peer]
+	p.sendingEarly[peer] = true
+	return !busy
+}
+
+func (p *Push) endEarly(peer cluster.NodeID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.sendingEarly, peer)
+}
+
+func (p *Push) sendEarly(a *blob.Arrival, peer cluster.NodeID) error {
+	ctx, cancel := context.WithCancel(p.ctx)
+	defer cancel()
+	w := &earlyWriter{blob: a, dog: startWatchdog(p.limits.maxFlush, cancel), sent: &p.stats.sent}
+	defer w.dog.stop()
+	w.dog.progress(true)
+	conn, err := p.peers.Conn(ctx, peer)
+	if err != nil {
+		return err
+	}
+	if w.stream, err = pb.NewContentClient(conn).PushEarly(ctx); err != nil {
+		return err
+	}
+	if err = a.CopyTo(ctx, w); err == nil {
+		err = w.send(nil) // the digest may not have been known at the last data
+	}
+	if err != nil && !errors.Is(err, io.EOF) { // after io.EOF the answer has the reason
+		return err
+	}
+	res, err := w.stream.CloseAndRecv()
+	if res.GetStored() {
+		w.sent.arrived(a.Ref.Size, false)
+	}
+	return err
+}
+
+// earlyWriter sends the content that is written to it.
+type earlyWriter struct {
+	stream pb.Content_PushEarlyClient
+	blob   *blob.Arrival
+	dog    *watchdog
+	sent   *traffic
+	packed []byte
+}
+
+func (w *earlyWriter) Write(b []byte) (n int, err error) {
+	for data := range slices.Chunk(b, maxPiece) {
+		if err := w.send(data); err != nil {
+			return n, err
+		}
+		n += len(data)
+	}
+	return n, nil
+}
+
+func (w *earlyWriter) send(data []byte) error {
+	w.packed = s2.Encode(w.packed[:cap(w.packed)], data)
+	m := &pb.EarlyPiece{Size: w.blob.Ref.Size, Packed: w.packed}
+	if d, known := w.blob.Digest(); known {
+		m.Digest = d[:]
+	}
+	w.dog.progress(true)
+	w.sent.carried(nil, w.packed)
+	return w.stream.Send(m)
+}
