@@ -116,12 +116,23 @@ func (f *fetch) begin(blobs []manifest.BlobRef, bases manifest.Bases) {
 		}
 	}
 	f.wanted = len(f.unfinished)
-	f.maxWorking = min(fetchPeers, len(f.queue)/(fetchChunk/4)+1)
+	f.maxWorking = peersFor(f.queue)
 	f.mu.Unlock()
 	for _, it := range here {
 		f.finish(it, nil)
 	}
 	f.dropUnavailable()
+}
+
+// peersFor returns how many peers are asked at a time. Large blobs count as well as many, because one
+// connection does not fill a long line.
+func peersFor(queue []*fetchItem) int {
+	var size int64
+	for _, it := range queue {
+		size += it.ref.Size
+	}
+	bySize := min(len(queue), int(size/fetchBytes))
+	return min(fetchPeers, max(bySize, len(queue)/(fetchChunk/4)+1))
 }
 
 // awaitIncoming waits for blobs that are already arriving while their streams make

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // A node that joins asks for all content at once, also of nodes that are joining, too.
@@ -32,5 +34,18 @@ func TestFetchCostsTheSameForEachBlobHoweverManyWait(t *testing.T) {
 	}
 	if few, many := allocated(2000), allocated(20_000); many > 2*few {
 		t.Errorf("a blob costs %d bytes among few, and %d among many", few, many)
+	}
+}
+
+func TestManyOrLargeBlobsAreFetchedFromSeveralPeers(t *testing.T) {
+	for _, c := range []struct {
+		blobs int
+		size  int64
+		want  int
+	}{{0, 0, 1}, {100, 6000, 1}, {300, 6000, 2}, {2000, 6000, 4}, {1, 1 << 30, 1}, {2, 1 << 30, 2}, {3, 4 << 20, 1}, {20, 4 << 20, 4}} {
+		queue := slices.Repeat([]*fetchItem{{ref: manifest.BlobRef{Size: c.size}}}, c.blobs)
+		if got := peersFor(queue); got != c.want {
+			t.Errorf("%d blobs of %d bytes come from %d peers, want %d", c.blobs, c.size, got, c.want)
+		}
 	}
 }
