@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/peers"
@@ -59,7 +60,7 @@ func (n *Node) rejoin(ctx context.Context) error {
 		last     string // the token of the last attempt
 		failures int
 	)
-	for pulse.Idle(ctx); wait.For(ctx, rejoinInterval) == nil; {
+	for pulse.Idle(ctx); wait.For(ctx, periodic.UntilNext(rejoinInterval)) == nil; {
 		removed, timeout := n.members.SelfRemoved() || n.peers.Disowned(), leaderlessTimeout
 		if removed {
 			timeout = removedTimeout

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -46,8 +47,6 @@ const raftProbeInterval = 10 * time.Second
 // probeRaft sends a request to the main goroutine of Raft at an interval. Any answer will do. While that
 // goroutine is stuck, this loop is stuck, too, and is reported.
 func (s *Store) probeRaft(ctx context.Context) {
-	tick := time.NewTicker(raftProbeInterval)
-	defer tick.Stop()
 	for {
 		pulse.Busy(ctx, pulse.Short)
 		answered := make(chan struct{})
@@ -63,7 +62,7 @@ func (s *Store) probeRaft(ctx context.Context) {
 		select {
 		case <-s.closing:
 			return
-		case <-tick.C:
+		case <-periodic.Next(raftProbeInterval):
 		}
 	}
 }

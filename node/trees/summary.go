@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/wait"
@@ -104,7 +105,7 @@ func (s *Set) KeepSummaries(ctx context.Context) error {
 			t.Summary(try)
 			cancel()
 		}
-		if wait.For(ctx, max(statesInterval, summaryShare*time.Since(begun))) != nil {
+		if wait.For(ctx, periodic.UntilNext(statesInterval)+(summaryShare*time.Since(begun)).Round(statesInterval)) != nil {
 			return nil
 		}
 	}
