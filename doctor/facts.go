@@ -199,6 +199,8 @@ type Tree struct {
 	Trial    *Trial   `json:"trial,omitempty"`
 	// Lacks names the directories that the gateway needs, that the preset ignores, and that are missing.
 	Lacks []string `json:"lacks,omitempty"`
+	// Unpacked names a directory that Tomcat has unpacked from a WAR, and that is replicated.
+	Unpacked string `json:"unpacked,omitempty"`
 	// Denied is set if Err is a lack of permission.
 	Denied bool `json:"denied,omitempty"`
 	// As is the daemon's user, if root has examined a tree on NFS as that user.

@@ -45,6 +45,10 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	if t.Size > 0 && t.Free < f.Data.Reserve {
 		s.found(t.Name, diagnosis.TreeFull(t.Free, f.Data.Reserve))
 	}
+	if t.Unpacked != "" {
+		s.warn(t.Name, "`gatesync rules set preset=tomcat --tree "+t.Name+"`",
+			"Tomcat has unpacked a WAR into %q, which is replicated; files from other nodes can make a redeployment fail", t.Unpacked)
+	}
 	if len(t.Lacks) > 0 {
 		s.warn(t.Name, "before a gateway reads this directory, copy them from the old directory or from the product (see docs/migration.md)",
 			"%s lacks directories that API Manager needs and that the preset does not replicate: %s", t.Path, strings.Join(t.Lacks, ", "))

@@ -92,7 +92,11 @@ func (m Machine) Visit(ask Asked) *Visit {
 	if ask.Preset == "wso2" && !step("listing it", func() error { lacks = missingProductDirs(t.Real); return nil }) {
 		return v
 	}
-	t.Lacks = lacks
+	var unpacked string
+	if ask.Ignore != nil && !step("listing it", func() error { unpacked = replicatedUnpackedDir(t.Real, ask.Ignore); return nil }) {
+		return v
+	}
+	t.Lacks, t.Unpacked = lacks, unpacked
 	var marker []byte
 	if !step("reading its marker", func() (err error) { marker, err = readMarker(t.Real); return err }) {
 		return v
