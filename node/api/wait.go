@@ -240,6 +240,23 @@ func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, rev man
 		// No node dials an observer, and an observer may be unable to dial.
 		return nil, s.cfg.Peers.WaitApplied(ctx, id, rev)
 	}
+	return s.askApplied(ctx, id, rev)
+}
+
+// askApplied calls a member, which answers when it has applied a revision. The call ends when the member
+// falls silent, because the connection to a frozen machine breaks much later.
+func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, rev manifest.Revision) ([]*pb.TreeState, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel()
+	watcher.Go(func() {
+		for wait.For(ctx, obstacleInterval) == nil {
+			if !s.cfg.Peers.Alive(id) {
+				cancel()
+			}
+		}
+	})
 	conn, err := s.cfg.Dial.Dial(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", id, err)

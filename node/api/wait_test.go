@@ -181,3 +181,28 @@ func TestObstacleEndsAWait(t *testing.T) {
 		}
 	})
 }
+
+// frozenDialer stands for a machine that neither answers nor refuses.
+type frozenDialer struct{}
+
+func (frozenDialer) Dial(ctx context.Context, _ cluster.NodeID) (*grpc.ClientConn, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestWaitNoticesAMemberThatFreezes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := cluster.Member{ID: "n-2", Name: "gw2"}
+		s := &localService{cfg: LocalConfig{Self: "n-1", Log: memberLog{members: []cluster.Member{m}}, Peers: peersOf(m), Dial: frozenDialer{}}}
+		if err := s.cfg.Peers.Hear(m.ID, &pb.NodeState{Id: "n-2"}, nil); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		begun := time.Now()
+		_, err := s.waitOne(ctx, m.ID, 7)
+		if took := time.Since(begun); !errors.Is(err, errSilent) || took <= answerTimeout || took > 2*answerTimeout {
+			t.Errorf("%v after %s", err, took)
+		}
+	})
+}
