@@ -2,9 +2,9 @@ package raftstore
 
 import (
 	"errors"
-	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,19 +66,28 @@ func TestCloseDoesNotHangWithTheDisk(t *testing.T) {
 func TestAFullDiskRefusesEarly(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
+	c.tune.Stall = time.Minute // a busy disk is no trouble here
+	var free atomic.Int64
+	free.Store(1 << 20)
+	c.free = func(cluster.NodeID) (int64, error) {
+		bytes, err := freeSpace(c.dir)
+		return min(bytes, free.Load()), err
+	}
 	s := c.found(1)[0]
-	s.cfg.Reserve = math.MaxInt64
-	s.lookAtDisk()
+	setFree := func(bytes int64) {
+		free.Store(bytes)
+		c.await(s, "the watchdog measures the disk", func() bool { return s.Free() == bytes })
+	}
+	setFree(10)
 	_, _, err := s.ApplyLocal(c.ctx(), machine.NewNoop())
 	var room *RoomError
-	if !errors.Is(err, ErrNoRoom) || !errors.As(err, &room) || room.Free <= 0 {
+	if !errors.Is(err, ErrNoRoom) || !errors.As(err, &room) || room.Free != 10 {
 		t.Fatalf("error %v, want no room", err)
 	}
 	if s.Trouble() == "" {
 		t.Error("the store says nothing of it")
 	}
-	s.cfg.Reserve = 1
-	s.lookAtDisk()
+	setFree(1 << 20)
 	c.mkdir(s, "d")
 	if why := s.Trouble(); why != "" {
 		t.Errorf("trouble without a reason: %s", why)
