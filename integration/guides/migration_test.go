@@ -56,7 +56,9 @@ func migrateFromMount(g *guide) {
 	g.run("2. Move each gateway to its own disk")
 	g.everywhere("diff -r --exclude=.gatesync /mnt/gw/server /srv/gatesync/server", "")
 	gw2.Must(t, writeAPI(apimAPIs, "local", 1)+"gatesync wait")
-	g.Must(t, "umount /mnt/gw")
+	for _, h := range g.Hosts {
+		h.Await(t, "umount /mnt/gw") // it is busy while a daemon looks for late writes
+	}
 
 	gw1.Reboot(t)
 	haveAllFiles(g, "/srv/gatesync/server")
