@@ -9,6 +9,9 @@ import (
 // leaves the balancer. It exceeds the age of a heartbeat, and gives the balancer time to notice.
 const handoverDelay = 5 * time.Second
 
+// noticeDelay is how much later than this node another one may notice a loss of the same moment.
+const noticeDelay = time.Second
+
 // Shortfall is what a gateway lacks because of held paths and roots.
 type Shortfall struct {
 	Entries int      // committed entries, in all trees
@@ -47,7 +50,8 @@ type Gateway struct {
 //
 // A node gives way only to a gateway that is ready and lacks less, so the one that lacks the
 // least never does. Heartbeats are late, so a node that serves also waits for a report that is
-// newer than its own hold. Otherwise nodes that are held at the same moment would all give way.
+// newer than its own hold by noticeDelay. Otherwise it could give way to a node that has lost
+// more, and does not know it yet.
 type LastResort struct {
 	serving     bool
 	needed      bool // there was no better gateway at some time since the node began to serve with a hold
@@ -74,7 +78,7 @@ func (l LastResort) Next(now time.Time, f Facts, gateways []Gateway) LastResort 
 	for _, g := range gateways {
 		if g.Lacks < own.Entries && !slices.ContainsFunc(own.Trees, func(t string) bool { return !slices.Contains(g.Trees, t) }) {
 			better, whole = true, whole || g.Lacks == 0
-			confirmed = confirmed || g.Lacks == 0 && g.At.After(l.heldSince)
+			confirmed = confirmed || g.Lacks == 0 && g.At.Sub(l.heldSince) > noticeDelay
 		}
 	}
 	if !better {

@@ -67,8 +67,9 @@ func TestHeldNodeGivesWayOnlyOnFreshAndLastingEvidence(t *testing.T) {
 	}{
 		{0, 0, nil, false},
 		{1, 24, gateway(0, 0), true}, // the report is older than the hold
-		{2, 24, gateway(0, 2), false},
-		{3, 50, gateway(0, 2), false},
+		{2, 24, gateway(0, 2), true}, // the other node may not have noticed its own loss yet
+		{3, 24, gateway(0, 3), false},
+		{3, 50, gateway(0, 3), false},
 		{4, 50, nil, true},
 		{5, 50, gateway(0, 5), true},
 		{6, 50, nil, true}, // the other gateway was back for a moment only
@@ -120,4 +121,18 @@ func TestNodesThatAreHeldTogetherNeverAllGiveWay(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Nodes that lose files together notice it one after the other. A report from in between says nothing.
+func TestBestGatewayStaysWhileTheOthersNoticeTheirLoss(t *testing.T) {
+	for _, later := range []time.Duration{time.Millisecond, 300 * time.Millisecond, time.Second} {
+		unaware := gateway(0, 1)
+		unaware[0].At = second(1).Add(later)
+		l := ready.LastResort{}.Next(second(0), lacking(0), nil)
+		for i, others := range [][]ready.Gateway{gateway(0, 0), unaware, unaware, gateway(52, 4)} {
+			if l = l.Next(second(1+i), lacking(26), others); !l.Keeps() {
+				t.Errorf("the other node notices %s later: this one is unready in second %d", later, 1+i)
+			}
+		}
+	}
 }
