@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/daemontest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -269,14 +270,10 @@ func TestUnknownAddress(t *testing.T) {
 func TestUnreachable(t *testing.T) {
 	ca, b := newTestCA(t), newBook()
 	s := startNode(t, ca, b, "n-1")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.set("n-2", l.Addr().String())
-	_ = l.Close()
-	_, err = hello(t, s, "n-2")
-	if e := wantError[*UnreachableError](t, err); e.Node != "n-2" || e.Addr != l.Addr().String() {
+	addr := daemontest.FreeAddr(t)
+	b.set("n-2", addr)
+	_, err := hello(t, s, "n-2")
+	if e := wantError[*UnreachableError](t, err); e.Node != "n-2" || e.Addr != addr {
 		t.Errorf("names %s at %s", e.Node, e.Addr)
 	}
 }

@@ -29,7 +29,7 @@ func startCluster(t testing.TB, home, preset string) []*node {
 		name := fmt.Sprintf("gw%d", i+1)
 		n := &node{
 			t: t, name: name, data: filepath.Join(home, name, "data"), tree: filepath.Join(home, name, "tree"),
-			addr: loopback(freePort(t)), http: loopback(freePort(t)),
+			addr: daemontest.FreeAddr(t), http: daemontest.FreeAddr(t),
 		}
 		if err := os.MkdirAll(n.tree, 0o755); err != nil {
 			t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // TestEnvoy keeps the routes that Envoy reads from a file. It follows each new version by itself.
@@ -95,7 +97,7 @@ static_resources:
 
 func startEnvoy(t *testing.T, envoy, home, dir string) *gateway {
 	t.Helper()
-	port, routes := freePort(t), filepath.Join(dir, "routes.yaml")
+	port, routes := daemontest.FreePort(t), filepath.Join(dir, "routes.yaml")
 	if _, err := os.Stat(routes); errors.Is(err, os.ErrNotExist) { // Envoy needs the file when it starts
 		if err := os.WriteFile(routes, envoyRoutes{}.set("none", 1), 0o644); err != nil {
 			t.Fatal(err)

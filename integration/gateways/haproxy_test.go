@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // TestHAProxy keeps a directory of configuration files, one for each backend.
@@ -47,7 +49,7 @@ const haproxyBackends = "  use_backend %[path,field(2,/)]\n  default_backend non
 // startHAProxy starts an HAProxy that sends /NAME to the backend NAME of the files in dir.
 func startHAProxy(t testing.TB, haproxy, home, dir string) *gateway {
 	t.Helper()
-	port := freePort(t)
+	port := daemontest.FreePort(t)
 	text := fmt.Sprintf(haproxyConfig, home, port) + haproxyBackends
 	return runHAProxy(t, haproxy, home, dir, port, text)
 }
@@ -105,7 +107,7 @@ func haproxySite(t *testing.T) site {
 		broken: "backend shop\n  http-reqest return status 200\n", complaint: "unknown keyword 'http-reqest'",
 		failing: fmt.Sprintf(answer, 503, 0),
 		start: func(n *node) (*gateway, string) {
-			home, port := filepath.Dir(n.tree), freePort(t)
+			home, port := filepath.Dir(n.tree), daemontest.FreePort(t)
 			n.write("local.cfg", fmt.Sprintf(haproxyConfig, home, port)+haproxyBackends)
 			g := &gateway{process: launch(t, "haproxy of "+n.name, home+"/haproxy.log", home, haproxy, "-W", "-db", "-f", n.tree), dir: n.tree, base: "http://" + loopback(port)}
 			return g, fmt.Sprintf(`check: "%s -c -f {dir}", apply: "sh -c 'kill -USR2 %d'"`, haproxy, g.Pid())

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // TestNginx keeps a directory of included configuration files.
@@ -25,7 +27,7 @@ func TestNginx(t *testing.T) {
 
 func startNginx(t *testing.T, nginx, home, dir string) *gateway {
 	t.Helper()
-	port := freePort(t)
+	port := daemontest.FreePort(t)
 	temp := ""
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		temp += fmt.Sprintf("%s_temp_path %s/temp; ", kind, home)
@@ -68,7 +70,7 @@ http { access_log off; include local/*.conf; server { include local/listen; loca
 		broken: "location = /shop { retrun 200 \"version 0.\"; }\n", complaint: `unknown directive "retrun"`,
 		failing: "location = /shop { return 500 \"out of order\"; }\n",
 		start: func(n *node) (*gateway, string) {
-			dir, port := filepath.Dir(n.tree), freePort(t)
+			dir, port := filepath.Dir(n.tree), daemontest.FreePort(t)
 			temp := ""
 			for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 				temp += kind + "_temp_path temp; "

@@ -2,7 +2,6 @@ package gateways
 
 import (
 	"fmt"
-	"net"
 	"os/exec"
 	"syscall"
 	"testing"
@@ -68,17 +67,6 @@ func (p *process) tail(lines int) string { return daemontest.Tail(p.log, lines) 
 func eventually(t testing.TB, limit time.Duration, what string, ask func() error) time.Duration {
 	t.Helper()
 	return daemontest.Poller{MaxInterval: 20 * time.Millisecond}.Eventually(t, limit, what, ask)
-}
-
-// freePort returns a port of loopback that no program uses.
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // restarts restarts each daemon and each gateway in turn, behind an HAProxy that asks the nodes'
@@ -48,7 +50,7 @@ func (b *bed) restarts(app string) {
 // balancer starts an HAProxy in front of the gateways. It uses those whose node is ready.
 func (b *bed) balancer() *gateway {
 	b.t.Helper()
-	home, port := b.t.TempDir(), freePort(b.t)
+	home, port := b.t.TempDir(), daemontest.FreePort(b.t)
 	var config strings.Builder
 	fmt.Fprintf(&config, haproxyConfig, home, port)
 	config.WriteString(`  default_backend gateways

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/integration/gateways/synapse"
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 // TestSynapse keeps the APIs of Apache Synapse.
@@ -91,7 +92,7 @@ func (s synapseServer) start(t *testing.T, home, dir string) *gateway {
 // launch is start without the wait.
 func (s synapseServer) launch(t *testing.T, home, dir string) *gateway {
 	t.Helper()
-	port := freePort(t)
+	port := daemontest.FreePort(t)
 	if err := errors.Join(os.MkdirAll(dir+"/api", 0o755), synapse.WriteHome(home, dir, port)); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/daemontest"
 )
 
 const servletNamespace = `xmlns="https://jakarta.ee/xml/ns/jakartaee" version="6.0"`
@@ -51,7 +53,7 @@ func war(t *testing.T, files map[string]string) []byte {
 // startTomcat starts a Tomcat that looks for changed applications each second.
 func startTomcat(t *testing.T, java, home, own, dir string) *gateway {
 	t.Helper()
-	port := freePort(t)
+	port := daemontest.FreePort(t)
 	for name, text := range map[string]string{
 		"conf/server.xml": fmt.Sprintf(`<Server port="-1"><Service name="Catalina">
   <Connector address="127.0.0.1" port="%d"/>

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/freeport"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
@@ -33,9 +33,10 @@ type demo struct {
 
 // node is a gateway with its data directory, its tree and its daemon.
 type node struct {
-	name, data, tree, addr string
-	daemon                 *exec.Cmd
-	ended                  chan struct{} // closed when the daemon has ended
+	name, data, tree string
+	port             freeport.Reservation // also while the daemon is down
+	daemon           *exec.Cmd
+	ended            chan struct{} // closed when the daemon has ended
 }
 
 func newDemo(o Options) (*demo, error) {
@@ -54,29 +55,21 @@ func newDemo(o Options) (*demo, error) {
 	params := gen.Params{Seed: 1, Configs: o.Files, Archives: 4, Archive: 512 << 10}
 	d := &demo{options: o, dir: dir, exe: exe, params: params}
 	for _, name := range []string{"gw1", "gw2", "gw3"} {
-		addr, err := freeAddr()
+		port, err := freeport.Reserve()
 		if err != nil {
-			return nil, errors.Join(err, os.RemoveAll(dir))
+			return nil, errors.Join(err, d.cleanUp())
 		}
-		n := &node{name: name, data: filepath.Join(dir, name, "data"), tree: filepath.Join(dir, name, "tree"), addr: addr}
-		if err := os.MkdirAll(n.tree, 0o755); err != nil {
-			return nil, errors.Join(err, os.RemoveAll(dir))
-		}
+		n := &node{name: name, data: filepath.Join(dir, name, "data"), tree: filepath.Join(dir, name, "tree"), port: port}
 		d.nodes = append(d.nodes, n)
+		if err := os.MkdirAll(n.tree, 0o755); err != nil {
+			return nil, errors.Join(err, d.cleanUp())
+		}
 	}
 	return d, nil
 }
 
-func freeAddr() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
-}
-
 func (n *node) flags() []string {
-	return []string{"--data-dir", n.data, "--name", n.name, "--listen", n.addr, "--http", "127.0.0.1:0", "--tree", "server=" + n.tree}
+	return []string{"--data-dir", n.data, "--name", n.name, "--listen", n.addr(), "--http", "127.0.0.1:0", "--tree", "server=" + n.tree}
 }
 
 // command prepares a process of this program without the user's GATESYNC_ variables.
@@ -134,6 +127,7 @@ func (d *demo) start(ctx context.Context, n *node) error {
 	})
 }
 
+func (n *node) addr() string            { return n.port.Addr.String() }
 func (n *node) log() string             { return filepath.Join(filepath.Dir(n.data), "log") }
 func (n *node) file(path string) string { return filepath.Join(n.tree, filepath.FromSlash(path)) }
 func (n *node) signal(sig os.Signal)    { _ = n.daemon.Process.Signal(sig) } // it may have ended
@@ -278,9 +272,10 @@ func (d *demo) withLogs(err error) error {
 	return err
 }
 
-// cleanUp stops the daemons and removes the directory.
+// cleanUp stops the daemons, releases their ports and removes the directory.
 func (d *demo) cleanUp() error {
 	for _, n := range d.nodes {
+		n.port.Release()
 		if n.daemon != nil {
 			n.signal(syscall.SIGTERM)
 		}

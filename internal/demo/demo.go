@@ -68,7 +68,7 @@ func (d *demo) makeCluster(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		args := append([]string{"join", first.addr, "--token", strings.TrimSpace(token)}, n.flags()...)
+		args := append([]string{"join", first.addr(), "--token", strings.TrimSpace(token)}, n.flags()...)
 		if _, err := d.gatesync(ctx, args...); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/daemontest"
 	"github.com/gatesync/gatesync/testkit/poll"
 )
 
@@ -66,9 +67,7 @@ func TestReloadOfRealGateways(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			program, dir, free, taken := installed(t, name), t.TempDir(), listen(t), listen(t).Addr().String()
-			address := free.Addr().String()
-			_ = free.Close()
+			program, dir, address, taken := installed(t, name), t.TempDir(), daemontest.FreeAddr(t), listen(t).Addr().String()
 			prepare := func(args []string, address, text string) *exec.Cmd {
 				if err := os.WriteFile(filepath.Join(dir, "conf"), fmt.Appendf(nil, c.conf, address, text), 0o644); err != nil {
 					t.Fatal(err)

@@ -14,22 +14,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/daemontest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport"
 )
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return l.Addr().String()
-}
 
 func testConfig(t *testing.T, listen string) config.Config {
 	cfg := config.Default()
@@ -89,9 +78,9 @@ func start(t *testing.T, cfg config.Config, secret string, members []string) (sa
 }
 
 func TestAWaitingNodeIsAliveAndNotReady(t *testing.T) {
-	cfg := testConfig(t, freeAddress(t))
-	cfg.HTTP = freeAddress(t)
-	said, stop := start(t, cfg, "a", []string{cfg.Listen, freeAddress(t)})
+	cfg := testConfig(t, daemontest.FreeAddr(t))
+	cfg.HTTP = daemontest.FreeAddr(t)
+	said, stop := start(t, cfg, "a", []string{cfg.Listen, daemontest.FreeAddr(t)})
 	said.await(t, "a majority of the list")
 	for path, want := range map[string]int{"/healthz": 200, "/readyz": 503, "/metrics": 200} {
 		res, err := http.Get("http://" + cfg.HTTP + path)
@@ -117,7 +106,7 @@ func TestAWaitingNodeIsAliveAndNotReady(t *testing.T) {
 }
 
 func TestOnlyNodesWithTheSecretVote(t *testing.T) {
-	list := []string{freeAddress(t), freeAddress(t)}
+	list := []string{daemontest.FreeAddr(t), daemontest.FreeAddr(t)}
 	first, _ := start(t, testConfig(t, list[0]), "a", list)
 	_, stop := start(t, testConfig(t, list[1]), "b", list)
 	first.await(t, "another secret")

@@ -89,6 +89,7 @@ var level = map[string]int{
 	"internal/deploy":     3,
 
 	"internal/booted":       0,
+	"internal/freeport":     0,
 	"internal/sandbox":      0,
 	"internal/agent":        3,
 	"internal/hookservice":  2,

@@ -23,10 +23,7 @@ func startMember(s secretTrial, name string, flags ...string) {
 	if err := json.Unmarshal([]byte(s.command("token", "--json").out), &made); err != nil {
 		s.t.Fatal(err)
 	}
-	addr, err := freeAddr()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	addr := daemontest.FreeAddr(s.t)
 	cmd := exec.Command(os.Args[0], append([]string{
 		"up", s.addr, "--token", made.Token, "--data-dir", name, "--name", name, "--listen", addr, "--http", "",
 		"--tree", "conf=" + s.path(name+"-tree"),
@@ -59,10 +56,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	}
 	s.up()
 	soon(exitDone, "api 59", "cat", "api/59.xml")
-	unused, err := freeAddr()
-	if err != nil {
-		t.Fatal(err)
-	}
+	unused := daemontest.FreeAddr(t)
 	startMember(s, "edge", "--observer", "--advertise", unused) // no node can connect to it
 	here := " --data-dir " + s.path("gw1") + "`"
 

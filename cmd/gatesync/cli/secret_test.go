@@ -23,11 +23,7 @@ type secretTrial struct {
 }
 
 func newSecretTrial(t *testing.T) secretTrial {
-	addr, err := freeAddr()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return secretTrial{t, t.TempDir(), addr}
+	return secretTrial{t, t.TempDir(), daemontest.FreeAddr(t)}
 }
 
 func (s secretTrial) path(name string) string { return filepath.Join(s.dir, name) }
@@ -55,10 +51,7 @@ func (s secretTrial) command(args ...string) result {
 
 func (s secretTrial) join(name string, environ ...string) result {
 	s.t.Helper()
-	addr, err := freeAddr()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	addr := daemontest.FreeAddr(s.t)
 	return runWith(s.t, environ, "join", s.addr, "--data-dir", s.path(name), "--name", name, "--listen", addr,
 		"--tree", "conf="+s.path(name+"-tree"))
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/daemontest"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -24,11 +25,7 @@ func TestUp(t *testing.T) {
 	dir := t.TempDir()
 	var list []string
 	for range 3 {
-		addr, err := freeAddr()
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, addr)
+		list = append(list, daemontest.FreeAddr(t))
 	}
 	tree := func(i int) string { return filepath.Join(dir, fmt.Sprint("tree", i)) }
 	token := filepath.Join(dir, "token")
@@ -155,14 +152,6 @@ func TestVariablesOfContainers(t *testing.T) {
 			t.Errorf("%s: %d variables, %q", file, len(environ), stray)
 		}
 	}
-}
-
-func freeAddr() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
 }
 
 // A signal ends a waiting node as it ends a daemon, and leaves nothing behind.
