@@ -116,15 +116,18 @@ func (d *demo) start(ctx context.Context, n *node) error {
 		_ = cmd.Wait() // how it ended is in its log
 		close(n.ended)
 	}()
-	return d.poll(ctx, 25*time.Millisecond, func() error {
+	var exited error
+	err = d.poll(ctx, 25*time.Millisecond, func() error {
 		select {
 		case <-n.ended:
-			return fmt.Errorf("the daemon of %s exited during startup", n.name)
+			exited = fmt.Errorf("the daemon of %s exited during startup", n.name)
+			return nil // there is nothing left to wait for
 		default:
+			_, err := d.status(ctx, n)
+			return err
 		}
-		_, err := d.status(ctx, n)
-		return err
 	})
+	return errors.Join(exited, err)
 }
 
 func (n *node) addr() string            { return n.port.Addr.String() }
