@@ -52,7 +52,7 @@ func newDemo(o Options) (*demo, error) {
 	if err != nil {
 		return nil, err
 	}
-	params := gen.Params{Seed: 1, Configs: o.Files, Archives: 4, Archive: 512 << 10}
+	params := gen.Params{Seed: 1, Configs: max(o.Files, MinFiles), Archives: 4, Archive: 512 << 10}
 	d := &demo{options: o, dir: dir, exe: exe, params: params}
 	for _, name := range []string{"gw1", "gw2", "gw3"} {
 		port, err := freeport.Reserve()
@@ -264,9 +264,6 @@ func (d *demo) step(what string, took time.Duration) {
 
 // withLogs adds the last lines of the daemons' logs to an error.
 func (d *demo) withLogs(err error) error {
-	if errors.Is(err, context.Canceled) {
-		return err
-	}
 	for _, n := range d.nodes {
 		b, _ := os.ReadFile(n.log())
 		lines := strings.Split(strings.TrimSpace(string(b)), "\n")

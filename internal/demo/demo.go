@@ -13,12 +13,15 @@ import (
 	"github.com/gatesync/gatesync/testkit/gen"
 )
 
+// MinFiles is the number of files that the steps need.
+const MinFiles = 30
+
 // Options are the inputs of a demo.
 type Options struct {
 	Executable []string // the command line that starts gatesync; nil is this program
 	Environ    []string
 	Out        io.Writer // receives a line for each step
-	Files      int       // approximate number of files in the tree
+	Files      int       // approximate number of files in the tree; raised to MinFiles
 	Keep       bool      // leave the nodes running until the context ends
 }
 
@@ -30,10 +33,15 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, d.cleanUp()) }()
 	if err := d.play(ctx); err != nil {
+		if ctx.Err() != nil {
+			return ctx.Err() // the step failed because its command was ended
+		}
 		return d.withLogs(err)
 	}
 	if o.Keep {
 		d.keepRunning(ctx)
+	} else {
+		d.printf("\nthe nodes and their files are now removed; to try commands on them, run the demo with --keep")
 	}
 	return nil
 }
@@ -146,7 +154,7 @@ func (d *demo) killOne(ctx context.Context) error {
 	last.kill()
 	d.step("gw3 is killed (SIGKILL)", 0)
 	start := time.Now()
-	for i := 10; i < 30; i++ {
+	for i := 10; i < MinFiles; i++ {
 		f := gen.Config(d.params, i)
 		n := d.nodes[i%2]
 		switch {

@@ -401,7 +401,7 @@ func TestDemo(t *testing.T) {
 	p := Program{
 		Stdout: &out, Stderr: &errs, Version: "test", Environ: append(os.Environ(), asProgram), Executable: []string{os.Args[0]},
 	}
-	if code := p.Run(t.Context(), []string{"demo", "--files", "60"}); code != 0 {
+	if code := p.Run(t.Context(), []string{"demo", "--files", "1"}); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, out.String(), errs.String())
 	}
 	for _, want := range []string{"all three vote", "the others have all of it", "all nodes get the text of gw", "has caught up", "all three trees are equal", "yes: 3 of 3 voters alive"} {

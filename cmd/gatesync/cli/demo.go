@@ -1,6 +1,11 @@
 package cli
 
 import (
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/demo"
@@ -22,9 +27,16 @@ With --keep the daemons run until you press Ctrl-C, so that you can experiment.`
 		Args:    noArgs,
 	}
 	cmd.Flags().BoolVar(&keep, "keep", false, "leave the nodes running until interrupted")
-	cmd.Flags().IntVar(&configs, "files", configs, "approximate number of files in the tree")
+	cmd.Flags().IntVar(&configs, "files", configs, fmt.Sprintf("approximate number of files in the tree; it has at least %d", demo.MinFiles))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return demo.Run(cmd.Context(), demo.Options{Executable: a.Executable, Environ: a.Environ, Out: a.Stdout, Files: configs, Keep: keep})
+		// A closed pipe or terminal interrupts the demo too, so that it removes its files.
+		closed := []os.Signal{syscall.SIGPIPE}
+		if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+			closed = append(closed, syscall.SIGHUP)
+		}
+		ctx, stop := signal.NotifyContext(cmd.Context(), closed...)
+		defer stop()
+		return demo.Run(ctx, demo.Options{Executable: a.Executable, Environ: a.Environ, Out: a.Stdout, Files: configs, Keep: keep})
 	}
 	return cmd
 }
