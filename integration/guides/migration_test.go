@@ -16,6 +16,7 @@ func TestMigrationGuide(t *testing.T) {
 	installAPIManager(g)
 	gw1 := g.Hosts[0]
 	gw1.Must(t, writeAPI(apimAPIs, "ping", 1)+"echo old >"+apimAPIs+"/ping.xml.back; mkdir /shared/gw; cp -a "+apimServer+" /shared/gw/")
+	g.Must(t, recordDirectories)
 	g.Must(t, "rm -r "+apimServer+"; ln -s /mnt/gw/server "+apimServer+"; mkdir /mnt/gw; "+mountShare+"; systemctl start apim")
 
 	migrateFromMount(g)
@@ -28,12 +29,21 @@ const (
 	mountShare = "mount --bind " + booted.SharedDir + "/gw /mnt/gw"
 	// forgetCluster ends a migration, so that the next one starts without a cluster.
 	forgetCluster = "systemctl stop gatesync; find /var/lib/gatesync -mindepth 1 -delete"
+	// recordDirectories notes where the gateway's link leads at its start, and whether that has changed at its end.
+	// Synapse rejects files if it polls after such a change, which a test would see only now and then.
+	recordDirectories = `cat >>/etc/systemd/system/apim.service <<'EOF'
+[Service]
+ExecStartPre=-+sh -c 'readlink ` + apimServer + ` >/run/apim.dir'
+ExecStopPost=+sh -c 'readlink ` + apimServer + ` | cmp -s - /run/apim.dir || echo switched while running >>/var/apim.faults'
+EOF
+touch /var/apim.faults; systemctl daemon-reload`
 )
 
 // haveAllFiles checks that every gateway reads a directory, and has the same files there as at the start.
 func haveAllFiles(g *guide, dir string) {
 	g.t.Helper()
 	g.everywhere("realpath "+apimServer, dir)
+	g.everywhere("cat /var/apim.faults", "")
 	g.everywhere("cd "+apimServer+"/; stat -c '%U %n' . webapps/* jaggeryapps/*/* executionplans/*; cat "+apimAPIs+"/ping.xml.back",
 		"wso2 .\nwso2 webapps/oauth2.war\nwso2 jaggeryapps/publisher/jaggery.conf\nwso2 executionplans/default.siddhiql\nold")
 	g.everywhere(apiVersion("ping"), "version 1.")
@@ -90,7 +100,7 @@ func keepMount(migration *guide) {
 	gw1.Must(t, "rm -rf /mnt/gw/server-new/.gatesync")
 	const gatewayPID = "systemctl show --property=MainPID apim"
 	g.Must(t, gatewayPID+" >/run/apim.first")
-	g.run("Set up a mount with standby copies", "Restart a gateway that is stuck in the mount")
+	g.run("Set up a mount with standby copies", "Stop the gateway for a switch")
 	goesLive(g, gw1, "withstandby")
 	g.Must(t, "gatesync wait; "+gatewayPID+" | cmp - /run/apim.first")
 

@@ -137,7 +137,7 @@ func (d *deployer) restarts() int {
 	return d.starts - 1
 }
 
-// restartScript returns the apply hook of a deployer. As in docs/shared-mounts.md, it restarts the
+// restartScript returns the apply hook of a deployer. It restarts the
 // gateway only if the link has changed since the gateway's start.
 func restartScript(link, state string) string {
 	return fmt.Sprintf(`cd %s; [ ! -e target ] || [ "$(readlink %s)" = "$(<target)" ] || { kill -9 "$(<pid)"; rm target; : >killed; }`,

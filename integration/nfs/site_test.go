@@ -64,20 +64,24 @@ func (b *bed) site(f flavour, options string) *site {
 	s.cluster = b.clusterWith(func(n *node) {
 		state := b.gatewayDir("deployer")
 		b.check(write(state, "apply", restartScript(n.tree, state)))
-		n.setApply("sh " + state + "/apply")
+		hooks := fmt.Sprintf("apply: sh %s/apply", state)
+		if len(s.deployers) == 1 { // on the second node a hook replaces the link, as in docs/shared-mounts.md
+			hooks += fmt.Sprintf(`, switch: "ln -sfT {dir} %s"`, n.tree)
+		}
+		n.setHooks(hooks)
 		s.mounts[n], s.deployers[n] = mounts[n.host], n.host.startDeployer(n.tree, state)
 	}, trees)
 	s.waitOnMount(s.nodes...)
 	return s
 }
 
-// setApply adds the hook to the settings of a node that does not run.
-func (n *node) setApply(command string) {
+// setHooks adds hooks to the settings of a node that does not run.
+func (n *node) setHooks(hooks string) {
 	n.host.b.t.Helper()
 	file := filepath.Join(n.data, "gatesync.yaml")
 	text, err := os.ReadFile(file)
 	n.host.b.check(err)
-	withHook := strings.Replace(string(text), "    # hooks:", fmt.Sprintf("    hooks: {apply: %q} #", command), 1)
+	withHook := strings.Replace(string(text), "    # hooks:", "    hooks: {"+hooks+"} #", 1)
 	n.host.b.check(os.WriteFile(file, []byte(withHook), 0o600))
 }
 
