@@ -168,6 +168,7 @@ func (l *load) check(limit time.Duration, quiet func()) {
 		// A mount may need a little longer, because NFSv4 has a grace period.
 		eventually(t, limit, path+" is written again", func() error {
 			if l.put(n, path, sealed("again "+path), true, true); l.failed[path] != nil {
+				clearWriteError(filepath.Join(n.tree, path+".tmp"))
 				return fmt.Errorf("nothing is broken any more: %w", l.why)
 			}
 			return nil
@@ -188,6 +189,15 @@ func (l *load) check(limit time.Duration, quiet func()) {
 		if sum := fmt.Sprintf("%x", sha256.Sum256([]byte(text))); !strings.HasSuffix(tree[path], sum) {
 			t.Errorf("%s is %q everywhere, the last write was %.50q (%s)", path, tree[path], text, sum)
 		}
+	}
+}
+
+// clearWriteError makes a file writable again after the server has refused its pages. Linux's NFS
+// client repeats that error whenever a writer closes the file, until fsync has reported it.
+func clearWriteError(file string) {
+	if f, err := os.Open(file); err == nil {
+		_ = f.Sync() // returns the old error
+		_ = f.Close()
 	}
 }
 
