@@ -58,11 +58,13 @@ type Mover struct {
 
 	mu    sync.Mutex
 	yield context.CancelFunc // ends the work that has the turn, unless that is a move
+	stop  context.CancelFunc // ends it in any case
 }
 
 // New reads where a tree is. Recover must run before the tree is opened.
 func New(cfg Config) (*Mover, error) {
 	m := &Mover{cfg: cfg, moved: wait.NewSignal(), turn: make(chan struct{}, 1), gates: map[string]*vfs.Gate{}, yield: func() {}}
+	m.stop = m.yield
 	m.turn <- struct{}{}
 	m.journal = &journal{
 		data: datadir.Dir(cfg.DataDir), tree: cfg.Tree.Name, path: cfg.Tree.Path, boot: cfg.Worktree.BootID, hook: m.runSwitchHook,
@@ -128,10 +130,10 @@ func (m *Mover) take(ctx context.Context, move bool) (_ context.Context, release
 	case <-m.turn:
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	if !move {
-		m.mu.Lock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stop = cancel; !move {
 		m.yield = cancel
-		m.mu.Unlock()
 	}
 	return ctx, func() {
 		cancel()

@@ -33,6 +33,9 @@ const (
 // Run carries writes to directories that the tree has left over to the tree, until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
 	defer func() {
+		m.mu.Lock()
+		m.stop() // a move may wait for the hooks of the closed tree
+		m.mu.Unlock()
 		<-m.turn
 		m.unpin()
 		m.turn <- struct{}{}
