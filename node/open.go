@@ -31,6 +31,7 @@ import (
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
+	"github.com/gatesync/gatesync/node/internal/tree"
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/members"
@@ -41,6 +42,7 @@ import (
 	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -113,10 +115,8 @@ type Node struct {
 	following    *observer.Receiver
 	trees        *trees.Set
 	deletions    *samedeletion.Watcher
-	opener       *opener.Opener
+	supervisors  *tree.Group
 	ahead        opener.Ahead
-	standby      *standbyGuards
-	movers       relocate.Movers
 	apart        *datadir.OverlapGuard
 	counted      *opener.CountedLog
 	carrier      *content.Carrier
@@ -395,14 +395,17 @@ func (n *Node) wire() {
 		Lacks:  n.keeper.LacksBlobs,
 		Policy: n.settings.votes, Seeds: n.cfg.Seeds, Departing: n.leaving.Departing,
 	}
-	n.opener = &opener.Opener{
-		Config: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Guard: n.apart, BootID: bootID(), DryRun: n.opts.DryRun,
-		Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees, Logger: n.logger,
-		Launcher: n.opts.Launcher, Movers: &n.movers, Alive: n.peers.Alive,
-	}
-	n.standby = &standbyGuards{trees: n.trees, loops: &n.loops, newGuard: n.standbyGuard}
-	n.standby.prepare()
+	n.supervisors = tree.NewGroup(tree.Node{
+		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: bootID(), DryRun: n.opts.DryRun,
+		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
+		Launcher: n.opts.Launcher, Logger: n.logger,
+		Peer: func(id cluster.NodeID) ([]*pb.TreeState, bool) {
+			h, _ := n.peers.Last(id)
+			return h.State.GetTrees(), n.peers.Alive(id)
+		},
+	})
 	n.fillReport()
+	n.report.AddPart(n.supervisors.AddStatus)
 	n.push.Observe(fallback.Observer{
 		Caller: func(ctx context.Context) cluster.NodeID { id, _ := transport.Peer(ctx); return id },
 		Refused: func(peer cluster.NodeID, what string, why error) {
@@ -413,6 +416,8 @@ func (n *Node) wire() {
 	n.registerCluster()
 	n.wireNotifier()
 }
+
+func (n *Node) movers() *relocate.Movers { return &relocate.Movers{Finder: n.supervisors} }
 
 // fillReport gives the report all parts.
 func (n *Node) fillReport() {
@@ -425,7 +430,7 @@ func (n *Node) fillReport() {
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
 		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
 		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
-		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.standby.of, Movers: &n.movers,
+		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.supervisors.Standby, Movers: n.movers(),
 	}
 }
 

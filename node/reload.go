@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
@@ -41,15 +40,13 @@ func (n *Node) clusterTrees() (all []status.ClusterTree) {
 	return all
 }
 
-// checkDirectories refuses settings that take a directory from a deployment, or whose new directories overlap.
+// checkDirectories refuses settings that take a directory from a deployment or a move, or whose new directories overlap.
 func (n *Node) checkDirectories(now, next config.Config) error {
 	has := func(cfg config.Config, tree config.Tree) bool {
 		return slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == tree.Name && t.Path == tree.Path })
 	}
-	for _, t := range n.trees.All() {
-		if !has(next, t.Config) && t.Release.Deployment() != nil {
-			return fmt.Errorf("a deployment is running in tree %s: try again when it has ended", t.Config.Name)
-		}
+	if err := n.supervisors.Check(next); err != nil {
+		return err
 	}
 	next.Trees = slices.DeleteFunc(slices.Clone(next.Trees), func(t config.Tree) bool { return has(now, t) }) // their mounts may hang
 	_, err := datadir.CheckOverlap(next)

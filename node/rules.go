@@ -104,5 +104,5 @@ func (n *Node) joinerRules() []*pb.TreeRules {
 }
 
 func (n *Node) rulesService() *api.Rules {
-	return &api.Rules{Log: n.log, Trees: n.trees, Movers: &n.movers, Settings: n.settings.current, Apply: n.applyRules}
+	return &api.Rules{Log: n.log, Trees: n.trees, Movers: n.movers(), Settings: n.settings.current, Apply: n.applyRules}
 }

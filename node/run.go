@@ -60,7 +60,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if failed == nil && !n.opts.Visit {
 		n.voterControl.HandOver(context.WithoutCancel(ctx))
 	}
-	n.opener.Hurry()
+	n.supervisors.Hurry()
 	err := errors.Join(failed, s.stop())
 	n.presence.Tidy()
 	n.logger.Info("stopped", "took", time.Since(begun).Round(time.Millisecond).String())
@@ -180,7 +180,6 @@ func (n *Node) start(s *stages) {
 		Addresses: slices.Concat(n.cfg.Seeds, n.file.FormerAddresses), Dial: n.server, Peers: n.peers,
 	}).Run)
 	s.run("states of the trees", time.Second, n.trees.Observe)
-	s.run("standby copies", standbyStopTimeout, n.standby.run).flushes() // after the trees, so that no switch runs while they stop
 	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
@@ -272,7 +271,7 @@ func (n *Node) localService() pb.LocalServer {
 	if !n.opts.Visit {
 		cfg.Router = n.router
 	}
-	return consoleService{LocalServer: api.NewLocal(cfg), journal: n.journal, settings: n.settings.current}
+	return consoleService{LocalServer: n.supervisors.Serve(api.NewLocal(cfg)), journal: n.journal, settings: n.settings.current}
 }
 
 func (n *Node) localConfig() api.LocalConfig {
@@ -283,7 +282,7 @@ func (n *Node) localConfig() api.LocalConfig {
 		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
 		Diverged: n.report.Diverged,
 		Explain:  n.explainer(), Settings: n.reportSettings, Drain: n.drain, Work: &n.work,
-		Rules: n.rulesService(), Leaving: n.leaving, Movers: &n.movers, Logger: n.logger, Idle: n.opts.DryRun,
+		Rules: n.rulesService(), Leaving: n.leaving, Movers: n.movers(), Logger: n.logger, Idle: n.opts.DryRun,
 	}
 }
 

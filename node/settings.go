@@ -30,8 +30,7 @@ type settings struct {
 	apply func(config.Config)                             // tells the parts that do not ask by themselves
 	check func(now, next config.Config) error             // refuses a reload; may be nil
 
-	applying     sync.Mutex // held while the opener is given settings
-	treesStarted bool       // guarded by applying
+	applying sync.Mutex // held while the opener is given settings
 
 	mu   sync.Mutex
 	now  config.Config
@@ -118,27 +117,22 @@ func (n *Node) openSettings() {
 func (n *Node) startTrees(s *stages) error {
 	n.settings.applying.Lock()
 	defer n.settings.applying.Unlock()
-	n.opener.Config = n.effective(n.settings.current())
-	n.opener.Watch = func(ctx context.Context, tree string) (context.Context, func()) {
-		return n.loops.Watch(ctx, report.TreePart+tree)
-	}
-	if err := n.opener.Start(s.runTree); err != nil {
+	if err := n.supervisors.Start(n.effective(n.settings.current()), s.runTree); err != nil {
 		return err
 	}
-	s.run("settings of the trees", treeStopTimeout, n.opener.Run).flushes()
-	n.settings.treesStarted = true
+	watch := func(ctx context.Context, tree string) (context.Context, func()) {
+		return n.loops.Watch(ctx, report.TreePart+tree)
+	}
+	s.run("settings of the trees", treeStopTimeout, func(ctx context.Context) error { return n.supervisors.Run(ctx, watch) }).flushes()
 	return nil
 }
 
-// applyTrees opens, closes and reopens trees until they run with the effective settings. Trees whose
-// settings are unchanged keep running, so a needless call is cheap. Safe for concurrent use.
+// applyTrees returns when the trees run with the effective settings. Safe for concurrent use.
 func (n *Node) applyTrees(ctx context.Context) error {
 	n.settings.applying.Lock()
-	defer n.settings.applying.Unlock()
-	if !n.settings.treesStarted { // startTrees reads the settings later
-		return nil
-	}
-	return n.opener.Apply(ctx, n.effective(n.settings.current()))
+	n.supervisors.Configure(n.effective(n.settings.current()))
+	n.settings.applying.Unlock()
+	return n.supervisors.Await(ctx)
 }
 
 // reloadSettings reads the settings and the certificates of an own PKI again when it is

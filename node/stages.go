@@ -59,7 +59,7 @@ func (s *stages) run(name string, limit time.Duration, fn func(context.Context) 
 }
 
 // treeStopTimeout is how long a tree may take to stop, apart from waiting for a busy disk.
-const treeStopTimeout = 2500 * time.Millisecond
+const treeStopTimeout = 3 * time.Second
 
 // runTree starts the part of a tree. A tree flushes its records to the data directory when it stops.
 func (s *stages) runTree(tree string, fn func(context.Context) error) {

@@ -39,7 +39,7 @@ func (s *Syncer) checkRoot(ctx context.Context) error {
 		}
 	}
 	s.tree.Root().Kick.Send()
-	return s.rootLooks.wait(ctx, before+1, func() bool {
+	return s.rootLooks.wait(ctx, s.closed, before+1, func() bool {
 		lost, _ := s.tree.Root().State()
 		return lost == ""
 	})
@@ -75,7 +75,7 @@ func (r *rootLooks) count() (begun uint64) {
 
 // wait waits until the look with a number has ended, or until there is none because
 // the root was found.
-func (r *rootLooks) wait(ctx context.Context, number uint64, found func() bool) error {
+func (r *rootLooks) wait(ctx context.Context, closed <-chan struct{}, number uint64, found func() bool) error {
 	for {
 		next := r.done.Next()
 		r.mu.Lock()
@@ -87,6 +87,8 @@ func (r *rootLooks) wait(ctx context.Context, number uint64, found func() bool) 
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-closed:
+			return ErrClosed
 		case <-next:
 		}
 	}

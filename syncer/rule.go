@@ -92,7 +92,14 @@ func (s *Syncer) postRuling(ctx context.Context, r loop.Ruling) (int, error) {
 	select {
 	case <-ctx.Done():
 		return 0, ctx.Err()
+	case <-s.closed:
+		return 0, ErrClosed
 	case n := <-answer:
 		return n, nil
 	}
+}
+
+// SetDeleteLimit replaces the limit of the deletion guard. It does not wait for the loop.
+func (s *Syncer) SetDeleteLimit(limit manifest.DeleteLimit) {
+	s.inbox.call(func(l *loop.Loop) { l.SetDeleteLimit(limit) })
 }

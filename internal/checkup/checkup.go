@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/doctor/probe"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
@@ -39,9 +40,23 @@ func Run(ctx context.Context, cfg config.Config) (Report, error) {
 	checks := doctor.Examine(facts)
 	if now != nil {
 		checks = append(checks, doctor.StatusCheck(diagnosis.Diagnose(*now, time.Now()), checks, now.Data.Path))
+	} else if found := unsafeSwitches(datadir.WithClusterRules(cfg)); len(found) > 0 {
+		checks = append(checks, doctor.StatusCheck(found, checks, cfg.DataDir))
 	}
 	raw, err := json.Marshal(facts)
 	return Report{doctor.Count(checks, doctor.Problem), doctor.Count(checks, doctor.Warning), checks, raw}, err
+}
+
+// unsafeSwitches returns the findings about standby copies that a daemon would report for these settings.
+func unsafeSwitches(cfg config.Config) (found []status.Finding) {
+	for _, t := range cfg.Trees {
+		if risk := standby.SwitchRisk(t); t.Standby != "" && risk != "" {
+			f := diagnosis.UnsafeSwitch(risk)
+			f.Tree = t.Name
+			found = append(found, f)
+		}
+	}
+	return found
 }
 
 // gatherFacts collects the facts, and the daemon's status if it answers. It visits all

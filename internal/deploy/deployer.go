@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -50,13 +52,28 @@ type Tree interface {
 	Edits(ctx context.Context, base manifest.View) ([]Edit, error)
 }
 
+// Opening is the tree as it was opened last. Its loop is paused if it has a deployment.
+type Opening struct {
+	Path  string
+	Mount *vfs.Gate // for calls into Path
+	Gate  Gate
+	Tree  Tree
+}
+
+// Owner is the supervisor of the tree. The Opening stays the same during a turn, and during a call of Run.
+type Owner interface {
+	operation.Admitter
+	Opening() Opening
+	// Generation returns the generation of the tree's directory. With an error, that is not stored yet.
+	Generation() (uint64, error)
+}
+
 // Config holds the settings and dependencies of a Deployer.
 type Config struct {
-	Name, Path string // of the tree
-	LockFile   string
-	Gate       Gate
-	Tree       Tree
-	Logger     *slog.Logger
+	Name     string // of the tree
+	LockFile string
+	Owner    Owner
+	Logger   *slog.Logger
 }
 
 // Deployer runs the deployments of one tree, one at a time.
@@ -68,6 +85,7 @@ type Deployer struct {
 
 	// These belong to the goroutine that has the turn.
 	attachBy time.Time // until then the command line may not have taken the lock yet
+	begun    string    // the id of the last deployment that this process has opened
 	putBack  map[manifest.Path]bool
 
 	mu       sync.Mutex
@@ -81,15 +99,15 @@ type ending struct {
 	putBack int
 }
 
-// New returns a Deployer. If a deployment was saved, it pauses the tree, which must not run yet.
+// New returns a Deployer.
 func New(cfg Config) *Deployer {
 	d := &Deployer{cfg: cfg, turn: make(chan struct{}, 1), wake: wait.NewSignal(), putBack: map[manifest.Path]bool{}}
 	d.turn <- struct{}{}
-	if cfg.Gate.Deployment() != nil {
-		cfg.Tree.Pause()
-	}
 	return d
 }
+
+func (d *Deployer) gate() Gate { return d.cfg.Owner.Opening().Gate }
+func (d *Deployer) tree() Tree { return d.cfg.Owner.Opening().Tree }
 
 // ErrNone means that the tree has no deployment that is open.
 var ErrNone = errors.New("no deployment is open")
@@ -104,6 +122,20 @@ func (d *Deployer) takeTurn(ctx context.Context) (done func(), err error) {
 	}
 }
 
+// admit waits for the supervisor, and then for other goroutines that change the deployment.
+func (d *Deployer) admit(ctx context.Context, k operation.Kind) (_ context.Context, done func(), err error) {
+	ctx, end, err := d.cfg.Owner.Admit(ctx, k)
+	if err != nil {
+		return nil, nil, err
+	}
+	leave, err := d.takeTurn(ctx)
+	if err != nil {
+		end()
+		return nil, nil, operation.Explain(ctx, err)
+	}
+	return ctx, func() { leave(); end() }, nil
+}
+
 // Options describe a new deployment.
 type Options struct {
 	Message, Author string
@@ -114,44 +146,44 @@ type Options struct {
 // Begin opens a deployment, and returns it with the revision that the tree has. It calls catchUp
 // first, which commits earlier edits and brings the tree up to date.
 func (d *Deployer) Begin(ctx context.Context, o Options, catchUp func(context.Context) error) (Record, manifest.Revision, error) {
-	if r := d.cfg.Gate.Deployment(); r != nil && r.Phase != Open { // it ends by itself
+	if r := d.gate().Deployment(); r != nil && r.Phase != Open { // it ends by itself
 		ending, cancel := context.WithTimeout(ctx, writerTimeout)
-		_, _ = d.awaitEnd(ending, r.ID) // otherwise mayBegin reports it
+		_, _ = d.awaitEnd(ending, r.ID) // otherwise the supervisor refuses
 		cancel()
 	}
-	if _, err := d.mayBegin(ctx); err != nil {
-		return Record{}, 0, err
+	ctx, done, err := d.admit(ctx, operation.Begin)
+	if r := d.gate().Deployment(); err != nil && r != nil {
+		err = fmt.Errorf("%s (%s, by %s, until %s): wait for it, or end it with `gatesync deploy abort`",
+			r.Describe(), r.ID, cmp.Or(r.Author, "an unknown user"), r.Deadline.Local().Format(time.DateTime))
 	}
-	done, err := d.takeTurn(ctx)
 	if err != nil {
 		return Record{}, 0, err
 	}
 	defer done()
-	if _, err := d.mayBegin(ctx); err != nil {
+	r, base, err := d.begin(ctx, o, catchUp)
+	return r, base, operation.Explain(ctx, err)
+}
+
+func (d *Deployer) begin(ctx context.Context, o Options, catchUp func(context.Context) error) (_ Record, _ manifest.Revision, err error) {
+	if _, err := d.tree().Deployable(ctx); err != nil {
 		return Record{}, 0, err
 	}
 	if err := catchUp(ctx); err != nil {
 		return Record{}, 0, err
 	}
 	r := Record{ID: "d-" + strings.ToLower(rand.Text()[:10]), Phase: Open, Message: o.Message, Author: o.Author, Attached: o.Attached}
-	if r.Unread, err = d.mayBegin(ctx); err != nil {
+	if r.Unread, err = d.tree().Deployable(ctx); err != nil {
 		return Record{}, 0, err
 	}
-	if r.Device, err = deviceOf(d.cfg.Path); err != nil {
-		return Record{}, 0, fmt.Errorf("look at %s: %w", d.cfg.Path, err)
+	if r.Generation, err = d.cfg.Owner.Generation(); err != nil {
+		return Record{}, 0, err
+	}
+	if r.Device, err = d.device(); err != nil {
+		return Record{}, 0, fmt.Errorf("look at the tree's directory: %w", err)
 	}
 	r.Deadline = time.Now().Add(o.Timeout)
 	base, err := d.open(ctx, r)
 	return r, base, err
-}
-
-// mayBegin returns why no deployment can begin, or the paths that cannot be read.
-func (d *Deployer) mayBegin(ctx context.Context) (unread []manifest.Path, err error) {
-	if r := d.cfg.Gate.Deployment(); r != nil {
-		return nil, fmt.Errorf("%s (%s, by %s, until %s): wait for it, or end it with `gatesync deploy abort`",
-			r.Describe(), r.ID, cmp.Or(r.Author, "an unknown user"), r.Deadline.Local().Format(time.DateTime))
-	}
-	return d.cfg.Tree.Deployable(ctx)
 }
 
 // open holds and pauses the tree.
@@ -161,15 +193,15 @@ func (d *Deployer) open(ctx context.Context, r Record) (manifest.Revision, error
 			return 0, err
 		}
 	}
-	base, err := d.cfg.Gate.BeginDeployment(ctx, r)
+	base, err := d.gate().BeginDeployment(ctx, r)
 	if err == nil {
-		err = d.cfg.Tree.WaitPlaced(ctx, base)
+		err = d.tree().WaitPlaced(ctx, base)
 	}
 	if err != nil {
-		return 0, errors.Join(err, d.cfg.Gate.SaveDeployment(nil), removeLock(d.cfg.LockFile))
+		return 0, errors.Join(err, d.gate().SaveDeployment(nil), removeLock(d.cfg.LockFile))
 	}
-	d.cfg.Tree.Pause()
-	d.attachBy = time.Now().Add(attachTimeout)
+	d.tree().Pause()
+	d.begun, d.attachBy = r.ID, time.Now().Add(attachTimeout)
 	d.wake.Send()
 	d.cfg.Logger.Info("a deployment has begun", "tree", d.cfg.Name, "id", r.ID, "author", r.Author, "revision", base)
 	return base, nil
@@ -194,7 +226,10 @@ func (e *AbortedError) Unwrap() error { return e.Cause }
 // Commit proposes the changes of the open deployment, and waits until the tree continues. If id is not empty, it must be
 // that of the deployment. If the changes are not committed, the tree is put back, and the error is an *AbortedError.
 func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (manifest.Result, error) {
-	done, err := d.takeTurn(ctx)
+	if r := d.gate().Deployment(); r != nil && r.Phase == Aborting { // Run has the turn for most of that phase
+		return manifest.Result{}, aborted(*r)
+	}
+	turn, done, err := d.admit(ctx, operation.Finish)
 	if err != nil {
 		return manifest.Result{}, err
 	}
@@ -203,7 +238,7 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (man
 		done()
 		return manifest.Result{}, err
 	}
-	res, err := d.commit(ctx, r, propose)
+	res, err := d.commit(turn, r, propose)
 	if err != nil {
 		if saveErr := d.startAbort(r, err.Error()); saveErr != nil {
 			err = errors.Join(err, saveErr)
@@ -227,12 +262,12 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (man
 
 // committable returns the deployment that a caller may commit.
 func (d *Deployer) committable(id string) (Record, error) {
-	r := d.cfg.Gate.Deployment()
+	r := d.gate().Deployment()
 	switch {
 	case r == nil || id != "" && id != r.ID:
 		return Record{}, d.none(id)
 	case r.Phase == Aborting:
-		return Record{}, fmt.Errorf("%w: %s was aborted: %s", ErrNone, r.ID, r.Why)
+		return Record{}, aborted(*r)
 	case r.Phase != Open:
 		return Record{}, fmt.Errorf("%w: %s", ErrNone, r.Describe())
 	case time.Now().After(r.Deadline):
@@ -242,6 +277,8 @@ func (d *Deployer) committable(id string) (Record, error) {
 	}
 	return *r, nil
 }
+
+func aborted(r Record) error { return fmt.Errorf("%w: %s was aborted: %s", ErrNone, r.ID, r.Why) }
 
 // none returns ErrNone with what is known about the last deployment.
 func (d *Deployer) none(id string) error {
@@ -254,7 +291,7 @@ func (d *Deployer) none(id string) error {
 		}
 		return fmt.Errorf("%w: it may have timed out; `gatesync deploy begin` opens one", ErrNone)
 	case last.Phase == Aborting:
-		return fmt.Errorf("%w: %s was aborted: %s", ErrNone, last.ID, last.Why)
+		return aborted(last.Record)
 	default:
 		return fmt.Errorf("%w: %s is committed already", ErrNone, last.ID)
 	}
@@ -262,13 +299,13 @@ func (d *Deployer) none(id string) error {
 
 // commit takes an open deployment to the phase Committed.
 func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res manifest.Result, err error) {
-	changes, upTo, err := d.changes(ctx, r)
+	changes, upTo, err := d.changes(ctx, &r)
 	if err != nil {
-		return res, fmt.Errorf("nothing was committed: %w", err)
+		return res, fmt.Errorf("nothing was committed: %w", operation.Explain(ctx, err))
 	}
 	if len(changes) > 0 {
 		r.Phase = Committing
-		if err := d.cfg.Gate.SaveDeployment(&r); err != nil {
+		if err := d.gate().SaveDeployment(&r); err != nil {
 			return res, fmt.Errorf("nothing was committed: %w", err)
 		}
 		switch res, err = propose(ctx, r, changes); {
@@ -281,15 +318,15 @@ func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res 
 		}
 	}
 	r.Phase, r.Revision = Committed, max(upTo, res.Revision, res.AsOf)
-	if err := d.cfg.Gate.SaveDeployment(&r); err != nil && len(changes) == 0 { // otherwise Run finds the changes in the log
+	if err := d.gate().SaveDeployment(&r); err != nil && len(changes) == 0 { // otherwise Run finds the changes in the log
 		return res, err
 	}
 	return res, nil
 }
 
 // changes returns what the log lacks of the deployment. The log has the rest as of upTo.
-func (d *Deployer) changes(ctx context.Context, r Record) (changes []manifest.Change, upTo manifest.Revision, err error) {
-	if err := d.requireRoot(ctx, r, false); err != nil {
+func (d *Deployer) changes(ctx context.Context, r *Record) (changes []manifest.Change, upTo manifest.Revision, err error) {
+	if err := d.requireOwnRoot(ctx, r); err != nil {
 		return nil, 0, err
 	}
 	for giveUp := time.Now().Add(writerTimeout); ; {
@@ -297,8 +334,11 @@ func (d *Deployer) changes(ctx context.Context, r Record) (changes []manifest.Ch
 		if err != nil {
 			return nil, 0, err
 		}
-		all, err := d.cfg.Tree.Edits(ctx, base)
+		all, err := d.tree().Edits(ctx, base)
 		if err != nil {
+			return nil, 0, err
+		}
+		if err := d.checkRead(ctx, *r, all, base); err != nil {
 			return nil, 0, err
 		}
 		edits := withNeeded(ownEdits(all, r.Unread), all, base.Manifest)
@@ -321,7 +361,7 @@ func (d *Deployer) views(ctx context.Context) (base, newest manifest.View, err e
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	for {
-		base, newest, ok := d.cfg.Gate.DeploymentViews()
+		base, newest, ok := d.gate().DeploymentViews()
 		if ok {
 			return base, newest, nil
 		}
@@ -331,25 +371,18 @@ func (d *Deployer) views(ctx context.Context) (base, newest manifest.View, err e
 	}
 }
 
-// requireRoot accepts a directory that the deployment has put in the place of the root, if it is on the same file system.
-func (d *Deployer) requireRoot(ctx context.Context, r Record, create bool) error {
-	device, err := deviceOf(d.cfg.Path)
-	same := err == nil && device == r.Device
-	return d.cfg.Tree.RequireRoot(ctx, same, same && create)
-}
-
 // Abort puts the tree back, and returns the number of paths that it has changed for that. If id is
 // not empty, it must be that of the deployment.
 func (d *Deployer) Abort(ctx context.Context, id, why string) (putBack int, err error) {
-	r := d.cfg.Gate.Deployment()
+	r := d.gate().Deployment()
 	if r != nil && r.Phase != Aborting { // Run has the turn for most of that phase
-		done, err := d.takeTurn(ctx)
+		_, done, err := d.admit(ctx, operation.Finish)
 		if err != nil {
 			return 0, err
 		}
-		if r = d.cfg.Gate.Deployment(); r != nil && r.Phase == Open && (id == "" || id == r.ID) {
+		if r = d.gate().Deployment(); r != nil && r.Phase == Open && (id == "" || id == r.ID) {
 			err = d.startAbort(*r, why)
-			r = d.cfg.Gate.Deployment()
+			r = d.gate().Deployment()
 		}
 		done()
 		if err != nil {
@@ -378,7 +411,7 @@ func (d *Deployer) startAbort(r Record, why string) error {
 	r.Phase, r.Why = Aborting, why
 	d.cfg.Logger.Warn("a deployment is aborted, so the tree is put back", "tree", d.cfg.Name, "id", r.ID, "why", why)
 	defer d.wake.Send()
-	return d.cfg.Gate.SaveDeployment(&r)
+	return d.gate().SaveDeployment(&r)
 }
 
 func (d *Deployer) lastEnding() ending {

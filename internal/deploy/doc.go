@@ -14,5 +14,5 @@
 // Deployer.Run takes the record from any phase to the end, so a restart of the daemon needs no
 // other code. plan.go is pure. The package starts no program.
 //
-// Package opener makes one Deployer for each tree. Any number of goroutines may use it.
+// The supervisor of a tree has one Deployer. Any number of goroutines may use it.
 package deploy

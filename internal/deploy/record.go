@@ -29,6 +29,8 @@ type Record struct {
 	Attached bool `json:"attached,omitempty"`
 	// Device is the file system of the tree's directory at the beginning.
 	Device uint64 `json:"device"`
+	// Generation is that of the directory to which the deployment writes.
+	Generation uint64 `json:"generation,omitempty"`
 	// Unread lists the paths that were busy or unreadable at the beginning.
 	Unread []manifest.Path `json:"unread,omitempty"`
 	// Revision has all changes of a deployment that is committed.
@@ -48,4 +50,9 @@ func (r Record) Describe() string {
 		return "a deployment is being aborted"
 	}
 	return "a deployment is in progress"
+}
+
+// AwaitsUser reports whether the deployment lasts until a command commits or aborts it.
+func (r Record) AwaitsUser(now time.Time, lockFile string) bool {
+	return r.Phase == Open && !now.After(r.Deadline) && (!r.Attached || inUse(lockFile))
 }

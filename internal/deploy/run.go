@@ -49,13 +49,14 @@ func Aftermath(putBack int, pending error) string {
 }
 
 // Run ends deployments that are committed, aborted, abandoned or over their time, until ctx ends.
+// The supervisor calls it for each opening of the tree.
 func (d *Deployer) Run(ctx context.Context) {
 	for failures := 0; ; {
 		done, err := d.takeTurn(ctx)
 		if err != nil {
 			return
 		}
-		if r := d.cfg.Gate.Deployment(); r != nil {
+		if r := d.gate().Deployment(); r != nil {
 			err = d.advance(ctx, *r)
 		}
 		done()
@@ -65,7 +66,7 @@ func (d *Deployer) Run(ctx context.Context) {
 		case err != nil:
 			again = time.After(backoff.Delay(retryInterval, maxRetryInterval, failures))
 			failures++
-		case d.cfg.Gate.Deployment() != nil:
+		case d.gate().Deployment() != nil:
 			again, failures = time.After(pollInterval), 0
 		}
 		select {
@@ -99,9 +100,11 @@ func (d *Deployer) advance(ctx context.Context, r Record) error {
 	return d.finishAbort(ctx, r)
 }
 
-// watch aborts a deployment whose time is over, or whose programs have all ended.
+// watch aborts a deployment whose directory is gone, whose time is over, or whose programs have all ended.
 func (d *Deployer) watch(r Record) error {
 	switch now := time.Now(); {
+	case d.displaced(r):
+		return d.startAbort(r, errOtherDirectory.Error())
 	case now.After(r.Deadline):
 		return d.startAbort(r, whyTimeout)
 	case !r.Attached:
@@ -115,10 +118,10 @@ func (d *Deployer) watch(r Record) error {
 
 // findOutcome continues a commit that was interrupted. It has succeeded if the log has all its changes.
 func (d *Deployer) findOutcome(ctx context.Context, r Record) error {
-	if !d.cfg.Gate.CaughtUp() {
+	if !d.gate().CaughtUp() {
 		return nil
 	}
-	changes, upTo, err := d.changes(ctx, r)
+	changes, upTo, err := d.changes(ctx, &r)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -126,14 +129,14 @@ func (d *Deployer) findOutcome(ctx context.Context, r Record) error {
 		return d.startAbort(r, whyStopped)
 	}
 	r.Phase, r.Revision = Committed, upTo
-	return d.cfg.Gate.SaveDeployment(&r)
+	return d.gate().SaveDeployment(&r)
 }
 
 // finishCommit lets the loop continue once it has the revision. Before that, it would take the deployed files for edits.
 func (d *Deployer) finishCommit(ctx context.Context, r Record) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	if !d.cfg.Tree.Sees(ctx, r.Revision) {
+	if !d.tree().Sees(ctx, r.Revision) {
 		return nil
 	}
 	return d.end(ctx, r)
@@ -152,7 +155,7 @@ func (d *Deployer) finishAbort(ctx context.Context, r Record) error {
 		if err != nil {
 			return err
 		}
-		all, err := d.cfg.Tree.Edits(ctx, base)
+		all, err := d.tree().Edits(ctx, base)
 		if err != nil {
 			return err
 		}
@@ -167,7 +170,7 @@ func (d *Deployer) finishAbort(ctx context.Context, r Record) error {
 			d.putBack[e.Path] = true
 		}
 		settling, cancel := context.WithTimeout(ctx, settleTimeout)
-		_ = d.cfg.Tree.PutBack(settling, pathsOf(edits)) // the next comparison shows what is left
+		_ = d.tree().PutBack(settling, pathsOf(edits)) // the next comparison shows what is left
 		cancel()
 	}
 }
@@ -202,12 +205,12 @@ func (d *Deployer) stopWriters(ctx context.Context) error {
 
 // end releases the hold and lets the loop continue.
 func (d *Deployer) end(ctx context.Context, r Record) error {
-	if err := errors.Join(removeLock(d.cfg.LockFile), d.cfg.Gate.SaveDeployment(nil)); d.cfg.Gate.Deployment() != nil {
+	if err := errors.Join(removeLock(d.cfg.LockFile), d.gate().SaveDeployment(nil)); d.gate().Deployment() != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	_ = d.cfg.Tree.Resume(ctx) // the loop continues without this wait, too
+	_ = d.tree().Resume(ctx) // the loop continues without this wait, too
 	d.cfg.Logger.Info("a deployment has ended", "tree", d.cfg.Name, "id", r.ID, "committed", r.Phase == Committed)
 	d.mu.Lock()
 	d.last = ending{r, len(d.putBack)}

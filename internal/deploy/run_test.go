@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -16,7 +17,9 @@ import (
 type restarted struct {
 	Gate
 	Tree
+	operation.Admitter
 	newest *manifest.Manifest
+	dir    string
 
 	mu     sync.Mutex
 	record *Record
@@ -59,14 +62,15 @@ func (n *restarted) Edits(context.Context, manifest.View) ([]Edit, error) {
 func (n *restarted) CaughtUp() bool                                { return true }
 func (n *restarted) Sees(context.Context, manifest.Revision) bool  { return true }
 func (n *restarted) RequireRoot(context.Context, bool, bool) error { return nil }
-func (n *restarted) Pause()                                        { n.note("pause") }
+func (n *restarted) Opening() Opening                              { return Opening{Path: n.dir, Gate: n, Tree: n} }
+func (n *restarted) Generation() (uint64, error)                   { return 1, nil }
 func (n *restarted) Resume(context.Context) error                  { n.note("resume"); return nil }
 
 func (n *restarted) PutBack(context.Context, []manifest.Path) error { n.note("put back"); return nil }
 
 // A daemon that starts in any phase releases the hold only if the log has the changes, or the tree is put back.
 func TestRunAfterRestart(t *testing.T) {
-	committed, aborted := []string{"pause", "release", "resume"}, []string{"pause", "put back", "release", "resume"}
+	committed, aborted := []string{"release", "resume"}, []string{"put back", "release", "resume"}
 	later := time.Now().Add(time.Hour)
 	for _, tt := range []struct {
 		name   string
@@ -76,6 +80,7 @@ func TestRunAfterRestart(t *testing.T) {
 	}{
 		{"over its time", Record{Phase: Open}, "a=1", aborted},
 		{"its programs have ended", Record{Phase: Open, Attached: true, Deadline: later}, "a=1", aborted},
+		{"another directory", Record{Phase: Open, Deadline: later, Generation: 2}, "a=1", aborted},
 		{"the proposal was lost", Record{Phase: Committing}, "a=1", aborted},
 		{"the answer was lost", Record{Phase: Committing}, "a=2", committed},
 		{"committed", Record{Phase: Committed, Revision: 2}, "a=2", committed},
@@ -83,8 +88,8 @@ func TestRunAfterRestart(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.record.ID = "d-1"
-			n, dir := &restarted{record: &tt.record, newest: tree(2, tt.newest)}, t.TempDir()
-			d := New(Config{Path: dir, LockFile: filepath.Join(dir, "lock"), Gate: n, Tree: n, Logger: slog.New(slog.DiscardHandler)})
+			n := &restarted{record: &tt.record, newest: tree(2, tt.newest), dir: t.TempDir()}
+			d := New(Config{LockFile: filepath.Join(n.dir, "lock"), Owner: n, Logger: slog.New(slog.DiscardHandler)})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			var running sync.WaitGroup
 			running.Go(func() { d.Run(ctx) })

@@ -81,6 +81,7 @@ const (
 	StandbyActive     Code = "standby-active"
 	StandbyMountBack  Code = "standby-mount-back"
 	StandbyNotCurrent Code = "standby-not-current"
+	StandbyNoRestart  Code = "standby-no-restart"
 )
 
 // Codes of findings about certificates.

@@ -26,6 +26,12 @@ func hooks(t status.TreeStatus) (out []Finding) {
 	}
 	if r.Hold != nil && r.Hold.Deployment != nil {
 		out = append(out, deploying(*r.Hold.Deployment))
+	} else if r.Hold != nil && t.HoldSharedWith != "" {
+		out = append(out, Finding{
+			Code: TreeOnHold, Severity: Problem, Title: "its hold does not work, because its directory is shared with " + t.HoldSharedWith,
+			Detail:  "Their writes reach this gateway at once, and changes of other nodes may not reach theirs.",
+			Command: "gatesync hold --end " + t.Name,
+		})
 	} else if r.Hold != nil {
 		out = append(out, Finding{
 			Code: TreeOnHold, Severity: Warning, Title: fmt.Sprintf("it is held at revision %d", r.Hold.Revision),

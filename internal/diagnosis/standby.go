@@ -1,8 +1,10 @@
 package diagnosis
 
 import (
+	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 )
@@ -76,4 +78,23 @@ func standbyActive(t status.TreeStatus) Finding {
 		f.Advice += " The node also goes back by itself (standby_return)."
 	}
 	return f
+}
+
+// UnsafeSwitch describes a standby copy to which the gateway would be switched while it runs.
+func UnsafeSwitch(risk string) Finding {
+	return Finding{
+		Code: StandbyNoRestart, Severity: Warning, Title: "a switch to or from its standby copy does not restart the gateway",
+		Advice: strings.ToUpper(risk[:1]) + risk[1:] + ".",
+	}
+}
+
+// Operation says in one line what the supervisor of a tree is doing. It returns "" for a tree at rest, and
+// for a hold or a deployment, which have findings.
+func Operation(t status.TreeStatus) string {
+	for k := range operation.Requests {
+		if k.String() == t.Operation {
+			return k.Describe()
+		}
+	}
+	return ""
 }

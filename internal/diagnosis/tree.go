@@ -26,6 +26,9 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 		found = append(found, TreeFull(*t.Free, reserve))
 	}
 	found = append(found, standby(t)...)
+	if t.Standby != nil && t.SwitchRisk != "" {
+		found = append(found, UnsafeSwitch(t.SwitchRisk))
+	}
 	found = append(found, decisions(t)...)
 	found = append(found, hooks(t)...)
 	found = append(found, d.unreplicated(t)...)

@@ -43,7 +43,7 @@ func (m *Mover) checkApart(dir string) error {
 	if m.hidden(dir) {
 		return refuse("hooks.switch has mounted another directory at %s: mount the former one somewhere else, and move the tree there", dir)
 	}
-	taken := m.cfg.Reserved()
+	taken := m.owner.Reserved()
 	taken["the tree's directory"] = s.Directory
 	for what, other := range taken {
 		if other != "" && config.Nested(dir, Resolve(other)) {
@@ -139,11 +139,11 @@ func (m *Mover) checkSpace(dir string, tree *manifest.Manifest) error {
 // usersOf names the other running nodes whose tree a directory is. A node that has left it has announced another nonce.
 func (m *Mover) usersOf(dir string) (names []string, err error) {
 	nonces, err := vfs.NotesOf(dir, syncer.NoncePrefix)
-	shares := m.cfg.Shares()
+	shares := m.owner.Shares()
 	for note, nonce := range nonces {
 		id := cluster.NodeID(strings.TrimPrefix(note, syncer.NoncePrefix))
 		report, announced := shares.Of(id)
-		if name, runs := m.cfg.Running(id); runs && id != m.cfg.Self && (!announced || report.Nonce == strings.TrimSpace(string(nonce))) {
+		if name, runs := m.owner.Running(id); runs && id != m.cfg.Self && (!announced || report.Nonce == strings.TrimSpace(string(nonce))) {
 			names = append(names, name)
 		}
 	}
@@ -216,7 +216,7 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 		return err
 	}
 	defer root.Close()
-	t := m.cfg.Current()
+	t := m.owner.Current()
 	var missing []manifest.Path
 	view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
 		if !t.Syncer.Worktree().Ignores(p, n.Entry.IsDir()) {

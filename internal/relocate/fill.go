@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -27,11 +28,16 @@ const (
 // Keep makes a directory equal to what the tree may place, and brings the ignored files and local links
 // there while the tree's directory answers. It changes only what differs. A move cancels it.
 func (m *Mover) Keep(ctx context.Context, dir string) (Result, error) {
-	ctx, release, err := m.take(ctx, false)
+	ctx, release, err := m.owner.Admit(ctx, operation.Copy)
 	if err != nil {
 		return Result{}, err
 	}
 	defer release()
+	res, err := m.keep(ctx, dir)
+	return res, operation.Explain(ctx, err)
+}
+
+func (m *Mover) keep(ctx context.Context, dir string) (Result, error) {
 	dir = Resolve(dir)
 	res := Result{Tree: m.cfg.Tree.Name, From: m.State().Directory, To: dir}
 	view, err := m.view()
@@ -45,6 +51,9 @@ func (m *Mover) Keep(ctx context.Context, dir string) (Result, error) {
 	}
 	if len(d.users) > 0 {
 		return res, refuse("%s is the tree's directory on %s: name a directory of its own", dir, strings.Join(d.users, ", "))
+	}
+	if err := m.noteMirrored(res.From); err != nil {
+		return res, err
 	}
 	source := m.source(ctx)
 	if !d.marked {
@@ -60,10 +69,11 @@ func (m *Mover) Keep(ctx context.Context, dir string) (Result, error) {
 }
 
 // view returns what the tree may place. A hold, a check or a rollout may keep that behind the log.
+// A tree that has lost its directory takes what this node knows, so it needs no quorum.
 func (m *Mover) view() (manifest.View, error) {
-	t := m.cfg.Current()
+	t := m.owner.Current()
 	view, ok := t.Release.View(t.Config.Name)
-	if !ok || !t.Release.CaughtUp() || view.Revision < t.Syncer.Floor() {
+	if !ok || !t.Release.CaughtUp() && !m.urgent || view.Revision < t.Syncer.Floor() {
 		return view, refuse("this node has not read the cluster's log yet: `gatesync status` says why")
 	}
 	return view, nil
@@ -88,7 +98,7 @@ func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Resul
 		return err
 	}
 	defer func() {
-		saved, handErr := c.HandConflictsTo(m.cfg.Current().Syncer.Worktree())
+		saved, handErr := c.HandConflictsTo(m.owner.Current().Syncer.Worktree())
 		for _, conflict := range saved {
 			res.Conflicts = append(res.Conflicts, string(conflict.Path))
 		}

@@ -26,7 +26,7 @@ func (m *Mover) chooseMethod(to, link string) (pathSwitch, error) {
 	from := m.State().Directory
 	sw := pathSwitch{From: from, To: to, Remote: remote(from), Above: mountPoint(from)}
 	if t.Hooks.Switch != "" && link == "" {
-		sw.Method, sw.Mount, sw.From = ByHook, mountID(Resolve(t.Path)), bindSource(from)
+		sw.Method, sw.Mount, sw.From, sw.Via = ByHook, mountID(Resolve(t.Path)), bindSource(from), t.Link
 		return sw, nil
 	}
 	sw.Link = resolveParent(cmp.Or(link, t.Link, s.Link, t.Path))
@@ -44,7 +44,7 @@ func (m *Mover) chooseMethod(to, link string) (pathSwitch, error) {
 	switch leads := Resolve(sw.Link); {
 	case err != nil:
 		return sw, refuse("the gateway's path cannot be switched: %v; make it a symbolic link to %s", err, from)
-	case leads != from && leads != m.cfg.Current().Gate.Real():
+	case leads != from && leads != m.owner.Current().Gate.Real():
 		return sw, refuse("%s leads to %s, and not to the tree's directory %s: name the link through which the gateway reads the tree",
 			sw.Link, leads, from)
 	case info.Mode()&fs.ModeSymlink != 0:

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -32,6 +31,8 @@ type saved struct {
 	// which it has run last.
 	Covered  bool   `json:"covered,omitempty"`
 	HookBoot string `json:"hook_boot,omitempty"`
+	// Mirrored is the directory that the standby copy stands in for.
+	Mirrored string `json:"mirrored,omitempty"`
 	// Switch is set from before the gateway's path is switched until the records have followed.
 	Switch *pathSwitch `json:"switch,omitempty"`
 }
@@ -42,6 +43,7 @@ type pathSwitch struct {
 	To     string `json:"to"`
 	Method Method `json:"method"`
 	Link   string `json:"link,omitempty"`
+	Via    string `json:"via,omitempty"`   // the link that hooks.switch may replace
 	Mount  int    `json:"mount,omitempty"` // mountID of the tree's path before the switch
 
 	Shared    bool   `json:"shared,omitempty"` // other nodes use To, so this node joins them
@@ -50,7 +52,7 @@ type pathSwitch struct {
 	Why       string `json:"why,omitempty"`
 	Remote    bool   `json:"remote,omitempty"` // From is on a file server
 	Above     string `json:"above,omitempty"`  // the mount point above From
-	Hooked    bool   `json:"hooked,omitempty"` // hooks.switch has succeeded
+	Hooked    bool   `json:"hooked,omitempty"` // hooks.switch has succeeded, or the path was switched by hand
 
 	Brought time.Time `json:"brought,omitzero"` // see Place
 }
@@ -62,7 +64,8 @@ type journal struct {
 	tree, path string
 	boot       string
 	// hook runs hooks.switch for a directory.
-	hook func(ctx context.Context, dir string) error
+	hook         func(ctx context.Context, dir string) error
+	requestApply func() error
 
 	mu  sync.Mutex
 	now saved
@@ -124,9 +127,11 @@ func (j *journal) steps(ctx context.Context, sw pathSwitch) []func() error {
 		func() error { return worktree.CopyRecords(j.data.Records(j.tree), j.recordsOf(sw.From)) },
 		func() error { return j.update(func(s *saved) { s.Switch = &sw }) },
 	}
-	if sw.Method == ByHook {
+	switch {
+	case sw.Hooked:
+	case sw.Method == ByHook:
 		steps = append(steps, func() error { return j.runHook(ctx) })
-	} else {
+	default:
 		steps = append(steps, sw.makeLink, sw.placeLink)
 	}
 	return append(steps, j.completion(sw)...)
@@ -157,31 +162,27 @@ func (j *journal) completion(sw pathSwitch) []func() error {
 	}
 }
 
-// requestApply makes the hooks run when the tree is opened, although the files have the same content.
-func (j *journal) requestApply() error {
-	var r gateway.Record
-	if datadir.ReadJSON(j.data.GatewayPath(j.tree), &r) != nil {
-		return nil // without a record they run anyway
-	}
-	r.Commands = ""
-	return datadir.WriteJSON(j.data.GatewayPath(j.tree), r)
-}
-
 // arrive records a complete switch.
 func (s *saved) arrive(sw pathSwitch, boot string) {
 	now, path := time.Now(), Resolve(s.Path)
 	s.Places[sw.From] = Place{Unread: true, Left: now, Brought: sw.Brought, Remote: sw.Remote, Mount: sw.Above, Followed: !sw.Immediate}
 	delete(s.Places, sw.To)
+	s.Mirrored = sw.To
 	s.State = State{Directory: sw.To, Previous: sw.From, Since: now, Why: sw.Why, Standby: sw.Standby, Places: s.Places}
 	s.Home, s.Switch, s.Root, s.Link, s.HookBoot = cmp.Or(s.Home, sw.From), nil, "", "", ""
 	if sw.Method == ByHook {
 		s.HookBoot, s.Covered = boot, s.Covered || mountID(path) != sw.Mount
+	} else if sw.Hooked {
+		s.Covered = false
 	}
 	if path != sw.To {
 		s.Root = sw.To
 	}
 	if sw.Link != resolveParent(s.Path) {
 		s.Link = sw.Link
+	}
+	if sw.Via != "" && Resolve(sw.Via) == sw.To {
+		s.Link = sw.Via
 	}
 }
 
@@ -194,12 +195,13 @@ func (j *journal) recover(ctx context.Context) error {
 	}
 	switched := sw.Hooked
 	switch {
+	case switched:
 	case sw.Method != ByHook:
 		var err error
 		if switched, err = sw.settleLink(); err != nil {
 			return err
 		}
-	case !switched: // it is unknown whether the hook has run, and an earlier run may have covered the path
+	default: // it is unknown whether the hook has run, and an earlier run may have covered the path
 		switched = j.runHook(ctx) == nil
 		if !switched && sw.Mount != 0 && j.get().Root == "" && bindSource(Resolve(j.path)) == sw.To {
 			switched = true

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/treestate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -75,6 +76,7 @@ func (b *switchBed) start() *journal {
 	j.hook = func(_ context.Context, dir string) error {
 		return errors.Join(os.Remove(b.path), os.Symlink(dir, b.path))
 	}
+	j.requestApply = treestate.Of(string(j.data), j.tree).RequestApply
 	check(b.t, j.load())
 	return j
 }

@@ -44,7 +44,7 @@ func (m *Mover) source(ctx context.Context) sourceDir {
 }
 
 func (m *Mover) rootLost() bool {
-	t := m.cfg.Current()
+	t := m.owner.Current()
 	lost, _ := t.Syncer.Worktree().Root().State()
 	return lost != "" || t.Gate.Hung() != nil
 }
@@ -81,7 +81,7 @@ type bringer struct {
 // to which all were brought, or zero.
 func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *vfs.Gate, policy bringPolicy, res *Result) time.Time {
 	begun := time.Now()
-	tree := m.cfg.Current().Syncer.Worktree()
+	tree := m.owner.Current().Syncer.Worktree()
 	b := &bringer{bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
 	b.save = func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error {
 		return m.saveFile(gate, root, p, e, whyBoth, res)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/vfs"
@@ -28,6 +29,7 @@ const (
 // move is one call of Move.
 type move struct {
 	*Mover
+	kind   operation.Kind
 	opts   Options
 	sw     pathSwitch
 	toGate *vfs.Gate
@@ -40,19 +42,33 @@ type move struct {
 // there. Unless the move is immediate, the hooks have also succeeded, and the old directory has no
 // write that the tree lacks. Result.Moved says whether an error came after the switch.
 func (m *Mover) Move(ctx context.Context, o Options) (Result, error) {
-	ctx, release, err := m.take(ctx, !o.DryRun)
+	if !o.Immediate {
+		m.checkRoot(ctx)
+	}
+	kind, since := o.Kind(m.rootLost()), m.journal.get().Since
+	ctx, end, err := m.owner.Admit(ctx, kind)
 	if err != nil {
 		return Result{}, err
 	}
-	defer release()
-	m.dryRun = o.DryRun
-	defer func() { m.dryRun = false }()
-	mv := &move{Mover: m, opts: o, res: Result{Tree: m.cfg.Tree.Name, DryRun: o.DryRun}}
+	defer end()
+	if (kind.Urgent() || o.Back) && !m.journal.get().Since.Equal(since) {
+		return Result{}, refuse("tree %s has moved to %s meanwhile: try again if it is still to move", m.cfg.Tree.Name, m.State().Directory)
+	}
+	m.dryRun, m.urgent = o.DryRun, kind.Urgent()
+	defer func() { m.dryRun, m.urgent = false, false }()
+	mv := &move{Mover: m, kind: kind, opts: o, res: Result{Tree: m.cfg.Tree.Name, DryRun: o.DryRun}}
 	err = mv.run(ctx)
 	if mv.res.Moved {
 		m.moved.Send()
 	}
-	return mv.res, err
+	return mv.res, operation.Explain(ctx, err)
+}
+
+// checkRoot makes the tree look at its directory, because an idle tree notices a loss only after seconds.
+func (m *Mover) checkRoot(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	_ = m.owner.Current().Syncer.RequireRoot(ctx, false, false) // rootLost has the result
 }
 
 func (mv *move) run(ctx context.Context) error {
@@ -109,22 +125,19 @@ func (mv *move) plan(ctx context.Context) (view manifest.View, err error) {
 	if was := s.Places[dir].Mount; mv.opts.Back && len(mountPoint(dir)) < len(was) {
 		return view, refuse("nothing is mounted at %s, where the tree was: mount it first", was)
 	}
-	if r := mv.cfg.Current().Release.Deployment(); r != nil && !mv.opts.Immediate {
-		return view, refuse("a deployment is in progress: `gatesync deploy commit` or `gatesync deploy abort` ends it")
-	}
 	if err := mv.checkApart(dir); err != nil {
 		return view, err
 	}
 	if mv.sw, err = mv.chooseMethod(dir, mv.opts.Link); err != nil {
 		return view, err
 	}
-	mv.sw.Immediate, mv.sw.Standby, mv.sw.Why = mv.opts.Immediate || mv.rootLost(), mv.opts.Standby, mv.opts.Why
+	mv.sw.Immediate, mv.sw.Standby, mv.sw.Why = mv.opts.Immediate || mv.urgent || mv.rootLost(), mv.opts.Standby, mv.opts.Why
 	mv.res.From, mv.res.Method, mv.res.Link = mv.sw.From, mv.sw.Method, mv.sw.Link
-	mv.toGate = mv.gate(ctx, dir)
+	mv.toGate, mv.urgent = mv.gate(ctx, dir), mv.sw.Immediate
 	if !mv.sw.Immediate {
 		mv.poll(ctx, logTimeout, func() bool { _, err := mv.view(); return err == nil })
 	}
-	if view, err = mv.view(); err != nil && mv.sw.Immediate && s.Places[dir].Filled {
+	if view, err = mv.view(); err != nil && mv.sw.Immediate && s.Places[dir].Whole() {
 		view, err = manifest.View{Manifest: manifest.New(), Revision: s.Places[dir].Revision}, nil // the copy is all there is
 	}
 	mv.res.Revision = view.Revision
@@ -139,13 +152,18 @@ func (mv *move) check(view manifest.View) (destination, error) {
 		return d, err
 	}
 	shared := fmt.Sprintf("%s is shared with %s", mv.sw.To, strings.Join(d.users, ", "))
-	switch stays := mv.cfg.Current().Release.Stays(); {
+	switch stays := mv.owner.Current().Release.Stays(); {
 	case mv.cfg.Worktree.Edits != manifest.EditsOffered:
 		return d, refuse("%s, where write: never does not work: set write: any first", shared)
 	case mv.cfg.Tree.Storage == syncer.StorageLocal:
 		return d, refuse("%s, and the tree has storage: local: set it to auto first", shared)
 	case stays != "":
 		return d, refuse("%s, and may have newer files than this node's tree is to get, because %s: move it afterwards", shared, stays)
+	}
+	for _, name := range d.users {
+		if why := mv.owner.HeldOn(name); why != "" {
+			return d, refuse("%s is the tree's directory on %s, where %s: move it afterwards", mv.sw.To, name, why)
+		}
 	}
 	return d, nil
 }
@@ -162,9 +180,9 @@ func (mv *move) enter(ctx context.Context, view manifest.View, source sourceDir)
 	if mv.sw.Method == ByHook && mountID(mv.sw.From) != 0 && !mv.sw.Immediate {
 		mv.pin(mv.sw.From)
 	}
-	before, _ := mv.cfg.Shares().Of(mv.cfg.Self)
+	before, _ := mv.owner.Shares().Of(mv.cfg.Self)
 	since := mv.journal.get().Since
-	err := mv.cfg.Reopen(ctx, func() error { return runSteps(mv.journal.steps(ctx, mv.sw)) })
+	err := mv.owner.Reopen(ctx, mv.kind, func() error { return runSteps(mv.journal.steps(ctx, mv.sw)) })
 	if mv.res.Moved = !mv.journal.get().Since.Equal(since); !mv.res.Moved || !mv.hidden(mv.sw.From) {
 		mv.unpin()
 	}
@@ -175,8 +193,8 @@ func (mv *move) enter(ctx context.Context, view manifest.View, source sourceDir)
 	if !mv.sw.Immediate {
 		mv.takeOver(ctx)
 	}
-	if !mv.opts.Immediate { // a node that waits for the lock must find this one there
-		mv.poll(ctx, announceTimeout, func() bool { now, _ := mv.cfg.Shares().Of(mv.cfg.Self); return now.Nonce != before.Nonce })
+	if !mv.opts.Immediate && mv.owner.Current().Release.CaughtUp() { // a node that waits for the lock must find this one there
+		mv.poll(ctx, announceTimeout, func() bool { now, _ := mv.owner.Shares().Of(mv.cfg.Self); return now.Nonce != before.Nonce })
 	}
 	return nil
 }
@@ -197,7 +215,7 @@ func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDi
 		mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, bringPolicy{newer: returning, parted: parted}, &mv.res)
 		return nil
 	}
-	if mv.sw.Immediate && mv.journal.get().Places[to].Filled {
+	if mv.sw.Immediate && mv.journal.get().Places[to].Whole() {
 		refreshing, cancel := context.WithTimeout(ctx, refreshTimeout)
 		defer cancel()
 		if err := mv.fill(refreshing, to, mv.toGate, &mv.res); err == nil || mv.stillFilled(to) {
@@ -223,7 +241,7 @@ func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDi
 // stillFilled reports whether a directory that could not be brought up to date is the one that was filled.
 func (mv *move) stillFilled(dir string) bool {
 	_, err := vfs.Pass(mv.toGate, "read the marker", func() ([]byte, error) { return vfs.MarkerOf(dir) }, nil)
-	return err == nil && mv.journal.get().Places[dir].Filled
+	return err == nil && mv.journal.get().Places[dir].Whole()
 }
 
 // settle gives the tree some time to commit its edits, and to judge the files that it has displaced.
@@ -231,7 +249,7 @@ func (mv *move) settle(ctx context.Context) {
 	if mv.sw.Immediate {
 		return
 	}
-	t := mv.cfg.Current()
+	t := mv.owner.Current()
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	if t.Release.Status().Hold == nil { // edits wait for the end of a hold
@@ -263,7 +281,7 @@ func (mv *move) takeOver(ctx context.Context) {
 
 // finish waits until the tree works in the new directory, and the gateway has loaded it.
 func (mv *move) finish(ctx context.Context) error {
-	t := mv.cfg.Current()
+	t := mv.owner.Current()
 	if mv.sw.Immediate {
 		mv.res.warn("%s could not be read, so writes there that no node had read are not in the new directory", mv.sw.From)
 	}

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
-	"sync"
+	"time"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/trees"
@@ -20,7 +22,27 @@ import (
 	"github.com/gatesync/gatesync/wait"
 )
 
-// Config holds the settings and the dependencies of a Mover.
+// Owner is the supervisor of the tree.
+type Owner interface {
+	operation.Admitter
+	// Reopen closes the tree, calls between, and opens the tree again in any case.
+	Reopen(turn context.Context, k operation.Kind, between func() error) error
+	// Current returns the tree that was opened last.
+	Current() *trees.Tree
+	Settings() config.Tree
+	DeleteLimit() manifest.DeleteLimit
+	// RequestApply makes the hooks run at the next opening.
+	RequestApply() error
+	// Reserved returns the node's other directories, by what they are.
+	Reserved() map[string]string
+	Shares() cluster.Shares
+	// Running returns the name of another member, and reports whether it runs.
+	Running(cluster.NodeID) (name string, ok bool)
+	// HeldOn describes the hold or the deployment of the tree on another member. It returns "" if there is none.
+	HeldOn(name string) string
+}
+
+// Config holds the settings of one opening of the tree.
 type Config struct {
 	Tree    config.Tree
 	DataDir string
@@ -28,59 +50,59 @@ type Config struct {
 	// Worktree has the settings for every directory of the tree, without a root and records.
 	Worktree    worktree.Config
 	RootOptions vfs.Options
-	MaxDelete   manifest.DeleteLimit
 	Launcher    string
-
-	// Current returns the tree that was opened last.
-	Current func() *trees.Tree
-	// Reopen closes the tree, calls between, and opens the tree again in any case.
-	Reopen func(ctx context.Context, between func() error) error
-	// Reserved returns the node's other directories, by what they are.
-	Reserved func() map[string]string
-	Shares   func() cluster.Shares
-	// Running returns the name of another member, and reports whether it runs.
-	Running func(cluster.NodeID) (name string, ok bool)
-	Carrier syncer.Carrier
-	Logger  *slog.Logger
+	Carrier     syncer.Carrier
+	Logger      *slog.Logger
 }
 
 // Mover moves one tree.
 type Mover struct {
-	cfg     Config
+	owner   Owner
 	journal *journal
 	moved   wait.Signal
 
-	// turn has a token while no directory is being worked on. Its holder owns the fields below.
-	turn   chan struct{}
+	// These belong to the operation that has the turn.
+	cfg    Config
 	gates  map[string]*vfs.Gate
 	pinned *pinnedRoot
 	dryRun bool
-
-	mu    sync.Mutex
-	yield context.CancelFunc // ends the work that has the turn, unless that is a move
-	stop  context.CancelFunc // ends it in any case
+	urgent bool
 }
 
-// New reads where a tree is. Recover must run before the tree is opened.
-func New(cfg Config) (*Mover, error) {
-	m := &Mover{cfg: cfg, moved: wait.NewSignal(), turn: make(chan struct{}, 1), gates: map[string]*vfs.Gate{}, yield: func() {}}
-	m.stop = m.yield
-	m.turn <- struct{}{}
+// New reads where a tree is. Configure and Recover must run before each opening of the tree.
+func New(owner Owner, dataDir, bootID string) (*Mover, error) {
+	m, t := &Mover{owner: owner, moved: wait.NewSignal(), gates: map[string]*vfs.Gate{}}, owner.Settings()
 	m.journal = &journal{
-		data: datadir.Dir(cfg.DataDir), tree: cfg.Tree.Name, path: cfg.Tree.Path, boot: cfg.Worktree.BootID, hook: m.runSwitchHook,
+		data: datadir.Dir(dataDir), tree: t.Name, path: t.Path, boot: bootID, hook: m.runSwitchHook, requestApply: owner.RequestApply,
 	}
 	return m, m.journal.load()
 }
 
-// Interrupted reports whether Recover has to change the tree's records.
+// Configure sets the settings of the next opening. The tree must be closed.
+func (m *Mover) Configure(cfg Config) { m.cfg = cfg }
+
+// Close closes the directories that the tree has left. No operation may run any more.
+func (m *Mover) Close() { m.unpin() }
+
+// Interrupted reports whether a move is neither complete nor undone.
 func (m *Mover) Interrupted() bool { return m.journal.get().Switch != nil }
 
-// Recover completes or undoes an interrupted move. After a reboot it also repeats hooks.switch, because
-// a mount does not last. The tree must be closed.
-func (m *Mover) Recover(ctx context.Context) error {
-	if err := m.journal.recover(ctx); err != nil {
-		return fmt.Errorf("tree %s: complete the interrupted move: %w", m.cfg.Tree.Name, err)
+// Recover completes or undoes an interrupted move, and follows a path that was switched by hand. It
+// closes records before it changes their file. The tree must be closed.
+func (m *Mover) Recover(ctx context.Context, records io.Closer) error {
+	if m.Interrupted() {
+		if err := errors.Join(records.Close(), m.journal.recover(ctx)); err != nil {
+			return fmt.Errorf("tree %s: complete the interrupted move: %w", m.cfg.Tree.Name, err)
+		}
 	}
+	if err := m.repeatSwitch(ctx); err != nil {
+		return err
+	}
+	return m.followPath(ctx, records)
+}
+
+// repeatSwitch runs hooks.switch again after a reboot, because a mount does not last.
+func (m *Mover) repeatSwitch(ctx context.Context) error {
 	s := m.journal.get()
 	if s.HookBoot == "" || s.HookBoot == m.journal.boot || m.cfg.Tree.Hooks.Switch == "" || s.Directory == s.Home {
 		return nil
@@ -98,12 +120,14 @@ type Location struct {
 	Root, HookPath string
 	// Moved is true if the tree has ever moved. Away is true while it is not in its first directory.
 	Moved, Away bool
+	// Since is when it has moved last.
+	Since time.Time
 }
 
 // Location returns how the tree is to be opened now.
 func (m *Mover) Location() Location {
 	s := m.journal.get()
-	at := Location{Root: cmp.Or(s.Root, s.Path), Moved: s.Home != "", Away: s.Directory != s.Home}
+	at := Location{Root: cmp.Or(s.Root, s.Path), Moved: s.Home != "", Away: s.Directory != s.Home, Since: s.Since}
 	if at.HookPath = at.Root; s.Covered {
 		at.HookPath = s.Path
 	}
@@ -113,32 +137,9 @@ func (m *Mover) Location() Location {
 // State returns where the tree is and where it has been.
 func (m *Mover) State() State {
 	s := m.journal.get()
-	s.Directory, s.Places = Resolve(cmp.Or(s.Root, s.Path)), maps.Clone(s.Places)
+	dir := Resolve(cmp.Or(s.Root, s.Path))
+	s.Directory, s.Standby, s.Places = dir, s.Standby && dir == s.Directory, maps.Clone(s.Places)
 	return s.State
-}
-
-// take waits for the turn. A move ends the work that has it, unless that is another move.
-func (m *Mover) take(ctx context.Context, move bool) (_ context.Context, release func(), err error) {
-	if move {
-		m.mu.Lock()
-		m.yield()
-		m.mu.Unlock()
-	}
-	select {
-	case <-ctx.Done():
-		return nil, nil, ctx.Err()
-	case <-m.turn:
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.stop = cancel; !move {
-		m.yield = cancel
-	}
-	return ctx, func() {
-		cancel()
-		m.turn <- struct{}{}
-	}, nil
 }
 
 // gate returns the gate for a directory, which gives up soon after ctx has ended. A gate with a stuck
@@ -167,39 +168,17 @@ func (m *Mover) openCopy(dir string, gate *vfs.Gate, claim bool) (*worktree.Copy
 	return worktree.OpenCopy(cfg, manifest.OrderOf(m.cfg.Tree.Preset), remote(dir), claim)
 }
 
-// Movers has the Mover of each tree that was opened. The zero value has none. It is safe for concurrent use.
-type Movers struct {
-	mu     sync.Mutex
-	byTree map[string]*Mover
-}
+// Finder returns the Mover of a tree, or nil if the tree was never open.
+type Finder interface{ Mover(tree string) *Mover }
 
-// Add adds the Mover of a tree that is open.
-func (s *Movers) Add(m *Mover) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.byTree == nil {
-		s.byTree = map[string]*Mover{}
-	}
-	s.byTree[m.cfg.Tree.Name] = m
-}
+// Movers asks the supervisors for their Movers. The zero value and nil have none.
+type Movers struct{ Finder Finder }
 
-// Remove removes the Mover of a tree that is closed.
-func (s *Movers) Remove(tree string) {
-	if s == nil {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.byTree, tree)
-}
-
-// Of returns the Mover of a tree. A nil Movers has none.
+// Of returns the Mover of a tree.
 func (s *Movers) Of(tree string) (*Mover, bool) {
-	if s == nil {
+	if s == nil || s.Finder == nil {
 		return nil, false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	m, ok := s.byTree[tree]
-	return m, ok
+	m := s.Finder.Mover(tree)
+	return m, m != nil
 }

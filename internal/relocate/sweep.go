@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -32,14 +33,6 @@ const (
 
 // Run carries writes to directories that the tree has left over to the tree, until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
-	defer func() {
-		m.mu.Lock()
-		m.stop() // a move may wait for the hooks of the closed tree
-		m.mu.Unlock()
-		<-m.turn
-		m.unpin()
-		m.turn <- struct{}{}
-	}()
 	for {
 		var due <-chan time.Time
 		for _, p := range m.journal.get().Places {
@@ -59,7 +52,7 @@ func (m *Mover) Run(ctx context.Context) {
 
 // follow sweeps each directory that is followed.
 func (m *Mover) follow(ctx context.Context) {
-	ctx, release, err := m.take(ctx, false)
+	ctx, release, err := m.owner.Admit(ctx, operation.Copy)
 	if err != nil {
 		return
 	}
@@ -87,7 +80,7 @@ func (m *Mover) follow(ctx context.Context) {
 // Collect saves what a directory that the tree has left has, and the history lacks, as conflicts. It
 // changes no file there. Nodes that still use the directory propose its edits themselves.
 func (m *Mover) Collect(ctx context.Context, dir string) (Result, error) {
-	ctx, release, err := m.take(ctx, false)
+	ctx, release, err := m.owner.Admit(ctx, operation.Copy)
 	if err != nil {
 		return Result{}, err
 	}
@@ -101,7 +94,7 @@ func (m *Mover) Collect(ctx context.Context, dir string) (Result, error) {
 	if err == nil && len(open) > 0 {
 		err = fmt.Errorf("%q cannot be read yet", open[0])
 	}
-	return res, err
+	return res, operation.Explain(ctx, err)
 }
 
 // sweep takes over what has changed in a directory since the tree left it, or since the last sweep. It
@@ -187,7 +180,7 @@ func (s *sweeper) run(ctx context.Context) error {
 	}
 	// Later deletions are somebody's clean-up, and so are many at once.
 	deletions = slices.DeleteFunc(deletions, func(v worktree.Surveyed) bool { return s.copy.Held(v.Path) })
-	mass := len(deletions) > 1 && len(deletions) == s.copy.Known() || s.m.cfg.MaxDelete.Exceeded(len(deletions), s.copy.Known())
+	mass := len(deletions) > 1 && len(deletions) == s.copy.Known() || s.m.owner.DeleteLimit().Exceeded(len(deletions), s.copy.Known())
 	if s.place.Followed && !s.place.Swept && !s.shared && !mass {
 		slices.Reverse(deletions) // a directory after what is in it
 		edits = append(deletions, edits...)
@@ -204,7 +197,7 @@ func (s *sweeper) run(ctx context.Context) error {
 
 // takeOver carries one difference over to the tree, or saves it as a conflict.
 func (s *sweeper) takeOver(ctx context.Context, v worktree.Surveyed) (u loop.Update, done bool) {
-	cfg, t := s.m.cfg, s.m.cfg.Current()
+	cfg, t := s.m.cfg, s.m.owner.Current()
 	if v.Entry.HasContent() {
 		obs, err := s.copy.Keep(ctx, v.Path)
 		if err != nil || obs.Result != loop.Seen {

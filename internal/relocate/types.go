@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -16,7 +17,8 @@ type State struct {
 	// Since is when the last move happened, and Why is the reason that its caller gave.
 	Since time.Time `json:"since,omitzero"`
 	Why   string    `json:"why,omitempty"`
-	// Standby is true if the last move had Options.Standby. Options.Back then returns to Previous.
+	// Standby is true if the last move had Options.Standby, and the tree's path still leads there.
+	// Options.Back then returns to Previous.
 	Standby bool `json:"standby,omitempty"`
 	// Places has the other directories that this node has filled or left.
 	Places map[string]Place `json:"places,omitempty"`
@@ -43,6 +45,9 @@ type Place struct {
 	Swept    bool `json:"swept,omitempty"`
 }
 
+// Whole reports whether the directory has had the whole tree, as a copy or as the tree's local directory.
+func (p Place) Whole() bool { return p.Filled || !p.Left.IsZero() && !p.Remote }
+
 // Options describes one move.
 type Options struct {
 	// Dir is the absolute path of the new directory. Back selects State.Previous instead.
@@ -58,6 +63,19 @@ type Options struct {
 	// Standby and Why are recorded in the State.
 	Standby bool   `json:"-"`
 	Why     string `json:"-"`
+}
+
+// Kind returns the operation that a move is. lost is true if the tree's directory cannot be used.
+func (o Options) Kind(lost bool) operation.Kind {
+	switch {
+	case o.Immediate && o.DryRun:
+		return operation.Copy
+	case o.Immediate:
+		return operation.Failover
+	case lost:
+		return operation.Rescue
+	}
+	return operation.Move
 }
 
 // Result describes a move, or an update of a copy.

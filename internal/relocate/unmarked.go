@@ -19,7 +19,7 @@ func (m *Mover) collectUnmarked(ctx context.Context, dir string, gate *vfs.Gate,
 		return err
 	}
 	defer gate.Close("close", root.Close) //nolint:errcheck // a directory has no unwritten data
-	tree := m.cfg.Current().Syncer.Worktree()
+	tree := m.owner.Current().Syncer.Worktree()
 	for dirs := []manifest.Path{""}; len(dirs) > 0; dirs = dirs[1:] {
 		entries, err := list(gate, root, dirs[0])
 		if err != nil {
@@ -59,7 +59,7 @@ func (m *Mover) saveFile(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry
 		Kind: manifest.File, Mode: uint32(e.Mode().Perm()) & worktree.DefaultModeMask,
 		Size: ref.Size, Digest: ref.Digest, MTime: e.ModTime().UnixNano(),
 	}
-	c, err := m.cfg.Current().Syncer.Worktree().KeepAside(loop.Keep{Path: p, Aside: loop.Aside{Lost: lost, Why: why}})
+	c, err := m.owner.Current().Syncer.Worktree().KeepAside(loop.Keep{Path: p, Aside: loop.Aside{Lost: lost, Why: why}})
 	if err == nil && c.ID != "" {
 		res.Conflicts = append(res.Conflicts, string(p))
 	}

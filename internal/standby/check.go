@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -34,4 +35,14 @@ func checkLocal(dir string) error {
 		return fmt.Errorf("%s is on a file server itself: set standby to a directory on a local disk", dir)
 	}
 	return nil
+}
+
+// SwitchRisk says what harm a switch of the gateway's path does with these settings, and how to avoid it.
+// It returns "" if none is known.
+func SwitchRisk(t config.Tree) string {
+	if !manifest.Refuses(t.Preset) || t.Hooks.Switch != "" || strings.Contains(t.Hooks.Apply, "restart") {
+		return ""
+	}
+	return "a WSO2 gateway renames its APIs to .back if its link is switched while it runs, and no hook restarts it: " +
+		"stop it for a move, and set hooks.switch for a standby copy (docs/shared-mounts.md#stop-the-gateway-for-a-switch)"
 }

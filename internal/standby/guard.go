@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
@@ -53,16 +54,30 @@ type Status struct {
 	Returns  bool   // the node goes back by itself
 }
 
-// Guard runs the standby copy of one tree. Set the exported fields, and call Run once.
-type Guard struct {
-	Dir    string // of the copy
-	Policy Policy
-	// Open returns the tree's Mover, or nil while the tree is not open.
-	Open   func() Mover
-	Facts  func() TreeFacts
-	Logger *slog.Logger
+// Owner is the supervisor of the tree.
+type Owner interface {
+	Settings() config.Tree
+	// Mover returns nil until the tree was opened.
+	Mover() Mover
+	Facts() TreeFacts
+}
 
-	mover   Mover
+// Guard runs the standby copy of one tree, whenever its settings name one.
+type Guard struct {
+	owner  Owner
+	logger *slog.Logger
+	watch
+
+	mu     sync.Mutex
+	status Status
+}
+
+// New returns the Guard of a tree.
+func New(owner Owner, logger *slog.Logger) *Guard { return &Guard{owner: owner, logger: logger} }
+
+// watch is what the steps have learned about one copy.
+type watch struct {
+	dir     string
 	filling bool // the first copy may still lack ignored files
 	state   State
 	prober  *prober
@@ -72,9 +87,6 @@ type Guard struct {
 	updates pacer
 	collect pacer
 	trouble [jobKinds]string
-
-	mu     sync.Mutex
-	status Status
 }
 
 // Status returns the result of the last step. It is safe for concurrent use.
@@ -82,30 +94,32 @@ func (g *Guard) Status() Status {
 	g.mu.Lock()
 	s := g.status
 	g.mu.Unlock()
-	s.Dir = g.Dir
-	mover := g.Open()
+	t, mover := g.owner.Settings(), g.owner.Mover()
+	if s.Dir != t.Standby {
+		s = Status{Dir: t.Standby}
+	}
 	if mover == nil {
 		return s
 	}
 	at := mover.State()
-	if active := g.active(at); active != s.Active { // the tree has moved since that step
-		s = Status{Dir: g.Dir, Active: active, Complete: true}
+	if active := onCopy(at, s.Dir); active != s.Active { // the tree has moved since that step
+		s = Status{Dir: s.Dir, Active: active, Complete: true}
 	}
 	if s.Active {
 		s.Complete, s.Current, s.Since, s.Mount = true, true, at.Since, at.Previous
-		s.Why, s.Returns = cmp.Or(at.Why, "a command has moved the tree"), at.Standby && g.Policy.Return > 0
+		s.Why, s.Returns = cmp.Or(at.Why, "a command has moved the tree"), at.Standby && t.StandbyReturn > 0
 	}
 	return s
 }
 
-// active reports whether the tree is on the copy, after a switch or a command.
-func (g *Guard) active(at relocate.State) bool {
-	return at.Standby || at.Directory == relocate.Resolve(g.Dir)
+// onCopy reports whether the tree's path leads to the copy, after a switch or a command.
+func onCopy(at relocate.State, dir string) bool {
+	return at.Standby || at.Directory == relocate.Resolve(dir)
 }
 
 // complete reports whether the copy has held the whole tree. A copy that the tree has left has.
 func (g *Guard) complete(at relocate.State, health Health) bool {
-	switch place := at.Places[relocate.Resolve(g.Dir)]; {
+	switch place := at.Places[relocate.Resolve(g.dir)]; {
 	case !place.Left.IsZero():
 		return true
 	case !place.Filled:
@@ -116,31 +130,33 @@ func (g *Guard) complete(at relocate.State, health Health) bool {
 	return !g.filling
 }
 
-// Run works until ctx ends.
-func (g *Guard) Run(ctx context.Context) error {
+// Run works until ctx ends. The tree must have been opened.
+func (g *Guard) Run(ctx context.Context) {
 	defer g.stopJob()
 	periodic.Every(ctx, StepInterval, func() { g.step(ctx) })
-	return nil
 }
 
 // step probes the mount, and starts the work that is due. Work runs beside the steps, one job at a time.
 func (g *Guard) step(ctx context.Context) {
-	if g.mover == nil {
-		if g.mover = g.Open(); g.mover == nil {
-			return
-		}
+	t := g.owner.Settings()
+	if t.Standby != g.dir {
+		g.stopJob()
+		g.watch = watch{dir: t.Standby}
+	}
+	if g.dir == "" {
+		return
 	}
 	g.reapJob()
-	at, tree := g.mover.State(), g.Facts()
+	at, tree := g.owner.Mover().State(), g.owner.Facts()
 	if !at.Since.Equal(g.moved) {
 		g.moved, g.known, g.updates, g.collect, g.trouble = at.Since, sample{}, pacer{}, pacer{}, [jobKinds]string{}
 	}
 	health := g.health(at, tree)
-	in := Input{Now: time.Now(), Health: health, Active: g.active(at), Complete: g.complete(at, health)}
-	if !g.mover.State().Since.Equal(at.Since) { // the probe was of a directory that the tree has left
+	in := Input{Now: time.Now(), Health: health, Active: onCopy(at, g.dir), Complete: g.complete(at, health)}
+	if !g.owner.Mover().State().Since.Equal(at.Since) { // the probe was of a directory that the tree has left
 		return
 	}
-	policy := g.Policy
+	policy := Policy{After: t.StandbyDelay(), Return: t.StandbyReturn.Std()}
 	if !at.Standby {
 		policy.Return = 0 // what a command has moved stays
 	}
@@ -155,7 +171,7 @@ func (g *Guard) step(ctx context.Context) {
 		g.startSwitch(ctx, in.Health)
 	case action == Return:
 		g.startReturn(ctx)
-	case !in.Active && in.Health == Healthy && !tree.Deploying && g.updates.due(in.Now, tree.Revision):
+	case !in.Active && in.Health == Healthy && g.updates.due(in.Now, tree.Revision):
 		g.startUpdate(ctx, tree.Revision)
 	case in.Active && in.Health == Healthy && at.Standby && g.state.Answering >= backTime && g.collect.due(in.Now, 0):
 		g.startCollect(ctx, at.Previous)
@@ -165,7 +181,7 @@ func (g *Guard) step(ctx context.Context) {
 
 // health probes the tree's directory on the mount.
 func (g *Guard) health(at relocate.State, tree TreeFacts) Health {
-	dir, active := at.Directory, g.active(at)
+	dir, active := at.Directory, onCopy(at, g.dir)
 	if active {
 		dir = at.Previous
 	}
@@ -188,7 +204,8 @@ func (g *Guard) health(at relocate.State, tree TreeFacts) Health {
 
 func (g *Guard) publish(in Input, tree TreeFacts) {
 	s := Status{
-		Active: in.Active, Complete: in.Complete, Current: in.Complete && g.updates.has(tree.Revision), Returns: g.Policy.Return > 0,
+		Active: in.Active, Complete: in.Complete, Current: in.Complete && g.updates.has(tree.Revision),
+		Dir: g.dir, Returns: g.owner.Settings().StandbyReturn > 0,
 		Stalled: !in.Active && in.Health == Unreachable && g.state.Failing >= stallTime,
 		Back:    in.Active && g.state.Answering >= backTime,
 	}

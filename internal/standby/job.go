@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -66,7 +67,7 @@ func (g *Guard) reapJob() {
 		return
 	}
 	g.stopJob()
-	if errors.Is(j.err, context.Canceled) { // by a move
+	if operation.GaveWay(j.err) && j.kind != switchJob {
 		return
 	}
 	if j.ended != nil {
@@ -77,7 +78,7 @@ func (g *Guard) reapJob() {
 		trouble = j.err.Error()
 	}
 	if trouble != "" && trouble != g.trouble[j.kind] {
-		g.Logger.Warn("standby has failed, and tries again", "err", j.err)
+		g.logger.Warn("standby has failed, and tries again", "err", j.err)
 	}
 	g.trouble[j.kind] = trouble
 }
@@ -87,14 +88,14 @@ func (g *Guard) startUpdate(ctx context.Context, revision manifest.Revision) {
 	g.trouble[switchJob], g.trouble[returnJob] = "", "" // the tree is on a healthy mount
 	ran := false
 	g.start(ctx, updateJob, func(ctx context.Context) error {
-		if err := checkLocal(g.Dir); err != nil {
+		if err := checkLocal(g.dir); err != nil {
 			return err
 		}
-		result, err := g.mover.Keep(ctx, g.Dir)
+		result, err := g.owner.Mover().Keep(ctx, g.dir)
 		if ran = err == nil; !ran {
 			return failure("update the copy", err)
 		}
-		if _, err := g.mover.Move(ctx, relocate.Options{Dir: g.Dir, Immediate: true, DryRun: true}); err != nil {
+		if _, err := g.owner.Mover().Move(ctx, relocate.Options{Dir: g.dir, Immediate: true, DryRun: true}); err != nil {
 			return failure("switch to the copy when the mount fails", err)
 		}
 		if len(result.Warnings) > 0 {
@@ -108,19 +109,19 @@ func (g *Guard) startUpdate(ctx context.Context, revision manifest.Revision) {
 }
 
 func (g *Guard) startSwitch(ctx context.Context, health Health) {
-	g.Logger.Warn("switching to the standby copy", "why", health.String(), "for", g.state.Failing.Round(time.Second).String(), "dir", g.Dir)
+	g.logger.Warn("switching to the standby copy", "why", health.String(), "for", g.state.Failing.Round(time.Second).String(), "dir", g.dir)
 	g.start(ctx, switchJob, func(ctx context.Context) error {
-		_, err := g.mover.Move(ctx, relocate.Options{Dir: g.Dir, Immediate: true, Standby: true, Why: health.String()})
+		_, err := g.owner.Mover().Move(ctx, relocate.Options{Dir: g.dir, Immediate: true, Standby: true, Why: health.String()})
 		return failure("switch to the copy", err)
 	})
 }
 
 func (g *Guard) startReturn(ctx context.Context) {
-	g.Logger.Info("going back to the mount", "answered_for", g.state.Answering.Round(time.Second).String())
+	g.logger.Info("going back to the mount", "answered_for", g.state.Answering.Round(time.Second).String())
 	g.start(ctx, returnJob, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 		defer cancel()
-		_, err := g.mover.Move(ctx, relocate.Options{Back: true, Why: "the mount answers again"})
+		_, err := g.owner.Mover().Move(ctx, relocate.Options{Back: true, Why: "the mount answers again"})
 		return failure("go back to the mount", err)
 	})
 }
@@ -128,9 +129,9 @@ func (g *Guard) startReturn(ctx context.Context) {
 // startCollect is repeated, because a write that hung in the mount can end late. Each edit is saved once.
 func (g *Guard) startCollect(ctx context.Context, dir string) {
 	g.start(ctx, collectJob, func(ctx context.Context) error {
-		result, err := g.mover.Collect(ctx, dir)
+		result, err := g.owner.Mover().Collect(ctx, dir)
 		if n := len(result.Conflicts); n > 0 {
-			g.Logger.Warn("the mount has edits that no node had read; they are saved as conflicts", "files", n)
+			g.logger.Warn("the mount has edits that no node had read; they are saved as conflicts", "files", n)
 		}
 		return failure("read what was written on the mount", err)
 	}).ended = func(took time.Duration, err error) { g.collect = paced(time.Now(), took, 0, err) }

@@ -26,6 +26,7 @@ const (
 type sample struct {
 	vfs.DirProbe
 	missing bool  // the mount answers, and does not have the directory
+	orphan  bool  // the directory above it is missing, too
 	err     error // the mount does not answer
 }
 
@@ -55,7 +56,7 @@ func (p *prober) probe() sample {
 
 // read probes the directory, or the nearest one above it that exists.
 func (p *prober) read() (s sample, err error) {
-	for dir := p.dir; ; dir, s.missing = filepath.Dir(dir), true {
+	for dir := p.dir; ; dir, s.missing, s.orphan = filepath.Dir(dir), true, s.missing {
 		s.DirProbe, err = vfs.ProbeDir(dir, maxProbeNames)
 		if absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR); !absent || dir == filepath.Dir(dir) {
 			return s, err
@@ -81,7 +82,7 @@ func (s sample) inUse(known sample, tree TreeFacts) Health {
 		return Unreachable
 	case remounted && (known.remote() && !s.remote() || !s.missing && s.Identity.DiffersFrom(known.Identity)):
 		return Unmounted
-	case tree.Deploying:
+	case tree.Deploying && !s.orphan: // its programs may empty or replace the directory
 		return Healthy
 	case s.missing || s.empty() && tree.HasFiles:
 		return Empty

@@ -11,8 +11,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -33,7 +33,10 @@ func (s *localService) BeginDeployment(ctx context.Context, req *pb.BeginDeploym
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(o.Timeout, minBeginTimeout))
 	defer cancel()
-	r, base, err := t.Deployer.Begin(ctx, o, func(ctx context.Context) error { return s.catchUp(ctx, t) })
+	r, base, err := t.Deployer.Begin(ctx, o, func(ctx context.Context) error { return s.catchUp(ctx, t.Config.Name) })
+	if hold := t.Release.Status().Hold; operation.GaveWay(err) && hold != nil && hold.Deployment == nil {
+		err = fmt.Errorf("it is held at revision %d: `gatesync hold --end %s` ends that", hold.Revision, t.Config.Name)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot begin a deployment in tree %s: %w", t.Config.Name, err)
 	}
@@ -58,14 +61,15 @@ func (s *localService) deploymentProposal(ctx context.Context, h *pb.ProposalHea
 }
 
 // catchUp commits the edits of a tree, and waits until it has the newest revision and its hooks have run.
-func (s *localService) catchUp(ctx context.Context, t *trees.Tree) error {
-	if hold := t.Release.Status().Hold; hold != nil {
-		return fmt.Errorf("it is held at revision %d: `gatesync hold --end %s` ends that", hold.Revision, t.Config.Name)
+func (s *localService) catchUp(ctx context.Context, name string) error {
+	t, err := s.cfg.Trees.Await(ctx, name) // it may have been opened again before the deployment got its turn
+	if err != nil {
+		return err
 	}
 	find := func(ctx context.Context) *pb.Obstacle {
 		return cmp.Or(settleObstacle(ctx, s.cfg.Log, t), followObstacle(ctx, s.cfg.Log, t))
 	}
-	err := s.whileQuorum(ctx, func(ctx context.Context) error {
+	err = s.whileQuorum(ctx, func(ctx context.Context) error {
 		return untilObstacle(ctx, find, func(ctx context.Context) error {
 			if err := t.Syncer.Settle(ctx); err != nil {
 				return err

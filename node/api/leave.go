@@ -186,7 +186,7 @@ func (s *localService) commitEdits(ctx context.Context) error {
 
 func (s *localService) commitTreeEdits(ctx context.Context, t *trees.Tree) error {
 	obstacle := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
-	if err := untilObstacle(ctx, obstacle, t.Syncer.Settle); err != nil {
+	if err := untilObstacle(ctx, obstacle, t.Settle); err != nil {
 		if why := unfinished(ctx, t); why != "" && !isObstacle(err) {
 			return errors.New(why)
 		}

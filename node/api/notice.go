@@ -27,7 +27,7 @@ func notice(ctx context.Context, list []*trees.Tree) error {
 	g, gctx := errgroup.WithContext(ctx)
 	for _, t := range list {
 		g.Go(func() error {
-			err := t.Syncer.Notice(gctx)
+			err := t.Follow(gctx, func(ctx context.Context, t *trees.Tree) error { return t.Syncer.Notice(ctx) })
 			if errors.Is(err, context.DeadlineExceeded) {
 				return fmt.Errorf("scanning tree %s takes too long: see `gatesync status`, and try again", t.Config.Name)
 			}

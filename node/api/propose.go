@@ -365,7 +365,7 @@ func (p *proposal) permit(ctx context.Context) error {
 		}
 		return nil
 	}
-	err := p.tree.Release.Permit(ctx, p.changes)
+	err := p.tree.Follow(ctx, func(ctx context.Context, t *trees.Tree) error { return t.Release.Permit(ctx, p.changes) })
 	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("%w (if the check is wrong, `publish`, `rollback` and `revert` skip it with --no-check)", err)
 	}

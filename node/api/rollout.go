@@ -21,7 +21,7 @@ func (p *proposal) rollout() (*manifest.RolloutRules, error) {
 	case p.header.GetAtOnce():
 		return nil, nil
 	case p.header.GetRollout() == nil:
-		return p.tree.Config.Rollout.Rules(), nil
+		return p.tree.Release.Rollout(), nil
 	}
 	rules := proto.ToRolloutRules(p.header.GetRollout())
 	return &rules, p.of.rolloutsKnown()

@@ -23,9 +23,10 @@ type checker struct {
 	mount   *vfs.Gate     // for reads in the tree
 	turn    chan struct{} // has a token while no check runs
 
-	mu    sync.Mutex // of copy
-	copy  *checkout.Copy
-	local localFiles
+	mu     sync.Mutex // of copy
+	copy   *checkout.Copy
+	local  localFiles
+	closed bool // the next opening of the tree uses the copy's directory
 }
 
 func newJudge(cfg Config) *checker {
@@ -78,6 +79,9 @@ func (j *checker) probe(ctx context.Context, m *manifest.Manifest) {
 
 // open makes the copy if there is none. The caller holds the lock.
 func (j *checker) open() (err error) {
+	if j.closed {
+		return errClosed
+	}
 	if j.copy == nil {
 		if j.copy, err = checkout.OpenCopy(j.cfg.Copy); err != nil {
 			return err
@@ -112,7 +116,7 @@ func (j *checker) prepare(ctx context.Context, m *manifest.Manifest) error {
 func (j *checker) close() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.copy != nil {
+	if j.closed = true; j.copy != nil {
 		_ = errors.Join(j.starter.view.Unlink(), j.copy.Close()) // the next start removes what is left
 		j.copy = nil
 	}

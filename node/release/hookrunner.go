@@ -40,6 +40,7 @@ type hookRunner struct {
 	started chan struct{}  // closed once disk is set
 	disk    placer
 	mount   *vfs.Gate     // for reads in the tree
+	paused  atomic.Bool   // no hook may begin
 	reports atomic.Uint64 // counts the calls of Gate.Placed
 
 	observing chan struct{} // has a token while no observation is under way, so that they arrive in order
@@ -96,7 +97,7 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 		var hook gateway.Hook
 		var askAt time.Time
 		r.with(func(t *gateway.Tracker) {
-			if g.Deployment() == nil { // under the lock, so that awaitIdle sees a hook that has begun before
+			if g.Deployment() == nil && !r.paused.Load() { // under the lock, so that awaitIdle sees a hook that has begun before
 				hook, askAt = t.Next(time.Now(), onTrial)
 			}
 		})

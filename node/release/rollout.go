@@ -18,6 +18,20 @@ func (g *Gate) waits() *manifest.Rollout {
 	return nil
 }
 
+// Rollout returns the rules for changes that are made here, or nil if all nodes take them at once.
+func (g *Gate) Rollout() *manifest.RolloutRules {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.cfg.Rollout
+}
+
+// SetRollout replaces those rules.
+func (g *Gate) SetRollout(rules *manifest.RolloutRules) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.cfg.Rollout = rules
+}
+
 // Propose implements Log. While the tree is held, or waits for a rollout, its edits wait,
 // because it could not take the revision that they make.
 func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
@@ -35,7 +49,7 @@ func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Resu
 	if err := g.awaitRollout(ctx); err != nil {
 		return manifest.Result{}, cluster.NotCommitted(err)
 	}
-	c.Rollout = g.cfg.Rollout
+	c.Rollout = g.Rollout()
 	return g.Log.Propose(ctx, c)
 }
 

@@ -12,7 +12,7 @@ func (r *Report) releaseStatus(ts *status.TreeStatus, t *trees.Tree, is loop.Sta
 	if s := t.Release.Status(); s != (release.Status{}) {
 		ts.Release = &s
 	}
-	if t.Config.Rollout.Rules() != nil {
+	if t.Release.Rollout() != nil {
 		ts.RolloutNeeds = r.rolloutNeeds()
 		if r.allShare(t.Config.Name) {
 			ts.Notices = append(ts.Notices, "all nodes have the same directory, and so each change at the same time: "+

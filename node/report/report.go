@@ -19,6 +19,7 @@ import (
 	"github.com/gatesync/gatesync/node/observer"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/ready"
+	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore"
@@ -79,4 +80,8 @@ type Report struct {
 
 	announced  announcedReadiness
 	lastResort lastResort
+	parts      []func(*status.Status)
 }
+
+// AddPart registers a function that adds a feature's part to each status. Call it before the node runs.
+func (r *Report) AddPart(add func(*status.Status)) { r.parts = append(r.parts, add) }

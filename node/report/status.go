@@ -118,6 +118,9 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 		}
 	}
 	s.Tolerance = s.VotersAlive - machine.Majority(s.Voters)
+	for _, add := range r.parts {
+		add(&s)
+	}
 	return s
 }
 

@@ -234,6 +234,12 @@ type TreeStatus struct {
 	Directory string `json:"directory,omitempty"`
 	// Standby is set if the tree has a standby copy.
 	Standby *StandbyStatus `json:"standby,omitempty"`
+	// Operation names what the tree's supervisor is doing, such as move, failover or deploy.
+	Operation string `json:"operation,omitempty"`
+	// SwitchRisk says what harm a move or a failover would do to the running gateway.
+	SwitchRisk string `json:"switch_risk,omitempty"`
+	// HoldSharedWith names the members that make a hold ineffective, because they have the same directory.
+	HoldSharedWith string `json:"hold_shared_with,omitempty"`
 }
 
 // RulesStatus says how the rules of a tree differ on a member.

@@ -24,6 +24,7 @@ import (
 
 // Tree is one tree of this node, with its settings and its syncer.
 type Tree struct {
+	// Config has the settings with which the tree was opened. Set.Wanted has later changes of live keys.
 	Config config.Tree
 	Syncer *syncer.Syncer
 	Gate   *vfs.Gate // of its root's path

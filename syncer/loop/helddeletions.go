@@ -210,3 +210,10 @@ func heldDeletionReason(notes map[manifest.Path]Note, committed *manifest.Manife
 	}
 	return fmt.Sprintf("%d of %d files disappeared; a release that runs under `gatesync deploy` is not held", held, countLeaves(committed))
 }
+
+// SetDeleteLimit replaces the limit of the deletion guard. As after a restart, a higher one releases nothing that is held.
+func (l *Loop) SetDeleteLimit(limit manifest.DeleteLimit) {
+	if h := &l.deletions.holds; limit != l.cfg.MaxDelete {
+		l.cfg.MaxDelete, *h = limit, heldDeletions{agreed: h.agreed, touched: h.touched}
+	}
+}

@@ -99,6 +99,10 @@ var level = map[string]int{
 	"internal/checkup":      11,
 	"internal/relocate":     6,
 	"internal/standby":      7,
+	"internal/operation":    0,
+	"internal/setting":      0,
+	"internal/treestate":    6,
+	"node/internal/tree":    10,
 }
 
 // layerBreaches reports each import that does not point strictly down. Packages of one

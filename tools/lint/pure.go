@@ -11,7 +11,7 @@ import (
 // pure lists the packages whose decisions must depend on their input alone: the
 // simulator replays them on virtual time, and all nodes must come to the same
 // result.
-var pure = []string{"raftstore/machine", "syncer/loop", "internal/gateway"}
+var pure = []string{"raftstore/machine", "syncer/loop", "internal/gateway", "internal/operation", "internal/setting"}
 
 // outside lists the packages of the standard library, and beside it, that reach
 // the disk, the network or another source of surprise.

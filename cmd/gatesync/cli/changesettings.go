@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/internal/systemd"
+	"github.com/gatesync/gatesync/internal/treestate"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
@@ -34,11 +35,18 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 		before, beforeKeys = after, afterKeys
 	}
 	changed, placed := config.Changed(beforeKeys, afterKeys), otherDirectories(after, before)
-	if err := a.checkChange(ctx, after, changed, placed); err != nil {
+	left := otherDirectories(before, after)
+	if err = a.checkChange(ctx, after, changed, placed); err == nil && local.Absent(ctx, a.dataDir) {
+		err = a.refuseDeployments(left)
+	}
+	if err != nil {
 		return s, false, errors.Join(fmt.Errorf("nothing was changed: %w", err), config.Restore(a.dataDir, text))
 	}
-	for _, t := range otherDirectories(before, after) { // the daemon may be stopped, or be restarted below
-		if err := datadir.Dir(a.dataDir).Detach(t.Name); err != nil {
+	if slices.ContainsFunc(changed, func(key string) bool { return isTreeKey(key, ".standby", ".preset", ".hooks.switch", ".hooks.apply") }) {
+		a.warnOfStandby()
+	}
+	for _, t := range left { // the daemon may be stopped, or be restarted below
+		if err := treestate.Of(a.dataDir, t.Name).Detach(); err != nil {
 			return s, false, errors.Join(err, config.Restore(a.dataDir, text))
 		}
 	}
@@ -47,7 +55,7 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 	}
 	s, err = a.settings(ctx, true)
 	if off := new(local.NotRunningError); errors.As(err, &off) {
-		return s, false, makeDirectories(placed)
+		return s, false, errors.Join(a.forgetRemoved(left, after), makeDirectories(placed))
 	}
 	if err == nil {
 		err = a.checkUsable(ctx, placed)
@@ -56,6 +64,16 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 		return s, true, fmt.Errorf("gatesync.yaml was changed, but the change is not in effect: %w", err)
 	}
 	return s, true, nil
+}
+
+// forgetRemoved ends the holds of those trees that cfg lacks, as a running daemon does.
+func (a *app) forgetRemoved(trees []config.Tree, cfg config.Config) (err error) {
+	for _, t := range trees {
+		if !slices.ContainsFunc(cfg.Trees, func(kept config.Tree) bool { return kept.Name == t.Name }) {
+			err = errors.Join(err, treestate.Of(a.dataDir, t.Name).Remove())
+		}
+	}
+	return err
 }
 
 // otherDirectories returns the trees of cfg that other does not have at the same path.

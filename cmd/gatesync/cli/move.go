@@ -13,7 +13,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/internal/standby"
+	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -70,6 +73,7 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.
 			}
 		}
 		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			a.warnBeforeMove(ctx, c, req)
 			res, err := c.MoveTree(ctx, req)
 			if status.Code(err) == codes.Unavailable && !req.DryRun {
 				return errors.New("the daemon has stopped during the move; its next start completes or undoes the move, " +
@@ -82,6 +86,36 @@ is exchanged with a link. A mount point needs the tree's hooks.switch.
 		})
 	}
 	return a.jsonFlag(cmd)
+}
+
+// warnBeforeMove says what harm a move does to a gateway that runs.
+func (a *app) warnBeforeMove(ctx context.Context, c pb.LocalClient, req *pb.MoveTreeRequest) {
+	s, _ := client.Status(ctx, c) // the move reports a daemon that does not answer
+	for _, t := range s.Trees {
+		implied := len(s.Trees) == 1 || req.GetBack() && t.Standby != nil && t.Standby.Active
+		if t.Name == req.GetTree() || req.GetTree() == "" && implied {
+			a.warnOfSwitch(t.Name, t.SwitchRisk)
+		}
+	}
+}
+
+// warnOfStandby says the same for the trees of the settings file that have a standby copy.
+func (a *app) warnOfStandby() {
+	cfg, err := config.Load(a.dataDir, config.Source{})
+	if err != nil {
+		return // the start of the daemon reports it
+	}
+	for _, t := range datadir.WithClusterRules(cfg).Trees {
+		if t.Standby != "" {
+			a.warnOfSwitch(t.Name, standby.SwitchRisk(t))
+		}
+	}
+}
+
+func (a *app) warnOfSwitch(tree, risk string) {
+	if risk != "" {
+		fmt.Fprintf(a.Stderr, "warning: tree %s: %s\n", tree, risk)
+	}
 }
 
 func (a *app) reportMove(answer *pb.MoveTreeResponse) error {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/internal/treestate"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
@@ -34,6 +36,7 @@ type nodeUse struct {
 	busyAdvice  string        // what to do when turnTimeout has passed
 	keepUser    bool          // root does not switch to the node's user
 	quiet       bool
+	trees       []string // those that the command waits for; none means all
 }
 
 // noDaemonError is the error of a command that ran the node itself.
@@ -107,6 +110,12 @@ func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nod
 	if err != nil {
 		return err
 	}
+	unused := func(t config.Tree) bool {
+		return use.ReadOnly || len(use.trees) > 0 && !slices.Contains(use.trees, t.Name)
+	}
+	if err := a.refuseDeployments(slices.DeleteFunc(slices.Clone(cfg.Trees), unused)); err != nil {
+		return fmt.Errorf("nothing was done, because %w", err)
+	}
 	ctx = remote.WithActor(ctx, a.actor()) // before the process becomes another user
 	if !use.keepUser {
 		if err := a.becomeNodeUser(use.ReadOnly); err != nil {
@@ -122,6 +131,14 @@ func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nod
 		return noDaemonError{a.adviseError(err)}
 	}
 	return nil
+}
+
+// refuseDeployments returns an error if one of these trees has an open deployment. No daemon may be running.
+func (a *app) refuseDeployments(trees []config.Tree) (err error) {
+	for _, t := range trees {
+		err = errors.Join(err, treestate.Of(a.dataDir, t.Name).RefuseDeployment(time.Now()))
+	}
+	return err
 }
 
 // awaitTurn waits for other commands that run the node, and for a daemon that is starting.

@@ -63,7 +63,7 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 			return usage(cmd, fmt.Errorf("--wait=%s: it must not be negative; 0 means no limit", wait))
 		}
 		use := nodeUse{VisitOptions: node.VisitOptions{ReadOnly: dryRun, From: from}, turnTimeout: wait, keepUser: !dryRun, quiet: quiet}
-		if !cmd.Flags().Changed("wait") {
+		if use.trees = trees; !cmd.Flags().Changed("wait") {
 			use.turnTimeout, use.busyAdvice = resyncTurnTimeout, "add --wait to wait until it has ended"
 		}
 		ctx, cancel := context.WithCancel(cmd.Context())

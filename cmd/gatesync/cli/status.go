@@ -229,11 +229,10 @@ func writeTrees(w io.Writer, s status.Status) {
 		if line := locationLine(t); line != "" {
 			fmt.Fprintln(w, line)
 		}
-		if line := diagnosis.Gateway(t); line != "" {
-			fmt.Fprintf(w, "%s: %s\n", t.Name, line)
-		}
-		if line := diagnosis.Standby(t); line != "" {
-			fmt.Fprintf(w, "%s: %s\n", t.Name, line)
+		for _, line := range []string{diagnosis.Operation(t), diagnosis.Gateway(t), diagnosis.Standby(t)} {
+			if line != "" {
+				fmt.Fprintf(w, "%s: %s\n", t.Name, line)
+			}
 		}
 		if line := directionLine(t); line != "" {
 			fmt.Fprintln(w, line)

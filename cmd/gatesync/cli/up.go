@@ -115,6 +115,7 @@ the file. The others wait for that file, and all keep its token valid.`,
 			return err
 		}
 		a.proposeWorkerRole()
+		a.warnOfStandby()
 		if f.service {
 			return a.startService(cmd, f.secret)
 		}

@@ -1,4 +1,4 @@
-package opener
+package tree
 
 import (
 	"github.com/gatesync/gatesync/config"

@@ -1,4 +1,4 @@
-package opener
+package tree
 
 import (
 	"testing"

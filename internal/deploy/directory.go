@@ -1,0 +1,87 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// This file decides whether the tree's directory is still the one that a deployment has written to.
+
+var (
+	errOtherDirectory = errors.New("the tree has another directory than when the deployment began, " +
+		"after a failover, a move or a replacement: deploy again")
+	errEmptied = errors.New("the daemon was restarted during the deployment, and the tree is empty now: " +
+		"deploy again, also if it is to be empty")
+)
+
+// displaced reports whether the tree's directory has a newer generation than a deployment. The record
+// of an older version has none, and belongs to the first.
+func (d *Deployer) displaced(r Record) bool {
+	now, _ := d.cfg.Owner.Generation() // the comparison does not need it stored
+	return now != max(r.Generation, 1)
+}
+
+// requireOwnRoot returns an error unless the directory is the deployment's. One that its programs have
+// swapped in is accepted, and r gets its generation.
+func (d *Deployer) requireOwnRoot(ctx context.Context, r *Record) (err error) {
+	lost := d.tree().RequireRoot(ctx, false, false)
+	switch {
+	case d.displaced(*r):
+		return errOtherDirectory
+	case lost == nil:
+		return nil
+	}
+	if err := d.requireRoot(ctx, *r, false); err != nil {
+		return err
+	}
+	r.Generation, err = d.cfg.Owner.Generation()
+	return err
+}
+
+// checkRead returns an error if the edits that were read may be the loss of the directory.
+func (d *Deployer) checkRead(ctx context.Context, r Record, edits []Edit, base manifest.View) error {
+	if err := d.tree().RequireRoot(ctx, false, false); err != nil {
+		return err
+	}
+	switch {
+	case d.displaced(r):
+		return errOtherDirectory
+	case r.Phase == Open && r.ID != d.begun && empties(edits, base.Manifest):
+		return errEmptied
+	}
+	return nil
+}
+
+// empties reports whether edits leave no file of a tree that had some.
+func empties(edits []Edit, base *manifest.Manifest) bool {
+	gone := map[manifest.Path]bool{}
+	for _, e := range edits {
+		if e.Disk.IsLeaf() || e.Problem != "" {
+			return false
+		}
+		gone[e.Path] = true
+	}
+	had, left := false, false
+	base.All(func(p manifest.Path, n manifest.Node) bool {
+		had, left = had || n.Entry.IsLeaf(), n.Entry.IsLeaf() && !gone[p]
+		return !left
+	})
+	return had && !left
+}
+
+// requireRoot accepts another directory in the place of the root, if it is on the deployment's file system.
+func (d *Deployer) requireRoot(ctx context.Context, r Record, create bool) error {
+	device, err := d.device()
+	same := err == nil && device == r.Device
+	return d.tree().RequireRoot(ctx, same, same && create)
+}
+
+// device returns the file system of the tree's directory. It gives up on a mount that hangs, because a
+// failover waits for it.
+func (d *Deployer) device() (uint64, error) {
+	o := d.cfg.Owner.Opening()
+	return vfs.Pass(o.Mount, "stat", func() (uint64, error) { return deviceOf(o.Path) }, nil)
+}

@@ -1,0 +1,74 @@
+package relocate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+// Strayed reports whether an operator or another program has switched the gateway's path between the
+// mount and the standby copy. The next opening of the tree follows that. It touches no file server.
+func (m *Mover) Strayed() bool {
+	_, strayed := m.journal.get().switchedByHand(m.owner.Settings())
+	return strayed
+}
+
+// switchedByHand describes that switch, and reports whether there was one.
+func (s saved) switchedByHand(t config.Tree) (sw pathSwitch, ok bool) {
+	if s.Switch != nil || t.Standby == "" && !s.Standby {
+		return sw, false
+	}
+	link := cmp.Or(s.Link, s.Path)
+	if s.Home == "" {
+		link = cmp.Or(t.Link, s.Path)
+	}
+	leads, standby := Resolve(link), s.Directory
+	if !s.Standby {
+		standby = Resolve(t.Standby)
+	}
+	if s.HookBoot != "" && s.Root != "" && s.Link == "" { // hooks.switch has replaced no link
+		if !s.Covered || !remote(leads) || remote(s.Directory) {
+			return sw, false
+		}
+		leads = s.Previous // its mount over the path was removed
+	}
+	_, copied := s.Places[standby]
+	switch {
+	case s.Directory == standby && leads == s.Previous: // its files may be old, so the node joins it
+		sw = pathSwitch{From: standby, To: leads, Shared: true}
+	case s.Directory != standby && leads == standby && copied && s.Mirrored != "":
+		sw = pathSwitch{From: s.Mirrored, To: standby, Immediate: true, Standby: true}
+	default:
+		return sw, false
+	}
+	sw.Method, sw.Link, sw.Hooked, sw.Why = ByLink, resolveParent(link), true, "the gateway's path was switched by hand"
+	sw.Remote, sw.Above = remote(sw.From), mountPoint(sw.From)
+	return sw, true
+}
+
+// followPath gives the tree the records of the directory that the gateway was switched to by hand.
+func (m *Mover) followPath(ctx context.Context, records io.Closer) error {
+	sw, strayed := m.journal.get().switchedByHand(m.cfg.Tree)
+	if !strayed {
+		return nil
+	}
+	m.cfg.Logger.Warn("the gateway's path was switched by hand, and the tree follows it", "tree", m.cfg.Tree.Name, "to", sw.To)
+	defer m.moved.Send()
+	if err := errors.Join(records.Close(), runSteps(m.journal.steps(ctx, sw))); err != nil {
+		return fmt.Errorf("tree %s: follow the gateway's path to %s: %w", m.cfg.Tree.Name, sw.To, err)
+	}
+	return nil
+}
+
+// noteMirrored saves which directory the standby copy stands in for. The tree's path no longer tells
+// that once it was switched by hand.
+func (m *Mover) noteMirrored(dir string) error {
+	if m.journal.get().Mirrored == dir {
+		return nil
+	}
+	return m.journal.update(func(s *saved) { s.Mirrored = dir })
+}

@@ -1,0 +1,81 @@
+package setting
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// Effect says what a running daemon needs to apply a changed key.
+type Effect uint8
+
+// The effects.
+const (
+	Live    Effect = iota + 1 // nothing
+	Reopen                    // it closes the tree and opens it again
+	Restart                   // of the daemon
+)
+
+// Table has the keys with each effect.
+type Table map[Effect][]string
+
+// Node returns the table for the keys of a node.
+func Node() Table {
+	return Table{
+		Live: {
+			"http_token", "limit", "voters", "members_max", "reap_after", "leave_on_stop", "forget_after", "notify", "notify_after",
+			"history.keep", "history.revisions", "ready.max_lag", "ready.without_quorum", "log.level",
+			"guard.max_delete.count", "guard.max_delete.percent",
+		},
+		Restart: {
+			"name", "listen", "advertise", "http", "seeds", "share", "ssh", "ssh_targets", "write", "edits", "gateway_role",
+			"cluster_wins", "scan_interval", "scrub", "zone", "free_reserve", "tls.ca", "tls.cert", "tls.key", "tls.lifetime", "log.format",
+		},
+	}
+}
+
+// Tree returns the table for the keys of a tree. None needs a restart.
+func Tree() Table {
+	return Table{
+		Live: {"rollout.canary", "rollout.step", "rollout.health_for", "rollout.on_failure", "standby_after", "standby_return"},
+		Reopen: {
+			"name", "path", "preset", "ignore", "storage", "write", "edits", "nudge", "mode_mask", "owner", "link", "standby",
+			"hooks.check", "hooks.apply", "hooks.health", "hooks.switch", "hooks.timeout", "hooks.health_within", "hooks.health_after",
+			"hooks.pid_file", "hooks.privileged",
+		},
+	}
+}
+
+// TreeOptions returns the keys of a tree that the flag --tree takes as options.
+func TreeOptions() []string {
+	return []string{"preset", "storage", "write", "edits", "link", "standby", "standby_after", "standby_return", "nudge", "ignore"}
+}
+
+// NeedsRestart reports whether a change of a key, such as log.level or trees.server.path, waits for the next start.
+func NeedsRestart(key string) bool { return slices.Contains(Node()[Restart], key) }
+
+// With returns base with the values that other has for these keys.
+func With[T any](base, other T, keys []string) T {
+	for _, key := range keys {
+		Field(&base, key).Set(Field(&other, key))
+	}
+	return base
+}
+
+// Differ reports whether a and b differ in one of these keys. An empty list equals none.
+func Differ[T any](a, b T, keys []string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool {
+		x, y := Field(&a, key), Field(&b, key)
+		return (x.Kind() != reflect.Slice || x.Len()+y.Len() > 0) && !reflect.DeepEqual(x.Interface(), y.Interface())
+	})
+}
+
+// Field returns the field of a struct that a dotted key names by yaml tags. The key must exist.
+func Field[T any](settings *T, key string) reflect.Value {
+	v := reflect.ValueOf(settings).Elem()
+	for name := range strings.SplitSeq(key, ".") {
+		fields := reflect.VisibleFields(v.Type())
+		v = v.Field(slices.IndexFunc(fields, func(f reflect.StructField) bool { return f.Tag.Get("yaml") == name }))
+	}
+	return v
+}

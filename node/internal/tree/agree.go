@@ -1,0 +1,107 @@
+package tree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/node/datadir"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// agree waits until the cluster knows a tree, and returns the values for the marker of its
+// root. The first node that proposes the tree creates it. All other nodes join it.
+func (n *Node) agree(ctx context.Context, name string) (datadir.TreeFile, error) {
+	mine := datadir.TreeFile{Name: name, ID: cluster.NewTreeID(), Generation: 1}
+	if f, ok := n.Record.Tree(name); ok {
+		mine = f
+	}
+	said := false
+	for {
+		for _, t := range n.Log.Trees() {
+			// A tree that has forgotten its past must not follow a log that is still being read.
+			if t.Name != name || mine.Returned && !n.Members.LogRead() {
+				continue
+			}
+			if err := n.awaitFormat(ctx); err != nil {
+				return mine, err
+			}
+			agreed := datadir.TreeFile{
+				Name: name, ID: t.ID, Generation: t.Generation,
+				Made: t.ID == mine.ID && !mine.Returned, Returned: mine.Returned,
+			}
+			return agreed, n.Record.SaveTree(agreed)
+		}
+		// A node that has rejoined does not propose trees, because it knows only those of
+		// an earlier incarnation.
+		err := errUnknownTree
+		if !mine.Returned {
+			err = n.putTree(ctx, mine)
+		}
+		if err != nil {
+			if mine.Returned && n.Members.LogRead() && !said {
+				said = true
+				n.Logger.Warn("the recovered cluster does not know a tree of this node, which leaves it alone: to have it again, add it to gatesync.yaml of another member first", "tree", name)
+			}
+			n.Logger.Debug("cannot add the tree to the cluster yet", "tree", name, "err", err)
+			select {
+			case <-ctx.Done():
+				return mine, ctx.Err()
+			case <-time.After(agreePause(err)):
+			}
+		}
+	}
+}
+
+// awaitFormat waits while the leader is about to raise the log to the format in which trees need no
+// marker file. Otherwise the first tree of a new cluster would have one for a moment.
+func (n *Node) awaitFormat(ctx context.Context) error {
+	changed, stop := n.Log.Watch()
+	defer stop()
+	older := func(m cluster.Member) bool { return m.Format < machine.UnattendedFormat }
+	timeout := time.NewTimer(formatTimeout)
+	defer timeout.Stop()
+	for n.Log.Format() < machine.UnattendedFormat && !slices.ContainsFunc(n.Log.Members(), older) {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-timeout.C:
+			return nil
+		case <-changed:
+		}
+	}
+	return nil
+}
+
+// formatTimeout bounds awaitFormat. A tree that gets a marker file after that loses it later.
+const formatTimeout = 10 * time.Second
+
+// agreePause returns the pause before the next attempt to propose a tree. It is longer
+// after a refusal, because each refused command still takes room in the log.
+func agreePause(err error) time.Duration {
+	var refused *machine.OutcomeError
+	if errors.As(err, &refused) {
+		return 5 * time.Second
+	}
+	return 200 * time.Millisecond
+}
+
+var errUnknownTree = errors.New("the recovered cluster does not know this tree")
+
+func (n *Node) putTree(ctx context.Context, f datadir.TreeFile) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	out, err := n.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: f.Name, Id: f.ID, Generation: f.Generation}}})
+	if err != nil {
+		return err
+	}
+	if err := machine.OutcomeErr(out); err != nil {
+		return fmt.Errorf("tree %s: %w", f.Name, err)
+	}
+	n.Logger.Info("the cluster has a new tree", "tree", f.Name, "id", f.ID)
+	return nil
+}

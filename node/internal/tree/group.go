@@ -1,0 +1,252 @@
+package tree
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/internal/standby"
+	"github.com/gatesync/gatesync/internal/treestate"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/members"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// openTimeout is how long Await waits for a tree that is closed. Only a mount or a lost quorum keeps it longer.
+	openTimeout = 10 * time.Second
+	// changeTimeout is how long it waits for one that may have to finish a hook or a move first.
+	changeTimeout = time.Minute
+)
+
+// Node is what the trees need of the rest of the daemon.
+type Node struct {
+	// Fixed has the settings that need a restart. Start and Configure bring the others.
+	Fixed    config.Config
+	File     datadir.NodeFile
+	Record   *datadir.Record
+	Ahead    map[string]*worktree.RecordsAhead
+	Ignores  map[string]*manifest.Ignore // compiled rules for the first opening, if the caller has them
+	Apart    *datadir.OverlapGuard
+	BootID   string
+	DryRun   bool // the trees only answer questions
+	Visit    bool // no standby copy is kept
+	Log      *raftstore.Store
+	Counted  syncer.Log // the log for changes of files
+	Members  *members.Members
+	Blobs    *content.Store
+	Carrier  *content.Carrier
+	Trees    *trees.Set // gets each opening
+	Launcher string
+	Logger   *slog.Logger
+	// Peer returns what another member has reported about its trees, and whether it runs.
+	Peer func(cluster.NodeID) (states []*pb.TreeState, alive bool)
+}
+
+// Group has the supervisors of a node's trees.
+type Group struct {
+	node  Node
+	added wait.Signal
+
+	mu        sync.Mutex
+	started   bool
+	all       []*parts // oldest first, with retired ones that are not closed yet
+	unstarted []*parts // from Configure to Run
+}
+
+// NewGroup returns a Group without trees.
+func NewGroup(n Node) *Group { return &Group{node: n, added: wait.NewSignal()} }
+
+// Start passes a function to run for each tree of cfg, which supervises it until its context ends. Trees
+// that cannot delay the start of the node are open when Start returns.
+func (g *Group) Start(cfg config.Config, run func(tree string, fn func(context.Context) error)) error {
+	for _, f := range g.node.File.Trees {
+		if _, kept := find(cfg, f.Name); !kept && !g.node.DryRun { // it was removed while no daemon ran
+			if err := treestate.Of(cfg.DataDir, f.Name).Remove(); err != nil {
+				return fmt.Errorf("tree %s: %w", f.Name, err)
+			}
+		}
+	}
+	g.node.Trees.Want(cfg.Trees)
+	for _, t := range cfg.Trees {
+		p := newParts(g, withLimit(cfg, t))
+		p.atStart, p.owner.mustOpen = true, true
+		g.mu.Lock()
+		g.all = append(g.all, p)
+		g.mu.Unlock()
+		quick, err := p.opensQuickly()
+		if quick {
+			err = p.owner.open(context.Background(), operation.Reconfigure)
+		}
+		if err != nil {
+			return err
+		}
+		run(t.Name, p.owner.run)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.started = true
+	return nil
+}
+
+func find(cfg config.Config, name string) (config.Tree, bool) {
+	for _, t := range cfg.Trees {
+		if t.Name == name {
+			return withLimit(cfg, t), true
+		}
+	}
+	return config.Tree{}, false
+}
+
+func withLimit(cfg config.Config, t config.Tree) config.Tree {
+	t.MaxDelete = cmp.Or(t.MaxDelete, &cfg.Guard.MaxDelete)
+	return t
+}
+
+// Check returns an error if cfg takes the directory from a tree that cannot give it up now.
+func (g *Group) Check(cfg config.Config) error {
+	for _, p := range g.list() {
+		if t, _ := find(cfg, p.name); t.Path != p.path && !p.retired() {
+			if err := p.owner.refusal(operation.Remove); err != nil {
+				return fmt.Errorf("tree %s keeps its directory, because %w", p.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// Configure tells the supervisors new settings, and does not wait for them. It does nothing before Start.
+func (g *Group) Configure(cfg config.Config) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.started {
+		return
+	}
+	g.all = slices.DeleteFunc(g.all, func(p *parts) bool { return p.retired() && isClosed(p.owner.done) })
+	g.node.Trees.Want(cfg.Trees)
+	for _, p := range g.all {
+		switch t, kept := find(cfg, p.name); {
+		case p.retired():
+		case !kept:
+			p.retire(removed)
+		case t.Path != p.path:
+			p.retire(otherPath)
+		default:
+			p.owner.configure(t)
+		}
+	}
+	for _, t := range cfg.Trees {
+		if last := newest(g.all, t.Name); last == nil || last.retired() {
+			p := newParts(g, withLimit(cfg, t))
+			if last != nil {
+				p.after = last.owner.done
+			}
+			g.all, g.unstarted = append(g.all, p), append(g.unstarted, p)
+			g.added.Send()
+		}
+	}
+}
+
+// Await waits until the trees run with the settings of the last Configure. After an error the supervisors go on trying.
+func (g *Group) Await(ctx context.Context) (err error) {
+	begun := time.Now()
+	for _, p := range g.list() {
+		deadline := begun.Add(changeTimeout)
+		if p.owner.state() == operation.Closed {
+			deadline = time.Now().Add(openTimeout)
+		}
+		waiting, cancel := context.WithDeadline(ctx, deadline)
+		if why := p.owner.await(waiting); why != nil {
+			err = errors.Join(err, fmt.Errorf("tree %s %w", p.name, why))
+		}
+		cancel()
+	}
+	return err
+}
+
+// Run supervises the trees that Configure adds, until ctx ends or one of them fails. watch makes the context of each.
+func (g *Group) Run(ctx context.Context, watch func(ctx context.Context, tree string) (context.Context, func())) error {
+	running, ctx := errgroup.WithContext(ctx)
+	for {
+		select {
+		case <-ctx.Done():
+			return running.Wait()
+		case <-g.added:
+		}
+		g.mu.Lock()
+		added := g.unstarted
+		g.unstarted = nil
+		g.mu.Unlock()
+		for _, p := range added {
+			running.Go(func() error {
+				ctx, done := watch(ctx, p.name)
+				defer done()
+				if err := p.succeed(ctx); err != nil {
+					return fmt.Errorf("tree %s: %w", p.name, err)
+				}
+				return nil
+			})
+		}
+	}
+}
+
+// Hurry makes all trees give up on mounts that hang. Call it before the trees stop, because they stop one after another.
+func (g *Group) Hurry() {
+	for _, p := range g.list() {
+		p.hurry()
+	}
+}
+
+// Mover implements relocate.Finder.
+func (g *Group) Mover(tree string) *relocate.Mover {
+	if p := g.opened(tree); p != nil {
+		return p.mover
+	}
+	return nil
+}
+
+// Standby returns the guard of a tree's standby copy, or nil if the tree has none.
+func (g *Group) Standby(tree string) *standby.Guard {
+	if p := newest(g.list(), tree); p != nil && !g.node.DryRun && p.owner.Settings().Standby != "" {
+		return p.standby
+	}
+	return nil
+}
+
+// opened returns the parts that have opened a tree last, or nil.
+func (g *Group) opened(tree string) *parts {
+	return newest(slices.DeleteFunc(g.list(), func(p *parts) bool { return p.Current() == nil }), tree)
+}
+
+func (g *Group) list() []*parts {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.all)
+}
+
+func newest(all []*parts, name string) *parts {
+	for _, p := range slices.Backward(all) {
+		if p.name == name {
+			return p
+		}
+	}
+	return nil
+}

@@ -1,0 +1,234 @@
+package tree
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/hookservice"
+	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/node/trees"
+	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+var errStrayed = errors.New("the gateway's path was switched between the mount and the standby copy; the daemon follows it")
+
+// open opens the tree where it is now. It uses a gate for that path, so that a mount that hangs does
+// not delay other trees.
+func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
+	n, first := p.node, p.Current() == nil
+	common, err := p.configure(t)
+	if err != nil {
+		return nil, fmt.Errorf("tree %s: %w", t.Name, err)
+	}
+	if err := p.prepareRecords(ctx, common); err != nil {
+		return nil, err
+	}
+	at := p.mover.Location()
+	gate := vfs.NewGate(at.Root)
+	p.gate.Store(gate)
+	defer context.AfterFunc(ctx, gate.Hurry)()
+	cfg := common.Worktree
+	released, err := p.release(t, at.HookPath, cfg.Ignore)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Records, cfg.Ahead = datadir.Dir(n.Fixed.DataDir).Records(t.Name), n.Ahead[t.Name]
+	cfg.OpenRoot = func() (vfs.FS, error) {
+		if p.mover.Strayed() { // the records describe the other directory
+			return nil, errStrayed
+		}
+		return n.Apart.OpenRoot(t.Name, gate, at.Root, common.RootOptions)
+	}
+	mayFill, detached := first && t.Storage != syncer.StorageDirect && !n.DryRun, first && p.detached
+	cfg.ClusterWins = mayFill && p.atStart && !detached && n.Fixed.ClusterWins
+	if cfg.ClusterWins || mayFill && (detached || !p.atStart) {
+		p.makeMissingRoot(at.Root, gate)
+	}
+	settings := syncer.Config{
+		Config: cfg, Self: string(n.File.Node), Log: released,
+		Carrier: n.Carrier, Inline: n.Carrier.Inline.Pack, PutAndSend: n.Carrier.PutAndSend,
+		MakeRoot: func() error { return makeRoot(at.Root) },
+		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
+		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
+	}
+	if released.Checks() { // a tree without one proposes at once
+		settings.Check = released.Check
+	}
+	if at.Away && t.Storage == syncer.StorageDirect { // the setting describes the directory that the tree has left
+		settings.Storage = syncer.StorageAuto
+	}
+	sy, err := syncer.Open(settings)
+	if err != nil {
+		return nil, err
+	}
+	if released.Deployment() != nil {
+		sy.Pause()
+	}
+	return opening{p, &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released, Ignore: cfg.Ignore, Deployer: p.deployer}}, nil
+}
+
+// configure returns the settings for every directory of the tree.
+func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
+	n, f := p.node, p.agreed
+	ignore, err := manifest.NewIgnore(cmp.Or(t.Preset, "plain"), t.Ignore)
+	if err != nil {
+		return c, err
+	}
+	if p.atStart && p.Current() == nil {
+		ignore = cmp.Or(n.Ignores[t.Name], ignore)
+	}
+	edits, err := manifest.ParseEdits(n.Fixed.Direction(t))
+	if err != nil {
+		return c, err
+	}
+	uid, gid, err := config.ParseOwner(t.Owner)
+	if err != nil {
+		return c, fmt.Errorf("owner %q: %w", t.Owner, err)
+	}
+	w := worktree.Config{
+		Tree: t.Name, ClusterID: n.File.Cluster, TreeID: f.ID,
+		Generation: f.Generation, Since: f.KeepFrom, Aside: f.Returned, Joiner: !f.Made, Edits: edits,
+		Unmarked: func() bool { return n.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
+		Blobs: n.Blobs, Ignore: ignore, Reserve: int64(n.Fixed.FreeReserve),
+		Evidence:  evidenceOf(cmp.Or(n.Fixed.GatewayRole, n.File.GatewayRole), edits),
+		InHistory: p.mounts.InHistory, BootID: n.BootID, Logger: n.Logger,
+	}
+	if t.ModeMask != 0 {
+		w.ModeMask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
+	}
+	if manifest.Refuses(t.Preset) {
+		w.Earlier = (&versionHistory{tree: t.Name, log: n.Log}).Earlier
+	}
+	return relocate.Config{
+		Tree: t, DataDir: n.Fixed.DataDir, Self: n.File.Node, Worktree: w, Launcher: n.Launcher, Carrier: n.Carrier, Logger: n.Logger,
+		RootOptions: vfs.Options{Node: string(n.File.Node), Owner: vfs.Owner{UID: uid, GID: gid}},
+	}, nil
+}
+
+func deleteLimit(t config.Tree) manifest.DeleteLimit {
+	return cmp.Or(manifest.DeleteLimit(*t.MaxDelete), manifest.DefaultDeleteLimit())
+}
+
+// DeleteLimit implements relocate.Owner.
+func (p *parts) DeleteLimit() manifest.DeleteLimit { return deleteLimit(p.Settings()) }
+
+// prepareRecords makes the records describe the directory that the gateway reads. The tree is closed.
+func (p *parts) prepareRecords(ctx context.Context, cfg relocate.Config) error {
+	if err := p.load(); err != nil {
+		return err
+	}
+	p.mover.Configure(cfg)
+	ahead := p.node.Ahead[p.name]
+	switch {
+	case !p.node.DryRun:
+		if err := p.mover.Recover(ctx, ahead); err != nil {
+			return err
+		}
+	case p.mover.Interrupted():
+		return fmt.Errorf("a move of tree %s was interrupted: `gatesync resync` without --dry-run completes it", p.name)
+	}
+	if p.Current() != nil || !p.files.Detached() {
+		return nil
+	}
+	p.detached = true
+	return errors.Join(ahead.Close(), p.files.Forget())
+}
+
+// release makes the gate between the log and the syncer.
+func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore) (*release.Gate, error) {
+	n := p.node
+	hold, holdErr := p.files.Hold()
+	copied, copyErr := filepath.Abs(datadir.Dir(n.Fixed.DataDir).CheckCopy(t.Name))
+	path, pathErr := filepath.Abs(hookPath)
+	if err := cmp.Or(holdErr, copyErr, pathErr); err != nil {
+		return nil, err
+	}
+	record, err := p.files.Gateway()
+	if err != nil {
+		p.owner.logger.Warn("cannot read what the gateway has loaded, so its hooks run again", "err", err)
+	}
+	hookSocket := ""
+	if n.Fixed.DataDir == config.ServiceDataDir {
+		hookSocket = hookservice.Socket
+	}
+	return release.New(release.Config{
+		HookSocket: hookSocket, Launcher: n.Launcher, Record: record, SaveRecord: p.files.SaveGateway, Hold: hold, SaveHold: p.files.SaveHold,
+		Self: string(n.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
+		Log: n.Counted, Has: n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
+		Content: func(d manifest.Digest) (io.ReadCloser, error) { return n.Blobs.Open(d) },
+	}), nil
+}
+
+// makeRoot makes the directory of a tree that is gone, with those above it.
+func makeRoot(path string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.Mkdir(path, 0o755)
+}
+
+// makeMissingRoot makes the directory of a tree on a new volume. If that fails, the root is reported as lost.
+func (p *parts) makeMissingRoot(path string, gate *vfs.Gate) {
+	if err := gate.Do("mkdir", func() error { return makeRoot(path) }); err != nil && !errors.Is(err, fs.ErrExist) {
+		p.owner.logger.Warn("cannot make the tree's directory", "err", err)
+	}
+}
+
+// opening implements openTree.
+type opening struct {
+	of *parts
+	*trees.Tree
+}
+
+func (o opening) publish() {
+	o.of.tree.Store(o.Tree)
+	o.of.node.Trees.Add(o.Tree)
+}
+
+func (o opening) run(ctx context.Context) (err error) {
+	if o.of.node.DryRun {
+		return errors.Join(o.Syncer.RunIdle(ctx), o.Syncer.Close())
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var beside sync.WaitGroup
+	beside.Go(func() { o.Release.Run(ctx, o.Syncer) })
+	beside.Go(func() { o.Deployer.Run(ctx) })
+	err = o.Syncer.Run(ctx)
+	cancel()
+	o.Gate.Hurry()
+	beside.Wait()
+	return errors.Join(err, o.Syncer.Close())
+}
+
+func (o opening) pauseHooks(ctx context.Context) (func(), error) { return o.Release.PauseHooks(ctx) }
+
+func (o opening) tune(t config.Tree) {
+	o.Release.SetRollout(t.Rollout.Rules())
+	o.Syncer.SetDeleteLimit(deleteLimit(t))
+}
+
+func (o opening) state() operation.Kind {
+	switch hold := o.Release.Status().Hold; {
+	case hold == nil:
+		return operation.Idle
+	case hold.Deployment != nil:
+		return operation.Deploying
+	}
+	return operation.Held
+}

@@ -1,0 +1,267 @@
+package tree
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/internal/standby"
+	"github.com/gatesync/gatesync/internal/treestate"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/trees"
+	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// watchInterval is how often the tree's directory is compared with the stored generation and the gateway's path.
+const watchInterval = time.Second
+
+// parts are the parts of a tree that outlast an opening. They are the driver of its supervisor, and
+// answer the questions of its features.
+type parts struct {
+	node       *Node
+	group      *Group
+	owner      *supervisor
+	name, path string
+	atStart    bool            // the node has started with this tree
+	after      <-chan struct{} // the end of the previous supervisor with this name, or nil
+
+	files    treestate.Files
+	mounts   *treeMounts
+	deployer *deploy.Deployer
+	standby  *standby.Guard
+
+	// These are set before the first opening.
+	agreed      datadir.TreeFile
+	detached    bool // the tree has forgotten its former directory
+	mover       *relocate.Mover
+	generations *treestate.Generations
+
+	gate atomic.Pointer[vfs.Gate] // of the root's path
+	tree atomic.Pointer[trees.Tree]
+}
+
+func newParts(g *Group, t config.Tree) *parts {
+	n := &g.node
+	p := &parts{
+		node: n, group: g, owner: newSupervisor(t, n.Logger), name: t.Name, path: t.Path,
+		files: treestate.Of(n.Fixed.DataDir, t.Name), mounts: &treeMounts{tree: t.Name, log: n.Log},
+	}
+	p.owner.driver = p
+	p.deployer = deploy.New(deploy.Config{Name: t.Name, LockFile: datadir.Dir(n.Fixed.DataDir).DeployLock(t.Name), Owner: p, Logger: n.Logger})
+	p.standby = standby.New(p, p.owner.logger)
+	return p
+}
+
+// succeed runs the supervisor once its predecessor has closed the tree.
+func (p *parts) succeed(ctx context.Context) error {
+	if p.after != nil {
+		select {
+		case <-p.after:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return p.owner.run(ctx)
+}
+
+// load reads where the tree is.
+func (p *parts) load() error {
+	if p.mover != nil {
+		return nil
+	}
+	mover, err := relocate.New(p, p.node.Fixed.DataDir, p.node.BootID)
+	if err == nil {
+		p.mover, p.generations = mover, p.files.Generations()
+	}
+	return err
+}
+
+// opensQuickly reports whether opening the tree waits for no quorum, mount or hook.
+func (p *parts) opensQuickly() (bool, error) {
+	if f, known := p.node.Record.Tree(p.name); !known || f.New {
+		return false, nil
+	}
+	if err := p.load(); err != nil {
+		return false, err
+	}
+	mount, err := vfs.MountOf(relocate.Resolve(p.mover.Location().Root))
+	return err == nil && mount.Local() && !p.mover.Interrupted() && p.Settings().Hooks.Switch == "", nil
+}
+
+func (p *parts) agree(ctx context.Context) (err error) {
+	known := false
+	if p.agreed, known = p.node.Record.Tree(p.name); !known || p.agreed.New {
+		p.agreed, err = p.node.agree(ctx, p.name)
+	}
+	return err
+}
+
+func (p *parts) failed(err error) {
+	p.node.Trees.Fail(p.name, err)
+	p.owner.logger.Error("cannot open the tree", "err", err)
+}
+
+func (p *parts) hurry() { p.gate.Load().Hurry() }
+
+func (p *parts) tend(ctx context.Context) {
+	if p.node.DryRun {
+		return
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { p.mover.Run(ctx) })
+	if !p.node.Visit {
+		running.Go(func() {
+			ctx, ended := pulse.Part(ctx, "standby copy")
+			defer ended()
+			p.standby.Run(ctx)
+		})
+	}
+	for {
+		_, _ = p.Generation() // the next round saves it again
+		if p.mover.Strayed() {
+			p.followPath(ctx)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-periodic.Next(watchInterval):
+		}
+	}
+}
+
+// followPath opens the tree where the gateway's path leads now.
+func (p *parts) followPath(ctx context.Context) {
+	ctx, end, err := p.Admit(ctx, operation.Rescue)
+	if err != nil {
+		return
+	}
+	defer end()
+	if p.mover.Strayed() { // otherwise a move was switching the path
+		_ = p.Reopen(ctx, operation.Rescue, func() error { return nil }) // the supervisor reports a failure
+	}
+}
+
+// retire ends the supervisor. The note comes first, in case the daemon is killed before the tree is closed.
+func (p *parts) retire(why departure) {
+	_ = p.files.Detach() // close repeats it, and reports a failure
+	p.owner.retire(why)
+}
+
+func (p *parts) retired() bool { return p.owner.leaving.Err() != nil }
+
+func (p *parts) close(why departure) {
+	if p.mover != nil {
+		p.mover.Close()
+	}
+	if why == stays {
+		return
+	}
+	p.node.Apart.Forget(p.name)
+	note := p.files.Detach
+	if why == removed {
+		note = p.files.Remove
+	}
+	if err := note(); err != nil {
+		p.owner.logger.Error("cannot note that the tree has given up its directory", "err", err)
+	}
+}
+
+// Admit implements operation.Admitter.
+func (p *parts) Admit(ctx context.Context, k operation.Kind) (context.Context, func(), error) {
+	return p.owner.Admit(ctx, k)
+}
+
+// Reopen implements relocate.Owner.
+func (p *parts) Reopen(turn context.Context, k operation.Kind, between func() error) error {
+	return p.owner.Reopen(turn, k, between)
+}
+
+// Settings returns the settings with which the tree runs.
+func (p *parts) Settings() config.Tree { return p.owner.Settings() }
+
+// Current returns the tree that was opened last, or nil.
+func (p *parts) Current() *trees.Tree { return p.tree.Load() }
+
+// RequestApply implements relocate.Owner.
+func (p *parts) RequestApply() error { return p.files.RequestApply() }
+
+// Reserved implements relocate.Owner.
+func (p *parts) Reserved() map[string]string {
+	dirs := map[string]string{"the data directory": p.node.Fixed.DataDir, "the share": p.node.Fixed.Share}
+	for _, t := range p.node.Trees.Wanted() {
+		if t.Name == p.name {
+			continue
+		}
+		dirs["the path of tree "+t.Name], dirs["the standby copy of tree "+t.Name] = t.Path, t.Standby
+		if m := p.group.Mover(t.Name); m != nil {
+			dirs["the directory of tree "+t.Name] = m.State().Directory
+		}
+	}
+	return dirs
+}
+
+// Shares implements relocate.Owner.
+func (p *parts) Shares() cluster.Shares { return p.mounts.Shares() }
+
+// Running implements relocate.Owner.
+func (p *parts) Running(id cluster.NodeID) (name string, ok bool) {
+	name, member := p.node.Log.Member(id)
+	_, alive := p.node.Peer(id)
+	return name, member && alive
+}
+
+// HeldOn implements relocate.Owner.
+func (p *parts) HeldOn(name string) string {
+	for _, m := range p.node.Log.Members() {
+		states, alive := p.node.Peer(m.ID)
+		for _, t := range states {
+			if alive && m.Name == name && t.GetName() == p.name && t.GetHealth().GetHeld() {
+				return t.GetStays()
+			}
+		}
+	}
+	return ""
+}
+
+// Generation implements deploy.Owner.
+func (p *parts) Generation() (uint64, error) {
+	return p.generations.Observe(func() treestate.Sighting {
+		root := p.Current().Syncer.Worktree().Root()
+		lost, bare := root.State()
+		return treestate.Sighting{Marker: root.Name(), Moved: p.mover.Location().Since, Usable: lost == "", Bare: bare}
+	})
+}
+
+// Opening implements deploy.Owner.
+func (p *parts) Opening() deploy.Opening {
+	t := p.Current()
+	return deploy.Opening{Path: p.mover.Location().HookPath, Mount: t.Gate, Gate: t.Release, Tree: t.Syncer}
+}
+
+// Mover implements standby.Owner.
+func (p *parts) Mover() standby.Mover {
+	if p.Current() == nil {
+		return nil
+	}
+	return p.mover
+}
+
+// Facts implements standby.Owner.
+func (p *parts) Facts() (f standby.TreeFacts) {
+	t := p.Current()
+	view, known := t.Release.View(p.name)
+	f.Revision, f.HasFiles = view.Revision, known && view.Manifest.Len() > 0
+	_, f.Rejected = t.Syncer.Worktree().Root().State()
+	r := t.Release.Deployment()
+	f.Deploying = r != nil && r.Phase != deploy.Aborting
+	return f
+}

@@ -1,0 +1,69 @@
+package tree
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/internal/operation"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// service gives a hold its turn. The mover and the deployer ask for theirs themselves.
+type service struct {
+	pb.LocalServer
+	group *Group
+}
+
+// Serve returns the service for local commands, with the supervisors' calls in front of inner.
+func (g *Group) Serve(inner pb.LocalServer) pb.LocalServer { return service{inner, g} }
+
+// HoldTree implements pb.LocalServer.
+func (s service) HoldTree(ctx context.Context, req *pb.HoldTreeRequest) (*pb.HoldTreeResponse, error) {
+	if _, err := s.group.node.Trees.Ready(ctx, []string{req.GetTree()}); err != nil {
+		return nil, err
+	}
+	p := s.group.opened(req.GetTree())
+	if p == nil {
+		return nil, &operation.RefusedError{By: operation.Closed}
+	}
+	ctx, end, err := p.Admit(ctx, operation.Hold)
+	if err != nil {
+		return nil, status.Error(codes.FailedPrecondition, err.Error())
+	}
+	defer end()
+	if others := p.sharedWith(); others != "" && !req.GetEnd() {
+		return nil, status.Errorf(codes.FailedPrecondition, "tree %s cannot be held, because its directory is shared with %s, "+
+			"whose writes reach this gateway at once: `gatesync drain` takes the gateway out of the load balancer, "+
+			"and `gatesync move DIR` gives it a directory of its own", p.name, others)
+	}
+	res, err := s.LocalServer.HoldTree(ctx, req)
+	return res, operation.Explain(ctx, err)
+}
+
+// sharedWith names the other members that have the tree's directory, as far as the log knows. It returns "" for none.
+func (p *parts) sharedWith() string {
+	if p.mover.State().Standby { // the log learns of a failover only with a quorum
+		return ""
+	}
+	self, shares := p.node.File.Node, p.Shares()
+	mount, _ := shares.MountOf(self)
+	others := slices.Clone(mount.Members)
+	mine, _ := shares.Of(self)
+	for _, seen := range mine.Sees { // these may not have confirmed it yet
+		if theirs, _ := shares.Of(seen.Node); theirs.Nonce == seen.Nonce {
+			others = append(others, seen.Node)
+		}
+	}
+	var names []string
+	for _, id := range others {
+		if name, member := p.node.Log.Member(id); member && id != self {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
+}

@@ -1,0 +1,22 @@
+package tree
+
+import (
+	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/standby"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// AddStatus adds what the supervisors know to the trees of a status.
+func (g *Group) AddStatus(s *status.Status) {
+	for i := range s.Trees {
+		t := &s.Trees[i]
+		p := g.opened(t.Name)
+		if p == nil {
+			continue
+		}
+		t.Operation, t.SwitchRisk = p.owner.current().String(), standby.SwitchRisk(p.Settings())
+		if p.owner.state() == operation.Held {
+			t.HoldSharedWith = p.sharedWith()
+		}
+	}
+}
