@@ -40,6 +40,7 @@ The settings are written to gatesync.yaml in the data directory.`,
 		if err != nil {
 			return err
 		}
+		a.warnOfStandby()
 		if a.json {
 			return a.printJSON(jsonMade{made, f.jsonGateways()})
 		}

@@ -97,6 +97,7 @@ member's place. A member that answers is never replaced.`,
 		if err != nil {
 			return err
 		}
+		a.warnOfStandby()
 		if a.json {
 			return a.printJSON(jsonMade{made, f.jsonGateways()})
 		}
