@@ -21,6 +21,113 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type NodeOutcome_State int32
+
+const (
+	NodeOutcome_LATE    NodeOutcome_State = 0
+	NodeOutcome_APPLIED NodeOutcome_State = 1
+	NodeOutcome_HELD    NodeOutcome_State = 2 // a guard keeps the revision from its gateway
+	NodeOutcome_OFFLINE NodeOutcome_State = 3
+)
+
+// Enum value maps for NodeOutcome_State.
+var (
+	NodeOutcome_State_name = map[int32]string{
+		0: "LATE",
+		1: "APPLIED",
+		2: "HELD",
+		3: "OFFLINE",
+	}
+	NodeOutcome_State_value = map[string]int32{
+		"LATE":    0,
+		"APPLIED": 1,
+		"HELD":    2,
+		"OFFLINE": 3,
+	}
+)
+
+func (x NodeOutcome_State) Enum() *NodeOutcome_State {
+	p := new(NodeOutcome_State)
+	*p = x
+	return p
+}
+
+func (x NodeOutcome_State) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (NodeOutcome_State) Descriptor() protoreflect.EnumDescriptor {
+	return file_gatesync_v1_local_proto_enumTypes[0].Descriptor()
+}
+
+func (NodeOutcome_State) Type() protoreflect.EnumType {
+	return &file_gatesync_v1_local_proto_enumTypes[0]
+}
+
+func (x NodeOutcome_State) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use NodeOutcome_State.Descriptor instead.
+func (NodeOutcome_State) EnumDescriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{4, 0}
+}
+
+type NodeOutcome_Reason int32
+
+const (
+	NodeOutcome_NONE        NodeOutcome_Reason = 0
+	NodeOutcome_TIMEOUT     NodeOutcome_Reason = 1
+	NodeOutcome_OBSTACLE    NodeOutcome_Reason = 2 // waiting cannot help
+	NodeOutcome_HOOK_FAILED NodeOutcome_Reason = 3
+	NodeOutcome_GUARD       NodeOutcome_Reason = 4 // with APPLIED: the wait is for all trees, and a guard holds another change
+)
+
+// Enum value maps for NodeOutcome_Reason.
+var (
+	NodeOutcome_Reason_name = map[int32]string{
+		0: "NONE",
+		1: "TIMEOUT",
+		2: "OBSTACLE",
+		3: "HOOK_FAILED",
+		4: "GUARD",
+	}
+	NodeOutcome_Reason_value = map[string]int32{
+		"NONE":        0,
+		"TIMEOUT":     1,
+		"OBSTACLE":    2,
+		"HOOK_FAILED": 3,
+		"GUARD":       4,
+	}
+)
+
+func (x NodeOutcome_Reason) Enum() *NodeOutcome_Reason {
+	p := new(NodeOutcome_Reason)
+	*p = x
+	return p
+}
+
+func (x NodeOutcome_Reason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (NodeOutcome_Reason) Descriptor() protoreflect.EnumDescriptor {
+	return file_gatesync_v1_local_proto_enumTypes[1].Descriptor()
+}
+
+func (NodeOutcome_Reason) Type() protoreflect.EnumType {
+	return &file_gatesync_v1_local_proto_enumTypes[1]
+}
+
+func (x NodeOutcome_Reason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use NodeOutcome_Reason.Descriptor instead.
+func (NodeOutcome_Reason) EnumDescriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{4, 1}
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	LastHour      bool                   `protobuf:"varint,1,opt,name=last_hour,json=lastHour,proto3" json:"last_hour,omitempty"`
@@ -111,12 +218,14 @@ func (x *StatusResponse) GetJson() []byte {
 }
 
 type WaitRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // 0: commit local edits first, and wait for the newest revision
-	Only          []string               `protobuf:"bytes,2,rep,name=only,proto3" json:"only,omitempty"`
-	TimeoutNs     int64                  `protobuf:"varint,3,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"` // after it, the answer names the late members; 0: until the deadline of the call
-	Targets       bool                   `protobuf:"varint,4,opt,name=targets,proto3" json:"targets,omitempty"`                      // wait for the targets, too
-	Tree          string                 `protobuf:"bytes,5,opt,name=tree,proto3" json:"tree,omitempty"`                             // only the rollout of this tree matters; empty: those of all trees
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Revision  uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // 0: commit local edits first, and wait for the newest revision
+	Only      []string               `protobuf:"bytes,2,rep,name=only,proto3" json:"only,omitempty"`
+	TimeoutNs int64                  `protobuf:"varint,3,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"` // after it, the answer names the late members; 0: until the deadline of the call
+	Targets   bool                   `protobuf:"varint,4,opt,name=targets,proto3" json:"targets,omitempty"`                      // wait for the targets, too
+	Tree      string                 `protobuf:"bytes,5,opt,name=tree,proto3" json:"tree,omitempty"`                             // only the rollout and the hooks of this tree matter; empty: those of all trees
+	// Wait only for the rollout of the revision. Each of its steps may take timeout_ns longer than its rules say.
+	RolloutOnly   bool `protobuf:"varint,6,opt,name=rollout_only,json=rolloutOnly,proto3" json:"rollout_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -186,6 +295,13 @@ func (x *WaitRequest) GetTree() string {
 	return ""
 }
 
+func (x *WaitRequest) GetRolloutOnly() bool {
+	if x != nil {
+		return x.RolloutOnly
+	}
+	return false
+}
+
 type WaitResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -194,15 +310,17 @@ type WaitResponse struct {
 	Late     []string               `protobuf:"bytes,4,rep,name=late,proto3" json:"late,omitempty"`       // names of live members that had not applied it in time
 	Why      []string               `protobuf:"bytes,70,rep,name=why,proto3" json:"why,omitempty"`        // reasons of the late members, as far as they are known, for people
 	// Names of targets, if targets was set.
-	Targets       []string     `protobuf:"bytes,71,rep,name=targets,proto3" json:"targets,omitempty"`                            // that have it
-	LateTargets   []string     `protobuf:"bytes,72,rep,name=late_targets,json=lateTargets,proto3" json:"late_targets,omitempty"` // that do not have it
-	Held          []string     `protobuf:"bytes,73,rep,name=held,proto3" json:"held,omitempty"`                                  // what guards hold back on these members, for people
-	Failed        []string     `protobuf:"bytes,74,rep,name=failed,proto3" json:"failed,omitempty"`                              // hooks that have failed there: for people
-	Hooks         []*NodeHooks `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                               // of the members that were waited for
-	Early         bool         `protobuf:"varint,130,opt,name=early,proto3" json:"early,omitempty"`                              // the wait has ended before its time, because waiting cannot help
-	Rollout       string       `protobuf:"bytes,131,opt,name=rollout,proto3" json:"rollout,omitempty"`                           // why the rollout of the revision has not ended well, for people
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Targets        []string        `protobuf:"bytes,71,rep,name=targets,proto3" json:"targets,omitempty"`                                      // that have it
+	LateTargets    []string        `protobuf:"bytes,72,rep,name=late_targets,json=lateTargets,proto3" json:"late_targets,omitempty"`           // that do not have it
+	Held           []string        `protobuf:"bytes,73,rep,name=held,proto3" json:"held,omitempty"`                                            // what guards hold back on these members, for people
+	Failed         []string        `protobuf:"bytes,74,rep,name=failed,proto3" json:"failed,omitempty"`                                        // hooks that have failed there: for people
+	Hooks          []*NodeHooks    `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                                         // of the members that were waited for
+	Early          bool            `protobuf:"varint,130,opt,name=early,proto3" json:"early,omitempty"`                                        // the wait has ended before its time, because waiting cannot help
+	Rollout        string          `protobuf:"bytes,131,opt,name=rollout,proto3" json:"rollout,omitempty"`                                     // why the rollout of the revision has not ended well, for people
+	Nodes          []*NodeOutcome  `protobuf:"bytes,132,rep,name=nodes,proto3" json:"nodes,omitempty"`                                         // sorted by name
+	RolloutOutcome *RolloutOutcome `protobuf:"bytes,133,opt,name=rollout_outcome,json=rolloutOutcome,proto3" json:"rollout_outcome,omitempty"` // absent from older daemons, which send no nodes either
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WaitResponse) Reset() {
@@ -319,6 +437,142 @@ func (x *WaitResponse) GetRollout() string {
 	return ""
 }
 
+func (x *WaitResponse) GetNodes() []*NodeOutcome {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *WaitResponse) GetRolloutOutcome() *RolloutOutcome {
+	if x != nil {
+		return x.RolloutOutcome
+	}
+	return nil
+}
+
+// NodeOutcome says how a wait has ended for one member.
+type NodeOutcome struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	State         NodeOutcome_State      `protobuf:"varint,2,opt,name=state,proto3,enum=gatesync.v1.NodeOutcome_State" json:"state,omitempty"`
+	Reason        NodeOutcome_Reason     `protobuf:"varint,3,opt,name=reason,proto3,enum=gatesync.v1.NodeOutcome_Reason" json:"reason,omitempty"` // the most serious one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeOutcome) Reset() {
+	*x = NodeOutcome{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeOutcome) ProtoMessage() {}
+
+func (x *NodeOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeOutcome.ProtoReflect.Descriptor instead.
+func (*NodeOutcome) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *NodeOutcome) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *NodeOutcome) GetState() NodeOutcome_State {
+	if x != nil {
+		return x.State
+	}
+	return NodeOutcome_LATE
+}
+
+func (x *NodeOutcome) GetReason() NodeOutcome_Reason {
+	if x != nil {
+		return x.Reason
+	}
+	return NodeOutcome_NONE
+}
+
+// RolloutOutcome says how a wait for the rollouts of a revision has ended.
+type RolloutOutcome struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Complete      bool                   `protobuf:"varint,1,opt,name=complete,proto3" json:"complete,omitempty"`                            // also if the revision has no rollout
+	TakenBackBy   uint64                 `protobuf:"varint,2,opt,name=taken_back_by,json=takenBackBy,proto3" json:"taken_back_by,omitempty"` // a revision, or 0
+	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`                               // of that revision
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RolloutOutcome) Reset() {
+	*x = RolloutOutcome{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RolloutOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RolloutOutcome) ProtoMessage() {}
+
+func (x *RolloutOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RolloutOutcome.ProtoReflect.Descriptor instead.
+func (*RolloutOutcome) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RolloutOutcome) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
+func (x *RolloutOutcome) GetTakenBackBy() uint64 {
+	if x != nil {
+		return x.TakenBackBy
+	}
+	return 0
+}
+
+func (x *RolloutOutcome) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 // NodeHooks is what apply and health of a tree said on one member.
 type NodeHooks struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -332,7 +586,7 @@ type NodeHooks struct {
 
 func (x *NodeHooks) Reset() {
 	*x = NodeHooks{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[4]
+	mi := &file_gatesync_v1_local_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -344,7 +598,7 @@ func (x *NodeHooks) String() string {
 func (*NodeHooks) ProtoMessage() {}
 
 func (x *NodeHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[4]
+	mi := &file_gatesync_v1_local_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -357,7 +611,7 @@ func (x *NodeHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeHooks.ProtoReflect.Descriptor instead.
 func (*NodeHooks) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{4}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *NodeHooks) GetNode() string {
@@ -398,7 +652,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[5]
+	mi := &file_gatesync_v1_local_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -410,7 +664,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[5]
+	mi := &file_gatesync_v1_local_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -423,7 +677,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{5}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TokenRequest) GetTtlNs() int64 {
@@ -451,7 +705,7 @@ type TokenResponse struct {
 
 func (x *TokenResponse) Reset() {
 	*x = TokenResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[6]
+	mi := &file_gatesync_v1_local_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -463,7 +717,7 @@ func (x *TokenResponse) String() string {
 func (*TokenResponse) ProtoMessage() {}
 
 func (x *TokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[6]
+	mi := &file_gatesync_v1_local_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -476,7 +730,7 @@ func (x *TokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenResponse.ProtoReflect.Descriptor instead.
 func (*TokenResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{6}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TokenResponse) GetToken() string {
@@ -508,7 +762,7 @@ type TokensRequest struct {
 
 func (x *TokensRequest) Reset() {
 	*x = TokensRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[7]
+	mi := &file_gatesync_v1_local_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -520,7 +774,7 @@ func (x *TokensRequest) String() string {
 func (*TokensRequest) ProtoMessage() {}
 
 func (x *TokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[7]
+	mi := &file_gatesync_v1_local_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -533,7 +787,7 @@ func (x *TokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokensRequest.ProtoReflect.Descriptor instead.
 func (*TokensRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{7}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{9}
 }
 
 // TokensResponse lists the tokens that still let a node in. It holds no secrets.
@@ -546,7 +800,7 @@ type TokensResponse struct {
 
 func (x *TokensResponse) Reset() {
 	*x = TokensResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[8]
+	mi := &file_gatesync_v1_local_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -558,7 +812,7 @@ func (x *TokensResponse) String() string {
 func (*TokensResponse) ProtoMessage() {}
 
 func (x *TokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[8]
+	mi := &file_gatesync_v1_local_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -571,7 +825,7 @@ func (x *TokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokensResponse.ProtoReflect.Descriptor instead.
 func (*TokensResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{8}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TokensResponse) GetTokens() []*OpenToken {
@@ -593,7 +847,7 @@ type OpenToken struct {
 
 func (x *OpenToken) Reset() {
 	*x = OpenToken{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[9]
+	mi := &file_gatesync_v1_local_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -605,7 +859,7 @@ func (x *OpenToken) String() string {
 func (*OpenToken) ProtoMessage() {}
 
 func (x *OpenToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[9]
+	mi := &file_gatesync_v1_local_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -618,7 +872,7 @@ func (x *OpenToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenToken.ProtoReflect.Descriptor instead.
 func (*OpenToken) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{9}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OpenToken) GetId() string {
@@ -658,7 +912,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[10]
+	mi := &file_gatesync_v1_local_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -670,7 +924,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[10]
+	mi := &file_gatesync_v1_local_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -683,7 +937,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{10}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RevokeTokenRequest) GetId() string {
@@ -701,7 +955,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[11]
+	mi := &file_gatesync_v1_local_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -713,7 +967,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[11]
+	mi := &file_gatesync_v1_local_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -726,7 +980,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{11}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{13}
 }
 
 type ResyncRequest struct {
@@ -739,7 +993,7 @@ type ResyncRequest struct {
 
 func (x *ResyncRequest) Reset() {
 	*x = ResyncRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[12]
+	mi := &file_gatesync_v1_local_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -751,7 +1005,7 @@ func (x *ResyncRequest) String() string {
 func (*ResyncRequest) ProtoMessage() {}
 
 func (x *ResyncRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[12]
+	mi := &file_gatesync_v1_local_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -764,7 +1018,7 @@ func (x *ResyncRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncRequest.ProtoReflect.Descriptor instead.
 func (*ResyncRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ResyncRequest) GetDryRun() bool {
@@ -796,7 +1050,7 @@ type ResyncEvent struct {
 
 func (x *ResyncEvent) Reset() {
 	*x = ResyncEvent{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[13]
+	mi := &file_gatesync_v1_local_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -808,7 +1062,7 @@ func (x *ResyncEvent) String() string {
 func (*ResyncEvent) ProtoMessage() {}
 
 func (x *ResyncEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[13]
+	mi := &file_gatesync_v1_local_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -821,7 +1075,7 @@ func (x *ResyncEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncEvent.ProtoReflect.Descriptor instead.
 func (*ResyncEvent) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ResyncEvent) GetOf() isResyncEvent_Of {
@@ -910,7 +1164,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[14]
+	mi := &file_gatesync_v1_local_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -922,7 +1176,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[14]
+	mi := &file_gatesync_v1_local_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -935,7 +1189,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Difference) GetTree() string {
@@ -993,7 +1247,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[15]
+	mi := &file_gatesync_v1_local_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1259,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[15]
+	mi := &file_gatesync_v1_local_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1272,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Progress) GetTree() string {
@@ -1078,7 +1332,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[16]
+	mi := &file_gatesync_v1_local_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1344,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[16]
+	mi := &file_gatesync_v1_local_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1357,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Summary) GetRevision() uint64 {
@@ -1206,7 +1460,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[17]
+	mi := &file_gatesync_v1_local_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1472,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[17]
+	mi := &file_gatesync_v1_local_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1485,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *VerifyRequest) GetTrees() []string {
@@ -1255,7 +1509,7 @@ type VerifyEvent struct {
 
 func (x *VerifyEvent) Reset() {
 	*x = VerifyEvent{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[18]
+	mi := &file_gatesync_v1_local_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1267,7 +1521,7 @@ func (x *VerifyEvent) String() string {
 func (*VerifyEvent) ProtoMessage() {}
 
 func (x *VerifyEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[18]
+	mi := &file_gatesync_v1_local_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1280,7 +1534,7 @@ func (x *VerifyEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyEvent.ProtoReflect.Descriptor instead.
 func (*VerifyEvent) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *VerifyEvent) GetOf() isVerifyEvent_Of {
@@ -1341,7 +1595,7 @@ func (*VerifyEvent_Summary) isVerifyEvent_Of() {}
 
 type LogRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	From  uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"` // the answer begins before this revision, newest first; 0: with the newest
+	From  uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"` // the answer begins with this revision, newest first; 0: with the newest
 	Limit uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	Tree  string                 `protobuf:"bytes,3,opt,name=tree,proto3" json:"tree,omitempty"`
 	Paths bool                   `protobuf:"varint,4,opt,name=paths,proto3" json:"paths,omitempty"` // with every changed path
@@ -1355,7 +1609,7 @@ type LogRequest struct {
 
 func (x *LogRequest) Reset() {
 	*x = LogRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[19]
+	mi := &file_gatesync_v1_local_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1367,7 +1621,7 @@ func (x *LogRequest) String() string {
 func (*LogRequest) ProtoMessage() {}
 
 func (x *LogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[19]
+	mi := &file_gatesync_v1_local_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1380,7 +1634,7 @@ func (x *LogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest.ProtoReflect.Descriptor instead.
 func (*LogRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LogRequest) GetFrom() uint64 {
@@ -1439,7 +1693,7 @@ type LocateRequest struct {
 
 func (x *LocateRequest) Reset() {
 	*x = LocateRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[20]
+	mi := &file_gatesync_v1_local_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1705,7 @@ func (x *LocateRequest) String() string {
 func (*LocateRequest) ProtoMessage() {}
 
 func (x *LocateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[20]
+	mi := &file_gatesync_v1_local_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1718,7 @@ func (x *LocateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocateRequest.ProtoReflect.Descriptor instead.
 func (*LocateRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LocateRequest) GetTree() string {
@@ -1508,7 +1762,7 @@ type LocateResponse struct {
 
 func (x *LocateResponse) Reset() {
 	*x = LocateResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[21]
+	mi := &file_gatesync_v1_local_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1520,7 +1774,7 @@ func (x *LocateResponse) String() string {
 func (*LocateResponse) ProtoMessage() {}
 
 func (x *LocateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[21]
+	mi := &file_gatesync_v1_local_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1533,7 +1787,7 @@ func (x *LocateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocateResponse.ProtoReflect.Descriptor instead.
 func (*LocateResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LocateResponse) GetTree() string {
@@ -1580,7 +1834,7 @@ type FetchContentRequest struct {
 
 func (x *FetchContentRequest) Reset() {
 	*x = FetchContentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[22]
+	mi := &file_gatesync_v1_local_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1846,7 @@ func (x *FetchContentRequest) String() string {
 func (*FetchContentRequest) ProtoMessage() {}
 
 func (x *FetchContentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[22]
+	mi := &file_gatesync_v1_local_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1859,7 @@ func (x *FetchContentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchContentRequest.ProtoReflect.Descriptor instead.
 func (*FetchContentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FetchContentRequest) GetBlobs() []*BlobInfo {
@@ -1624,7 +1878,7 @@ type FetchContentResponse struct {
 
 func (x *FetchContentResponse) Reset() {
 	*x = FetchContentResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[23]
+	mi := &file_gatesync_v1_local_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1890,7 @@ func (x *FetchContentResponse) String() string {
 func (*FetchContentResponse) ProtoMessage() {}
 
 func (x *FetchContentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[23]
+	mi := &file_gatesync_v1_local_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1903,7 @@ func (x *FetchContentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchContentResponse.ProtoReflect.Descriptor instead.
 func (*FetchContentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FetchContentResponse) GetMissing() [][]byte {
@@ -1674,7 +1928,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[24]
+	mi := &file_gatesync_v1_local_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1940,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[24]
+	mi := &file_gatesync_v1_local_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1953,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Conflict) GetId() string {
@@ -1762,7 +2016,7 @@ type ConflictsRequest struct {
 
 func (x *ConflictsRequest) Reset() {
 	*x = ConflictsRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[25]
+	mi := &file_gatesync_v1_local_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1774,7 +2028,7 @@ func (x *ConflictsRequest) String() string {
 func (*ConflictsRequest) ProtoMessage() {}
 
 func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[25]
+	mi := &file_gatesync_v1_local_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1787,7 +2041,7 @@ func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsRequest.ProtoReflect.Descriptor instead.
 func (*ConflictsRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ConflictsRequest) GetAction() string {
@@ -1820,7 +2074,7 @@ type ConflictsResponse struct {
 
 func (x *ConflictsResponse) Reset() {
 	*x = ConflictsResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[26]
+	mi := &file_gatesync_v1_local_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +2086,7 @@ func (x *ConflictsResponse) String() string {
 func (*ConflictsResponse) ProtoMessage() {}
 
 func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[26]
+	mi := &file_gatesync_v1_local_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +2099,7 @@ func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsResponse.ProtoReflect.Descriptor instead.
 func (*ConflictsResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ConflictsResponse) GetConflicts() []*Conflict {
@@ -1870,7 +2124,7 @@ type HeldItem struct {
 
 func (x *HeldItem) Reset() {
 	*x = HeldItem{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[27]
+	mi := &file_gatesync_v1_local_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +2136,7 @@ func (x *HeldItem) String() string {
 func (*HeldItem) ProtoMessage() {}
 
 func (x *HeldItem) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[27]
+	mi := &file_gatesync_v1_local_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +2149,7 @@ func (x *HeldItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldItem.ProtoReflect.Descriptor instead.
 func (*HeldItem) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *HeldItem) GetTree() string {
@@ -1956,7 +2210,7 @@ type HeldRequest struct {
 
 func (x *HeldRequest) Reset() {
 	*x = HeldRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[28]
+	mi := &file_gatesync_v1_local_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1968,7 +2222,7 @@ func (x *HeldRequest) String() string {
 func (*HeldRequest) ProtoMessage() {}
 
 func (x *HeldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[28]
+	mi := &file_gatesync_v1_local_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1981,7 +2235,7 @@ func (x *HeldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldRequest.ProtoReflect.Descriptor instead.
 func (*HeldRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *HeldRequest) GetLook() bool {
@@ -2000,7 +2254,7 @@ type HeldResponse struct {
 
 func (x *HeldResponse) Reset() {
 	*x = HeldResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[29]
+	mi := &file_gatesync_v1_local_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2012,7 +2266,7 @@ func (x *HeldResponse) String() string {
 func (*HeldResponse) ProtoMessage() {}
 
 func (x *HeldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[29]
+	mi := &file_gatesync_v1_local_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2025,7 +2279,7 @@ func (x *HeldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldResponse.ProtoReflect.Descriptor instead.
 func (*HeldResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HeldResponse) GetItems() []*HeldItem {
@@ -2046,7 +2300,7 @@ type ResolveRequest struct {
 
 func (x *ResolveRequest) Reset() {
 	*x = ResolveRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[30]
+	mi := &file_gatesync_v1_local_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2058,7 +2312,7 @@ func (x *ResolveRequest) String() string {
 func (*ResolveRequest) ProtoMessage() {}
 
 func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[30]
+	mi := &file_gatesync_v1_local_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2071,7 +2325,7 @@ func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveRequest.ProtoReflect.Descriptor instead.
 func (*ResolveRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ResolveRequest) GetAction() string {
@@ -2107,7 +2361,7 @@ type ResolveResponse struct {
 
 func (x *ResolveResponse) Reset() {
 	*x = ResolveResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[31]
+	mi := &file_gatesync_v1_local_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2119,7 +2373,7 @@ func (x *ResolveResponse) String() string {
 func (*ResolveResponse) ProtoMessage() {}
 
 func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[31]
+	mi := &file_gatesync_v1_local_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2132,7 +2386,7 @@ func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveResponse.ProtoReflect.Descriptor instead.
 func (*ResolveResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ResolveResponse) GetResolved() uint64 {
@@ -2174,7 +2428,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[32]
+	mi := &file_gatesync_v1_local_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2186,7 +2440,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[32]
+	mi := &file_gatesync_v1_local_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2199,7 +2453,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RemoveNodeRequest) GetNode() string {
@@ -2236,7 +2490,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[33]
+	mi := &file_gatesync_v1_local_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2248,7 +2502,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[33]
+	mi := &file_gatesync_v1_local_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2261,7 +2515,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RemoveNodeResponse) GetSecretRevoked() bool {
@@ -2295,7 +2549,7 @@ type ContentRequest struct {
 
 func (x *ContentRequest) Reset() {
 	*x = ContentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[34]
+	mi := &file_gatesync_v1_local_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2307,7 +2561,7 @@ func (x *ContentRequest) String() string {
 func (*ContentRequest) ProtoMessage() {}
 
 func (x *ContentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[34]
+	mi := &file_gatesync_v1_local_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2320,7 +2574,7 @@ func (x *ContentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentRequest.ProtoReflect.Descriptor instead.
 func (*ContentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ContentRequest) GetDigest() []byte {
@@ -2346,7 +2600,7 @@ type ContentChunk struct {
 
 func (x *ContentChunk) Reset() {
 	*x = ContentChunk{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[35]
+	mi := &file_gatesync_v1_local_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +2612,7 @@ func (x *ContentChunk) String() string {
 func (*ContentChunk) ProtoMessage() {}
 
 func (x *ContentChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[35]
+	mi := &file_gatesync_v1_local_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2625,7 @@ func (x *ContentChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentChunk.ProtoReflect.Descriptor instead.
 func (*ContentChunk) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ContentChunk) GetData() []byte {
@@ -2392,7 +2646,7 @@ type NodeRoleRequest struct {
 
 func (x *NodeRoleRequest) Reset() {
 	*x = NodeRoleRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[36]
+	mi := &file_gatesync_v1_local_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2658,7 @@ func (x *NodeRoleRequest) String() string {
 func (*NodeRoleRequest) ProtoMessage() {}
 
 func (x *NodeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[36]
+	mi := &file_gatesync_v1_local_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2671,7 @@ func (x *NodeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRoleRequest.ProtoReflect.Descriptor instead.
 func (*NodeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *NodeRoleRequest) GetNode() string {
@@ -2450,7 +2704,7 @@ type NodeRoleResponse struct {
 
 func (x *NodeRoleResponse) Reset() {
 	*x = NodeRoleResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[37]
+	mi := &file_gatesync_v1_local_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2462,7 +2716,7 @@ func (x *NodeRoleResponse) String() string {
 func (*NodeRoleResponse) ProtoMessage() {}
 
 func (x *NodeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[37]
+	mi := &file_gatesync_v1_local_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2475,7 +2729,7 @@ func (x *NodeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRoleResponse.ProtoReflect.Descriptor instead.
 func (*NodeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *NodeRoleResponse) GetId() string {
@@ -2494,7 +2748,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[38]
+	mi := &file_gatesync_v1_local_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2760,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[38]
+	mi := &file_gatesync_v1_local_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2773,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TransferLeaderRequest) GetNode() string {
@@ -2539,7 +2793,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[39]
+	mi := &file_gatesync_v1_local_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2805,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[39]
+	mi := &file_gatesync_v1_local_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2564,7 +2818,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TransferLeaderResponse) GetId() string {
@@ -2590,7 +2844,7 @@ type RotateCARequest struct {
 
 func (x *RotateCARequest) Reset() {
 	*x = RotateCARequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[40]
+	mi := &file_gatesync_v1_local_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2602,7 +2856,7 @@ func (x *RotateCARequest) String() string {
 func (*RotateCARequest) ProtoMessage() {}
 
 func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[40]
+	mi := &file_gatesync_v1_local_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2615,7 +2869,7 @@ func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCARequest.ProtoReflect.Descriptor instead.
 func (*RotateCARequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{40}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RotateCARequest) GetFinish() bool {
@@ -2635,7 +2889,7 @@ type RotateCAResponse struct {
 
 func (x *RotateCAResponse) Reset() {
 	*x = RotateCAResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[41]
+	mi := &file_gatesync_v1_local_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +2901,7 @@ func (x *RotateCAResponse) String() string {
 func (*RotateCAResponse) ProtoMessage() {}
 
 func (x *RotateCAResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[41]
+	mi := &file_gatesync_v1_local_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +2914,7 @@ func (x *RotateCAResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCAResponse.ProtoReflect.Descriptor instead.
 func (*RotateCAResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{41}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RotateCAResponse) GetFrom() string {
@@ -2685,7 +2939,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[42]
+	mi := &file_gatesync_v1_local_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2697,7 +2951,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[42]
+	mi := &file_gatesync_v1_local_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2710,7 +2964,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{42}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{44}
 }
 
 // BackupChunk is a part of the backup's file.
@@ -2724,7 +2978,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[43]
+	mi := &file_gatesync_v1_local_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2990,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[43]
+	mi := &file_gatesync_v1_local_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +3003,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{43}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -2782,7 +3036,7 @@ type ProposeChangesetRequest struct {
 
 func (x *ProposeChangesetRequest) Reset() {
 	*x = ProposeChangesetRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[44]
+	mi := &file_gatesync_v1_local_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2794,7 +3048,7 @@ func (x *ProposeChangesetRequest) String() string {
 func (*ProposeChangesetRequest) ProtoMessage() {}
 
 func (x *ProposeChangesetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[44]
+	mi := &file_gatesync_v1_local_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2807,7 +3061,7 @@ func (x *ProposeChangesetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeChangesetRequest.ProtoReflect.Descriptor instead.
 func (*ProposeChangesetRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{44}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ProposeChangesetRequest) GetOf() isProposeChangesetRequest_Of {
@@ -2882,7 +3136,7 @@ type ProposalHeader struct {
 
 func (x *ProposalHeader) Reset() {
 	*x = ProposalHeader{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[45]
+	mi := &file_gatesync_v1_local_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3148,7 @@ func (x *ProposalHeader) String() string {
 func (*ProposalHeader) ProtoMessage() {}
 
 func (x *ProposalHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[45]
+	mi := &file_gatesync_v1_local_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3161,7 @@ func (x *ProposalHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalHeader.ProtoReflect.Descriptor instead.
 func (*ProposalHeader) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{45}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ProposalHeader) GetTree() string {
@@ -2978,7 +3232,7 @@ type SteerRolloutRequest struct {
 
 func (x *SteerRolloutRequest) Reset() {
 	*x = SteerRolloutRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[46]
+	mi := &file_gatesync_v1_local_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3244,7 @@ func (x *SteerRolloutRequest) String() string {
 func (*SteerRolloutRequest) ProtoMessage() {}
 
 func (x *SteerRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[46]
+	mi := &file_gatesync_v1_local_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3257,7 @@ func (x *SteerRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRolloutRequest.ProtoReflect.Descriptor instead.
 func (*SteerRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{46}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SteerRolloutRequest) GetTree() string {
@@ -3042,7 +3296,7 @@ type SteerRolloutResponse struct {
 
 func (x *SteerRolloutResponse) Reset() {
 	*x = SteerRolloutResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[47]
+	mi := &file_gatesync_v1_local_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3054,7 +3308,7 @@ func (x *SteerRolloutResponse) String() string {
 func (*SteerRolloutResponse) ProtoMessage() {}
 
 func (x *SteerRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[47]
+	mi := &file_gatesync_v1_local_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3067,7 +3321,7 @@ func (x *SteerRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRolloutResponse.ProtoReflect.Descriptor instead.
 func (*SteerRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{47}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{49}
 }
 
 // ProposalChanges are changes as in the log. A file without a digest gets the content that follows,
@@ -3082,7 +3336,7 @@ type ProposalChanges struct {
 
 func (x *ProposalChanges) Reset() {
 	*x = ProposalChanges{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[48]
+	mi := &file_gatesync_v1_local_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3094,7 +3348,7 @@ func (x *ProposalChanges) String() string {
 func (*ProposalChanges) ProtoMessage() {}
 
 func (x *ProposalChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[48]
+	mi := &file_gatesync_v1_local_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3107,7 +3361,7 @@ func (x *ProposalChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalChanges.ProtoReflect.Descriptor instead.
 func (*ProposalChanges) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{48}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ProposalChanges) GetChanges() []*Change {
@@ -3130,7 +3384,7 @@ type ProposalContent struct {
 
 func (x *ProposalContent) Reset() {
 	*x = ProposalContent{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[49]
+	mi := &file_gatesync_v1_local_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3142,7 +3396,7 @@ func (x *ProposalContent) String() string {
 func (*ProposalContent) ProtoMessage() {}
 
 func (x *ProposalContent) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[49]
+	mi := &file_gatesync_v1_local_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3155,7 +3409,7 @@ func (x *ProposalContent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalContent.ProtoReflect.Descriptor instead.
 func (*ProposalContent) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{49}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ProposalContent) GetChange() uint32 {
@@ -3190,7 +3444,7 @@ type ProposeChangesetResponse struct {
 
 func (x *ProposeChangesetResponse) Reset() {
 	*x = ProposeChangesetResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[50]
+	mi := &file_gatesync_v1_local_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3202,7 +3456,7 @@ func (x *ProposeChangesetResponse) String() string {
 func (*ProposeChangesetResponse) ProtoMessage() {}
 
 func (x *ProposeChangesetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[50]
+	mi := &file_gatesync_v1_local_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3215,7 +3469,7 @@ func (x *ProposeChangesetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeChangesetResponse.ProtoReflect.Descriptor instead.
 func (*ProposeChangesetResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{50}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ProposeChangesetResponse) GetResult() *Result {
@@ -3255,7 +3509,7 @@ type ReadTreeRequest struct {
 
 func (x *ReadTreeRequest) Reset() {
 	*x = ReadTreeRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[51]
+	mi := &file_gatesync_v1_local_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3267,7 +3521,7 @@ func (x *ReadTreeRequest) String() string {
 func (*ReadTreeRequest) ProtoMessage() {}
 
 func (x *ReadTreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[51]
+	mi := &file_gatesync_v1_local_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3280,7 +3534,7 @@ func (x *ReadTreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTreeRequest.ProtoReflect.Descriptor instead.
 func (*ReadTreeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{51}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ReadTreeRequest) GetTree() string {
@@ -3335,7 +3589,7 @@ type ReadTreeResponse struct {
 
 func (x *ReadTreeResponse) Reset() {
 	*x = ReadTreeResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[52]
+	mi := &file_gatesync_v1_local_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3347,7 +3601,7 @@ func (x *ReadTreeResponse) String() string {
 func (*ReadTreeResponse) ProtoMessage() {}
 
 func (x *ReadTreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[52]
+	mi := &file_gatesync_v1_local_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3360,7 +3614,7 @@ func (x *ReadTreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTreeResponse.ProtoReflect.Descriptor instead.
 func (*ReadTreeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{52}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReadTreeResponse) GetRevision() uint64 {
@@ -3387,7 +3641,7 @@ type TreeNode struct {
 
 func (x *TreeNode) Reset() {
 	*x = TreeNode{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[53]
+	mi := &file_gatesync_v1_local_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3399,7 +3653,7 @@ func (x *TreeNode) String() string {
 func (*TreeNode) ProtoMessage() {}
 
 func (x *TreeNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[53]
+	mi := &file_gatesync_v1_local_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3412,7 +3666,7 @@ func (x *TreeNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeNode.ProtoReflect.Descriptor instead.
 func (*TreeNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{53}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *TreeNode) GetPath() []byte {
@@ -3440,7 +3694,7 @@ type MaterializeRequest struct {
 
 func (x *MaterializeRequest) Reset() {
 	*x = MaterializeRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[54]
+	mi := &file_gatesync_v1_local_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3452,7 +3706,7 @@ func (x *MaterializeRequest) String() string {
 func (*MaterializeRequest) ProtoMessage() {}
 
 func (x *MaterializeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[54]
+	mi := &file_gatesync_v1_local_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3465,7 +3719,7 @@ func (x *MaterializeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaterializeRequest.ProtoReflect.Descriptor instead.
 func (*MaterializeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{54}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *MaterializeRequest) GetTree() string {
@@ -3507,7 +3761,7 @@ type MaterializeEvent struct {
 
 func (x *MaterializeEvent) Reset() {
 	*x = MaterializeEvent{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[55]
+	mi := &file_gatesync_v1_local_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3773,7 @@ func (x *MaterializeEvent) String() string {
 func (*MaterializeEvent) ProtoMessage() {}
 
 func (x *MaterializeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[55]
+	mi := &file_gatesync_v1_local_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3786,7 @@ func (x *MaterializeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaterializeEvent.ProtoReflect.Descriptor instead.
 func (*MaterializeEvent) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{55}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *MaterializeEvent) GetOf() isMaterializeEvent_Of {
@@ -3635,7 +3889,7 @@ type MaterializeHead struct {
 
 func (x *MaterializeHead) Reset() {
 	*x = MaterializeHead{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[56]
+	mi := &file_gatesync_v1_local_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3647,7 +3901,7 @@ func (x *MaterializeHead) String() string {
 func (*MaterializeHead) ProtoMessage() {}
 
 func (x *MaterializeHead) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[56]
+	mi := &file_gatesync_v1_local_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3660,7 +3914,7 @@ func (x *MaterializeHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaterializeHead.ProtoReflect.Descriptor instead.
 func (*MaterializeHead) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{56}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *MaterializeHead) GetRevision() uint64 {
@@ -3715,7 +3969,7 @@ type MissingContent struct {
 
 func (x *MissingContent) Reset() {
 	*x = MissingContent{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[57]
+	mi := &file_gatesync_v1_local_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3727,7 +3981,7 @@ func (x *MissingContent) String() string {
 func (*MissingContent) ProtoMessage() {}
 
 func (x *MissingContent) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[57]
+	mi := &file_gatesync_v1_local_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3740,7 +3994,7 @@ func (x *MissingContent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingContent.ProtoReflect.Descriptor instead.
 func (*MissingContent) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{57}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MissingContent) GetPath() []byte {
@@ -3766,7 +4020,7 @@ type AddTargetRequest struct {
 
 func (x *AddTargetRequest) Reset() {
 	*x = AddTargetRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[58]
+	mi := &file_gatesync_v1_local_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3778,7 +4032,7 @@ func (x *AddTargetRequest) String() string {
 func (*AddTargetRequest) ProtoMessage() {}
 
 func (x *AddTargetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[58]
+	mi := &file_gatesync_v1_local_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3791,7 +4045,7 @@ func (x *AddTargetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTargetRequest.ProtoReflect.Descriptor instead.
 func (*AddTargetRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{58}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AddTargetRequest) GetTarget() *PutTarget {
@@ -3809,7 +4063,7 @@ type AddTargetResponse struct {
 
 func (x *AddTargetResponse) Reset() {
 	*x = AddTargetResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[59]
+	mi := &file_gatesync_v1_local_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3821,7 +4075,7 @@ func (x *AddTargetResponse) String() string {
 func (*AddTargetResponse) ProtoMessage() {}
 
 func (x *AddTargetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[59]
+	mi := &file_gatesync_v1_local_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3834,7 +4088,7 @@ func (x *AddTargetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTargetResponse.ProtoReflect.Descriptor instead.
 func (*AddTargetResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{59}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{61}
 }
 
 type RemoveTargetRequest struct {
@@ -3846,7 +4100,7 @@ type RemoveTargetRequest struct {
 
 func (x *RemoveTargetRequest) Reset() {
 	*x = RemoveTargetRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[60]
+	mi := &file_gatesync_v1_local_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3858,7 +4112,7 @@ func (x *RemoveTargetRequest) String() string {
 func (*RemoveTargetRequest) ProtoMessage() {}
 
 func (x *RemoveTargetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[60]
+	mi := &file_gatesync_v1_local_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3871,7 +4125,7 @@ func (x *RemoveTargetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTargetRequest.ProtoReflect.Descriptor instead.
 func (*RemoveTargetRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{60}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RemoveTargetRequest) GetName() string {
@@ -3889,7 +4143,7 @@ type RemoveTargetResponse struct {
 
 func (x *RemoveTargetResponse) Reset() {
 	*x = RemoveTargetResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[61]
+	mi := &file_gatesync_v1_local_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3901,7 +4155,7 @@ func (x *RemoveTargetResponse) String() string {
 func (*RemoveTargetResponse) ProtoMessage() {}
 
 func (x *RemoveTargetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[61]
+	mi := &file_gatesync_v1_local_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3914,19 +4168,20 @@ func (x *RemoveTargetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTargetResponse.ProtoReflect.Descriptor instead.
 func (*RemoveTargetResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{61}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{63}
 }
 
 type SettingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Reload        bool                   `protobuf:"varint,1,opt,name=reload,proto3" json:"reload,omitempty"`
+	Reload        bool                   `protobuf:"varint,1,opt,name=reload,proto3" json:"reload,omitempty"`                           // first take over what can change while the daemon runs
+	ConfigOnly    bool                   `protobuf:"varint,2,opt,name=config_only,json=configOnly,proto3" json:"config_only,omitempty"` // answer with config, and do not read the settings file; older daemons answer with json
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[62]
+	mi := &file_gatesync_v1_local_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3938,7 +4193,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[62]
+	mi := &file_gatesync_v1_local_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3951,7 +4206,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{62}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *SettingsRequest) GetReload() bool {
@@ -3961,16 +4216,24 @@ func (x *SettingsRequest) GetReload() bool {
 	return false
 }
 
+func (x *SettingsRequest) GetConfigOnly() bool {
+	if x != nil {
+		return x.ConfigOnly
+	}
+	return false
+}
+
 type SettingsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`
+	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`     // made by package node/status
+	Config        []byte                 `protobuf:"bytes,2,opt,name=config,proto3" json:"config,omitempty"` // the node's own settings in force, without secrets: a config.Config as JSON
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[63]
+	mi := &file_gatesync_v1_local_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3982,7 +4245,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[63]
+	mi := &file_gatesync_v1_local_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3995,12 +4258,19 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{63}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SettingsResponse) GetJson() []byte {
 	if x != nil {
 		return x.Json
+	}
+	return nil
+}
+
+func (x *SettingsResponse) GetConfig() []byte {
+	if x != nil {
+		return x.Config
 	}
 	return nil
 }
@@ -4016,7 +4286,7 @@ type HoldTreeRequest struct {
 
 func (x *HoldTreeRequest) Reset() {
 	*x = HoldTreeRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[64]
+	mi := &file_gatesync_v1_local_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4028,7 +4298,7 @@ func (x *HoldTreeRequest) String() string {
 func (*HoldTreeRequest) ProtoMessage() {}
 
 func (x *HoldTreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[64]
+	mi := &file_gatesync_v1_local_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4041,7 +4311,7 @@ func (x *HoldTreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldTreeRequest.ProtoReflect.Descriptor instead.
 func (*HoldTreeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{64}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *HoldTreeRequest) GetTree() string {
@@ -4074,7 +4344,7 @@ type HoldTreeResponse struct {
 
 func (x *HoldTreeResponse) Reset() {
 	*x = HoldTreeResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[65]
+	mi := &file_gatesync_v1_local_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4086,7 +4356,7 @@ func (x *HoldTreeResponse) String() string {
 func (*HoldTreeResponse) ProtoMessage() {}
 
 func (x *HoldTreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[65]
+	mi := &file_gatesync_v1_local_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4099,7 +4369,7 @@ func (x *HoldTreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldTreeResponse.ProtoReflect.Descriptor instead.
 func (*HoldTreeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{65}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *HoldTreeResponse) GetRevision() uint64 {
@@ -4119,7 +4389,7 @@ type BeginDeploymentRequest struct {
 
 func (x *BeginDeploymentRequest) Reset() {
 	*x = BeginDeploymentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	mi := &file_gatesync_v1_local_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4131,7 +4401,7 @@ func (x *BeginDeploymentRequest) String() string {
 func (*BeginDeploymentRequest) ProtoMessage() {}
 
 func (x *BeginDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	mi := &file_gatesync_v1_local_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4144,7 +4414,7 @@ func (x *BeginDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{66}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *BeginDeploymentRequest) GetHeader() *ProposalHeader {
@@ -4172,7 +4442,7 @@ type BeginDeploymentResponse struct {
 
 func (x *BeginDeploymentResponse) Reset() {
 	*x = BeginDeploymentResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	mi := &file_gatesync_v1_local_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4184,7 +4454,7 @@ func (x *BeginDeploymentResponse) String() string {
 func (*BeginDeploymentResponse) ProtoMessage() {}
 
 func (x *BeginDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	mi := &file_gatesync_v1_local_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4197,7 +4467,7 @@ func (x *BeginDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*BeginDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{67}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BeginDeploymentResponse) GetId() string {
@@ -4231,7 +4501,7 @@ type CommitDeploymentRequest struct {
 
 func (x *CommitDeploymentRequest) Reset() {
 	*x = CommitDeploymentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[68]
+	mi := &file_gatesync_v1_local_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4243,7 +4513,7 @@ func (x *CommitDeploymentRequest) String() string {
 func (*CommitDeploymentRequest) ProtoMessage() {}
 
 func (x *CommitDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[68]
+	mi := &file_gatesync_v1_local_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4256,7 +4526,7 @@ func (x *CommitDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*CommitDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{68}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CommitDeploymentRequest) GetHeader() *ProposalHeader {
@@ -4274,16 +4544,20 @@ func (x *CommitDeploymentRequest) GetId() string {
 }
 
 type CommitDeploymentResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // 0: nothing differs
-	Rollout       bool                   `protobuf:"varint,2,opt,name=rollout,proto3" json:"rollout,omitempty"`   // the nodes take it one group after the other
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // 0: nothing differs
+	Rollout  bool                   `protobuf:"varint,2,opt,name=rollout,proto3" json:"rollout,omitempty"`   // the nodes take it one group after the other
+	// The entries that the gateways must run, also those that another revision has committed, and the
+	// revision to wait for. Older daemons send neither.
+	Content         []*Change `protobuf:"bytes,3,rep,name=content,proto3" json:"content,omitempty"`
+	ContentRevision uint64    `protobuf:"varint,4,opt,name=content_revision,json=contentRevision,proto3" json:"content_revision,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *CommitDeploymentResponse) Reset() {
 	*x = CommitDeploymentResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[69]
+	mi := &file_gatesync_v1_local_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4295,7 +4569,7 @@ func (x *CommitDeploymentResponse) String() string {
 func (*CommitDeploymentResponse) ProtoMessage() {}
 
 func (x *CommitDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[69]
+	mi := &file_gatesync_v1_local_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4308,7 +4582,7 @@ func (x *CommitDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*CommitDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{69}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CommitDeploymentResponse) GetRevision() uint64 {
@@ -4325,6 +4599,20 @@ func (x *CommitDeploymentResponse) GetRollout() bool {
 	return false
 }
 
+func (x *CommitDeploymentResponse) GetContent() []*Change {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+func (x *CommitDeploymentResponse) GetContentRevision() uint64 {
+	if x != nil {
+		return x.ContentRevision
+	}
+	return 0
+}
+
 type AbortDeploymentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Tree          string                 `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
@@ -4336,7 +4624,7 @@ type AbortDeploymentRequest struct {
 
 func (x *AbortDeploymentRequest) Reset() {
 	*x = AbortDeploymentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[70]
+	mi := &file_gatesync_v1_local_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4348,7 +4636,7 @@ func (x *AbortDeploymentRequest) String() string {
 func (*AbortDeploymentRequest) ProtoMessage() {}
 
 func (x *AbortDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[70]
+	mi := &file_gatesync_v1_local_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4361,7 +4649,7 @@ func (x *AbortDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*AbortDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{70}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AbortDeploymentRequest) GetTree() string {
@@ -4395,7 +4683,7 @@ type AbortDeploymentResponse struct {
 
 func (x *AbortDeploymentResponse) Reset() {
 	*x = AbortDeploymentResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[71]
+	mi := &file_gatesync_v1_local_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4407,7 +4695,7 @@ func (x *AbortDeploymentResponse) String() string {
 func (*AbortDeploymentResponse) ProtoMessage() {}
 
 func (x *AbortDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[71]
+	mi := &file_gatesync_v1_local_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4420,7 +4708,7 @@ func (x *AbortDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*AbortDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{71}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AbortDeploymentResponse) GetPutBack() uint64 {
@@ -4448,7 +4736,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[72]
+	mi := &file_gatesync_v1_local_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4460,7 +4748,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[72]
+	mi := &file_gatesync_v1_local_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4473,7 +4761,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{72}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DrainRequest) GetForNs() int64 {
@@ -4505,7 +4793,7 @@ type DrainResponse struct {
 
 func (x *DrainResponse) Reset() {
 	*x = DrainResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[73]
+	mi := &file_gatesync_v1_local_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4517,7 +4805,7 @@ func (x *DrainResponse) String() string {
 func (*DrainResponse) ProtoMessage() {}
 
 func (x *DrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[73]
+	mi := &file_gatesync_v1_local_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4530,7 +4818,7 @@ func (x *DrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainResponse.ProtoReflect.Descriptor instead.
 func (*DrainResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{73}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{75}
 }
 
 type LeaveRequest struct {
@@ -4543,7 +4831,7 @@ type LeaveRequest struct {
 
 func (x *LeaveRequest) Reset() {
 	*x = LeaveRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[74]
+	mi := &file_gatesync_v1_local_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4555,7 +4843,7 @@ func (x *LeaveRequest) String() string {
 func (*LeaveRequest) ProtoMessage() {}
 
 func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[74]
+	mi := &file_gatesync_v1_local_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4568,7 +4856,7 @@ func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{74}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *LeaveRequest) GetForce() bool {
@@ -4594,7 +4882,7 @@ type LeaveResponse struct {
 
 func (x *LeaveResponse) Reset() {
 	*x = LeaveResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[75]
+	mi := &file_gatesync_v1_local_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4606,7 +4894,7 @@ func (x *LeaveResponse) String() string {
 func (*LeaveResponse) ProtoMessage() {}
 
 func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[75]
+	mi := &file_gatesync_v1_local_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4619,7 +4907,7 @@ func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
 func (*LeaveResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{75}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *LeaveResponse) GetConflicts() uint64 {
@@ -4643,7 +4931,7 @@ type MoveTreeRequest struct {
 
 func (x *MoveTreeRequest) Reset() {
 	*x = MoveTreeRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[76]
+	mi := &file_gatesync_v1_local_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4655,7 +4943,7 @@ func (x *MoveTreeRequest) String() string {
 func (*MoveTreeRequest) ProtoMessage() {}
 
 func (x *MoveTreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[76]
+	mi := &file_gatesync_v1_local_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4668,7 +4956,7 @@ func (x *MoveTreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTreeRequest.ProtoReflect.Descriptor instead.
 func (*MoveTreeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{76}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MoveTreeRequest) GetTree() string {
@@ -4723,7 +5011,7 @@ type MoveTreeResponse struct {
 
 func (x *MoveTreeResponse) Reset() {
 	*x = MoveTreeResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[77]
+	mi := &file_gatesync_v1_local_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4735,7 +5023,7 @@ func (x *MoveTreeResponse) String() string {
 func (*MoveTreeResponse) ProtoMessage() {}
 
 func (x *MoveTreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[77]
+	mi := &file_gatesync_v1_local_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4748,7 +5036,7 @@ func (x *MoveTreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTreeResponse.ProtoReflect.Descriptor instead.
 func (*MoveTreeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{77}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MoveTreeResponse) GetJson() []byte {
@@ -4773,14 +5061,15 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"\x8a\x01\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\"\xad\x01\n" +
 	"\vWaitRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04only\x18\x02 \x03(\tR\x04only\x12\x1d\n" +
 	"\n" +
 	"timeout_ns\x18\x03 \x01(\x03R\ttimeoutNs\x12\x18\n" +
 	"\atargets\x18\x04 \x01(\bR\atargets\x12\x12\n" +
-	"\x04tree\x18\x05 \x01(\tR\x04tree\"\xc7\x02\n" +
+	"\x04tree\x18\x05 \x01(\tR\x04tree\x12!\n" +
+	"\frollout_only\x18\x06 \x01(\bR\vrolloutOnly\"\xbf\x03\n" +
 	"\fWaitResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x03(\tR\aapplied\x12\x12\n" +
@@ -4793,7 +5082,28 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x06failed\x18J \x03(\tR\x06failed\x12,\n" +
 	"\x05hooks\x18n \x03(\v2\x16.gatesync.v1.NodeHooksR\x05hooks\x12\x15\n" +
 	"\x05early\x18\x82\x01 \x01(\bR\x05early\x12\x19\n" +
-	"\arollout\x18\x83\x01 \x01(\tR\arollout\"o\n" +
+	"\arollout\x18\x83\x01 \x01(\tR\arollout\x12/\n" +
+	"\x05nodes\x18\x84\x01 \x03(\v2\x18.gatesync.v1.NodeOutcomeR\x05nodes\x12E\n" +
+	"\x0frollout_outcome\x18\x85\x01 \x01(\v2\x1b.gatesync.v1.RolloutOutcomeR\x0erolloutOutcome\"\x92\x02\n" +
+	"\vNodeOutcome\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x124\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x1e.gatesync.v1.NodeOutcome.StateR\x05state\x127\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x1f.gatesync.v1.NodeOutcome.ReasonR\x06reason\"5\n" +
+	"\x05State\x12\b\n" +
+	"\x04LATE\x10\x00\x12\v\n" +
+	"\aAPPLIED\x10\x01\x12\b\n" +
+	"\x04HELD\x10\x02\x12\v\n" +
+	"\aOFFLINE\x10\x03\"I\n" +
+	"\x06Reason\x12\b\n" +
+	"\x04NONE\x10\x00\x12\v\n" +
+	"\aTIMEOUT\x10\x01\x12\f\n" +
+	"\bOBSTACLE\x10\x02\x12\x0f\n" +
+	"\vHOOK_FAILED\x10\x03\x12\t\n" +
+	"\x05GUARD\x10\x04\"j\n" +
+	"\x0eRolloutOutcome\x12\x1a\n" +
+	"\bcomplete\x18\x01 \x01(\bR\bcomplete\x12\"\n" +
+	"\rtaken_back_by\x18\x02 \x01(\x04R\vtakenBackBy\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"o\n" +
 	"\tNodeHooks\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12(\n" +
@@ -5030,11 +5340,14 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x11AddTargetResponse\")\n" +
 	"\x13RemoveTargetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x16\n" +
-	"\x14RemoveTargetResponse\")\n" +
+	"\x14RemoveTargetResponse\"J\n" +
 	"\x0fSettingsRequest\x12\x16\n" +
-	"\x06reload\x18\x01 \x01(\bR\x06reload\"&\n" +
+	"\x06reload\x18\x01 \x01(\bR\x06reload\x12\x1f\n" +
+	"\vconfig_only\x18\x02 \x01(\bR\n" +
+	"configOnly\">\n" +
 	"\x10SettingsResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"S\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\x12\x16\n" +
+	"\x06config\x18\x02 \x01(\fR\x06config\"S\n" +
 	"\x0fHoldTreeRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x10\n" +
@@ -5051,10 +5364,12 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"deadlineNs\"^\n" +
 	"\x17CommitDeploymentRequest\x123\n" +
 	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.ProposalHeaderR\x06header\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\tR\x02id\"P\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"\xaa\x01\n" +
 	"\x18CommitDeploymentResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
-	"\arollout\x18\x02 \x01(\bR\arollout\"N\n" +
+	"\arollout\x18\x02 \x01(\bR\arollout\x12-\n" +
+	"\acontent\x18\x03 \x03(\v2\x13.gatesync.v1.ChangeR\acontent\x12)\n" +
+	"\x10content_revision\x18\x04 \x01(\x04R\x0fcontentRevision\"N\n" +
 	"\x16AbortDeploymentRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -5141,232 +5456,242 @@ func file_gatesync_v1_local_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_local_proto_rawDescData
 }
 
-var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
+var file_gatesync_v1_local_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 80)
 var file_gatesync_v1_local_proto_goTypes = []any{
-	(*StatusRequest)(nil),            // 0: gatesync.v1.StatusRequest
-	(*StatusResponse)(nil),           // 1: gatesync.v1.StatusResponse
-	(*WaitRequest)(nil),              // 2: gatesync.v1.WaitRequest
-	(*WaitResponse)(nil),             // 3: gatesync.v1.WaitResponse
-	(*NodeHooks)(nil),                // 4: gatesync.v1.NodeHooks
-	(*TokenRequest)(nil),             // 5: gatesync.v1.TokenRequest
-	(*TokenResponse)(nil),            // 6: gatesync.v1.TokenResponse
-	(*TokensRequest)(nil),            // 7: gatesync.v1.TokensRequest
-	(*TokensResponse)(nil),           // 8: gatesync.v1.TokensResponse
-	(*OpenToken)(nil),                // 9: gatesync.v1.OpenToken
-	(*RevokeTokenRequest)(nil),       // 10: gatesync.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),      // 11: gatesync.v1.RevokeTokenResponse
-	(*ResyncRequest)(nil),            // 12: gatesync.v1.ResyncRequest
-	(*ResyncEvent)(nil),              // 13: gatesync.v1.ResyncEvent
-	(*Difference)(nil),               // 14: gatesync.v1.Difference
-	(*Progress)(nil),                 // 15: gatesync.v1.Progress
-	(*Summary)(nil),                  // 16: gatesync.v1.Summary
-	(*VerifyRequest)(nil),            // 17: gatesync.v1.VerifyRequest
-	(*VerifyEvent)(nil),              // 18: gatesync.v1.VerifyEvent
-	(*LogRequest)(nil),               // 19: gatesync.v1.LogRequest
-	(*LocateRequest)(nil),            // 20: gatesync.v1.LocateRequest
-	(*LocateResponse)(nil),           // 21: gatesync.v1.LocateResponse
-	(*FetchContentRequest)(nil),      // 22: gatesync.v1.FetchContentRequest
-	(*FetchContentResponse)(nil),     // 23: gatesync.v1.FetchContentResponse
-	(*Conflict)(nil),                 // 24: gatesync.v1.Conflict
-	(*ConflictsRequest)(nil),         // 25: gatesync.v1.ConflictsRequest
-	(*ConflictsResponse)(nil),        // 26: gatesync.v1.ConflictsResponse
-	(*HeldItem)(nil),                 // 27: gatesync.v1.HeldItem
-	(*HeldRequest)(nil),              // 28: gatesync.v1.HeldRequest
-	(*HeldResponse)(nil),             // 29: gatesync.v1.HeldResponse
-	(*ResolveRequest)(nil),           // 30: gatesync.v1.ResolveRequest
-	(*ResolveResponse)(nil),          // 31: gatesync.v1.ResolveResponse
-	(*RemoveNodeRequest)(nil),        // 32: gatesync.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),       // 33: gatesync.v1.RemoveNodeResponse
-	(*ContentRequest)(nil),           // 34: gatesync.v1.ContentRequest
-	(*ContentChunk)(nil),             // 35: gatesync.v1.ContentChunk
-	(*NodeRoleRequest)(nil),          // 36: gatesync.v1.NodeRoleRequest
-	(*NodeRoleResponse)(nil),         // 37: gatesync.v1.NodeRoleResponse
-	(*TransferLeaderRequest)(nil),    // 38: gatesync.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil),   // 39: gatesync.v1.TransferLeaderResponse
-	(*RotateCARequest)(nil),          // 40: gatesync.v1.RotateCARequest
-	(*RotateCAResponse)(nil),         // 41: gatesync.v1.RotateCAResponse
-	(*BackupRequest)(nil),            // 42: gatesync.v1.BackupRequest
-	(*BackupChunk)(nil),              // 43: gatesync.v1.BackupChunk
-	(*ProposeChangesetRequest)(nil),  // 44: gatesync.v1.ProposeChangesetRequest
-	(*ProposalHeader)(nil),           // 45: gatesync.v1.ProposalHeader
-	(*SteerRolloutRequest)(nil),      // 46: gatesync.v1.SteerRolloutRequest
-	(*SteerRolloutResponse)(nil),     // 47: gatesync.v1.SteerRolloutResponse
-	(*ProposalChanges)(nil),          // 48: gatesync.v1.ProposalChanges
-	(*ProposalContent)(nil),          // 49: gatesync.v1.ProposalContent
-	(*ProposeChangesetResponse)(nil), // 50: gatesync.v1.ProposeChangesetResponse
-	(*ReadTreeRequest)(nil),          // 51: gatesync.v1.ReadTreeRequest
-	(*ReadTreeResponse)(nil),         // 52: gatesync.v1.ReadTreeResponse
-	(*TreeNode)(nil),                 // 53: gatesync.v1.TreeNode
-	(*MaterializeRequest)(nil),       // 54: gatesync.v1.MaterializeRequest
-	(*MaterializeEvent)(nil),         // 55: gatesync.v1.MaterializeEvent
-	(*MaterializeHead)(nil),          // 56: gatesync.v1.MaterializeHead
-	(*MissingContent)(nil),           // 57: gatesync.v1.MissingContent
-	(*AddTargetRequest)(nil),         // 58: gatesync.v1.AddTargetRequest
-	(*AddTargetResponse)(nil),        // 59: gatesync.v1.AddTargetResponse
-	(*RemoveTargetRequest)(nil),      // 60: gatesync.v1.RemoveTargetRequest
-	(*RemoveTargetResponse)(nil),     // 61: gatesync.v1.RemoveTargetResponse
-	(*SettingsRequest)(nil),          // 62: gatesync.v1.SettingsRequest
-	(*SettingsResponse)(nil),         // 63: gatesync.v1.SettingsResponse
-	(*HoldTreeRequest)(nil),          // 64: gatesync.v1.HoldTreeRequest
-	(*HoldTreeResponse)(nil),         // 65: gatesync.v1.HoldTreeResponse
-	(*BeginDeploymentRequest)(nil),   // 66: gatesync.v1.BeginDeploymentRequest
-	(*BeginDeploymentResponse)(nil),  // 67: gatesync.v1.BeginDeploymentResponse
-	(*CommitDeploymentRequest)(nil),  // 68: gatesync.v1.CommitDeploymentRequest
-	(*CommitDeploymentResponse)(nil), // 69: gatesync.v1.CommitDeploymentResponse
-	(*AbortDeploymentRequest)(nil),   // 70: gatesync.v1.AbortDeploymentRequest
-	(*AbortDeploymentResponse)(nil),  // 71: gatesync.v1.AbortDeploymentResponse
-	(*DrainRequest)(nil),             // 72: gatesync.v1.DrainRequest
-	(*DrainResponse)(nil),            // 73: gatesync.v1.DrainResponse
-	(*LeaveRequest)(nil),             // 74: gatesync.v1.LeaveRequest
-	(*LeaveResponse)(nil),            // 75: gatesync.v1.LeaveResponse
-	(*MoveTreeRequest)(nil),          // 76: gatesync.v1.MoveTreeRequest
-	(*MoveTreeResponse)(nil),         // 77: gatesync.v1.MoveTreeResponse
-	(*HookRun)(nil),                  // 78: gatesync.v1.HookRun
-	(*BlobInfo)(nil),                 // 79: gatesync.v1.BlobInfo
-	(*Entry)(nil),                    // 80: gatesync.v1.Entry
-	(*RolloutRules)(nil),             // 81: gatesync.v1.RolloutRules
-	(*Change)(nil),                   // 82: gatesync.v1.Change
-	(*Result)(nil),                   // 83: gatesync.v1.Result
-	(*Node)(nil),                     // 84: gatesync.v1.Node
-	(*PutTarget)(nil),                // 85: gatesync.v1.PutTarget
-	(*RenewFileTokenRequest)(nil),    // 86: gatesync.v1.RenewFileTokenRequest
-	(*SecretStatusRequest)(nil),      // 87: gatesync.v1.SecretStatusRequest
-	(*PutSecret)(nil),                // 88: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),            // 89: gatesync.v1.RevokeSecrets
-	(*WhyRequest)(nil),               // 90: gatesync.v1.WhyRequest
-	(*DoctorRequest)(nil),            // 91: gatesync.v1.DoctorRequest
-	(*ActionsRequest)(nil),           // 92: gatesync.v1.ActionsRequest
-	(*RulesRequest)(nil),             // 93: gatesync.v1.RulesRequest
-	(*PutRules)(nil),                 // 94: gatesync.v1.PutRules
-	(*RenewFileTokenResponse)(nil),   // 95: gatesync.v1.RenewFileTokenResponse
-	(*SecretStatusResponse)(nil),     // 96: gatesync.v1.SecretStatusResponse
-	(*Commit)(nil),                   // 97: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 98: gatesync.v1.WhyResponse
-	(*DoctorResponse)(nil),           // 99: gatesync.v1.DoctorResponse
-	(*ActionsResponse)(nil),          // 100: gatesync.v1.ActionsResponse
-	(*RulesResponse)(nil),            // 101: gatesync.v1.RulesResponse
-	(*SetRulesResponse)(nil),         // 102: gatesync.v1.SetRulesResponse
+	(NodeOutcome_State)(0),           // 0: gatesync.v1.NodeOutcome.State
+	(NodeOutcome_Reason)(0),          // 1: gatesync.v1.NodeOutcome.Reason
+	(*StatusRequest)(nil),            // 2: gatesync.v1.StatusRequest
+	(*StatusResponse)(nil),           // 3: gatesync.v1.StatusResponse
+	(*WaitRequest)(nil),              // 4: gatesync.v1.WaitRequest
+	(*WaitResponse)(nil),             // 5: gatesync.v1.WaitResponse
+	(*NodeOutcome)(nil),              // 6: gatesync.v1.NodeOutcome
+	(*RolloutOutcome)(nil),           // 7: gatesync.v1.RolloutOutcome
+	(*NodeHooks)(nil),                // 8: gatesync.v1.NodeHooks
+	(*TokenRequest)(nil),             // 9: gatesync.v1.TokenRequest
+	(*TokenResponse)(nil),            // 10: gatesync.v1.TokenResponse
+	(*TokensRequest)(nil),            // 11: gatesync.v1.TokensRequest
+	(*TokensResponse)(nil),           // 12: gatesync.v1.TokensResponse
+	(*OpenToken)(nil),                // 13: gatesync.v1.OpenToken
+	(*RevokeTokenRequest)(nil),       // 14: gatesync.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),      // 15: gatesync.v1.RevokeTokenResponse
+	(*ResyncRequest)(nil),            // 16: gatesync.v1.ResyncRequest
+	(*ResyncEvent)(nil),              // 17: gatesync.v1.ResyncEvent
+	(*Difference)(nil),               // 18: gatesync.v1.Difference
+	(*Progress)(nil),                 // 19: gatesync.v1.Progress
+	(*Summary)(nil),                  // 20: gatesync.v1.Summary
+	(*VerifyRequest)(nil),            // 21: gatesync.v1.VerifyRequest
+	(*VerifyEvent)(nil),              // 22: gatesync.v1.VerifyEvent
+	(*LogRequest)(nil),               // 23: gatesync.v1.LogRequest
+	(*LocateRequest)(nil),            // 24: gatesync.v1.LocateRequest
+	(*LocateResponse)(nil),           // 25: gatesync.v1.LocateResponse
+	(*FetchContentRequest)(nil),      // 26: gatesync.v1.FetchContentRequest
+	(*FetchContentResponse)(nil),     // 27: gatesync.v1.FetchContentResponse
+	(*Conflict)(nil),                 // 28: gatesync.v1.Conflict
+	(*ConflictsRequest)(nil),         // 29: gatesync.v1.ConflictsRequest
+	(*ConflictsResponse)(nil),        // 30: gatesync.v1.ConflictsResponse
+	(*HeldItem)(nil),                 // 31: gatesync.v1.HeldItem
+	(*HeldRequest)(nil),              // 32: gatesync.v1.HeldRequest
+	(*HeldResponse)(nil),             // 33: gatesync.v1.HeldResponse
+	(*ResolveRequest)(nil),           // 34: gatesync.v1.ResolveRequest
+	(*ResolveResponse)(nil),          // 35: gatesync.v1.ResolveResponse
+	(*RemoveNodeRequest)(nil),        // 36: gatesync.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),       // 37: gatesync.v1.RemoveNodeResponse
+	(*ContentRequest)(nil),           // 38: gatesync.v1.ContentRequest
+	(*ContentChunk)(nil),             // 39: gatesync.v1.ContentChunk
+	(*NodeRoleRequest)(nil),          // 40: gatesync.v1.NodeRoleRequest
+	(*NodeRoleResponse)(nil),         // 41: gatesync.v1.NodeRoleResponse
+	(*TransferLeaderRequest)(nil),    // 42: gatesync.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil),   // 43: gatesync.v1.TransferLeaderResponse
+	(*RotateCARequest)(nil),          // 44: gatesync.v1.RotateCARequest
+	(*RotateCAResponse)(nil),         // 45: gatesync.v1.RotateCAResponse
+	(*BackupRequest)(nil),            // 46: gatesync.v1.BackupRequest
+	(*BackupChunk)(nil),              // 47: gatesync.v1.BackupChunk
+	(*ProposeChangesetRequest)(nil),  // 48: gatesync.v1.ProposeChangesetRequest
+	(*ProposalHeader)(nil),           // 49: gatesync.v1.ProposalHeader
+	(*SteerRolloutRequest)(nil),      // 50: gatesync.v1.SteerRolloutRequest
+	(*SteerRolloutResponse)(nil),     // 51: gatesync.v1.SteerRolloutResponse
+	(*ProposalChanges)(nil),          // 52: gatesync.v1.ProposalChanges
+	(*ProposalContent)(nil),          // 53: gatesync.v1.ProposalContent
+	(*ProposeChangesetResponse)(nil), // 54: gatesync.v1.ProposeChangesetResponse
+	(*ReadTreeRequest)(nil),          // 55: gatesync.v1.ReadTreeRequest
+	(*ReadTreeResponse)(nil),         // 56: gatesync.v1.ReadTreeResponse
+	(*TreeNode)(nil),                 // 57: gatesync.v1.TreeNode
+	(*MaterializeRequest)(nil),       // 58: gatesync.v1.MaterializeRequest
+	(*MaterializeEvent)(nil),         // 59: gatesync.v1.MaterializeEvent
+	(*MaterializeHead)(nil),          // 60: gatesync.v1.MaterializeHead
+	(*MissingContent)(nil),           // 61: gatesync.v1.MissingContent
+	(*AddTargetRequest)(nil),         // 62: gatesync.v1.AddTargetRequest
+	(*AddTargetResponse)(nil),        // 63: gatesync.v1.AddTargetResponse
+	(*RemoveTargetRequest)(nil),      // 64: gatesync.v1.RemoveTargetRequest
+	(*RemoveTargetResponse)(nil),     // 65: gatesync.v1.RemoveTargetResponse
+	(*SettingsRequest)(nil),          // 66: gatesync.v1.SettingsRequest
+	(*SettingsResponse)(nil),         // 67: gatesync.v1.SettingsResponse
+	(*HoldTreeRequest)(nil),          // 68: gatesync.v1.HoldTreeRequest
+	(*HoldTreeResponse)(nil),         // 69: gatesync.v1.HoldTreeResponse
+	(*BeginDeploymentRequest)(nil),   // 70: gatesync.v1.BeginDeploymentRequest
+	(*BeginDeploymentResponse)(nil),  // 71: gatesync.v1.BeginDeploymentResponse
+	(*CommitDeploymentRequest)(nil),  // 72: gatesync.v1.CommitDeploymentRequest
+	(*CommitDeploymentResponse)(nil), // 73: gatesync.v1.CommitDeploymentResponse
+	(*AbortDeploymentRequest)(nil),   // 74: gatesync.v1.AbortDeploymentRequest
+	(*AbortDeploymentResponse)(nil),  // 75: gatesync.v1.AbortDeploymentResponse
+	(*DrainRequest)(nil),             // 76: gatesync.v1.DrainRequest
+	(*DrainResponse)(nil),            // 77: gatesync.v1.DrainResponse
+	(*LeaveRequest)(nil),             // 78: gatesync.v1.LeaveRequest
+	(*LeaveResponse)(nil),            // 79: gatesync.v1.LeaveResponse
+	(*MoveTreeRequest)(nil),          // 80: gatesync.v1.MoveTreeRequest
+	(*MoveTreeResponse)(nil),         // 81: gatesync.v1.MoveTreeResponse
+	(*HookRun)(nil),                  // 82: gatesync.v1.HookRun
+	(*BlobInfo)(nil),                 // 83: gatesync.v1.BlobInfo
+	(*Entry)(nil),                    // 84: gatesync.v1.Entry
+	(*RolloutRules)(nil),             // 85: gatesync.v1.RolloutRules
+	(*Change)(nil),                   // 86: gatesync.v1.Change
+	(*Result)(nil),                   // 87: gatesync.v1.Result
+	(*Node)(nil),                     // 88: gatesync.v1.Node
+	(*PutTarget)(nil),                // 89: gatesync.v1.PutTarget
+	(*RenewFileTokenRequest)(nil),    // 90: gatesync.v1.RenewFileTokenRequest
+	(*SecretStatusRequest)(nil),      // 91: gatesync.v1.SecretStatusRequest
+	(*PutSecret)(nil),                // 92: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),            // 93: gatesync.v1.RevokeSecrets
+	(*WhyRequest)(nil),               // 94: gatesync.v1.WhyRequest
+	(*DoctorRequest)(nil),            // 95: gatesync.v1.DoctorRequest
+	(*ActionsRequest)(nil),           // 96: gatesync.v1.ActionsRequest
+	(*RulesRequest)(nil),             // 97: gatesync.v1.RulesRequest
+	(*PutRules)(nil),                 // 98: gatesync.v1.PutRules
+	(*RenewFileTokenResponse)(nil),   // 99: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 100: gatesync.v1.SecretStatusResponse
+	(*Commit)(nil),                   // 101: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 102: gatesync.v1.WhyResponse
+	(*DoctorResponse)(nil),           // 103: gatesync.v1.DoctorResponse
+	(*ActionsResponse)(nil),          // 104: gatesync.v1.ActionsResponse
+	(*RulesResponse)(nil),            // 105: gatesync.v1.RulesResponse
+	(*SetRulesResponse)(nil),         // 106: gatesync.v1.SetRulesResponse
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
-	4,   // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
-	78,  // 1: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
-	9,   // 2: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
-	14,  // 3: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
-	15,  // 4: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
-	16,  // 5: gatesync.v1.ResyncEvent.summary:type_name -> gatesync.v1.Summary
-	14,  // 6: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
-	15,  // 7: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
-	16,  // 8: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
-	79,  // 9: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
-	80,  // 10: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
-	24,  // 11: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
-	80,  // 12: gatesync.v1.HeldItem.entry:type_name -> gatesync.v1.Entry
-	27,  // 13: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
-	15,  // 14: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
-	45,  // 15: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
-	48,  // 16: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
-	49,  // 17: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	81,  // 18: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	82,  // 19: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	83,  // 20: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
-	53,  // 21: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	84,  // 22: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
-	56,  // 23: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
-	57,  // 24: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
-	53,  // 25: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	80,  // 26: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	85,  // 27: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
-	45,  // 28: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	45,  // 29: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	0,   // 30: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
-	2,   // 31: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
-	5,   // 32: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
-	7,   // 33: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
-	10,  // 34: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	86,  // 35: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
-	87,  // 36: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
-	88,  // 37: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
-	89,  // 38: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
-	12,  // 39: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
-	17,  // 40: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
-	19,  // 41: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
-	25,  // 42: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
-	28,  // 43: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
-	30,  // 44: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
-	32,  // 45: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	34,  // 46: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	36,  // 47: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	38,  // 48: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	40,  // 49: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	42,  // 50: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	44,  // 51: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	51,  // 52: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	54,  // 53: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	58,  // 54: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	60,  // 55: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	90,  // 56: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	91,  // 57: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
-	92,  // 58: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
-	64,  // 59: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	76,  // 60: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
-	72,  // 61: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	74,  // 62: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
-	20,  // 63: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	22,  // 64: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	62,  // 65: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	93,  // 66: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
-	94,  // 67: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
-	46,  // 68: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	66,  // 69: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	68,  // 70: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	70,  // 71: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	1,   // 72: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	3,   // 73: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	6,   // 74: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	8,   // 75: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	11,  // 76: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	95,  // 77: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	96,  // 78: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	96,  // 79: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	96,  // 80: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	13,  // 81: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	18,  // 82: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	97,  // 83: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	26,  // 84: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	29,  // 85: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	31,  // 86: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	33,  // 87: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	35,  // 88: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	37,  // 89: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	39,  // 90: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	41,  // 91: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	43,  // 92: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	50,  // 93: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	52,  // 94: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	55,  // 95: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	59,  // 96: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	61,  // 97: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	98,  // 98: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	99,  // 99: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
-	100, // 100: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
-	65,  // 101: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	77,  // 102: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	73,  // 103: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	75,  // 104: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	21,  // 105: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	23,  // 106: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	63,  // 107: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	101, // 108: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	102, // 109: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	47,  // 110: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	67,  // 111: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	69,  // 112: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	71,  // 113: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	72,  // [72:114] is the sub-list for method output_type
-	30,  // [30:72] is the sub-list for method input_type
-	30,  // [30:30] is the sub-list for extension type_name
-	30,  // [30:30] is the sub-list for extension extendee
-	0,   // [0:30] is the sub-list for field type_name
+	8,   // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
+	6,   // 1: gatesync.v1.WaitResponse.nodes:type_name -> gatesync.v1.NodeOutcome
+	7,   // 2: gatesync.v1.WaitResponse.rollout_outcome:type_name -> gatesync.v1.RolloutOutcome
+	0,   // 3: gatesync.v1.NodeOutcome.state:type_name -> gatesync.v1.NodeOutcome.State
+	1,   // 4: gatesync.v1.NodeOutcome.reason:type_name -> gatesync.v1.NodeOutcome.Reason
+	82,  // 5: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
+	13,  // 6: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
+	18,  // 7: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
+	19,  // 8: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
+	20,  // 9: gatesync.v1.ResyncEvent.summary:type_name -> gatesync.v1.Summary
+	18,  // 10: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
+	19,  // 11: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
+	20,  // 12: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
+	83,  // 13: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
+	84,  // 14: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
+	28,  // 15: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
+	84,  // 16: gatesync.v1.HeldItem.entry:type_name -> gatesync.v1.Entry
+	31,  // 17: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
+	19,  // 18: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
+	49,  // 19: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
+	52,  // 20: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
+	53,  // 21: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
+	85,  // 22: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	86,  // 23: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	87,  // 24: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	57,  // 25: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
+	88,  // 26: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	60,  // 27: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
+	61,  // 28: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
+	57,  // 29: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
+	84,  // 30: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	89,  // 31: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	49,  // 32: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	49,  // 33: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	86,  // 34: gatesync.v1.CommitDeploymentResponse.content:type_name -> gatesync.v1.Change
+	2,   // 35: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
+	4,   // 36: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
+	9,   // 37: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
+	11,  // 38: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
+	14,  // 39: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
+	90,  // 40: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	91,  // 41: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	92,  // 42: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	93,  // 43: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	16,  // 44: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
+	21,  // 45: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
+	23,  // 46: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
+	29,  // 47: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
+	32,  // 48: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
+	34,  // 49: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
+	36,  // 50: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	38,  // 51: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	40,  // 52: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	42,  // 53: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	44,  // 54: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	46,  // 55: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	48,  // 56: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	55,  // 57: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	58,  // 58: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	62,  // 59: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	64,  // 60: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	94,  // 61: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	95,  // 62: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
+	96,  // 63: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
+	68,  // 64: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	80,  // 65: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
+	76,  // 66: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	78,  // 67: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	24,  // 68: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	26,  // 69: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	66,  // 70: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	97,  // 71: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
+	98,  // 72: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
+	50,  // 73: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	70,  // 74: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	72,  // 75: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	74,  // 76: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	3,   // 77: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	5,   // 78: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	10,  // 79: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	12,  // 80: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	15,  // 81: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	99,  // 82: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	100, // 83: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	100, // 84: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	100, // 85: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	17,  // 86: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	22,  // 87: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	101, // 88: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	30,  // 89: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	33,  // 90: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	35,  // 91: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	37,  // 92: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	39,  // 93: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	41,  // 94: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	43,  // 95: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	45,  // 96: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	47,  // 97: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	54,  // 98: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	56,  // 99: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	59,  // 100: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	63,  // 101: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	65,  // 102: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	102, // 103: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	103, // 104: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	104, // 105: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	69,  // 106: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	81,  // 107: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	77,  // 108: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	79,  // 109: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	25,  // 110: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	27,  // 111: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	67,  // 112: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	105, // 113: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	106, // 114: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	51,  // 115: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	71,  // 116: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	73,  // 117: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	75,  // 118: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	77,  // [77:119] is the sub-list for method output_type
+	35,  // [35:77] is the sub-list for method input_type
+	35,  // [35:35] is the sub-list for extension type_name
+	35,  // [35:35] is the sub-list for extension extendee
+	0,   // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_local_proto_init() }
@@ -5381,23 +5706,23 @@ func file_gatesync_v1_local_proto_init() {
 	file_gatesync_v1_remote_proto_init()
 	file_gatesync_v1_secret_proto_init()
 	file_gatesync_v1_value_proto_init()
-	file_gatesync_v1_local_proto_msgTypes[13].OneofWrappers = []any{
+	file_gatesync_v1_local_proto_msgTypes[15].OneofWrappers = []any{
 		(*ResyncEvent_Difference)(nil),
 		(*ResyncEvent_Progress)(nil),
 		(*ResyncEvent_Summary)(nil),
 		(*ResyncEvent_Waiting)(nil),
 	}
-	file_gatesync_v1_local_proto_msgTypes[18].OneofWrappers = []any{
+	file_gatesync_v1_local_proto_msgTypes[20].OneofWrappers = []any{
 		(*VerifyEvent_Drift)(nil),
 		(*VerifyEvent_Progress)(nil),
 		(*VerifyEvent_Summary)(nil),
 	}
-	file_gatesync_v1_local_proto_msgTypes[44].OneofWrappers = []any{
+	file_gatesync_v1_local_proto_msgTypes[46].OneofWrappers = []any{
 		(*ProposeChangesetRequest_Header)(nil),
 		(*ProposeChangesetRequest_Changes)(nil),
 		(*ProposeChangesetRequest_Content)(nil),
 	}
-	file_gatesync_v1_local_proto_msgTypes[55].OneofWrappers = []any{
+	file_gatesync_v1_local_proto_msgTypes[57].OneofWrappers = []any{
 		(*MaterializeEvent_Head)(nil),
 		(*MaterializeEvent_Missing)(nil),
 		(*MaterializeEvent_Entry)(nil),
@@ -5409,13 +5734,14 @@ func file_gatesync_v1_local_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_local_proto_rawDesc), len(file_gatesync_v1_local_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   78,
+			NumEnums:      2,
+			NumMessages:   80,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_gatesync_v1_local_proto_goTypes,
 		DependencyIndexes: file_gatesync_v1_local_proto_depIdxs,
+		EnumInfos:         file_gatesync_v1_local_proto_enumTypes,
 		MessageInfos:      file_gatesync_v1_local_proto_msgTypes,
 	}.Build()
 	File_gatesync_v1_local_proto = out.File

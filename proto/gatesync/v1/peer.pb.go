@@ -241,6 +241,7 @@ type NodeState struct {
 	Upstream      string                 `protobuf:"bytes,100,opt,name=upstream,proto3" json:"upstream,omitempty"`                                                                                            // the parent of an observer
 	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                                                                                                    // for people
 	Unready       string                 `protobuf:"bytes,150,opt,name=unready,proto3" json:"unready,omitempty"`                                                                                              // the first reason why its /readyz answers 503, for people; empty if it is ready
+	Drained       bool                   `protobuf:"varint,151,opt,name=drained,proto3" json:"drained,omitempty"`                                                                                             // an operator wants no traffic there; missing from older versions
 	Check         *StateCheck            `protobuf:"bytes,140,opt,name=check,proto3" json:"check,omitempty"`                                                                                                  // missing from older versions
 	Shortfall     *Shortfall             `protobuf:"bytes,160,opt,name=shortfall,proto3" json:"shortfall,omitempty"`                                                                                          // missing from older versions
 	Departing     bool                   `protobuf:"varint,210,opt,name=departing,proto3" json:"departing,omitempty"`                                                                                         // it is leaving the cluster, and not only stopping
@@ -482,6 +483,13 @@ func (x *NodeState) GetUnready() string {
 		return x.Unready
 	}
 	return ""
+}
+
+func (x *NodeState) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
 }
 
 func (x *NodeState) GetCheck() *StateCheck {
@@ -3427,7 +3435,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xe6\b\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\x81\t\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -3461,7 +3469,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x05stuck\x18[ \x03(\tR\x05stuck\x12\x1a\n" +
 	"\bupstream\x18d \x01(\tR\bupstream\x12)\n" +
 	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12\x19\n" +
-	"\aunready\x18\x96\x01 \x01(\tR\aunready\x12.\n" +
+	"\aunready\x18\x96\x01 \x01(\tR\aunready\x12\x19\n" +
+	"\adrained\x18\x97\x01 \x01(\bR\adrained\x12.\n" +
 	"\x05check\x18\x8c\x01 \x01(\v2\x17.gatesync.v1.StateCheckR\x05check\x125\n" +
 	"\tshortfall\x18\xa0\x01 \x01(\v2\x16.gatesync.v1.ShortfallR\tshortfall\x12\x1d\n" +
 	"\tdeparting\x18\xd2\x01 \x01(\bR\tdeparting\x12B\n" +
