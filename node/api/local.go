@@ -155,6 +155,12 @@ func (s *localService) noQuorum() error {
 
 // Settings returns the settings that are in force.
 func (s *localService) Settings(_ context.Context, req *pb.SettingsRequest) (*pb.SettingsResponse, error) {
+	if req.GetConfigOnly() && !req.GetReload() && s.cfg.Rules != nil {
+		cfg := s.cfg.Rules.Settings()
+		cfg.HTTPToken, cfg.Notify = "", ""
+		b, err := json.Marshal(cfg)
+		return &pb.SettingsResponse{Config: b}, err
+	}
 	r, err := s.cfg.Settings(req.GetReload())
 	if err != nil {
 		return nil, err

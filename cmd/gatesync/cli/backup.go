@@ -112,7 +112,7 @@ func (a *app) writeBackup(ctx context.Context, out io.Writer) error {
 
 // backupTo writes a temporary file, reads it back and renames it.
 func (a *app) backupTo(ctx context.Context, file string, force bool) (sum backup.Summary, err error) {
-	if cfg, err := a.load(nil); err == nil { // in a tree it would be replicated; other errors appear later
+	if cfg, err := a.configInForce(ctx); err == nil { // in a tree it would be replicated; other errors appear later
 		if err := checkDestination(cfg, file); err != nil {
 			return sum, err
 		}

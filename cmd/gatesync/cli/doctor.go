@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/checkup"
 	"github.com/gatesync/gatesync/internal/text"
@@ -48,7 +50,7 @@ With --node or --all, the daemon of each node makes the checks, with its own rig
 		if !a.isHere(on) {
 			return a.onNodes(cmd.Context(), on, a.runningNode, askDoctor)
 		}
-		cfg, err := a.load(nil)
+		cfg, err := a.configToExamine(cmd.Context())
 		if err != nil {
 			return err
 		}
@@ -59,6 +61,21 @@ With --node or --all, the daemon of each node makes the checks, with its own rig
 		return a.showCheckup(report)
 	}
 	return a.jsonFlag(cmd)
+}
+
+// doctorSettingsTimeout is how long doctor waits for the settings of a daemon, which may hang.
+const doctorSettingsTimeout = 3 * time.Second
+
+// configToExamine returns the settings in force. It fails if the settings file has an error, because the next start would.
+func (a *app) configToExamine(ctx context.Context) (config.Config, error) {
+	ctx, cancel := context.WithTimeout(ctx, doctorSettingsTimeout)
+	defer cancel()
+	if _, err := a.settings(ctx, false); err == nil { // the daemon reads the file with its own variables
+		if cfg, err := a.configInForce(ctx); err == nil {
+			return cfg, nil
+		}
+	}
+	return a.load(nil) // it reports an error in the file, and the checkup a daemon that hangs
 }
 
 // askDoctor has a daemon examine its node, and prints the result.

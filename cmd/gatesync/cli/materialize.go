@@ -55,7 +55,7 @@ available, the command lists the files and writes nothing (exit code 1). With
 		if to == "" {
 			return usage(cmd, errors.New("--to is missing: an empty directory, or one that does not exist"))
 		}
-		cfg, err := a.load(nil)
+		cfg, err := a.configInForce(cmd.Context())
 		if err != nil {
 			return err
 		}

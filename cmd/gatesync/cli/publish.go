@@ -84,7 +84,7 @@ interruption. --if-changed skips that wait.`,
 // addTreeRules gives a publish the ignore rules and the deletion limit of each tree. If the settings
 // cannot be read, the daemon refuses ignored paths and the default limit counts.
 func (a *app) addTreeRules(ctx context.Context, c pb.LocalClient, p *client.PublishOptions) {
-	cfg, err := a.load(nil)
+	cfg, err := a.daemonConfig(ctx, c)
 	if err != nil {
 		return
 	}

@@ -131,12 +131,12 @@ func (a *app) push(cmd *cobra.Command, f *pushFlags, targets []string) error {
 	if f.from != "" {
 		return run(nil)
 	}
-	if f.limit == "" {
-		if cfg, err := a.load(nil); err == nil { // without settings the daemon does not answer either
-			o.Limit = int64(cfg.Limit)
-		}
-	}
 	return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+		if f.limit == "" {
+			if cfg, err := a.daemonConfig(cmd.Context(), c); err == nil { // an older daemon fails while its settings file has an error
+				o.Limit = int64(cfg.Limit)
+			}
+		}
 		src, err := client.NewSource(cmd.Context(), c, f.trees, &o)
 		if err != nil {
 			return err

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -66,7 +67,7 @@ standard error. --json prints both.`,
 				line = strings.Replace(line, "gatesync join", "sudo gatesync up --service", 1)
 				then = "It runs there as a service, with its directories at the same paths as here."
 			}
-			line, note := a.withGateways(line)
+			line, note := a.withGateways(cmd.Context(), line)
 			then += note
 			fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
 				text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
@@ -79,8 +80,8 @@ standard error. --json prints both.`,
 
 // withGateways replaces the --tree flags of a join command with --gateway if that has made this node's
 // trees. Otherwise note says if the new node will lack hooks. Settings that cannot be read change nothing.
-func (a *app) withGateways(line string) (changed, note string) {
-	cfg, err := a.load(nil)
+func (a *app) withGateways(ctx context.Context, line string) (changed, note string) {
+	cfg, err := a.configInForce(ctx)
 	if err != nil {
 		return line, ""
 	}
