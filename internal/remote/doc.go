@@ -1,7 +1,7 @@
 // Package remote lets a command or the status page act on any member, and records who did what.
 //
 // A Router in each daemon offers a fixed list of calls of the local API to the other members (see
-// allow.go). No call on the list names a program, or a path outside a tree. A command gives its call
+// calls.go). No call on the list names a program, or a path outside a tree. A command gives its call
 // to its own daemon (see Node), which sends it to the member. Calls for an observer follow the
 // connections over which it gets the log, so it needs no open port.
 //

@@ -20,9 +20,9 @@ func (r *Router) Recording(caller func(context.Context) Actor) []grpc.ServerOpti
 		a.User, a.Node = cmp.Or(a.User, "unknown"), cmp.Or(a.Node, r.cfg.Name)
 		return WithActor(ctx, a.plain())
 	}
-	unary := func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	unary := func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		ctx = identify(ctx)
-		command := describe(req)
+		command := r.calls.describe(info.FullMethod, req)
 		if command == "" {
 			return next(ctx, req)
 		}
@@ -31,8 +31,8 @@ func (r *Router) Recording(caller func(context.Context) Actor) []grpc.ServerOpti
 		end(outcome(res, err))
 		return res, err
 	}
-	stream := func(srv any, ss grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-		s := &recordedStream{ServerStream: ss, ctx: identify(ss.Context()), journal: r.cfg.Journal}
+	stream := func(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+		s := &recordedStream{ServerStream: ss, ctx: identify(ss.Context()), journal: r.cfg.Journal, calls: r.calls, method: info.FullMethod}
 		err := next(srv, s)
 		if s.end != nil {
 			s.end(cmp.Or(transport.FromStatus(err), s.refused))
@@ -69,6 +69,8 @@ type recordedStream struct {
 	grpc.ServerStream
 	ctx     context.Context
 	journal *Journal
+	calls   callTable
+	method  string
 	end     func(error) // nil until an action has begun
 	refused error       // the failure that a response has reported
 }
@@ -79,7 +81,7 @@ func (s *recordedStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil || s.end != nil {
 		return err
 	}
-	if command := describe(m); command != "" {
+	if command := s.calls.describe(s.method, m); command != "" {
 		s.end = s.journal.Begin(ActorOf(s.ctx), command)
 	}
 	return nil

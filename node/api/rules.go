@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -22,8 +22,6 @@ import (
 const (
 	// rulesReportTimeout is how long a member may take to follow the rules, or to preview them.
 	rulesReportTimeout = 30 * time.Second
-	// maxRulesReports is how many members are asked at the same time.
-	maxRulesReports = 64
 	// maxRulesAuthor bounds the author of a change, and maxRulesError the error of a member, in bytes.
 	maxRulesAuthor, maxRulesError = 200, 500
 )
@@ -34,7 +32,7 @@ func (s *localService) Rules(ctx context.Context, req *pb.RulesRequest) (*pb.Rul
 		return nil, status.Error(codes.Unimplemented, "this node has no rules")
 	}
 	log := s.cfg.Rules.Log
-	if log.Quorum() || len(log.Trees()) == 0 { // otherwise the answer is what this node knows
+	if !s.askedByMember(ctx) && (log.Quorum() || len(log.Trees()) == 0) { // otherwise the answer is what this node knows
 		if err := s.read(ctx); err != nil {
 			return nil, err
 		}
@@ -50,18 +48,12 @@ func (s *localService) Rules(ctx context.Context, req *pb.RulesRequest) (*pb.Rul
 		return res, nil
 	}
 	members := slices.DeleteFunc(log.Members(), func(m cluster.Member) bool { return m.ID != s.cfg.Self && req.GetOnlySelf() })
-	slices.SortFunc(members, func(a, b cluster.Member) int { return cmp.Compare(a.Name, b.Name) })
-	res.Reports = make([]*pb.RulesReport, len(members))
-	var asking errgroup.Group
-	asking.SetLimit(maxRulesReports)
-	for i, m := range members {
-		asking.Go(func() error {
-			res.Reports[i] = s.askRules(ctx, m, req.GetAsk())
-			res.Reports[i].Node = m.Name
-			return nil
-		})
+	for _, r := range askMembers(ctx, s, members, s.rulesQuestion(req.GetAsk())) {
+		report := rulesReportOf(r)
+		report.Node, report.Error = r.member.Name, cluster.PlainText(report.GetError(), maxRulesError)
+		res.Reports = append(res.Reports, report)
 	}
-	return res, asking.Wait()
+	return res, nil
 }
 
 // whyNoRules names a member that keeps the log from having rules, or returns "".
@@ -94,32 +86,33 @@ func (s *localService) awaitRulesFormat(ctx context.Context) error {
 	return nil
 }
 
-// askRules asks one member, which may be this node.
-func (s *localService) askRules(ctx context.Context, m cluster.Member, req *pb.ReportRulesRequest) (report *pb.RulesReport) {
-	ctx, cancel := context.WithTimeout(ctx, rulesReportTimeout)
-	defer cancel()
-	var err error
-	switch {
-	case m.ID == s.cfg.Self:
-		report, err = s.cfg.Rules.ReportRules(ctx, req)
-	case !s.cfg.Peers.Alive(m.ID):
+func (s *localService) rulesQuestion(req *pb.ReportRulesRequest) question[*pb.RulesReport] {
+	return question[*pb.RulesReport]{
+		timeout: rulesReportTimeout,
+		self:    func(ctx context.Context) (*pb.RulesReport, error) { return s.cfg.Rules.ReportRules(ctx, req) },
+		routed: func(ctx context.Context, member pb.LocalClient) (*pb.RulesReport, error) {
+			res, err := member.Rules(ctx, &pb.RulesRequest{Ask: req, OnlySelf: true})
+			return onlyAnswer(res.GetReports(), err)
+		},
+		direct: func(ctx context.Context, conn grpc.ClientConnInterface) (*pb.RulesReport, error) {
+			return pb.NewMemberRulesClient(conn).ReportRules(ctx, req)
+		},
+	}
+}
+
+func rulesReportOf(r memberReply[*pb.RulesReport]) *pb.RulesReport {
+	switch r.outcome {
+	case memberAnswered:
+		return r.value
+	case memberOffline:
 		return &pb.RulesReport{Silent: true, Error: "it does not answer"}
-	default:
-		conn, dialErr := s.cfg.Dial.Dial(ctx, m.ID)
-		if err = status.Error(codes.Unavailable, "no connection"); dialErr == nil {
-			report, err = pb.NewMemberRulesClient(conn).ReportRules(ctx, req)
-		}
-	}
-	switch status.Code(err) {
-	case codes.OK:
-		report.Error = cluster.PlainText(report.GetError(), maxRulesError)
-		return report
-	case codes.Unimplemented:
+	case memberTooOld:
 		return &pb.RulesReport{Silent: true, Error: "its version is older: upgrade it"}
-	case codes.Unavailable:
+	case memberUnreachable:
 		return &pb.RulesReport{Silent: true, Error: "it cannot be reached from here"}
+	default:
+		return &pb.RulesReport{Error: r.err.Error()}
 	}
-	return &pb.RulesReport{Error: cluster.PlainText(err.Error(), maxRulesError)}
 }
 
 // SetRules commits new rules of a tree. The result is their version, or a later one.

@@ -9,31 +9,22 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // whyTimeout is how long one node may take to say what it knows about a path.
 const whyTimeout = 5 * time.Second
-
-// A member that has just restarted is heard before this node has connected to it again. Until then,
-// for about a second, calls fail with the error of the last attempt. So they are repeated.
-const (
-	reconnectTimeout  = 2 * time.Second
-	reconnectInterval = 50 * time.Millisecond
-)
 
 // Explainer explains the state of a path on this node.
 type Explainer struct {
@@ -134,86 +125,59 @@ func (s *localService) Why(ctx context.Context, req *pb.WhyRequest) (*pb.WhyResp
 		}
 	}
 	report := why.NewReport(tree, p, committed, author)
-	if from := remote.ActorOf(ctx).Node; from != "" && from != s.cfg.Name { // that member asks the others itself
-		members = slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.ID != s.cfg.Self })
-	}
-	answers := make([]why.Answer, len(members))
-	var wg sync.WaitGroup
-	for i, m := range members {
-		wg.Go(func() { answers[i] = s.askWhy(ctx, m, tree, p) })
-	}
-	wg.Wait()
-	for i, m := range members {
-		if !m.Witness {
-			report.Nodes = append(report.Nodes, answers[i])
-		}
-	}
-	slices.SortFunc(report.Nodes, func(a, b why.Answer) int { return strings.Compare(a.Node, b.Node) })
+	onlySelf := s.askedByMember(ctx)
+	members = slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.Witness || onlySelf && m.ID != s.cfg.Self })
+	report.Nodes = append(report.Nodes, s.askWhy(ctx, members, tree, p)...)
 	b, err := json.Marshal(report)
 	return &pb.WhyResponse{Json: b}, err
 }
 
-// askWhy asks one member, which may be this node.
-func (s *localService) askWhy(ctx context.Context, m cluster.Member, tree string, p manifest.Path) why.Answer {
-	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
-	defer cancel()
-	if m.Witness {
-		return why.Answer{}
-	}
-	if m.ID == s.cfg.Self {
-		return s.cfg.Explain.explain(ctx, tree, p)
-	}
-	if !s.cfg.Peers.Alive(m.ID) {
-		return why.Answer{Node: m.Name, Error: "the node does not answer"}
-	}
-	indirect := s.cfg.Peers.IsObserver(m.ID) || s.cfg.Peers.Observes() // there may be no route between the two
-	if indirect {
-		if a, ok := s.askWhyRouted(ctx, m, tree, p); ok {
-			return a
+// askWhy returns what members know about a path.
+func (s *localService) askWhy(ctx context.Context, members []cluster.Member, tree string, p manifest.Path) (answers []why.Answer) {
+	for _, r := range askMembers(ctx, s, members, s.whyQuestion(tree, p)) {
+		a := r.value
+		switch {
+		case r.outcome == memberAnswered:
+		case r.outcome == memberOffline:
+			a = why.Answer{Error: "the node does not answer"}
+		case r.outcome == memberTooOld:
+			h, _ := s.cfg.Peers.Last(r.member.ID)
+			a = why.Answer{Error: fmt.Sprintf("the node cannot answer, because its version (%s) is older: upgrade it", h.State.GetVersion())}
+		case s.indirect(r.member.ID):
+			a = why.Answer{Error: "the node cannot be reached from here: run `gatesync why` there"}
+		default:
+			a = why.Answer{Error: "the request to the node failed: " + r.err.Error()}
 		}
-	}
-	conn, err := s.cfg.Dial.Dial(ctx, m.ID)
-	var res *pb.WhyResponse
-	for end := time.Now().Add(reconnectTimeout); conn != nil; {
-		res, err = pb.NewClusterClient(conn).Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(p)})
-		if indirect || status.Code(err) != codes.Unavailable || time.Now().After(end) || wait.For(ctx, reconnectInterval) != nil {
-			break
+		if r.member.ID != s.cfg.Self {
+			a.Node = r.member.Name
+			a = a.Plain()
 		}
+		answers = append(answers, a)
 	}
-	a := why.Answer{}
-	if err == nil {
-		err = json.Unmarshal(res.GetJson(), &a)
-	}
-	switch {
-	case status.Code(err) == codes.Unimplemented:
-		h, _ := s.cfg.Peers.Last(m.ID)
-		a = why.Answer{Error: fmt.Sprintf("the node cannot answer, because its version (%s) is older: upgrade it", h.State.GetVersion())}
-	case err != nil && indirect:
-		a = why.Answer{Error: "the node cannot be reached from here: run `gatesync why` there"}
-	case err != nil:
-		a = why.Answer{Error: "the request to the node failed: " + err.Error()}
-	}
-	a.Node = m.Name
-	return a.Plain()
+	return answers
 }
 
-// askWhyRouted asks a member over the connections of the observers, and reports whether it has answered.
-func (s *localService) askWhyRouted(ctx context.Context, m cluster.Member, tree string, p manifest.Path) (a why.Answer, ok bool) {
-	if s.cfg.Router == nil {
-		return a, false
+func (s *localService) whyQuestion(tree string, p manifest.Path) question[why.Answer] {
+	req := &pb.WhyRequest{Tree: tree, Path: []byte(p)}
+	return question[why.Answer]{
+		timeout: whyTimeout,
+		self:    func(ctx context.Context) (why.Answer, error) { return s.cfg.Explain.explain(ctx, tree, p), nil },
+		routed: func(ctx context.Context, member pb.LocalClient) (why.Answer, error) {
+			var report why.Report
+			res, err := member.Why(ctx, req)
+			if err == nil {
+				err = json.Unmarshal(res.GetJson(), &report)
+			}
+			return onlyAnswer(report.Nodes, err)
+		},
+		direct: func(ctx context.Context, conn grpc.ClientConnInterface) (a why.Answer, err error) {
+			res, err := pb.NewClusterClient(conn).Why(ctx, req)
+			if err == nil {
+				err = json.Unmarshal(res.GetJson(), &a)
+			}
+			return a, err
+		},
 	}
-	member, err := s.cfg.Router.Client(string(m.ID))
-	if err != nil {
-		return a, false
-	}
-	res, err := member.Why(ctx, &pb.WhyRequest{Tree: tree, Path: []byte(p)})
-	var report why.Report
-	if err != nil || json.Unmarshal(res.GetJson(), &report) != nil || len(report.Nodes) != 1 {
-		return a, false
-	}
-	a = report.Nodes[0]
-	a.Node = m.Name
-	return a.Plain(), true
 }
 
 // pathIn finds the tree that a path is in. An absolute path belongs to the tree of this

@@ -37,7 +37,8 @@ func TestWhyWaitsForTheConnectionToALiveMember(t *testing.T) {
 		if err := s.cfg.Peers.Hear(m.ID, &pb.NodeState{Id: "n-2"}, nil); err != nil {
 			t.Fatal(err)
 		}
-		if got := s.askWhy(t.Context(), m, "server", "a.xml").Error; (got == "") != (want == "") || !strings.Contains(got, want) {
+		got := s.askWhy(t.Context(), []cluster.Member{m}, "server", "a.xml")[0].Error
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("after %d failures: %q, want %q", failures, got, want)
 		}
 	}
