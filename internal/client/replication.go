@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/node/why"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
@@ -17,11 +16,10 @@ import (
 
 // Replication describes which nodes have a revision.
 type Replication struct {
-	Nodes   []NodeState
-	Why     []string // the reasons why nodes are late
-	Held    []string // the changes that guards hold
-	early   bool     // the wait has ended because waiting cannot help
-	rollout string   // why the rollout did not complete
+	Nodes  []NodeState
+	Why    []string         // the reasons why nodes are late
+	Held   []string         // the changes that guards hold
+	answer *pb.WaitResponse // nil if the command has not waited
 }
 
 // NodeState describes whether a node has a revision.
@@ -46,8 +44,7 @@ func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revisi
 			return Replication{}, fmt.Errorf("revision %d is committed, but it is unknown which nodes have it: %w", rev, err)
 		}
 		if o.Wait != "all" || len(res.GetDead()) == 0 || res.GetEarly() || time.Until(end) < time.Second {
-			s, err := Status(ctx, c)
-			return Replication{nodeStates(s, res, tree), res.GetWhy(), res.GetHeld(), res.GetEarly(), res.GetRollout()}, err
+			return Replication{nodeStates(res, tree), res.GetWhy(), res.GetHeld(), res}, nil
 		}
 		if err := wait.For(ctx, time.Second); err != nil { // they may return
 			return Replication{}, err
@@ -55,26 +52,20 @@ func (c Client) AwaitNodes(ctx context.Context, tree string, rev manifest.Revisi
 	}
 }
 
-func nodeStates(s status.Status, res *pb.WaitResponse, tree string) (states []NodeState) {
+func nodeStates(res *pb.WaitResponse, tree string) (states []NodeState) {
+	words := map[pb.NodeOutcome_State]string{
+		pb.NodeOutcome_APPLIED: "applied", pb.NodeOutcome_LATE: "late", pb.NodeOutcome_HELD: "held", pb.NodeOutcome_OFFLINE: "away",
+	}
 	ran := HookRuns(res)
-	for _, m := range s.Members {
-		state := "held"
-		switch {
-		case slices.Contains(res.GetApplied(), m.Name):
-			state = "applied"
-		case slices.Contains(res.GetLate(), m.Name):
-			state = "late"
-		case slices.Contains(res.GetDead(), m.Name):
-			state = "away"
-		}
-		is := NodeState{Name: m.Name, State: state}
+	for _, n := range res.GetNodes() {
+		is := NodeState{Name: n.GetName(), State: words[n.GetState()]}
 		for _, run := range ran {
-			if run.Node == m.Name && run.Tree == tree {
+			if run.Node == is.Name && run.Tree == tree {
 				is.Hooks = append(is.Hooks, run.HookRun)
 			}
 		}
 		for _, h := range res.GetHooks() {
-			if h.GetDue() && h.GetNode() == m.Name && h.GetTree() == tree {
+			if h.GetDue() && h.GetNode() == is.Name && h.GetTree() == tree {
 				is.Why = []string{"the files are there, and the hooks still run"}
 			}
 		}
@@ -123,28 +114,15 @@ func (s Replication) In(state string) (names []string) {
 // Err returns an error if a node that was waited for lacks the revision, or a hook has failed
 // there.
 func (s Replication) Err(rev manifest.Revision, o CommitOptions) error {
-	missing := s.In("late")
-	if o.Wait == "all" {
-		missing = append(missing, s.In("away")...)
+	if s.answer == nil {
+		return nil
 	}
-	switch {
-	case len(missing) > 0 && s.early:
-		return fmt.Errorf("revision %d is committed, but %s cannot apply it", rev, strings.Join(s.In("late"), ", "))
-	case len(missing) == 0 && s.rollout != "":
-		return fmt.Errorf("revision %d is committed, but %s", rev, s.rollout)
-	case len(missing) > 0:
-		return fmt.Errorf("revision %d is committed, but %s did not have it within %s", rev, strings.Join(missing, ", "), o.Timeout)
-	case len(s.In("held")) > 0:
-		return ErrHeld
-	}
-	var failed []string
-	for _, n := range s.Nodes {
-		if n.State == "applied" && len(FailedHooks(n.Hooks)) > 0 {
-			failed = append(failed, n.Name)
-		}
-	}
-	if len(failed) > 0 {
-		return fmt.Errorf("revision %d is committed, but a hook has failed on %s", rev, strings.Join(failed, ", "))
-	}
-	return nil
+	v, causes := judge(s.answer, o.Wait == "all")
+	but, names := fmt.Sprintf("revision %d is committed, but ", rev), strings.Join(causes, ", ")
+	return v.err(map[verdict]string{
+		cannotApply:   but + names + " cannot apply it",
+		timedOut:      but + names + " did not have it within " + o.Timeout.String(),
+		rolloutFailed: but + s.answer.GetRollout(),
+		hookFailed:    but + "a hook has failed on " + names,
+	})
 }

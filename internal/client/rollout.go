@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // maxRollbackSearch is how many revisions are searched for the rollback of a rollout.
@@ -28,44 +25,21 @@ func (c Client) TakenBackBy(ctx context.Context, tree string, rev manifest.Revis
 	return found, err
 }
 
-// AwaitRolloutEnd waits for the end of the rollout of a revision. It returns the commit that rolled it
-// back, or nil if all nodes may apply it. Each step may take as long as the rules say, plus
-// the timeout.
+// AwaitRolloutEnd waits for the end of the rollout of a revision. It returns the revision and the
+// message of the commit that rolled it back, or nil if all nodes may apply it. Each step may take as
+// long as the rules say, plus the timeout.
 func (c Client) AwaitRolloutEnd(ctx context.Context, tree string, rev manifest.Revision, timeout time.Duration) (*manifest.Commit, error) {
-	last, newest, since := "", uint64(0), time.Now()
-	for {
-		s, err := Status(ctx, c)
-		if err != nil {
-			return nil, err
-		}
-		i := slices.IndexFunc(s.Rollouts, func(r status.RolloutStatus) bool { return r.Tree == tree && r.From <= uint64(rev) })
-		known := s.Revision >= uint64(rev) // else this node has yet to hear of the rollout
-		if known && i < 0 {
-			return c.TakenBackBy(ctx, tree, rev)
-		}
-		if i >= 0 && s.Rollouts[i].To != newest { // an earlier change may go on without this one
-			newest = s.Rollouts[i].To
-			if back, err := c.TakenBackBy(ctx, tree, rev); back != nil || err != nil {
-				return back, err
-			}
-		}
-		var r status.RolloutStatus
-		if i >= 0 {
-			r = s.Rollouts[i]
-		}
-		if now := fmt.Sprint(r.State, r.Nodes); now != last {
-			last, since = now, time.Now()
-		}
-		switch unchanged := time.Since(since); {
-		case r.State == manifest.RolloutPaused.String() && unchanged > time.Second: // this node may not know yet that it has resumed
-			return nil, fmt.Errorf("the rollout is paused: %s", r.Why)
-		case unchanged > timeout+time.Duration(r.HealthFor*float64(time.Second)):
-			return nil, errors.New("the rollout is stuck: see `gatesync rollout status`")
-		}
-		if err := wait.For(ctx, 500*time.Millisecond); err != nil {
-			return nil, err
-		}
+	req := &pb.WaitRequest{Revision: uint64(rev), Tree: tree, TimeoutNs: int64(timeout), RolloutOnly: true}
+	res, err := c.Wait(ctx, req)
+	switch end := res.GetRolloutOutcome(); {
+	case err != nil, end.GetComplete():
+		return nil, err
+	case end == nil:
+		return c.repeatRolloutWait(ctx, req)
+	case end.GetTakenBackBy() != 0:
+		return &manifest.Commit{Revision: manifest.Revision(end.GetTakenBackBy()), Message: end.GetMessage()}, nil
 	}
+	return nil, errors.New(res.GetRollout())
 }
 
 // Revisions names a range of revisions: "revision 7", "revisions 7 to 9".

@@ -18,27 +18,86 @@ import (
 // waitReportInterval is how often Client.Waiting is called.
 const waitReportInterval = 10 * time.Second
 
-// WaitError returns nil if the gateways run the revision, and nothing is held.
-func WaitError(res *pb.WaitResponse, timeout time.Duration) error {
-	switch names := strings.Join(late(res), ", "); {
-	case names != "" && res.GetEarly():
-		return fmt.Errorf("revision %d cannot be applied by %s: %s", res.GetRevision(), names, whyLate(res))
-	case names != "":
-		return fmt.Errorf("revision %d was not applied within %s by %s: %s", res.GetRevision(), timeout, names, whyLate(res))
-	case res.GetRollout() != "":
-		return errors.New(res.GetRollout())
-	case len(res.GetFailed()) > 0:
-		return fmt.Errorf("the files are there, but a hook has failed:\n  %s", strings.Join(res.GetFailed(), "\n  "))
-	case len(res.GetHeld()) > 0:
-		return ErrHeld
+// verdict is the most serious result of a wait. It decides the exit code.
+type verdict int
+
+// The verdicts, the least serious first.
+const (
+	gatewaysRun verdict = iota
+	guardHolds
+	hookFailed
+	rolloutFailed
+	timedOut
+	cannotApply
+)
+
+// judge returns the verdict on a wait, and the members and targets that cause it. Offline members count only with all.
+func judge(res *pb.WaitResponse, all bool) (worst verdict, names []string) {
+	note := func(v verdict, causes ...string) {
+		if v > worst {
+			worst, names = v, nil
+		}
+		if v == worst {
+			names = append(names, causes...)
+		}
 	}
-	return nil
+	missing := timedOut
+	if res.GetEarly() {
+		missing = cannotApply
+	}
+	for _, n := range res.GetNodes() {
+		switch {
+		case n.GetState() == pb.NodeOutcome_LATE:
+			note(missing, n.GetName())
+		case n.GetState() == pb.NodeOutcome_OFFLINE && all:
+			note(timedOut, n.GetName())
+		case n.GetReason() == pb.NodeOutcome_HOOK_FAILED:
+			note(hookFailed, n.GetName())
+		case n.GetReason() == pb.NodeOutcome_GUARD:
+			note(guardHolds, n.GetName())
+		}
+	}
+	for _, target := range res.GetLateTargets() {
+		note(missing, target)
+	}
+	if !res.GetRolloutOutcome().GetComplete() {
+		note(rolloutFailed)
+	}
+	return worst, names
+}
+
+// err returns the error for a verdict. A command words the failures, and cannot change their exit codes.
+func (v verdict) err(failures map[verdict]string) error {
+	switch v {
+	case gatewaysRun:
+		return nil
+	case guardHolds:
+		return ErrHeld
+	default:
+		return errors.New(failures[v])
+	}
+}
+
+// WaitError returns nil if the gateways run the revision, and nothing is held. res is an answer of Await.
+func WaitError(res *pb.WaitResponse, timeout time.Duration) error {
+	v, causes := judge(res, false)
+	names := strings.Join(causes, ", ")
+	return v.err(map[verdict]string{
+		cannotApply:   fmt.Sprintf("revision %d cannot be applied by %s: %s", res.GetRevision(), names, whyLate(res)),
+		timedOut:      fmt.Sprintf("revision %d was not applied within %s by %s: %s", res.GetRevision(), timeout, names, whyLate(res)),
+		rolloutFailed: res.GetRollout(),
+		hookFailed:    "the files are there, but a hook has failed:\n  " + strings.Join(res.GetFailed(), "\n  "),
+	})
 }
 
 // Await calls Wait, and periodically reports what it is waiting for.
 func (c Client) Await(ctx context.Context, req *pb.WaitRequest) (*pb.WaitResponse, error) {
 	defer c.reportWaiting(ctx, req)()
-	return c.Wait(ctx, req)
+	res, err := c.Wait(ctx, req)
+	if err == nil && res.GetRolloutOutcome() == nil {
+		err = c.addOutcomes(ctx, req.GetTree(), res)
+	}
+	return res, err
 }
 
 // reportWaiting periodically reports what a request is waiting for, until stop is called.

@@ -25,6 +25,10 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 	if s.cfg.Idle {
 		return nil, errIdle
 	}
+	if req.GetRolloutOnly() {
+		rev := manifest.Revision(req.GetRevision())
+		return waitResponse(rev, nil, s.waitRolloutSteps(ctx, req.GetTree(), rev, time.Duration(req.GetTimeoutNs()))), ctx.Err()
+	}
 	asked := ctx
 	ctx, cancel := ctx, context.CancelFunc(func() {})
 	if req.GetTimeoutNs() > 0 {
@@ -126,7 +130,7 @@ func (s *localService) waitMembers(
 		if len(req.GetOnly()) > 0 && !named(m, req.GetOnly()) {
 			continue
 		}
-		a := &memberAnswer{member: m}
+		a := &memberAnswer{member: m, tree: req.GetTree()}
 		answers = append(answers, a)
 		find := func(context.Context) *pb.Obstacle { return firstObstacle(s.treesOf(m.ID), rev) }
 		waiting.Go(func() {
@@ -236,8 +240,7 @@ func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, rev man
 		}
 		return s.cfg.Trees.FreshStates(ctx), nil
 	}
-	if s.cfg.Peers.Observes() || s.cfg.Peers.IsObserver(id) {
-		// No node dials an observer, and an observer may be unable to dial.
+	if s.indirect(id) { // heartbeats carry the answer, so that hundreds of observers need no open call each
 		return nil, s.cfg.Peers.WaitApplied(ctx, id, rev)
 	}
 	return s.askApplied(ctx, id, rev)

@@ -14,7 +14,8 @@ import (
 // memberAnswer is the result of waiting for one member.
 type memberAnswer struct {
 	member cluster.Member
-	err    error // nil: its hooks have a result for the revision, or apply cannot run
+	tree   string // the tree whose hooks matter; "" means all trees
+	err    error  // nil: its hooks have a result for the revision, or apply cannot run
 	trees  []*pb.TreeState
 	// These come from its last hello, if it has not answered.
 	applied uint64
@@ -27,10 +28,11 @@ func notLoaded(waits string) string { return "the gateway was not reloaded, beca
 
 // waitResponse sums up the answers of the members. rollout says why a rollout has not ended well.
 func waitResponse(rev manifest.Revision, answers []*memberAnswer, rollout error) *pb.WaitResponse {
-	res := &pb.WaitResponse{Revision: uint64(rev)}
+	res := &pb.WaitResponse{Revision: uint64(rev), RolloutOutcome: rolloutOutcome(rollout)}
 	for _, a := range answers {
 		a.addTo(res)
 	}
+	slices.SortFunc(res.Nodes, func(a, b *pb.NodeOutcome) int { return cmp.Compare(a.GetName(), b.GetName()) })
 	if rollout != nil {
 		res.Rollout, res.Early = rollout.Error(), res.GetEarly() || isObstacle(rollout)
 		res.Why = append(res.Why, rollout.Error())
@@ -44,14 +46,46 @@ func waitResponse(rev manifest.Revision, answers []*memberAnswer, rollout error)
 	return res
 }
 
+// outcome returns the state of the member for a revision, with the most serious reason.
+func (a *memberAnswer) outcome(rev uint64) (pb.NodeOutcome_State, pb.NodeOutcome_Reason) {
+	state := pb.NodeOutcome_APPLIED
+	switch {
+	case errors.Is(a.err, errSilent):
+		return pb.NodeOutcome_OFFLINE, pb.NodeOutcome_NONE
+	case isObstacle(a.err):
+		return pb.NodeOutcome_LATE, pb.NodeOutcome_OBSTACLE
+	case a.err != nil && !errors.Is(a.err, errHeld):
+		return pb.NodeOutcome_LATE, pb.NodeOutcome_TIMEOUT
+	case a.err != nil, slices.ContainsFunc(a.trees, func(t *pb.TreeState) bool { return heldBack(t, rev) != "" }):
+		state = pb.NodeOutcome_HELD
+	}
+	holds := func(t *pb.TreeState) bool { return t.GetHeldWhat() != "" }
+	switch {
+	case slices.ContainsFunc(a.trees, a.hookFailed):
+		return state, pb.NodeOutcome_HOOK_FAILED
+	case state == pb.NodeOutcome_HELD, a.tree == "" && slices.ContainsFunc(a.trees, holds):
+		return state, pb.NodeOutcome_GUARD
+	}
+	return state, pb.NodeOutcome_NONE
+}
+
+// hookFailed reports whether a tree matters for the wait, and one of its hooks has failed.
+func (a *memberAnswer) hookFailed(t *pb.TreeState) bool {
+	if a.tree == "" {
+		return t.GetFailed() != ""
+	}
+	return a.tree == t.GetName() && slices.ContainsFunc(t.GetHooks(), func(r *pb.HookRun) bool { return !r.GetOk() })
+}
+
 func (a *memberAnswer) addTo(res *pb.WaitResponse) {
 	name, rev := a.member.Name, res.GetRevision()
-	if errors.Is(a.err, errSilent) {
+	state, reason := a.outcome(rev)
+	res.Nodes = append(res.Nodes, &pb.NodeOutcome{Name: name, State: state, Reason: reason})
+	if state == pb.NodeOutcome_OFFLINE {
 		res.Dead = append(res.Dead, name)
 		return
 	}
-	held := errors.Is(a.err, errHeld)
-	late := a.err != nil && !held
+	late := state == pb.NodeOutcome_LATE
 	for _, t := range a.trees {
 		add := func(to *[]string, text string) {
 			if text != "" {
@@ -59,7 +93,6 @@ func (a *memberAnswer) addTo(res *pb.WaitResponse) {
 			}
 		}
 		why := heldBack(t, rev)
-		held = held || why != ""
 		add(&res.Held, why)
 		add(&res.Held, t.GetHeldWhat())
 		add(&res.Failed, t.GetFailed())
@@ -80,7 +113,7 @@ func (a *memberAnswer) addTo(res *pb.WaitResponse) {
 		for _, what := range a.lacks {
 			res.Why = append(res.Why, fmt.Sprintf("%s lacks %s, and no member that answers has it", name, what))
 		}
-	case !held:
+	case state == pb.NodeOutcome_APPLIED:
 		res.Applied = append(res.Applied, name)
 	}
 }

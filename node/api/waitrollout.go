@@ -1,16 +1,20 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // waitRollouts waits until no rollout has a change up to a revision, in one tree or, with an empty
 // name, in all. It fails if a rollout is paused (*obstacleError), does not end in time, or takes such
-// a change back.
+// a change back (*takenBackError).
 func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.Revision) error {
 	changed, stop := log.Watch()
 	defer stop()
@@ -39,6 +43,51 @@ func waitRollouts(ctx context.Context, log localLog, tree string, rev manifest.R
 	})
 }
 
+// waitRolloutSteps is waitRollouts with a timeout for each step, in addition to the time that the rules demand.
+func (s *localService) waitRolloutSteps(ctx context.Context, tree string, rev manifest.Revision, timeout time.Duration) error {
+	last := ""
+	stuck := func(context.Context) *pb.Obstacle {
+		now, patience := "", timeout
+		if r := openRollout(s.cfg.Log, tree, rev); r != nil {
+			now, patience = s.rolloutProgress(tree, r), timeout+r.Rules.HealthFor
+		}
+		if now != last || timeout == 0 {
+			last = now
+			return nil
+		}
+		return &pb.Obstacle{Why: "the rollout is stuck: see `gatesync rollout status`", PatienceNs: int64(patience)}
+	}
+	return untilObstacle(ctx, stuck, func(ctx context.Context) error { return cmp.Or(waitRollouts(ctx, s.cfg.Log, tree, rev), ctx.Err()) })
+}
+
+// rolloutProgress returns a value that changes when a rollout reaches a node, or the node's files or hooks advance.
+func (s *localService) rolloutProgress(tree string, r *manifest.Rollout) string {
+	progress := fmt.Append(nil, r.State, r.Nodes)
+	for _, n := range r.Nodes {
+		for _, t := range s.treesOf(cluster.NodeID(n.Node)) {
+			if t.GetName() == tree {
+				progress = fmt.Append(progress, t.GetApplied() >= uint64(n.UpTo), t.GetHealth().GetBusy())
+			}
+		}
+	}
+	return string(progress)
+}
+
+// takenBackError names the commit with which a rollout has taken a change back.
+type takenBackError struct{ by manifest.Commit }
+
+func (e *takenBackError) Error() string {
+	return fmt.Sprintf("the change was taken back on all nodes by revision %d: %s", e.by.Revision, e.by.Message)
+}
+
+// rolloutOutcome converts the result of waitRollouts.
+func rolloutOutcome(err error) *pb.RolloutOutcome {
+	if back, ok := errors.AsType[*takenBackError](err); ok {
+		return &pb.RolloutOutcome{TakenBackBy: uint64(back.by.Revision), Message: back.by.Message}
+	}
+	return &pb.RolloutOutcome{Complete: err == nil}
+}
+
 // openRollout returns a rollout that has a change up to a revision, or nil.
 func openRollout(log localLog, tree string, rev manifest.Revision) *manifest.Rollout {
 	for _, name := range treeNames(log, tree) {
@@ -55,7 +104,7 @@ func takenBack(log localLog, tree string, rev manifest.Revision) error {
 		commits, _ := log.Since(name, rev)
 		for _, c := range commits {
 			if c.TakesBack != 0 && c.TakesBack <= rev {
-				return fmt.Errorf("the change was taken back on all nodes by revision %d: %s", c.Revision, c.Message)
+				return &takenBackError{c}
 			}
 		}
 	}

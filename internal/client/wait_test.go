@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// fixedDaemon has two members, and gives the same answer to each wait.
+type fixedDaemon struct {
+	pb.LocalClient
+	answer *pb.WaitResponse
+}
+
+func (d fixedDaemon) Wait(context.Context, *pb.WaitRequest, ...grpc.CallOption) (*pb.WaitResponse, error) {
+	return proto.CloneOf(d.answer), nil
+}
+
+func (fixedDaemon) Status(context.Context, *pb.StatusRequest, ...grpc.CallOption) (*pb.StatusResponse, error) {
+	return &pb.StatusResponse{Json: []byte(`{"members": [{"name": "gw1"}, {"name": "gw2"}]}`)}, nil
+}
+
+func TestWaitAndPublishJudgeAlike(t *testing.T) {
+	gw1, gw2, some := []string{"gw1"}, []string{"gw2"}, []string{"a sentence"}
+	failed := []*pb.NodeHooks{{Node: "gw1", Tree: "server", Runs: []*pb.HookRun{{Hook: "apply"}}}}
+	typed := func(reason pb.NodeOutcome_Reason) *pb.WaitResponse {
+		return &pb.WaitResponse{RolloutOutcome: &pb.RolloutOutcome{Complete: true}, Nodes: []*pb.NodeOutcome{
+			{Name: "gw1", State: pb.NodeOutcome_APPLIED, Reason: reason}, {Name: "gw2", State: pb.NodeOutcome_HELD, Reason: pb.NodeOutcome_GUARD},
+		}}
+	}
+	for name, c := range map[string]struct {
+		answer *pb.WaitResponse
+		want   string
+	}{
+		"held":                   {typed(pb.NodeOutcome_NONE), ErrHeld.Error()},
+		"held and failed":        {typed(pb.NodeOutcome_HOOK_FAILED), "a hook has failed"},
+		"older, offline":         {&pb.WaitResponse{Applied: gw1, Dead: gw2}, "<nil>"},
+		"older, held":            {&pb.WaitResponse{Applied: gw1, Held: some}, ErrHeld.Error()},
+		"older, held and failed": {&pb.WaitResponse{Applied: gw1, Held: some, Failed: some, Hooks: failed}, "a hook has failed"},
+		"older, late":            {&pb.WaitResponse{Applied: gw1, Late: gw2, Failed: some, Hooks: failed}, "within 1s"},
+		"older, taken back":      {&pb.WaitResponse{Applied: gw1, Dead: gw2, Rollout: "taken back"}, "taken back"},
+	} {
+		daemon, o := Client{LocalClient: fixedDaemon{answer: c.answer}}, CommitOptions{Wait: "live", Timeout: time.Second}
+		res, waitErr := daemon.Await(t.Context(), &pb.WaitRequest{})
+		at, publishErr := daemon.AwaitNodes(t.Context(), "server", 7, o)
+		if err := errors.Join(waitErr, publishErr); err != nil {
+			t.Fatal(err)
+		}
+		for _, got := range []error{WaitError(res, o.Timeout), at.Err(7, o)} {
+			if !strings.Contains(fmt.Sprint(got), c.want) {
+				t.Errorf("%s: %v, want %s", name, got, c.want)
+			}
+		}
+	}
+}
