@@ -2,7 +2,6 @@ package release
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"sync"
@@ -367,26 +366,6 @@ type Status struct {
 	Waits string `json:"waits,omitempty"`
 }
 
-// Stays says why the tree keeps its files although the cluster has newer ones. It returns
-// "" if it does not, or has none yet.
-func (g *Gate) Stays() string {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if r := g.hold.deployment(); r != nil {
-		return r.Describe()
-	}
-	if g.hold != nil {
-		return fmt.Sprintf("it is held at revision %d", g.hold.Revision)
-	}
-	if r := g.waits(); r != nil {
-		return fmt.Sprintf("the rollout of revision %d has not reached this node yet", r.Newest)
-	}
-	if g.refused == nil || g.released.Manifest == nil {
-		return ""
-	}
-	return fmt.Sprintf("its check refuses revision %d", g.refused.Revision)
-}
-
 // Status never waits for a program.
 func (g *Gate) Status() (s Status) {
 	g.mu.Lock()
@@ -401,27 +380,4 @@ func (g *Gate) Status() (s Status) {
 		s.Placed, s.Loaded, s.Healthy = uint64(r.Placed.Revision), uint64(r.Loaded.Revision), uint64(r.Healthy.Revision)
 	}
 	return s
-}
-
-// Lacks says why a path does not get its committed version. It returns "" if nothing keeps
-// it here.
-func (g *Gate) Lacks(p manifest.Path) string {
-	is := g.Status()
-	waits := g.waits()
-	if is.Hold == nil && is.Refused == nil && waits == nil {
-		return ""
-	}
-	newest, _ := g.Log.View(g.cfg.Tree)
-	given, ok := g.View(g.cfg.Tree)
-	switch {
-	case ok && newest.Manifest.Entry(p).Same(given.Manifest.Entry(p)):
-		return ""
-	case is.Hold.deployment() != nil:
-		return is.Hold.Deployment.Describe() + " there, and changes of other nodes wait for its end"
-	case is.Hold != nil:
-		return fmt.Sprintf("the tree is held at revision %d: `gatesync hold --end` there ends that", is.Hold.Revision)
-	case waits != nil:
-		return "the rollout has not reached this node yet: `gatesync rollout status` shows how far it is"
-	}
-	return "the check of this node refuses the newest revision: " + is.Refused.Why
 }

@@ -2,7 +2,6 @@ package release
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
@@ -93,21 +92,6 @@ func outcomeOf(r *gateway.Run) *Outcome {
 		return nil
 	}
 	return &Outcome{OK: r.OK, Why: r.Why, Output: r.Output, At: r.At, Seconds: r.Seconds, Revision: uint64(r.Files.Revision)}
-}
-
-// Obstacle returns the first revision that the tree does not take until a person acts, and the
-// reason. The revision is 0 if there is none.
-func (g *Gate) Obstacle() (manifest.Revision, string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	switch newest, _ := g.Log.View(g.cfg.Tree); {
-	case g.hold != nil && g.hold.Deployment == nil: // a deployment ends by itself
-		why := fmt.Sprintf("it is held at revision %d; `gatesync hold --end` on that node ends the hold", g.hold.Revision)
-		return manifest.Revision(g.hold.Revision + 1), why
-	case g.refused != nil && same(g.failed, newest.Manifest) && !g.isWaived(newest, g.refused.upTo): // otherwise the gate is at work
-		return manifest.Revision(g.refused.Revision), fmt.Sprintf("its check refuses revision %d: %s", g.refused.Revision, g.refused.Why)
-	}
-	return 0, ""
 }
 
 // Retry checks refused content again at once, and runs the hooks again if one has failed.
