@@ -32,6 +32,7 @@ type Source interface {
 type Member struct {
 	ID, Name    string
 	Self, Alive bool
+	Drained     bool // an operator wants no traffic there
 	Trees       []*pb.TreeState
 }
 

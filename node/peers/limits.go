@@ -39,6 +39,7 @@ func clean(s *pb.NodeState) {
 		cleanHooks(t)
 	}
 	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
+	s.Drained = s.GetDrained() || s.GetUnready() == olderDrained
 	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
 	s.Zone = cluster.PlainText(s.GetZone(), maxVersion)
 	cleanTargets(s)
@@ -85,3 +86,6 @@ func cleanTargets(s *pb.NodeState) {
 		t.Error, t.State = cluster.PlainText(t.GetError(), maxTargetError), cluster.PlainText(t.GetState(), maxVersion)
 	}
 }
+
+// olderDrained is the value of NodeState.unready with which versions without NodeState.drained report a drain.
+const olderDrained = "this node is drained: see `gatesync drain`"

@@ -75,7 +75,7 @@ func brief(s *pb.NodeState, age time.Duration) *pb.NodeState {
 		Content: s.GetContent(), Missing: s.GetMissing(), Looked: s.GetLooked(), Lacks: s.GetLacks(), Trusts: s.GetTrusts(), Issuer: s.GetIssuer(),
 		Leader: s.GetLeader(), NoQuorum: s.GetNoQuorum(), Stuck: s.GetStuck(), Check: s.GetCheck(), Unready: s.GetUnready(),
 		Shortfall: s.GetShortfall(), Visit: s.GetVisit(), Stopping: s.GetStopping(), Zone: s.GetZone(), Departing: s.GetDeparting(),
-		Raft: s.GetRaft(), Trees: s.GetTrees(), Targets: s.GetTargets(), AgeMs: uint64(max(0, age.Milliseconds())),
+		Raft: s.GetRaft(), Trees: s.GetTrees(), Targets: s.GetTargets(), AgeMs: uint64(max(0, age.Milliseconds())), Drained: s.GetDrained(),
 	}
 }
 

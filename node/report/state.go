@@ -37,6 +37,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 		Departing:  r.Departing(),
 		SilentMs:   r.Silences.Report(),
 		Unready:    unready,
+		Drained:    r.Drained(),
 		Shortfall:  shortfall,
 		Upstream:   r.upstream(),
 		Check:      r.Divergence.State(),

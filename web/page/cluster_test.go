@@ -111,7 +111,7 @@ func (c *fakeCluster) History(_ string, from manifest.Revision, limit int) (out 
 
 func (c *fakeCluster) Members() (out []browse.Member) {
 	for _, m := range c.scene.status.Members {
-		member := browse.Member{ID: m.ID, Name: m.Name, Self: m.Name == "gw1", Alive: m.Alive}
+		member := browse.Member{ID: m.ID, Name: m.Name, Self: m.Name == "gw1", Alive: m.Alive, Drained: m.Name == "gw2"}
 		if m.Role != "witness" {
 			member.Trees = []*pb.TreeState{{
 				Name: "server", Held: uint64(len(c.held[m.Name])), Conflicts: uint64(len(c.conflicts[m.Name])),

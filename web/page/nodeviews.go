@@ -53,15 +53,15 @@ func (v *visit) nodes(ctx context.Context) (string, any, error) {
 	}
 	o := &overview.Overview{At: time.Now(), Status: s}
 	o.Status.Findings = append([]status.Finding{}, diagnosis.Diagnose(s, o.At)...)
-	trees := map[string][]*pb.TreeState{}
+	heard := map[string]browse.Member{}
 	for _, m := range v.browser.Members() {
-		trees[m.ID] = m.Trees
+		heard[m.ID] = m
 	}
 	d := nodesView{visit: v, adviser: adviser{s}, Revision: s.Revision}
 	for _, m := range s.Members {
-		row := nodeRow{MemberStatus: m, Self: m.ID == s.Node.ID, Leads: m.ID == s.Leader, State: o.Member(m), Gateways: trees[m.ID]}
+		row := nodeRow{MemberStatus: m, Self: m.ID == s.Node.ID, Leads: m.ID == s.Leader, State: o.Member(m), Gateways: heard[m.ID].Trees}
 		row.Traffic, row.Reasons = traffic(s, m, row.Gateways)
-		row.Drained = m.Alive && slices.ContainsFunc(row.Reasons, func(why string) bool { return strings.Contains(why, "gatesync drain") })
+		row.Drained = m.Alive && heard[m.ID].Drained
 		if m.Role != "witness" {
 			d.Gateways++
 		}
