@@ -9,8 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 const (
@@ -57,6 +58,8 @@ type storedLabel struct {
 	Label
 	Dir DirIdentity `json:"dir"` // in which it was written
 }
+
+var _, _ Labeler = (*Root)(nil), (*gatedFS)(nil)
 
 // LabelerOf returns the Labeler of an FS. If it has none, the result knows no identity and no label.
 func LabelerOf(f FS) Labeler {

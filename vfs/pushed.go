@@ -20,6 +20,8 @@ type PushedList interface {
 	WritePushed(list func() []byte) error
 }
 
+var _ PushedList = (*Root)(nil) // a target's root is never behind a gate
+
 // PushedListOf returns the PushedList of an FS. If it has none, the result keeps nothing.
 func PushedListOf(f FS) PushedList {
 	if l, ok := f.(PushedList); ok {

@@ -55,6 +55,11 @@ type listedRoot struct {
 	foot footprint
 }
 
+var (
+	_ vfs.Labeler    = (*listedRoot)(nil)
+	_ vfs.PushedList = (*listedRoot)(nil)
+)
+
 // listRoot lists an open root. Only paths that are not ignored count for its footprint.
 func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask uint32) *listedRoot {
 	r := &listedRoot{FS: root, Labeler: vfs.LabelerOf(root), PushedList: vfs.PushedListOf(root)}

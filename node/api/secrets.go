@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -64,10 +65,14 @@ func errSecretFormat() error {
 		machine.UnattendedFormat)
 }
 
-// storedSecrets returns the join secrets of a log. The method is optional, because the released
-// LocalConfig accepts logs without it.
+// secretReader is optional, because the released LocalConfig accepts logs without its method.
+type secretReader interface{ Secrets() *pb.StoredSecrets }
+
+var _ secretReader = (*raftstore.Store)(nil)
+
+// storedSecrets returns the join secrets of a log.
 func storedSecrets(log localLog) *pb.StoredSecrets {
-	if l, ok := log.(interface{ Secrets() *pb.StoredSecrets }); ok {
+	if l, ok := log.(secretReader); ok {
 		return l.Secrets()
 	}
 	return nil

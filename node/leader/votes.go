@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -34,6 +35,8 @@ type seatLog interface {
 	Format() uint32
 	ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error)
 }
+
+var _ seatLog = raftstore.WithoutFiles{}
 
 // unattendedLog returns the log, and reports whether its format lets votes and seats move.
 func (s *VoterControl) unattendedLog() (seatLog, bool) {

@@ -82,6 +82,11 @@ type previewRoot struct {
 	label  *vfs.Label
 }
 
+var (
+	_ vfs.Labeler    = (*previewRoot)(nil)
+	_ vfs.PushedList = (*previewRoot)(nil)
+)
+
 func (r *previewRoot) WriteMarker(content []byte) error { r.marker = content; return nil }
 func (r *previewRoot) WriteLabel(l vfs.Label) error     { r.label = &l; return nil }
 
