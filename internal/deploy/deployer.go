@@ -87,6 +87,7 @@ type Deployer struct {
 	attachBy time.Time // until then the command line may not have taken the lock yet
 	begun    string    // the id of the last deployment that this process has opened
 	putBack  map[manifest.Path]bool
+	read     reading // of the commit that is running
 
 	mu       sync.Mutex
 	last     ending
@@ -225,18 +226,18 @@ func (e *AbortedError) Unwrap() error { return e.Cause }
 
 // Commit proposes the changes of the open deployment, and waits until the tree continues. If id is not empty, it must be
 // that of the deployment. If the changes are not committed, the tree is put back, and the error is an *AbortedError.
-func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (manifest.Result, error) {
+func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (Outcome, error) {
 	if r := d.gate().Deployment(); r != nil && r.Phase == Aborting { // Run has the turn for most of that phase
-		return manifest.Result{}, aborted(*r)
+		return Outcome{}, aborted(*r)
 	}
 	turn, done, err := d.admit(ctx, operation.Finish)
 	if err != nil {
-		return manifest.Result{}, err
+		return Outcome{}, err
 	}
 	r, err := d.committable(id)
 	if err != nil {
 		done()
-		return manifest.Result{}, err
+		return Outcome{}, err
 	}
 	res, err := d.commit(turn, r, propose)
 	if err != nil {
@@ -244,6 +245,8 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (man
 			err = errors.Join(err, saveErr)
 		}
 	}
+	read := d.read
+	d.read = reading{}
 	done()
 	d.wake.Send()
 	if err == nil {
@@ -252,12 +255,12 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (man
 		if _, err := d.awaitEnd(ctx, r.ID); err != nil {
 			d.cfg.Logger.Warn("a deployment is committed, and the tree does not continue yet", "tree", d.cfg.Name, "err", err)
 		}
-		return res, nil
+		return Outcome{res, read}, nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout) // the time for the commit may be over
 	defer cancel()
 	end, pending := d.awaitEnd(ctx, r.ID)
-	return manifest.Result{}, &AbortedError{Cause: err, PutBack: end.putBack, Pending: pending}
+	return Outcome{}, &AbortedError{Cause: err, PutBack: end.putBack, Pending: pending}
 }
 
 // committable returns the deployment that a caller may commit.
@@ -343,6 +346,7 @@ func (d *Deployer) changes(ctx context.Context, r *Record) (changes []manifest.C
 		}
 		edits := withNeeded(ownEdits(all, r.Unread), all, base.Manifest)
 		if !slices.ContainsFunc(edits, func(e Edit) bool { return e.Busy }) || time.Now().After(giveUp) {
+			d.read = reading{base, edits}
 			_, newest, err := d.views(ctx)
 			if err != nil || len(edits) == 0 {
 				return nil, 0, err

@@ -116,7 +116,7 @@ func (s *localService) CommitDeployment(ctx context.Context, req *pb.CommitDeplo
 	if err != nil {
 		return nil, err
 	}
-	return &pb.CommitDeploymentResponse{Revision: uint64(res.Revision), Rollout: res.StepByStep}, nil
+	return s.deploymentResponse(p.header.GetTree(), res), nil
 }
 
 // commitDeployment implements deploy.Proposer.
