@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
@@ -46,6 +47,9 @@ type Result struct {
 	Revision   manifest.Revision // 0 after a dry run, and if nothing differs
 	Changes    []manifest.Committed
 	StepByStep bool // a rollout has begun
+	// The gateways must run Content after a deployment, and need ContentRevision for that. Other edits have neither.
+	Content         deploy.Content
+	ContentRevision manifest.Revision
 }
 
 // maxAttempts is how often an edit is planned while other writers change its files.
@@ -73,7 +77,7 @@ func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, er
 		case res.Revision == 0 && len(res.Refused) == 0: // another writer has just made the same changes
 			return Result{}, nil
 		case len(res.Refused) == 0:
-			return Result{res.Revision, changes, res.StepByStep}, nil
+			return Result{Revision: res.Revision, Changes: changes, StepByStep: res.StepByStep}, nil
 		case attempt == maxAttempts || !raceLost(res):
 			return Result{}, refusedError(res)
 		}

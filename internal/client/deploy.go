@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
@@ -67,21 +70,25 @@ func (c Client) beginDeploy(ctx context.Context, o DeployOptions, attached bool)
 
 // CommitDeploy commits a deployment. It does not wait for the nodes.
 func (c Client) CommitDeploy(ctx context.Context, o DeployOptions) (Result, error) {
-	answer, err := c.CommitDeployment(ctx, &pb.CommitDeploymentRequest{Header: o.header(), Id: o.ID})
+	answer, err := c.CommitDeployment(ctx, &pb.CommitDeploymentRequest{Header: o.header(), Id: o.ID}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
 		return Result{}, c.explainCommit(ctx, err)
 	}
 	res := Result{Revision: manifest.Revision(answer.GetRevision()), StepByStep: answer.GetRollout()}
-	if res.Revision == 0 {
-		return res, nil
+	res.ContentRevision = max(res.Revision, manifest.Revision(answer.GetContentRevision()))
+	if res.Content, err = readContent(answer.GetContent()); err != nil || res.Revision == 0 {
+		return res, err
 	}
-	req := &pb.LogRequest{Tree: o.Tree, From: answer.GetRevision() + 1, Limit: 1, Paths: true}
+	req := &pb.LogRequest{Tree: o.Tree, From: answer.GetRevision(), Limit: 1, Paths: true}
 	err = c.Commits(ctx, req, func(commit manifest.Commit) error {
 		if commit.Revision == res.Revision {
 			res.Changes = commit.Changes
 		}
 		return nil
 	})
+	for _, ch := range res.Changes { // an older daemon sends no content
+		res.Content[ch.Path] = ch.New
+	}
 	if err != nil {
 		err = fmt.Errorf("revision %d is committed, but it is unknown which nodes have it: %w", res.Revision, err)
 	}

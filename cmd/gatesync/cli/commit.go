@@ -76,45 +76,44 @@ func (e editCommand) run(ctx context.Context) error {
 // report prints the result of a commit, and waits for the nodes.
 func (e editCommand) report(ctx context.Context, res client.Result) error {
 	switch {
-	case e.how.DryRun, res.Revision == 0 && (e.how.IfChanged || e.how.Wait == "none"):
+	case e.how.DryRun, res.Revision == 0 && len(res.Content) == 0 && (e.how.IfChanged || e.how.Wait == "none"):
 		return e.preview(res.Changes)
+	case e.app.json:
 	case res.Revision == 0:
-		return e.unchanged(ctx)
-	}
-	if !e.app.json {
+		fmt.Fprintf(e.app.Stdout, "nothing %s\n", e.differs)
+	default:
 		fmt.Fprintf(e.app.Stdout, "revision %d: %s, %s\n", res.Revision, e.edit.Summary, summarize(res.Changes, true))
 		fmt.Fprintf(e.app.Stderr, "to undo it: gatesync revert %d%s\n", res.Revision, e.app.pastedDataDir())
 	}
-	if res.StepByStep && e.how.Wait != "none" {
-		err := e.daemon.AwaitRollout(ctx, e.edit.Tree, res.Revision, e.how.Timeout)
-		if err != nil && e.app.json {
-			return errors.Join(e.print(res.Revision, res.Changes, client.Replication{Why: []string{err.Error()}}), err)
-		}
+	rev := max(res.Revision, res.ContentRevision)
+	if rev == 0 { // an interrupted earlier attempt may have committed the files
+		now, err := client.Status(ctx, e.daemon)
 		if err != nil {
 			return err
 		}
+		rev = manifest.Revision(now.Revision)
 	}
-	return e.wait(ctx, res.Revision, res)
+	if (res.StepByStep || res.ContentRevision > res.Revision) && e.how.Wait != "none" {
+		if err := e.daemon.AwaitRollout(ctx, e.edit.Tree, rev, e.how.Timeout); err != nil {
+			return e.failed(res, err)
+		}
+	}
+	return e.wait(ctx, rev, res)
 }
 
-// unchanged ends an edit that changes nothing. It still waits for the nodes, because an interrupted
-// earlier attempt may have committed the files.
-func (e editCommand) unchanged(ctx context.Context) error {
-	now, err := client.Status(ctx, e.daemon)
-	if err != nil {
+// failed returns an error that follows a commit. With --json it first prints what was committed.
+func (e editCommand) failed(res client.Result, err error) error {
+	if !e.app.json {
 		return err
 	}
-	if !e.app.json {
-		fmt.Fprintf(e.app.Stdout, "nothing %s\n", e.differs)
-	}
-	return e.wait(ctx, manifest.Revision(now.Revision), client.Result{})
+	return errors.Join(e.print(res.Revision, res.Changes, client.Replication{Why: []string{err.Error()}}), err)
 }
 
 // wait waits until the nodes have a revision, and prints their states.
 func (e editCommand) wait(ctx context.Context, rev manifest.Revision, res client.Result) error {
-	at, err := e.daemon.AwaitNodes(ctx, e.edit.Tree, rev, e.how)
+	at, err := e.daemon.AwaitContent(ctx, e.edit.Tree, rev, res.Content, e.how)
 	if err != nil {
-		return err
+		return e.failed(res, err)
 	}
 	e.daemon.ExplainDelay(ctx, e.edit.Tree, at, res.Changes)
 	if e.app.json {
