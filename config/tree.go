@@ -3,8 +3,10 @@ package config
 import (
 	"errors"
 	"fmt"
-	"reflect"
+	"slices"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/setting"
 )
 
 // ParseTree reads the --tree flag:
@@ -24,31 +26,17 @@ func ParseTree(s string) (Tree, error) {
 	t := Tree{Name: name, Path: abs}
 	for _, opt := range parts[1:] {
 		k, v, _ := strings.Cut(opt, "=")
-		switch k {
-		case "preset":
-			t.Preset = v
+		if known := setting.TreeOptions(); !slices.Contains(known, k) {
+			return Tree{}, fmt.Errorf("--tree %q: %w", s, &UnknownKeyError{Key: k, Nearest: nearest(k, known, "")})
+		}
+		switch field := setting.Field(&t, k); k {
 		case "ignore":
 			t.Ignore = append(t.Ignore, v)
-		case "storage":
-			t.Storage = v
-		case "write":
-			t.Write = v
-		case "edits":
-			t.Edits = v
-		case "nudge":
-			err = setField(reflect.ValueOf(&t.Nudge).Elem(), v)
-		case "link":
-			t.Link, err = optionPath(v)
-		case "standby":
-			t.Standby, err = optionPath(v)
-		case "standby_after":
-			err = setField(reflect.ValueOf(&t.StandbyAfter).Elem(), v)
-		case "standby_return":
-			err = setField(reflect.ValueOf(&t.StandbyReturn).Elem(), v)
+		case "link", "standby":
+			v, err = optionPath(v)
+			field.SetString(v)
 		default:
-			known := []string{"preset", "ignore", "storage", "write", "edits", "nudge", "link", "standby", "standby_after", "standby_return"}
-			e := &UnknownKeyError{Key: k, Nearest: nearest(k, known, "")}
-			return Tree{}, fmt.Errorf("--tree %q: %w", s, e)
+			err = setField(field, v)
 		}
 		if err != nil {
 			return Tree{}, fmt.Errorf("--tree %q: %s: %w", s, k, err)

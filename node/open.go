@@ -47,6 +47,7 @@ import (
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
 	"github.com/gatesync/gatesync/web"
 	"github.com/gatesync/gatesync/web/overview"
 	"github.com/gatesync/gatesync/web/page"
@@ -88,7 +89,7 @@ type Options struct {
 // Node is one gatesync daemon. Open builds it, and Run runs and closes it. Close is for a
 // Node that was never run.
 type Node struct {
-	cfg     config.Config
+	cfg     config.Config // for the keys that need a restart
 	opts    Options
 	dir     datadir.Dir
 	logger  *slog.Logger
@@ -123,10 +124,9 @@ type Node struct {
 	keeper       *content.Keeper
 	memory       *memoryLimiter
 	settings     *settings
-	rules        clusterRules
 	work         work.Board
-	renew        chan struct{} // asks for new certificates
-	page         *page.Page    // nil without an HTTP port
+	renew        wait.Signal // asks for new certificates
+	page         *page.Page  // nil without an HTTP port
 	voterControl *leader.VoterControl
 	repair       *content.Repair
 	scrubber     *content.Scrubber
@@ -158,7 +158,7 @@ type Node struct {
 func Open(cfg config.Config, o Options) (*Node, error) {
 	n := &Node{
 		cfg: cfg, opts: o, dir: datadir.Dir(cfg.DataDir), logger: o.Log, started: time.Now(),
-		history: ready.NewHistory(time.Now()), drain: api.NewDrain(),
+		history: ready.NewHistory(time.Now()), drain: api.NewDrain(), renew: wait.NewSignal(),
 	}
 	if n.logger == nil {
 		n.logger = slog.New(slog.DiscardHandler)
@@ -185,6 +185,11 @@ func (n *Node) open() (err error) {
 	}
 	n.cfg.Name = n.file.NameFor(n.cfg.Name)
 	n.ahead = opener.ReadAhead(n.cfg, bootID())
+	n.settings = newSettings(n.cfg, n.opts.Settings)
+	n.cfg.Trees = nil // only the settings know them
+	if level := n.opts.LogLevel; level != nil {
+		n.settings.follow(func(c config.Config) { _ = level.UnmarshalText([]byte(c.Log.Level)) }) // validated
+	}
 	if err := n.loadIdentity(); err != nil {
 		return err
 	}
@@ -204,14 +209,13 @@ func (n *Node) open() (err error) {
 	n.push = fallback.NewPush(n.file.Node, fallback.StoreOf(n.blobs), connections{n.server}, n.logger)
 	n.push.Scratch(n.blobs.Scratch())
 	n.push.UseEarly(n.blobs)
-	n.push.Limit(int64(n.cfg.Limit))
+	n.settings.follow(func(c config.Config) { n.push.Limit(int64(c.Limit)) })
 	if err := n.announceAddress(); err != nil {
 		return err
 	}
 	if n.presence, err = n.dir.Watch(n.lock, n.cfg.Name); err != nil {
 		return err
 	}
-	n.openSettings()
 	n.openRules()
 	n.wire()
 	if err := n.openRouter(); err != nil {
@@ -356,19 +360,15 @@ func (n *Node) self() cluster.Member {
 	}
 	return cluster.Member{
 		ID: n.file.Node, Name: n.file.Name, Address: n.file.Address, Store: n.blobs.ID(), Epoch: n.file.Epoch,
-		Format: machine.MaxFormat, Witness: len(n.cfg.Trees) == 0, Role: role,
+		Format: machine.MaxFormat, Witness: len(n.settings.current().Trees) == 0, Role: role,
 	}
 }
 
 // wire connects the parts with each other.
 func (n *Node) wire() {
 	n.report = &report.Report{} // nothing calls it before Run
-	names := make([]string, len(n.cfg.Trees))
-	for i, t := range n.cfg.Trees {
-		names[i] = t.Name
-	}
-	n.trees = trees.NewSet(names, n.logger)
-	n.trees.Want(n.cfg.Trees)
+	n.trees = trees.NewSet(nil, n.logger)
+	n.trees.Want(n.settings.current().Trees)
 	n.trees.Work = &n.work
 	n.wireObservers()
 	n.peers = peers.New(peers.Config{
@@ -404,6 +404,7 @@ func (n *Node) wire() {
 			return h.State.GetTrees(), n.peers.Alive(id)
 		},
 	})
+	n.settings.check = n.checkDirectories
 	n.fillReport()
 	n.report.AddPart(n.supervisors.AddStatus)
 	n.push.Observe(fallback.Observer{
@@ -439,6 +440,7 @@ func (n *Node) openDoors() (err error) {
 	service, links := n.localService(), newPageService()
 	if n.cfg.HTTP != "" {
 		n.page = n.statusPage(service)
+		n.settings.follow(func(c config.Config) { n.page.SetToken(c.HTTPToken) })
 		console := page.NewConsole(n.page, links.sessions, n.file.Name, n.router.Client)
 		cfg := web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger}
 		n.web, err = listenHTTP(cfg, n.cfg.HTTPUnset)

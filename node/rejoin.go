@@ -85,7 +85,7 @@ func (n *Node) rejoin(ctx context.Context) error {
 					return fmt.Errorf("the node at %s was removed, and runs as another cluster", via)
 				}
 				join.Via = via
-				return offline.Readmit(ctx, n.cfg, n.blobs.ID(), join)
+				return offline.Readmit(ctx, n.settings.current(), n.blobs.ID(), join)
 			})
 			if err == nil {
 				return &admittedError{join}

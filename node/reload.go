@@ -9,17 +9,60 @@ import (
 	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/pulse"
 )
 
-// reportSettings answers `gatesync config`. With reload, it returns when the trees run with the new settings.
-func (n *Node) reportSettings(reload bool) (status.Settings, error) {
-	s, err := n.settings.report(reload)
-	if err == nil && reload {
-		err = n.applyTrees(context.Background()) // it has its own timeout
+// reload reads the settings and the certificates of an own PKI again, for SIGHUP and for `gatesync config`.
+// It does not wait for the trees.
+func (n *Node) reload() (status.Settings, error) {
+	n.renew.Send()
+	s, err := n.settings.report(true)
+	if err != nil {
+		n.logger.Error("the settings cannot be used, and nothing changes; `gatesync config check` says why", "err", err)
+	} else {
+		n.logger.Info("settings read again", "changed", s.Applied, "needs_restart", s.Restart)
 	}
-	s.InForce, s.ClusterTrees = config.WithClusterRules(s.InForce, n.effective(n.settings.current())), n.clusterTrees()
 	return s, err
+}
+
+// reloadOnSignal reloads whenever Options.Reload asks for it.
+func (n *Node) reloadOnSignal(ctx context.Context) error {
+	for {
+		pulse.Idle(ctx)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-n.opts.Reload:
+		}
+		pulse.Busy(ctx, pulse.Short)
+		_, _ = n.reload() // it logs the result
+	}
+}
+
+// reportSettings answers `gatesync config`. With reload, it returns when the trees run with the new settings.
+func (n *Node) reportSettings(reload bool) (s status.Settings, err error) {
+	if !reload {
+		s, err = n.settings.report(false)
+	} else if s, err = n.reload(); err == nil {
+		err = n.supervisors.Await(context.Background()) // it has its own timeout
+	}
+	s.ClusterTrees = n.clusterTrees()
+	return s, err
+}
+
+// startTrees opens the trees with the effective settings.
+func (n *Node) startTrees(s *stages) error {
+	if err := n.supervisors.Start(n.settings.now.Load().effective, s.runTree); err != nil {
+		return err
+	}
+	n.settings.follow(n.supervisors.Configure)
+	watch := func(ctx context.Context, tree string) (context.Context, func()) {
+		return n.loops.Watch(ctx, report.TreePart+tree)
+	}
+	s.run("settings of the trees", treeStopTimeout, func(ctx context.Context) error { return n.supervisors.Run(ctx, watch) }).flushes()
+	return nil
 }
 
 // clusterTrees lists the trees of the cluster with the rules that a node copies when it adds one.
@@ -57,7 +100,6 @@ func (n *Node) checkDirectories(now, next config.Config) error {
 func (n *Node) announce(ctx context.Context) error {
 	for {
 		changed, self := n.trees.Changed(), n.self()
-		self.Witness = len(n.trees.Wanted()) == 0
 		round, cancel := context.WithCancel(ctx)
 		ended := make(chan error, 1)
 		go func() { ended <- (&peers.Announcer{Self: self, Log: n.clusterLog(), Logger: n.logger}).Run(round) }()

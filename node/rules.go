@@ -2,34 +2,18 @@ package node
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/node/api"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 )
 
-// rulesRetryInterval is how often the rules are compared while the log is unread or a tree does not follow them.
+// rulesRetryInterval is how often the rules are compared while the log is unread.
 const rulesRetryInterval = time.Second
-
-// clusterRules are the cluster's rules that this node follows.
-type clusterRules struct {
-	current atomic.Pointer[pb.ClusterRules] // nil: none
-
-	mu        sync.Mutex // held while the rules change
-	unapplied bool       // a tree may still run with earlier rules
-}
-
-// effective returns the settings with which the trees run, for the settings of this node.
-func (n *Node) effective(cfg config.Config) config.Config {
-	return rules.Effective(cfg, n.rules.current.Load())
-}
 
 // openRules reads the rules with which the trees start. The log may be older than the saved copy, or empty.
 func (n *Node) openRules() {
@@ -37,34 +21,30 @@ func (n *Node) openRules() {
 	if err != nil {
 		n.logger.Warn("cannot read the copy of the cluster's rules; using those of the log", "err", err)
 	}
-	n.rules.current.Store(saved)
+	n.settings.changeRules(func(*pb.ClusterRules) *pb.ClusterRules { return saved })
 	n.takeRules(false)
 }
 
-// takeRules takes the rules of the log if they are newer, and reports whether it did. A log that is
-// read counts even with older rules, because a recovered cluster may have lost the newest.
-func (n *Node) takeRules(logRead bool) bool {
-	logged, current := n.log.Rules(), n.rules.current.Load()
-	if !logRead && logged.GetVersion() <= current.GetVersion() || proto.Equal(logged, current) {
-		return false
-	}
-	if err := n.dir.WriteRules(n.file.Cluster, logged); err != nil {
-		n.logger.Warn("cannot save a copy of the cluster's rules", "err", err)
-	}
-	n.rules.current.Store(logged)
-	n.logger.Info("the cluster's rules have changed", "version", logged.GetVersion())
-	return true
+// takeRules puts the rules of the log in force if they are newer. A log that is read counts even with
+// older rules, because a recovered cluster may have lost the newest.
+func (n *Node) takeRules(logRead bool) {
+	n.settings.changeRules(func(present *pb.ClusterRules) *pb.ClusterRules {
+		logged := n.log.Rules()
+		if !logRead && logged.GetVersion() <= present.GetVersion() || proto.Equal(logged, present) {
+			return present
+		}
+		if err := n.dir.WriteRules(n.file.Cluster, logged); err != nil {
+			n.logger.Warn("cannot save a copy of the cluster's rules", "err", err)
+		}
+		n.logger.Info("the cluster's rules have changed", "version", logged.GetVersion())
+		return logged
+	})
 }
 
-// applyRules makes the trees run with the rules of the log, and returns those. Safe for concurrent use.
-func (n *Node) applyRules(ctx context.Context) (_ *pb.ClusterRules, err error) {
-	n.rules.mu.Lock()
-	defer n.rules.mu.Unlock()
-	if n.takeRules(n.members.LogRead()) || n.rules.unapplied {
-		err = n.applyTrees(ctx)
-		n.rules.unapplied = err != nil
-	}
-	return n.rules.current.Load(), err
+// applyRules waits until the trees run with the rules of the log, and returns those. Safe for concurrent use.
+func (n *Node) applyRules(ctx context.Context) (*pb.ClusterRules, error) {
+	n.takeRules(n.members.LogRead())
+	return n.settings.now.Load().rules, n.supervisors.Await(ctx)
 }
 
 // followRules applies each change of the cluster's rules until ctx ends.
@@ -75,8 +55,8 @@ func (n *Node) followRules(ctx context.Context) error {
 		pulse.Busy(ctx, pulse.Short)
 		var retry <-chan time.Time
 		read := n.members.LogRead() // Watch does not report when this changes
-		if _, err := n.applyRules(ctx); err != nil || !read {
-			retry = time.After(rulesRetryInterval) // the opener has logged the error
+		if n.takeRules(read); !read {
+			retry = time.After(rulesRetryInterval)
 		}
 		pulse.Idle(ctx)
 		select {

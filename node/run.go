@@ -163,7 +163,7 @@ func (n *Node) start(s *stages) {
 	s.run("certificate", time.Second, n.renewer().Run).flushes()
 	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.report.Certificates, Logger: n.logger}).Run)
 	s.run("memory", time.Second, n.memory.run)
-	s.run("settings", time.Second, n.reloadSettings)
+	s.run("settings", time.Second, n.reloadOnSignal)
 	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
 	if err := n.startTrees(s); err != nil {
 		s.fail(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/setting"
 )
 
 func TestSettingsChangeWhileTheNodeRuns(t *testing.T) {
@@ -22,12 +23,13 @@ func TestSettingsChangeWhileTheNodeRuns(t *testing.T) {
 	}
 	write("name: gw1\nvoters: 3\nhttp_token: correct horse battery\n")
 	load := func() (config.Config, []config.Setting, error) { return config.Explain(dir, config.Source{}) }
-	cfg, all, err := load()
+	cfg, _, err := load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	told := config.Config{}
-	s := &settings{load: load, now: cfg, list: all, apply: func(c config.Config) { told = c }}
+	s := newSettings(cfg, load)
+	s.follow(func(c config.Config) { told = c })
 
 	write("name: gw1\nvoters: 5\nhttp_token: another secret\nready: {max_lag: 5 minutes}\nscan_interval: 2m\n")
 	r, err := s.report(false)
@@ -68,9 +70,9 @@ func TestReloadableKeysAreTakenOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &settings{load: load, now: cfg, list: all, apply: func(config.Config) {}}
+	s := newSettings(cfg, load)
 	for _, k := range all {
-		if value, ok := values[k.Key]; ok != isReloadable(k.Key) {
+		if value, ok := values[k.Key]; ok == setting.NeedsRestart(k.Key) {
 			t.Errorf("%s: reloadable is %t", k.Key, !ok)
 		} else if ok {
 			if err := config.Set(dir, k.Key, value); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/setting"
 	"github.com/gatesync/gatesync/node/datadir"
 )
 
@@ -50,27 +51,14 @@ func treeDifferences(cfg config.Config, want config.Tree) (lines []string) {
 		return []string{fmt.Sprintf("--tree %s is not in the settings", want.Name)}
 	}
 	have := cfg.Trees[i]
-	compare := func(option, flag, setting string) {
-		if flag != "" && flag != setting {
-			lines = append(lines, fmt.Sprintf("--tree %s has the %s %q, the settings have %q", want.Name, option, flag, setting))
+	have.Write, have.Edits = cfg.Direction(have)
+	have.Path, have.StandbyAfter = filepath.Clean(have.Path), config.Duration(have.StandbyDelay())
+	have.Preset, have.Storage = cmp.Or(have.Preset, "plain"), cmp.Or(have.Storage, "auto")
+	for _, key := range append([]string{"path"}, setting.TreeOptions()...) {
+		if flag := setting.Field(&want, key); key != "ignore" && !flag.IsZero() && setting.Differ(want, have, []string{key}) {
+			value := cmp.Or(fmt.Sprint(setting.Field(&have, key)), "none")
+			lines = append(lines, fmt.Sprintf("--tree %s has the %s %q, the settings have %q", want.Name, key, fmt.Sprint(flag), value))
 		}
-	}
-	write, edits := cfg.Direction(have)
-	compare("path", want.Path, filepath.Clean(have.Path))
-	compare("preset", want.Preset, cmp.Or(have.Preset, "plain"))
-	compare("storage", want.Storage, cmp.Or(have.Storage, "auto"))
-	compare("write", want.Write, write)
-	compare("edits", want.Edits, edits)
-	compare("link", want.Link, cmp.Or(have.Link, "none"))
-	compare("standby", want.Standby, cmp.Or(have.Standby, "none"))
-	if want.StandbyAfter != 0 {
-		compare("standby_after", want.StandbyDelay().String(), have.StandbyDelay().String())
-	}
-	if want.StandbyReturn != 0 {
-		compare("standby_return", want.StandbyReturn.String(), have.StandbyReturn.String())
-	}
-	if want.Nudge {
-		compare("nudge", "true", fmt.Sprint(have.Nudge))
 	}
 	for _, pattern := range want.Ignore {
 		if !slices.Contains(have.Ignore, pattern) {

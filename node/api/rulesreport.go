@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/relocate"
@@ -44,7 +45,7 @@ func (r *Rules) ReportRules(ctx context.Context, req *pb.ReportRulesRequest) (*p
 		case <-changed:
 		}
 	}
-	current, err := r.Apply(ctx)
+	current, err := r.apply(ctx, req)
 	cfg, report := r.Settings(), &pb.RulesReport{Version: current.GetVersion()}
 	for _, t := range cfg.Trees {
 		own := rules.Own(cfg.Guard, t)
@@ -62,6 +63,21 @@ func (r *Rules) ReportRules(ctx context.Context, req *pb.ReportRulesRequest) (*p
 		report.Error = err.Error()
 	}
 	return report, nil
+}
+
+// apply waits for the trees only to confirm a change. An earlier change that still waits for a move or a
+// hook must not delay a listing, or fail a preview.
+func (r *Rules) apply(ctx context.Context, req *pb.ReportRulesRequest) (*pb.ClusterRules, error) {
+	if req.GetAwaitVersion() > 0 {
+		return r.Apply(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	current, err := r.Apply(ctx)
+	if req.GetPreview() != nil {
+		err = nil // the preview reports a tree that is not open
+	}
+	return current, err
 }
 
 // preview adds the paths on this node's disk to a report that only one of two sets of rules ignores.

@@ -33,8 +33,9 @@ import (
 const (
 	// openTimeout is how long Await waits for a tree that is closed. Only a mount or a lost quorum keeps it longer.
 	openTimeout = 10 * time.Second
-	// changeTimeout is how long it waits for one that may have to finish a hook or a move first.
-	changeTimeout = time.Minute
+	// changeTimeout is how long it waits for one that may have to finish a hook or a move first. The member
+	// that has changed the rules waits a little longer for the answer.
+	changeTimeout = 25 * time.Second
 )
 
 // Node is what the trees need of the rest of the daemon.
@@ -67,7 +68,6 @@ type Group struct {
 	added wait.Signal
 
 	mu        sync.Mutex
-	started   bool
 	all       []*parts // oldest first, with retired ones that are not closed yet
 	unstarted []*parts // from Configure to Run
 }
@@ -101,9 +101,6 @@ func (g *Group) Start(cfg config.Config, run func(tree string, fn func(context.C
 		}
 		run(t.Name, p.owner.run)
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.started = true
 	return nil
 }
 
@@ -133,13 +130,10 @@ func (g *Group) Check(cfg config.Config) error {
 	return nil
 }
 
-// Configure tells the supervisors new settings, and does not wait for them. It does nothing before Start.
+// Configure tells the supervisors new settings, and does not wait for them. Start must have returned.
 func (g *Group) Configure(cfg config.Config) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.started {
-		return
-	}
 	g.all = slices.DeleteFunc(g.all, func(p *parts) bool { return p.retired() && isClosed(p.owner.done) })
 	g.node.Trees.Want(cfg.Trees)
 	for _, p := range g.all {

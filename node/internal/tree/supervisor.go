@@ -137,13 +137,14 @@ func (s *supervisor) state() operation.Kind {
 
 func (s *supervisor) hurry() { s.driver.hurry() }
 
-// await waits until the tree runs with the settings that it is to have, or has been closed for good.
+// await waits until the tree runs with the settings that it is to have, or has been closed for good. It
+// does not wait for the first opening at the start of the node, unless the settings have changed since.
 func (s *supervisor) await(ctx context.Context) error {
 	for {
 		next := s.progress.Next()
 		s.mu.Lock()
 		tried, failure := s.opened != nil || s.failure != nil, s.failure
-		reached := tried && s.departure == stays && !needsReopening(s.inForce, s.wanted) && !needsTuning(s.inForce, s.wanted)
+		reached := (tried || s.mustOpen) && s.departure == stays && !needsReopening(s.inForce, s.wanted) && !needsTuning(s.inForce, s.wanted)
 		s.mu.Unlock()
 		switch {
 		case reached && failure != nil:
