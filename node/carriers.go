@@ -6,7 +6,7 @@ import (
 )
 
 // newCarrier returns the ways on which content reaches other members.
-func (n *Node) newCarrier() *content.Carrier {
+func (n *membership) newCarrier() *content.Carrier {
 	health := func(id cluster.NodeID) (alive, stuck bool) {
 		h, alive := n.peers.Last(id)
 		return alive, len(h.State.GetStuck()) > 0

@@ -15,7 +15,7 @@ import (
 
 // leaveOnStop takes this node out of the cluster, if the settings ask for that. A node that cannot
 // leave stops as a member.
-func (n *Node) leaveOnStop(ctx context.Context) {
+func (n *servers) leaveOnStop(ctx context.Context) {
 	if n.opts.Visit || !n.settings.current().LeaveOnStop {
 		return
 	}
@@ -31,7 +31,7 @@ func (n *Node) leaveOnStop(ctx context.Context) {
 }
 
 // registerDepartures adds the services for nodes that leave and return.
-func (n *Node) registerDepartures(join api.JoinConfig) {
+func (n *membership) registerDepartures(join api.JoinConfig) {
 	pb.RegisterDepartureServer(n.server.GRPC(), api.NewDeparture(api.DepartureConfig{
 		Self: n.file.Node, Log: n.log, Peers: n.peers, Standings: n.voterControl.Standings, Logger: n.logger,
 	}))
@@ -40,14 +40,14 @@ func (n *Node) registerDepartures(join api.JoinConfig) {
 	}))
 }
 
-func (n *Node) forgetter() *leader.Forgetter {
+func (n *membership) forgetter() *leader.Forgetter {
 	return &leader.Forgetter{
 		Self: n.file.Node, Log: n.clusterLog(), Silence: n.silences.Silence, Started: n.started, Logger: n.logger,
 		ForgetAfter: func() time.Duration { return n.settings.current().ForgetAfter.Std() },
 	}
 }
 
-func (n *Node) returner() *members.Returner {
+func (n *membership) returner() *members.Returner {
 	wanted := cmp.Or(n.file.TakenName, n.file.Name)
 	return &members.Returner{
 		Members: n.members, Server: n.server, Identity: n.identity, Seeds: n.cfg.Seeds, Logger: n.logger,

@@ -11,14 +11,14 @@ import (
 // treeStatusTimeout bounds the question whether the trees are rebuilt, because a mount may hang.
 const treeStatusTimeout = time.Second
 
-func (n *Node) newDivergence() *halt.Divergence {
+func (n *membership) newDivergence() *halt.Divergence {
 	return &halt.Divergence{
 		Self: n.file.Node, Started: n.started, Log: n.log, Peers: n.peers, Record: n.record, Rebuilt: n.rebuilt, Logger: n.logger,
 	}
 }
 
 // rebuilt reports whether the log is read and every tree has compared all its files with it.
-func (n *Node) rebuilt(ctx context.Context) bool {
+func (n *storage) rebuilt(ctx context.Context) bool {
 	if !n.members.LogRead() || !n.trees.Complete() || n.opts.DryRun {
 		return false
 	}
@@ -34,7 +34,7 @@ func (n *Node) rebuilt(ctx context.Context) bool {
 
 // treesRevision returns the newest revision that the records of any tree know to be committed.
 // It waits until they are read.
-func (n *Node) treesRevision() (newest manifest.Revision) {
+func (n *storage) treesRevision() (newest manifest.Revision) {
 	for _, t := range n.file.Trees {
 		if !t.New {
 			newest = max(newest, n.ahead[t.Name].Floor(t.Generation))

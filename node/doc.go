@@ -2,6 +2,7 @@
 // reverse order.
 //
 // Open (open.go) locks the data directory and builds the parts, each from earlier ones.
+// storage.go, membership.go, replication.go and servers.go each open and start one group of them.
 // Nothing works before Run (run.go), which starts them all. stages.go stops them, each
 // within a time limit. Serve is Open and Run for a daemon: it opens the node again when the
 // cluster was recovered without it. Resync runs a node only until its trees are current.
@@ -9,8 +10,8 @@
 // The parts are the packages below this one:
 //
 //   - datadir has the files of the data directory.
-//   - opener opens the trees of this node, trees has them, and release decides which
-//     revisions they take.
+//   - internal/tree supervises the trees of this node, trees has the open ones, and release
+//     decides which revisions they take.
 //   - members, peers and observer know the other nodes, and how the log reaches observers.
 //   - content keeps the blobs, and certificates keeps the certificates.
 //   - leader does what only the leader does.

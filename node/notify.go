@@ -11,7 +11,7 @@ import (
 )
 
 // wireNotifier builds the notifier. A node without a receiver has one too, because the sender polls every member.
-func (n *Node) wireNotifier() {
+func (n *servers) wireNotifier() {
 	n.notifier = notify.New(notify.Config{
 		Self: n.file.Node, File: n.dir.Path("notified.json"), View: n.notifyView, Alive: n.peers.Alive,
 		Poll: notify.PollOver(n.server), Logger: n.logger,
@@ -23,7 +23,7 @@ func (n *Node) wireNotifier() {
 	n.notifier.ServeMembers(n.server.GRPC())
 }
 
-func (n *Node) notifyView(ctx context.Context) notify.View {
+func (n *process) notifyView(ctx context.Context) notify.View {
 	s := n.report.Diagnosed(ctx)
 	v := notify.View{Cluster: s.Cluster, Name: s.Node.Name, Removed: s.Node.Role == diagnosis.RoleRemoved, Findings: s.Findings}
 	for _, m := range s.Members {

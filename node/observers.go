@@ -6,7 +6,7 @@ import (
 
 // wireObservers makes both ends of the stream that feeds observers. Every node has both,
 // because its role can change at any time.
-func (n *Node) wireObservers() {
+func (n *membership) wireObservers() {
 	n.following = &observer.Receiver{
 		Self: n.file.Node, Log: n.log, Observes: n.ownRole.Observes, Candidates: n.members.Others, Learn: n.book.Learn,
 		SaveRole: n.ownRole.Save, NotAnObserver: n.ownRole.Denied, Dial: n.server, Logger: n.logger,

@@ -14,7 +14,7 @@ import (
 
 // pageCluster shows the whole cluster to the status page. It is a browse.Source.
 type pageCluster struct {
-	node    *Node
+	node    *servers
 	service pb.LocalServer
 }
 

@@ -8,7 +8,7 @@ import (
 
 // refill waits until a new blob store has all content, and then saves its id in node.json.
 // The Keeper fetches the content.
-func (n *Node) refill(ctx context.Context) error {
+func (n *replication) refill(ctx context.Context) error {
 	pulse.Idle(ctx) // it only waits for other loops
 	if n.file.Store == n.blobs.ID() {
 		return nil

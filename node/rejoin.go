@@ -53,7 +53,7 @@ func (e *admittedError) Error() string {
 // rejoin asks to join as a new member while the cluster does not have this node: after a removal,
 // after restore-cluster, or after a new CA. The cluster decides whether that is so. rejoin ends
 // with an *admittedError, or with ctx.
-func (n *Node) rejoin(ctx context.Context) error {
+func (n *membership) rejoin(ctx context.Context) error {
 	var (
 		inside   = time.Now() // when this node last seemed to be a member
 		next     time.Time
@@ -104,7 +104,7 @@ func (n *Node) rejoin(ctx context.Context) error {
 
 // removedAt reports whether the node at an address was removed and has then been recovered. It may
 // know the secret, and must not take members with it.
-func (n *Node) removedAt(ctx context.Context, address string) bool {
+func (n *storage) removedAt(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, peers.HelloTimeout)
 	defer cancel()
 	if conn, _, err := n.server.DialAddr(ctx, address); err == nil { // a refusal records the outsider
@@ -118,7 +118,7 @@ func (n *Node) removedAt(ctx context.Context, address string) bool {
 
 // distrusted reports whether the members have another CA, so that this node cannot work with them
 // even if they still list it.
-func (n *Node) distrusted() bool {
+func (n *membership) distrusted() bool {
 	return slices.ContainsFunc(n.members.OtherIDs(), func(id cluster.NodeID) bool {
 		h, _ := n.peers.Last(id)
 		var wrong *transport.WrongClusterError

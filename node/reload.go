@@ -16,7 +16,7 @@ import (
 
 // reload reads the settings and the certificates of an own PKI again, for SIGHUP and for `gatesync config`.
 // It does not wait for the trees.
-func (n *Node) reload() (status.Settings, error) {
+func (n *process) reload() (status.Settings, error) {
 	n.renew.Send()
 	s, err := n.settings.report(true)
 	if err != nil {
@@ -28,7 +28,7 @@ func (n *Node) reload() (status.Settings, error) {
 }
 
 // reloadOnSignal reloads whenever Options.Reload asks for it.
-func (n *Node) reloadOnSignal(ctx context.Context) error {
+func (n *process) reloadOnSignal(ctx context.Context) error {
 	for {
 		pulse.Idle(ctx)
 		select {
@@ -42,7 +42,7 @@ func (n *Node) reloadOnSignal(ctx context.Context) error {
 }
 
 // reportSettings answers `gatesync config`. With reload, it returns when the trees run with the new settings.
-func (n *Node) reportSettings(reload bool) (s status.Settings, err error) {
+func (n *replication) reportSettings(reload bool) (s status.Settings, err error) {
 	if !reload {
 		s, err = n.settings.report(false)
 	} else if s, err = n.reload(); err == nil {
@@ -53,7 +53,7 @@ func (n *Node) reportSettings(reload bool) (s status.Settings, err error) {
 }
 
 // startTrees opens the trees with the effective settings.
-func (n *Node) startTrees(s *stages) error {
+func (n *replication) startTrees(s *stages) error {
 	if err := n.supervisors.Start(n.settings.now.Load().effective, s.runTree); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (n *Node) startTrees(s *stages) error {
 }
 
 // clusterTrees lists the trees of the cluster with the rules that a node copies when it adds one.
-func (n *Node) clusterTrees() (all []status.ClusterTree) {
+func (n *storage) clusterTrees() (all []status.ClusterTree) {
 	common := n.joinerRules()
 	for _, t := range n.log.Trees() {
 		tree := status.ClusterTree{Name: t.Name}
@@ -84,7 +84,7 @@ func (n *Node) clusterTrees() (all []status.ClusterTree) {
 }
 
 // checkDirectories refuses settings that take a directory from a deployment or a move, or whose new directories overlap.
-func (n *Node) checkDirectories(now, next config.Config) error {
+func (n *replication) checkDirectories(now, next config.Config) error {
 	has := func(cfg config.Config, tree config.Tree) bool {
 		return slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == tree.Name && t.Path == tree.Path })
 	}
@@ -97,7 +97,7 @@ func (n *Node) checkDirectories(now, next config.Config) error {
 }
 
 // announce keeps the facts about this node in the log. A node becomes a witness when its last tree is removed.
-func (n *Node) announce(ctx context.Context) error {
+func (n *storage) announce(ctx context.Context) error {
 	for {
 		changed, self := n.trees.Changed(), n.self()
 		round, cancel := context.WithCancel(ctx)

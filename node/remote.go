@@ -13,7 +13,7 @@ import (
 )
 
 // openRouter builds the part that brings commands to other members, and takes theirs.
-func (n *Node) openRouter() (err error) {
+func (n *servers) openRouter() (err error) {
 	n.journal = &remote.Journal{Path: n.dir.Path("actions.log"), Node: n.file.Name, Logger: n.logger}
 	n.router, err = remote.NewRouter(remote.Config{
 		Self: n.file.Node, Name: n.file.Name, Visit: n.opts.Visit, Journal: n.journal, Members: n.members.All,
@@ -26,7 +26,7 @@ func (n *Node) openRouter() (err error) {
 }
 
 // route answers the status page and other members until ctx ends.
-func (n *Node) route(ctx context.Context) error {
+func (n *servers) route(ctx context.Context) error {
 	pulse.Idle(ctx)
 	n.router.Run(ctx, n.localService())
 	return nil

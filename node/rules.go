@@ -16,7 +16,7 @@ import (
 const rulesRetryInterval = time.Second
 
 // openRules reads the rules with which the trees start. The log may be older than the saved copy, or empty.
-func (n *Node) openRules() {
+func (n *storage) openRules() {
 	saved, err := n.dir.ReadRules(n.file.Cluster)
 	if err != nil {
 		n.logger.Warn("cannot read the copy of the cluster's rules; using those of the log", "err", err)
@@ -27,7 +27,7 @@ func (n *Node) openRules() {
 
 // takeRules puts the rules of the log in force if they are newer. A log that is read counts even with
 // older rules, because a recovered cluster may have lost the newest.
-func (n *Node) takeRules(logRead bool) {
+func (n *storage) takeRules(logRead bool) {
 	n.settings.changeRules(func(present *pb.ClusterRules) *pb.ClusterRules {
 		logged := n.log.Rules()
 		if !logRead && logged.GetVersion() <= present.GetVersion() || proto.Equal(logged, present) {
@@ -42,13 +42,13 @@ func (n *Node) takeRules(logRead bool) {
 }
 
 // applyRules waits until the trees run with the rules of the log, and returns those. Safe for concurrent use.
-func (n *Node) applyRules(ctx context.Context) (*pb.ClusterRules, error) {
+func (n *replication) applyRules(ctx context.Context) (*pb.ClusterRules, error) {
 	n.takeRules(n.members.LogRead())
 	return n.settings.now.Load().rules, n.supervisors.Await(ctx)
 }
 
 // followRules applies each change of the cluster's rules until ctx ends.
-func (n *Node) followRules(ctx context.Context) error {
+func (n *storage) followRules(ctx context.Context) error {
 	changed, stop := n.clusterLog().Watch()
 	defer stop()
 	for {
@@ -69,7 +69,7 @@ func (n *Node) followRules(ctx context.Context) error {
 }
 
 // joinerRules returns the rules that a joiner copies into its settings.
-func (n *Node) joinerRules() []*pb.TreeRules {
+func (n *storage) joinerRules() []*pb.TreeRules {
 	common, cfg := n.report.CommonRules(), n.settings.current()
 	for i, r := range common {
 		var own rules.Set
@@ -83,6 +83,6 @@ func (n *Node) joinerRules() []*pb.TreeRules {
 	return common
 }
 
-func (n *Node) rulesService() *api.Rules {
+func (n *replication) rulesService() *api.Rules {
 	return &api.Rules{Log: n.log, Trees: n.trees, Movers: n.movers(), Settings: n.settings.current, Apply: n.applyRules}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // useShare has content go over the share of this node, where there is one.
-func (n *Node) useShare() {
+func (n *storage) useShare() {
 	if n.cfg.Share == "" {
 		return
 	}
@@ -19,7 +19,7 @@ func (n *Node) useShare() {
 }
 
 // closeCarrier ends the transfers and closes the share.
-func (n *Node) closeCarrier() error {
+func (n *storage) closeCarrier() error {
 	err := n.push.Close()
 	if n.share != nil {
 		err = errors.Join(err, n.share.Close())

@@ -12,7 +12,7 @@ import (
 	"github.com/gatesync/gatesync/web/page"
 )
 
-func (n *Node) statusPage(service pb.LocalServer) *page.Page {
+func (n *servers) statusPage(service pb.LocalServer) *page.Page {
 	source := &pageSource{service: service, report: n.report, log: n.log}
 	p := page.New(overview.Gatherer{Source: source, Advise: n.opts.Advise}, n.cfg.HTTPToken)
 	p.Browse(pageCluster{n, service})

@@ -9,7 +9,7 @@ import (
 )
 
 // supervise starts Options.Supervise as the last part, unless the start has failed.
-func (n *Node) supervise(s *stages) {
+func (n *process) supervise(s *stages) {
 	if n.opts.Supervise == nil || len(s.failed) > 0 {
 		return
 	}
@@ -18,7 +18,7 @@ func (n *Node) supervise(s *stages) {
 
 // stuckInside lists the stuck loops that a restart may help. It leaves out those that work on
 // trees, the share or other machines, because a new process would wait for the same mount.
-func (n *Node) stuckInside() (loops []string) {
+func (n *process) stuckInside() (loops []string) {
 	for _, l := range n.loops.Stuck(time.Now()) {
 		if !waitsOutside(l.Name) {
 			loops = append(loops, l.String())

@@ -17,7 +17,7 @@ import (
 )
 
 // newUpkeep returns the part that pushes to the targets that the log assigns to this node.
-func (n *Node) newUpkeep() *target.Upkeep {
+func (n *replication) newUpkeep() *target.Upkeep {
 	ssh, err := target.SSHWords(n.cfg.SSH)
 	if err != nil { // earlier versions took a single quotation mark as a character
 		ssh = strings.Fields(n.cfg.SSH)
@@ -34,7 +34,7 @@ func (n *Node) newUpkeep() *target.Upkeep {
 }
 
 // treeRules returns the ignore rules that most members have, also for trees that this node lacks.
-func (n *Node) treeRules() map[string]cluster.Rules {
+func (n *process) treeRules() map[string]cluster.Rules {
 	rules := map[string]cluster.Rules{}
 	for _, r := range n.report.CommonRules() {
 		rules[r.GetTree()] = cluster.Rules{Preset: r.GetPreset(), Ignore: r.GetIgnore()}
@@ -44,7 +44,7 @@ func (n *Node) treeRules() map[string]cluster.Rules {
 
 // openOrFetch opens content of the cluster. It fetches content that this node does not have
 // yet.
-func (n *Node) openOrFetch(ctx context.Context, ref manifest.BlobRef) (io.ReadCloser, error) {
+func (n *replication) openOrFetch(ctx context.Context, ref manifest.BlobRef) (io.ReadCloser, error) {
 	r, err := n.blobs.Open(ref.Digest)
 	if err == nil || !errors.Is(err, blob.ErrNotFound) {
 		return r, err
@@ -58,7 +58,7 @@ func (n *Node) openOrFetch(ctx context.Context, ref manifest.BlobRef) (io.ReadCl
 }
 
 // pushers makes the duty that names the pushers of the targets.
-func (n *Node) pushers() *leader.TargetPushers {
+func (n *membership) pushers() *leader.TargetPushers {
 	return &leader.TargetPushers{
 		Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Own: n.report.PushedTo, Visit: n.opts.Visit, Logger: n.logger, Now: time.Now,
 	}

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/certificates"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/halt"
+	"github.com/gatesync/gatesync/node/leader"
+	"github.com/gatesync/gatesync/node/observer"
+	"github.com/gatesync/gatesync/node/peers"
+)
+
+// membership has the parts that know the other nodes, and keep this one among them.
+type membership struct {
+	*storage
+	peers         *peers.Heartbeats
+	silences      *peers.Silences
+	topology      *observer.Topology
+	feeding       *observer.Feeder
+	following     *observer.Receiver
+	voterControl  *leader.VoterControl
+	leaving       *api.Leaving
+	divergence    *halt.Divergence
+	rejoinRefusal atomic.Pointer[string] // why this node could not join again; nil if it has not tried
+}
+
+func (n *membership) open() {
+	n.wireObservers()
+	n.peers = peers.New(peers.Config{
+		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started,
+		Logger: n.logger, Zone: n.cfg.Zone,
+		Topology: n.topology, LogUnread: n.members.Uncertain, Reached: n.instances.Reached, Back: n.trees.PeerBack,
+		DemotedToObserver: n.ownRole.DemotedElsewhere,
+	})
+	n.silences = peers.NewSilences(n.peers, n.members.Others, n.seen)
+	n.leaving = api.NewLeaving(n.cfg.Seeds)
+	n.divergence = n.newDivergence()
+	n.voterControl = &leader.VoterControl{
+		Self: n.file.Node, Group: n.clusterLog(), Peers: n.peers, Now: time.Now, Logger: n.logger,
+		Policy: n.settings.votes, Seeds: n.cfg.Seeds, Departing: n.leaving.Departing,
+	}
+}
+
+func (n *membership) start(s *stages) {
+	s.run("hello", time.Second, n.peers.Run)
+	s.run("silences", time.Second, n.silences.Run)
+	s.run("return", time.Second, n.returner().Run).flushes()
+	s.run("divergence", time.Second, n.divergence.Run).flushes()
+	s.run("following", time.Second, n.following.Run).flushes()
+	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.report.SeenNow) }).flushes() // it writes a last file
+	if len(n.cfg.Seeds) > 0 {
+		s.run("seeds", time.Second, (&peers.Seeds{Addresses: n.cfg.Seeds, Dial: n.server, Peers: n.peers, Logger: n.logger}).Run)
+	}
+	s.run("announcements", time.Second, n.announce)
+	s.run("membership", time.Second, n.voterControl.Run)
+	s.run("dead members", time.Second, n.forgetter().Run)
+	s.run("stewards", time.Second, (&leader.StewardControl{Self: n.file.Node, Log: n.clusterLog(), Peers: n.peers, Fit: n.trees.MaySteward,
+		Logger: n.logger}).Run)
+	s.run("upgrade", time.Second, (&leader.FormatUpgrade{Self: n.file.Node, Log: n.clusterLog(), Logger: n.logger}).Run)
+	s.run("certificate", time.Second, n.renewer().Run).flushes()
+	s.run("CA", time.Second, (&leader.CARotation{Self: n.file.Node, Log: n.clusterLog(), Certs: n.report.Certificates, Logger: n.logger}).Run)
+	if n.opts.Visit {
+		return
+	}
+	if n.opts.Credential != nil {
+		s.run("rejoin", time.Second, n.rejoin).flushes()
+	}
+	s.run("other clusters", time.Second, (&peers.OutsiderSearch{
+		Addresses: slices.Concat(n.cfg.Seeds, n.file.FormerAddresses), Dial: n.server, Peers: n.peers,
+	}).Run)
+}
+
+func (n *membership) renewer() *certificates.Renewer {
+	return &certificates.Renewer{
+		Identity: n.identity, Files: datadir.IdentityFiles(n.cfg), OwnPKI: n.cfg.TLS.Own(), Dial: n.server, Now: time.Now, Logger: n.logger,
+		Log: n.clusterLog(), LogRead: n.members.LogRead, Prune: n.server.Prune, Reload: n.renew, Life: n.cfg.TLS.Lifetime.Std(),
+		Others: n.members.OtherIDs, Sign: n.selfSigner().SignWith(n.signer(), n.members.LogRead),
+	}
+}

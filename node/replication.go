@@ -1,0 +1,123 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/internal/samedeletion"
+	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/node/internal/tree"
+	"github.com/gatesync/gatesync/node/opener"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// replication has the parts that bring files into the trees and the targets, and keep their content.
+type replication struct {
+	*membership
+	supervisors *tree.Group
+	counted     *opener.CountedLog
+	deletions   *samedeletion.Watcher
+	carrier     *content.Carrier
+	keeper      *content.Keeper
+	repair      *content.Repair
+	scrubber    *content.Scrubber
+	upkeep      *target.Upkeep // of the targets that this node pushes to
+	sshTargets  *api.SSHTargets
+}
+
+func (n *replication) open() {
+	n.deletions = &samedeletion.Watcher{Self: n.file.Node, Trees: n.trees, Peers: n.peers, Log: n.log, Dial: n.server, Logger: n.logger}
+	n.counted = opener.NewCountedLog(n.log)
+	n.carrier = n.newCarrier()
+	n.keeper = &content.Keeper{Log: n.log, Blobs: n.blobs.Store, Fetch: n.carrier.Fetch, Coming: n.carrier.Coming,
+		Dropped: n.blobs.Dropped, Work: &n.work, Logger: n.logger}
+	n.repair = &content.Repair{Cleanup: n.cleanup(), Blobs: n.blobs, Trees: n.trees, Current: n.current, Fetch: n.carrier.Fetch,
+		Coming: n.carrier.Coming, Again: content.RepairAgain, Logger: n.logger}
+	n.sshTargets = api.NewSSHTargets(n.cfg, n.logger)
+	n.upkeep = n.newUpkeep()
+	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.logger}
+	n.voterControl.Lacks = n.keeper.LacksBlobs
+	n.supervisors = tree.NewGroup(tree.Node{
+		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: bootID(), DryRun: n.opts.DryRun,
+		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
+		Launcher: n.opts.Launcher, Logger: n.logger,
+		Peer: func(id cluster.NodeID) ([]*pb.TreeState, bool) {
+			h, _ := n.peers.Last(id)
+			return h.State.GetTrees(), n.peers.Alive(id)
+		},
+	})
+	n.settings.check = n.checkDirectories
+}
+
+func (n *replication) start(s *stages) error {
+	s.run("pushers", time.Second, n.pushers().Run)
+	s.run("rollouts", time.Second, n.rollouts().Run)
+	s.run("settings", time.Second, n.reloadOnSignal)
+	s.run("lag", time.Second, func(ctx context.Context) error { return n.trees.Track(ctx, n.log) })
+	if err := n.startTrees(s); err != nil {
+		return err
+	}
+	s.run("rules", time.Second, n.followRules).flushes()
+	if n.opts.Visit {
+		return nil
+	}
+	s.run("states of the trees", time.Second, n.trees.Observe)
+	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
+	s.run("held deletions", time.Second, n.deletions.Run)
+	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
+	s.run("keeper", time.Second, n.keeper.Run).flushes()
+	s.run("targets", 2*time.Second, n.upkeep.Run)
+	s.run("refill", time.Second, n.refill).flushes()
+	s.run("cleanup", time.Second, n.cleanup().Run).flushes()
+	s.run("repair", time.Second, n.repair.Run).flushes()
+	if n.cfg.Scrub > 0 {
+		s.run("scrub", time.Second, n.scrubber.Run)
+	}
+	return nil
+}
+
+func (n *replication) movers() *relocate.Movers { return &relocate.Movers{Finder: n.supervisors} }
+
+func (n *replication) cleanup() *content.Cleanup {
+	return &content.Cleanup{
+		Self: n.file.Node, Log: n.log, Keep: func() config.History { return n.settings.current().History }, Blobs: n.blobs,
+		Trees: n.trees, Now: n.peers.Clock, Logger: n.logger,
+	}
+}
+
+// currentPollInterval is how often current polls. Watch does not report that the log is read.
+const currentPollInterval = 50 * time.Millisecond
+
+// current waits until this node knows what is committed, and every tree of its settings is
+// open.
+func (n *replication) current(ctx context.Context) error {
+	for !n.members.LogRead() || !n.trees.Complete() {
+		if err := wait.For(ctx, currentPollInterval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// knowsTrees waits until this node can name the cluster's trees to joining nodes.
+func (n *replication) knowsTrees(ctx context.Context) error {
+	if err := n.current(ctx); err != nil {
+		return err
+	}
+	ch, stop := n.log.Watch()
+	defer stop()
+	for len(n.log.Trees()) == 0 {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-ch:
+		}
+	}
+	return nil
+}

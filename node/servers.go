@@ -1,0 +1,192 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/notify"
+	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/node/api"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/node/ready"
+	"github.com/gatesync/gatesync/node/report"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/web"
+	"github.com/gatesync/gatesync/web/page"
+)
+
+// servers has the parts that answer commands, members, browsers and load balancers.
+type servers struct {
+	*replication
+	drain    *api.Drain
+	history  *ready.History // what leaders have said was committed
+	notifier *notify.Notifier
+	router   *remote.Router
+	journal  *remote.Journal
+	page     *page.Page   // nil if the HTTP port is off
+	web      *web.Server  // the same
+	local    net.Listener // nil on a visit
+	localSrv *grpc.Server
+}
+
+func (n *servers) open() error {
+	n.drain, n.history = api.NewDrain(), ready.NewHistory(n.started)
+	n.fillReport()
+	n.report.AddPart(n.supervisors.AddStatus)
+	n.registerCluster()
+	n.wireNotifier()
+	if err := n.openRouter(); err != nil || n.opts.Visit {
+		return err
+	}
+	return n.openDoors()
+}
+
+func (n *servers) start(s *stages) {
+	if n.opts.Visit {
+		return
+	}
+	s.run("leader's word", time.Second, n.report.FollowLeader)
+	s.run("readiness", 1500*time.Millisecond, n.report.AnnounceReadiness)
+	s.run("acknowledgements", time.Second, n.report.Acknowledge)
+	s.run("findings", time.Second, func(ctx context.Context) error { return n.report.LogFindings(ctx, n.logger) })
+	s.run("notifications", time.Second, n.notifier.Run).flushes()
+	s.run("last hour", time.Second, n.report.RecordLastHour)
+	s.run("calls of members", time.Second, n.route)
+	if n.web != nil {
+		s.run("http", 1500*time.Millisecond, n.web.Run)
+	}
+	s.run("local socket", time.Second, n.serveLocal)
+	n.supervise(s)
+}
+
+// close gives up parts that were never started.
+func (n *servers) close() error {
+	var errs []error
+	if n.local != nil {
+		errs = append(errs, n.local.Close(), os.Remove(local.Socket(n.cfg.DataDir)))
+	}
+	if n.router != nil {
+		errs = append(errs, n.router.Close())
+	}
+	if n.web != nil {
+		errs = append(errs, n.web.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// fillReport gives the report all parts.
+func (n *servers) fillReport() {
+	*n.report = report.Report{
+		Version: n.opts.Version, Started: n.started, Visit: n.opts.Visit, DryRun: n.opts.DryRun, Config: n.cfg,
+		Settings: n.settings.current, Work: &n.work,
+		File: n.file, Record: n.record, Presence: n.presence, Loops: &n.loops,
+		Identity: n.identity, Instances: n.instances, Log: n.log, Life: n.life, Members: n.members, Book: n.book, Peers: n.peers,
+		Seen: n.seen, History: n.history, Role: &n.ownRole, Feeder: n.feeding, Receiver: n.following,
+		Trees: n.trees, Proposals: n.counted.Totals, Blobs: n.blobs, Keeper: n.keeper, Repair: n.repair, Scrubber: n.scrubber,
+		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
+		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
+		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
+		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.supervisors.Standby, Movers: n.movers(),
+	}
+}
+
+// openDoors opens the HTTP port and the local socket, which only a daemon has.
+func (n *servers) openDoors() (err error) {
+	service, links := n.localService(), newPageService()
+	if n.cfg.HTTP != "" {
+		n.page = n.statusPage(service)
+		n.settings.follow(func(c config.Config) { n.page.SetToken(c.HTTPToken) })
+		console := page.NewConsole(n.page, links.sessions, n.file.Name, n.router.Client)
+		cfg := web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger}
+		n.web, err = listenHTTP(cfg, n.cfg.HTTPUnset)
+		if err != nil {
+			return err
+		}
+		n.report.HTTP, links.address = n.web.Addr(), n.web.Addr()
+	}
+	if n.local, err = local.Listen(n.cfg.DataDir); err != nil {
+		return err
+	}
+	n.localSrv = n.router.SocketServer(service)
+	n.notifier.ServeCommands(n.localSrv)
+	links.register(n.localSrv)
+	return nil
+}
+
+// serveLocal answers the commands on this machine until ctx ends.
+func (n *servers) serveLocal(ctx context.Context) error {
+	failed := make(chan error, 1)
+	go func() { failed <- n.localSrv.Serve(local.Identify(n.local)) }()
+	pulse.Idle(ctx)
+	select {
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+	}
+	_ = os.Remove(local.Socket(n.cfg.DataDir)) // from now on, commands find no daemon
+	n.localSrv.Stop()                          // open calls end, because a `wait` has nothing to wait for any more
+	if err := <-failed; err != nil && !errors.Is(err, grpc.ErrServerStopped) && !errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	return nil
+}
+
+func (n *servers) registerCluster() {
+	service := api.NewCluster(api.ClusterConfig{
+		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, CurrentTrees: n.trees.Wanted,
+		WaitApplied: n.report.WaitApplied, Standings: n.voterControl.Fresh, Signer: n.signer(), Now: time.Now,
+		Explain: n.explainer(), TreeStates: n.trees.FreshStates, Deletions: n.deletions,
+	})
+	pb.RegisterClusterServer(n.server.GRPC(), service)
+	pb.RegisterHeartbeatServer(n.server.GRPC(), peers.HelloServer{Hello: service.Hello})
+	pb.RegisterMemberRulesServer(n.server.GRPC(), n.rulesService())
+	pb.RegisterFeedServer(n.server.GRPC(), n.feeding)
+	join := api.JoinConfig{
+		Log: n.log, Ready: n.knowsTrees, TrustedCAs: n.identity.CAPEM, Signer: n.signer(), Addresses: n.book.Members, Now: time.Now,
+		Logger: n.logger, Refusals: n.server.Refusals(), MembersMax: func() int { return n.settings.current().MembersMax },
+		Rules: n.joinerRules, ClusterRules: n.log.Rules,
+		HoldsSeat: n.voterControl.HoldsSeat, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
+	}
+	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(join))
+	n.registerDepartures(join)
+	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), api.NewJoinSecret(n.log, n.identity, n.server.Refusals()))
+	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{
+		Log: n.log, Ready: n.knowsTrees, CurrentTrees: n.trees.Wanted, Refusals: n.server.Refusals(),
+	}))
+}
+
+// localService answers this machine's commands and the status page.
+func (n *servers) localService() pb.LocalServer {
+	cfg := n.localConfig()
+	if !n.opts.Visit {
+		cfg.Router = n.router
+	}
+	return consoleService{LocalServer: n.supervisors.Serve(api.NewLocal(cfg)), journal: n.journal, settings: n.settings.current}
+}
+
+func (n *servers) localConfig() api.LocalConfig {
+	return api.LocalConfig{
+		Self: n.file.Node, Name: n.file.Name, Version: n.opts.Version, Log: n.log, Dial: n.server, Peers: n.peers, Trees: n.trees,
+		Blobs: n.blobs, Carrier: n.carrier, Identity: n.identity, SSHTargets: n.sshTargets, Proposals: n.counted,
+		WaitApplied: n.report.WaitApplied, Lacking: n.keeper.Lacking, KnowsCommitted: n.report.KnowsCommitted, Traffic: n.report.Traffic,
+		Status: n.report.Status, LastHour: n.report.LastHour.Status, Targets: n.report.Targets, Certificates: n.report.Certificates,
+		Diverged: n.report.Diverged,
+		Explain:  n.explainer(), Settings: n.reportSettings, Drain: n.drain, Work: &n.work,
+		Rules: n.rulesService(), Leaving: n.leaving, Movers: n.movers(), Logger: n.logger, Idle: n.opts.DryRun,
+	}
+}
+
+func (n *servers) explainer() *api.Explainer {
+	return &api.Explainer{
+		Self: n.file.Node, Name: n.file.Name, Peers: n.peers, Trees: n.trees, Blobs: n.blobs, Log: n.log,
+		Diverged: n.report.Diverged, Idle: n.opts.DryRun,
+	}
+}
