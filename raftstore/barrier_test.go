@@ -80,35 +80,36 @@ func TestPromise_Order_ABarrierIsNotSharedWithThePast(t *testing.T) {
 // do not get that error.
 func TestAReaderThatGivesUpTakesNobodyAlong(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	stores := c.found(3)
-	leader, others := c.leader(stores)
-	s := others[0]
-	c.net.cut(s.cfg.ID, true)
-	c.await(s, "no quorum", func() bool { return !s.Quorum() })
-	waits := make(chan error, 3)
-	for range 3 { // the first is on its way, the others share the next
-		go func() {
-			ctx, cancel := context.WithTimeout(c.ctx(), 100*time.Millisecond)
-			defer cancel()
-			waits <- s.Barrier(ctx)
-		}()
-	}
-	for range 3 {
-		if err := <-waits; !errors.Is(err, cluster.ErrNoQuorum) || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("without a quorum: %v", err)
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		stores := c.found(3)
+		leader, others := c.leader(stores)
+		s := others[0]
+		c.net.cut(s.cfg.ID, true)
+		c.await(s, "no quorum", func() bool { return !s.Quorum() })
+		waits := make(chan error, 3)
+		for range 3 { // the first is on its way, the others share the next
+			go func() {
+				ctx, cancel := context.WithTimeout(c.ctx(), 100*time.Millisecond)
+				defer cancel()
+				waits <- s.Barrier(ctx)
+			}()
 		}
-	}
-	go func() { waits <- s.Barrier(c.ctx()) }()
-	c.net.cut(s.cfg.ID, false)
-	if err := <-waits; err != nil {
-		t.Errorf("after the others gave up: %v", err)
-	}
-	c.mkdir(leader, "d")
-	c.must(s.Barrier(c.ctx()))
-	if !hasPath(s, "d") {
-		t.Error("d is not seen")
-	}
+		for range 3 {
+			if err := <-waits; !errors.Is(err, cluster.ErrNoQuorum) || !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("without a quorum: %v", err)
+			}
+		}
+		go func() { waits <- s.Barrier(c.ctx()) }()
+		c.net.cut(s.cfg.ID, false)
+		if err := <-waits; err != nil {
+			t.Errorf("after the others gave up: %v", err)
+		}
+		c.mkdir(leader, "d")
+		c.must(s.Barrier(c.ctx()))
+		if !hasPath(s, "d") {
+			t.Error("d is not seen")
+		}
+	})
 }
 
 // noopDropper is a Forwarder that carries a barrier to the leader and loses the answer. It does so
@@ -132,39 +133,40 @@ func (f *noopDropper) Forward(ctx context.Context, leader cluster.NodeID, cmd *p
 // Otherwise all later readers would wait for it, too.
 func TestPromise_Order_ABarrierWhoseAnswerIsLost(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	stores := c.found(3)
-	_, others := c.leader(stores)
-	f := &noopDropper{forwarder: forwarder{string(others[0].cfg.ID), c.net}}
-	s := c.reopen(others[0], f)
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		stores := c.found(3)
+		_, others := c.leader(stores)
+		f := &noopDropper{forwarder: forwarder{string(others[0].cfg.ID), c.net}}
+		s := c.reopen(others[0], f)
 
-	waits := make(chan error)
-	const readers = 5
-	c.await(s, "asks another one, and anew", func() bool {
-		c.waitUntilFollower(s)
-		for range readers { // the first is on its way, the others wait for its end
-			go func() { waits <- s.Barrier(c.ctx()) }()
-		}
-		for range readers {
-			if err := <-waits; err != nil {
-				t.Errorf("a reader behind a lost answer: %v", err)
+		waits := make(chan error)
+		const readers = 5
+		c.await(s, "asks another one, and anew", func() bool {
+			c.waitUntilFollower(s)
+			for range readers { // the first is on its way, the others wait for its end
+				go func() { waits <- s.Barrier(c.ctx()) }()
 			}
-		}
-		return f.asked.Load() >= 2 // otherwise it was the leader meanwhile
-	})
+			for range readers {
+				if err := <-waits; err != nil {
+					t.Errorf("a reader behind a lost answer: %v", err)
+				}
+			}
+			return f.asked.Load() >= 2 // otherwise it was the leader meanwhile
+		})
 
-	// If every answer is lost, a reader waits until its own deadline, and nothing goes on asking.
-	f.deaf.Store(true)
-	c.await(s, "all answers are lost, and there is a quorum", func() bool {
-		c.waitUntilFollower(s)
-		ctx, cancel := context.WithTimeout(c.ctx(), 100*time.Millisecond)
-		defer cancel()
-		err := s.Barrier(ctx)
-		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("all answers are lost: %v", err)
-		}
-		return err != nil && !errors.Is(err, cluster.ErrNoQuorum) // as on a busy machine
+		// If every answer is lost, a reader waits until its own deadline, and nothing goes on asking.
+		f.deaf.Store(true)
+		c.await(s, "all answers are lost, and there is a quorum", func() bool {
+			c.waitUntilFollower(s)
+			ctx, cancel := context.WithTimeout(c.ctx(), 100*time.Millisecond)
+			defer cancel()
+			err := s.Barrier(ctx)
+			if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("all answers are lost: %v", err)
+			}
+			return err != nil && !errors.Is(err, cluster.ErrNoQuorum) // as on a busy machine
+		})
+		f.deaf.Store(false)
+		c.must(s.Barrier(c.ctx()))
 	})
-	f.deaf.Store(false)
-	c.must(s.Barrier(c.ctx()))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
@@ -18,17 +19,22 @@ import (
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
-// network connects nodes by their ids over real TCP on the loopback. Nodes can be cut off.
+// network connects nodes by their ids over real TCP on the loopback, or in memory. Nodes can be cut off.
 type network struct {
+	inMemory bool
+
 	mu    sync.Mutex
-	addrs map[string]string
+	ports map[string]net.Listener
 	off   map[string]bool
 	conns map[*netConn]struct{}
 	store map[cluster.NodeID]*Store // for forwarding
 }
 
 func newNetwork() *network {
-	return &network{addrs: map[string]string{}, off: map[string]bool{}, conns: map[*netConn]struct{}{}, store: map[cluster.NodeID]*Store{}}
+	return &network{
+		ports: map[string]net.Listener{}, off: map[string]bool{},
+		conns: map[*netConn]struct{}{}, store: map[cluster.NodeID]*Store{},
+	}
 }
 
 type netConn struct {
@@ -53,25 +59,41 @@ type layer struct {
 
 func (n *network) layer(t testing.TB, id string) *layer {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := n.listen()
 	if err != nil {
 		t.Fatal(err)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.addrs[id] = l.Addr().String()
+	n.ports[id] = l
 	return &layer{Listener: l, id: id, of: n}
+}
+
+func (n *network) listen() (net.Listener, error) {
+	if n.inMemory {
+		return bufconn.Listen(256 << 10), nil
+	}
+	return net.Listen("tcp", "127.0.0.1:0")
+}
+
+func dialListener(l net.Listener, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if inMemory, ok := l.(*bufconn.Listener); ok {
+		return inMemory.DialContext(ctx)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", l.Addr().String())
 }
 
 func (l *layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	l.of.mu.Lock()
-	addr, ok := l.of.addrs[string(address)]
+	port, ok := l.of.ports[string(address)]
 	cut := l.of.off[l.id] || l.of.off[string(address)]
 	l.of.mu.Unlock()
 	if !ok || cut {
 		return nil, fmt.Errorf("no way from %s to %s", l.id, address)
 	}
-	c, err := net.DialTimeout("tcp", addr, timeout)
+	c, err := dialListener(port, timeout)
 	if err != nil {
 		return nil, err
 	}

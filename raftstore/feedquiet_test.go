@@ -104,29 +104,30 @@ func TestPromise_Order_AParentWhoseLogHoldsWhatHasLost(t *testing.T) {
 // children that there is no quorum, so that they look for another parent.
 func TestAParentThatTakesNothingTellsOfNoQuorum(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	c.tune.Stall = 400 * time.Millisecond // the disk is checked four times as often
-	var full atomic.Bool
-	c.free = func(id cluster.NodeID) (int64, error) {
-		if id == "f-1" && full.Load() {
-			return 0, nil
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		c.tune.Stall = 400 * time.Millisecond // the disk is checked four times as often
+		var full atomic.Bool
+		c.free = func(id cluster.NodeID) (int64, error) {
+			if id == "f-1" && full.Load() {
+				return 0, nil
+			}
+			return 1 << 30, nil
 		}
-		return 1 << 30, nil
-	}
-	stores := c.found(1)
-	parent := c.openFollower("f-1")
-	told := func(want bool) {
-		t.Helper()
-		c.await(parent, fmt.Sprintf("tells of a quorum: %t", want), func() bool {
-			c.must(parent.Take(c.ctx(), stores[0].Tell(), 0, 0, nil))
-			return parent.Tell().Quorum == want && parent.Quorum() // it hears of the leader itself
-		})
-	}
-	told(true)
-	full.Store(true)
-	told(false)
-	full.Store(false)
-	told(true)
+		stores := c.found(1)
+		parent := c.openFollower("f-1")
+		told := func(want bool) {
+			t.Helper()
+			c.await(parent, fmt.Sprintf("tells of a quorum: %t", want), func() bool {
+				c.must(parent.Take(c.ctx(), stores[0].Tell(), 0, 0, nil))
+				return parent.Tell().Quorum == want && parent.Quorum() // it hears of the leader itself
+			})
+		}
+		told(true)
+		full.Store(true)
+		told(false)
+		full.Store(false)
+		told(true)
+	})
 }
 
 // If an observer loses its parent while it waits for what that parent has, it waits for Raft

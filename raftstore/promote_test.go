@@ -13,32 +13,33 @@ import (
 // without it.
 func TestPromise_Available_AMemberThatStoresNothingGetsNoVote(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	disks := c.disksThatHang()
-	first := c.found(1)[0]
-	second := c.open("n-2")
-	c.do(first, putMember("n-2", 0))
-	c.must(first.AddNonVoter(c.ctx(), "n-2"))
-	c.await(second, "caught up", second.CaughtUp)
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		disks := c.disksThatHang()
+		first := c.found(1)[0]
+		second := c.open("n-2")
+		c.do(first, putMember("n-2", 0))
+		c.must(first.AddNonVoter(c.ctx(), "n-2"))
+		c.await(second, "caught up", second.CaughtUp)
 
-	open := disks["n-2"].shut()
-	t.Cleanup(func() { open(nil) }) // before the stores close
-	c.mkdir(first, "before")
-	ctx, cancel := context.WithTimeout(c.ctx(), 300*time.Millisecond)
-	defer cancel()
-	if err := first.Promote(ctx, "n-2"); err == nil || len(first.machine.Voters()) != 1 {
-		t.Fatalf("it has a vote: %v, %v", first.machine.Voters(), err)
-	}
-	c.mkdir(first, "after")
-
-	open(nil)
-	ctx = c.ctx()
-	for first.Promote(ctx, "n-2") != nil { // Raft sends it the log again after a pause
-		if ctx.Err() != nil {
-			t.Fatal("it gets no vote although its disk is well again")
+		open := disks["n-2"].shut()
+		t.Cleanup(func() { open(nil) }) // before the stores close
+		c.mkdir(first, "before")
+		ctx, cancel := context.WithTimeout(c.ctx(), 300*time.Millisecond)
+		defer cancel()
+		if err := first.Promote(ctx, "n-2"); err == nil || len(first.machine.Voters()) != 1 {
+			t.Fatalf("it has a vote: %v, %v", first.machine.Voters(), err)
 		}
-	}
-	c.agree(first, second)
+		c.mkdir(first, "after")
+
+		open(nil)
+		ctx = c.ctx()
+		for first.Promote(ctx, "n-2") != nil { // Raft sends it the log again after a pause
+			if ctx.Err() != nil {
+				t.Fatal("it gets no vote although its disk is well again")
+			}
+		}
+		c.agree(first, second)
+	})
 }
 
 // The leader may decide on a promotion just before an operator demotes or removes the node.

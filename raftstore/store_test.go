@@ -122,50 +122,52 @@ func TestTheSameIDAppliesOnce(t *testing.T) {
 
 func TestNoQuorum(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	stores := c.found(3)
-	_, others := c.leader(stores)
-	alone := others[0]
-	for _, s := range stores {
-		c.await(s, "a quorum, in a whole cluster", s.Quorum)
-	}
-	for _, s := range stores {
-		if s != alone {
-			c.net.cut(s.cfg.ID, true)
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		stores := c.found(3)
+		_, others := c.leader(stores)
+		alone := others[0]
+		for _, s := range stores {
+			c.await(s, "a quorum, in a whole cluster", s.Quorum)
 		}
-	}
-	c.await(alone, "no quorum", func() bool { return !alone.Quorum() })
-	if alone.CaughtUp() {
-		t.Error("caught up, with nobody there")
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-	defer cancel()
-	_, err := alone.Propose(ctx, makeDir("d"))
-	if !errors.Is(err, cluster.ErrNoQuorum) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("error %v, want no quorum", err)
-	}
-	for _, s := range stores {
-		c.net.cut(s.cfg.ID, false)
-	}
-	c.mkdir(alone, "e")
-	c.agree(stores...)
+		for _, s := range stores {
+			if s != alone {
+				c.net.cut(s.cfg.ID, true)
+			}
+		}
+		c.await(alone, "no quorum", func() bool { return !alone.Quorum() })
+		if alone.CaughtUp() {
+			t.Error("caught up, with nobody there")
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
+		defer cancel()
+		_, err := alone.Propose(ctx, makeDir("d"))
+		if !errors.Is(err, cluster.ErrNoQuorum) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("error %v, want no quorum", err)
+		}
+		for _, s := range stores {
+			c.net.cut(s.cfg.ID, false)
+		}
+		c.mkdir(alone, "e")
+		c.agree(stores...)
+	})
 }
 
 func TestALeaderCutOffStepsDown(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	stores := c.found(3)
-	old, others := c.leader(stores)
-	c.net.cut(old.cfg.ID, true)
-	c.await(old, "no quorum", func() bool { return !old.Quorum() })
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	defer cancel()
-	if _, err := old.Propose(ctx, makeDir("d")); !errors.Is(err, cluster.ErrNoQuorum) {
-		t.Fatalf("error %v, want no quorum", err)
-	}
-	c.mkdir(others[0], "e")
-	c.net.cut(old.cfg.ID, false)
-	c.agree(stores...)
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		stores := c.found(3)
+		old, others := c.leader(stores)
+		c.net.cut(old.cfg.ID, true)
+		c.await(old, "no quorum", func() bool { return !old.Quorum() })
+		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+		defer cancel()
+		if _, err := old.Propose(ctx, makeDir("d")); !errors.Is(err, cluster.ErrNoQuorum) {
+			t.Fatalf("error %v, want no quorum", err)
+		}
+		c.mkdir(others[0], "e")
+		c.net.cut(old.cfg.ID, false)
+		c.agree(stores...)
+	})
 }
 
 func TestRestartFromTheLogAndFromASnapshot(t *testing.T) {
@@ -230,78 +232,77 @@ func TestASnapshotReachesAFollowerThatLags(t *testing.T) {
 
 func TestMembershipChanges(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	stores := c.found(3)
-	leader, _ := c.leader(stores)
-	ctx := c.ctx()
-	if err := leader.Promote(ctx, "n-4"); err == nil {
-		t.Fatal("a node that does not receive the log was promoted")
-	}
-	fourth := c.open("n-4")
-	c.do(leader, putMember("n-4", 0))
-	leader = c.asLeader(stores, func(s *Store) error { return s.AddNonVoter(ctx, "n-4") })
-	c.await(fourth, "caught up", fourth.CaughtUp)
-	role := func() cluster.Role { return leader.Members()[3].Role }
-	if role() != cluster.NonVoter || len(leader.machine.Voters()) != 3 {
-		t.Fatalf("role %q, voters %v", role(), leader.machine.Voters())
-	}
-	c.mkdir(fourth, "from a non-voter")
-	leader = c.asLeader(stores, func(s *Store) error { return s.Promote(ctx, "n-4") })
-	c.agree(append(stores, fourth)...)
-	if role() != cluster.Voter || fmt.Sprint(fourth.machine.Voters()) != "[n-1 n-2 n-3 n-4]" {
-		t.Fatalf("role %q, voters %v", role(), fourth.machine.Voters())
-	}
-	c.asLeader(stores, func(s *Store) error { return s.Demote(ctx, "n-4") })
-	leader = c.asLeader(stores, func(s *Store) error { return s.Remove(ctx, "n-4") })
-	if servers, err := leader.Servers(); err != nil || len(servers) != 3 || role() != "" {
-		t.Fatalf("servers %v %v, role %q", servers, err, role())
-	}
-	var not *cluster.NotLeaderError
-	if err := fourth.Remove(ctx, "n-1"); !errors.As(err, &not) {
-		t.Fatalf("a change on a node that does not lead: %v", err)
-	}
-	c.await(fourth, "no quorum", func() bool { return !fourth.Quorum() })
-	c.mkdir(leader, "without the fourth")
-
-	// A leader does not remove itself. It hands over in the end, and refers the caller to the next
-	// leader.
-	c.await(leader, "another leader", func() bool {
-		err := leader.Remove(ctx, leader.cfg.ID)
-		if err == nil {
-			t.Fatal("a leader removed itself")
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		stores := c.found(3)
+		leader, _ := c.leader(stores)
+		ctx := c.ctx()
+		if err := leader.Promote(ctx, "n-4"); err == nil {
+			t.Fatal("a node that does not receive the log was promoted")
 		}
-		next, _ := c.leader(stores)
-		return errors.As(err, &not) && next != leader
+		fourth := c.open("n-4")
+		c.do(leader, putMember("n-4", 0))
+		leader = c.asLeader(stores, func(s *Store) error { return s.AddNonVoter(ctx, "n-4") })
+		c.await(fourth, "caught up", fourth.CaughtUp)
+		role := func() cluster.Role { return leader.Members()[3].Role }
+		if role() != cluster.NonVoter || len(leader.machine.Voters()) != 3 {
+			t.Fatalf("role %q, voters %v", role(), leader.machine.Voters())
+		}
+		c.mkdir(fourth, "from a non-voter")
+		leader = c.asLeader(stores, func(s *Store) error { return s.Promote(ctx, "n-4") })
+		c.agree(append(stores, fourth)...)
+		if role() != cluster.Voter || fmt.Sprint(fourth.machine.Voters()) != "[n-1 n-2 n-3 n-4]" {
+			t.Fatalf("role %q, voters %v", role(), fourth.machine.Voters())
+		}
+		c.asLeader(stores, func(s *Store) error { return s.Demote(ctx, "n-4") })
+		leader = c.asLeader(stores, func(s *Store) error { return s.Remove(ctx, "n-4") })
+		if servers, err := leader.Servers(); err != nil || len(servers) != 3 || role() != "" {
+			t.Fatalf("servers %v %v, role %q", servers, err, role())
+		}
+		var not *cluster.NotLeaderError
+		if err := fourth.Remove(ctx, "n-1"); !errors.As(err, &not) {
+			t.Fatalf("a change on a node that does not lead: %v", err)
+		}
+		c.await(fourth, "no quorum", func() bool { return !fourth.Quorum() })
+		c.mkdir(leader, "without the fourth")
+
+		// A leader does not remove itself. It hands over in the end, and refers the caller to the next
+		// leader.
+		c.await(leader, "another leader", func() bool {
+			err := leader.Remove(ctx, leader.cfg.ID)
+			if err == nil {
+				t.Fatal("a leader removed itself")
+			}
+			next, _ := c.leader(stores)
+			return errors.As(err, &not) && next != leader
+		})
+		c.asLeader(stores, func(s *Store) error { return s.Remove(ctx, leader.cfg.ID) })
 	})
-	c.asLeader(stores, func(s *Store) error { return s.Remove(ctx, leader.cfg.ID) })
 }
 
 func TestCloseHandsLeadershipOver(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	// With shorter times, a leader on a busy machine may step down by itself, and the others would
-	// not notice that.
-	c.tune.Heartbeat, c.tune.Election, c.tune.Lease = time.Second, time.Second, time.Second
-	stores := c.found(3)
-	const unnoticed = time.Minute // by the others, if leadership is not handed over
-	for _, s := range stores {
-		tuned := s.raft.ReloadableConfig()
-		tuned.HeartbeatTimeout, tuned.ElectionTimeout = unnoticed, unnoticed
-		c.must(s.raft.ReloadConfig(tuned))
-	}
-	old, others := c.leader(stores)
-	began := time.Now()
-	c.close(old)
-	c.mkdir(others[0], "d")
-	if took := time.Since(began); took > unnoticed/2 {
-		t.Fatalf("%v without a leader: it was not handed over", took)
-	}
-	if _, err := old.Propose(c.ctx(), makeDir("e")); !errors.Is(err, ErrClosed) {
-		t.Fatalf("a proposal to a closed store: %v", err)
-	}
-	if err := old.Close(); err != nil {
-		t.Fatalf("a second close: %v", err)
-	}
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		stores := c.found(3)
+		const unnoticed = time.Minute // by the others, if leadership is not handed over
+		for _, s := range stores {
+			tuned := s.raft.ReloadableConfig()
+			tuned.HeartbeatTimeout, tuned.ElectionTimeout = unnoticed, unnoticed
+			c.must(s.raft.ReloadConfig(tuned))
+		}
+		old, others := c.leader(stores)
+		began := time.Now()
+		c.close(old)
+		c.mkdir(others[0], "d")
+		if took := time.Since(began); took > unnoticed/2 {
+			t.Fatalf("%v without a leader: it was not handed over", took)
+		}
+		if _, err := old.Propose(c.ctx(), makeDir("e")); !errors.Is(err, ErrClosed) {
+			t.Fatalf("a proposal to a closed store: %v", err)
+		}
+		if err := old.Close(); err != nil {
+			t.Fatalf("a second close: %v", err)
+		}
+	})
 }
 
 func TestCloseUnderLoad(t *testing.T) {
@@ -391,24 +392,27 @@ func TestWatchTellsAndCoalesces(t *testing.T) {
 // is a minute away here.
 func TestALoneCommitReachesFollowersAtOnce(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	stores := c.found(3)
-	for _, s := range stores { // reopened with a very long commit timeout
-		c.close(s)
-	}
-	c.tune.Commit = time.Minute
-	for i, s := range stores {
-		stores[i] = c.open(s.cfg.ID)
-	}
-	for _, s := range stores {
-		c.await(s, "caught up", s.CaughtUp)
-	}
-	began := time.Now()
-	c.mkdir(stores[0], "d")
-	for _, s := range stores {
-		c.await(s, "the commit", func() bool { return hasPath(s, "d") })
-	}
-	t.Logf("visible on all after %v", time.Since(began))
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		stores := c.found(3)
+		for _, s := range stores { // reopened with a very long commit timeout
+			c.close(s)
+		}
+		c.tune.Commit = time.Minute
+		for i, s := range stores {
+			stores[i] = c.open(s.cfg.ID)
+		}
+		for _, s := range stores {
+			c.await(s, "caught up", s.CaughtUp)
+		}
+		began := time.Now()
+		c.mkdir(stores[0], "d")
+		for _, s := range stores {
+			c.await(s, "the commit", func() bool { return hasPath(s, "d") })
+		}
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("visible on all only after %v", took)
+		}
+	})
 }
 
 func TestSequencesAreNeverReused(t *testing.T) {

@@ -17,112 +17,116 @@ import (
 
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	c.tune.Stall = 400 * time.Millisecond
-	disks := c.disksThatHang()
-	stores := c.found(3)
-	old, others := c.leader(stores)
-	open := disks[old.cfg.ID].shut()
-	t.Cleanup(func() { open(nil) }) // before the stores close
-	c.mkdir(others[0], "d")
-	if id, _ := others[0].Leader(); id == old.cfg.ID {
-		t.Fatal("the leader whose disk hangs still leads")
-	}
-	// The node may lose the leadership just before its disk hangs. Then it notices that later.
-	c.await(old, "no quorum, for it cannot write", func() bool { return !old.Quorum() })
-	open(nil)
-	c.await(old, "the others again", old.CaughtUp)
-	c.agree(stores...)
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		c.tune.Stall = 400 * time.Millisecond
+		disks := c.disksThatHang()
+		stores := c.found(3)
+		old, others := c.leader(stores)
+		open := disks[old.cfg.ID].shut()
+		t.Cleanup(func() { open(nil) }) // before the stores close
+		c.mkdir(others[0], "d")
+		if id, _ := others[0].Leader(); id == old.cfg.ID {
+			t.Fatal("the leader whose disk hangs still leads")
+		}
+		// The node may lose the leadership just before its disk hangs. Then it notices that later.
+		c.await(old, "no quorum, for it cannot write", func() bool { return !old.Quorum() })
+		open(nil)
+		c.await(old, "the others again", old.CaughtUp)
+		c.agree(stores...)
+	})
 }
 
 // If the disk hangs, Close gives up after a limited time, and says so.
 func TestCloseDoesNotHangWithTheDisk(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	disks := c.disksThatHang()
-	s := c.found(1)[0]
-	c.await(s, "caught up", s.CaughtUp)
-	open := disks[s.cfg.ID].shut()
-	failed := make(chan error, 1)
-	go func() {
-		_, err := s.Propose(c.ctx(), makeDir("d"))
-		failed <- err
-	}()
-	c.await(s, "a write that hangs", func() bool { return s.logs.stalled(0) })
-	err := s.Close()
-	open(nil) // the rest may end now
-	if !errors.Is(err, ErrNotStopped) {
-		t.Fatalf("close: %v", err)
-	}
-	if err := <-failed; !errors.Is(err, ErrClosed) {
-		t.Fatalf("the proposal: %v", err)
-	}
-	s.inside.Wait()
-	s.running.Wait()
-	_ = s.disk.Close()
-	s.closeErr = nil // told above; the test's own Close is to be silent
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		disks := c.disksThatHang()
+		s := c.found(1)[0]
+		c.await(s, "caught up", s.CaughtUp)
+		open := disks[s.cfg.ID].shut()
+		failed := make(chan error, 1)
+		go func() {
+			_, err := s.Propose(c.ctx(), makeDir("d"))
+			failed <- err
+		}()
+		c.await(s, "a write that hangs", func() bool { return s.logs.stalled(0) })
+		err := s.Close()
+		open(nil) // the rest may end now
+		if !errors.Is(err, ErrNotStopped) {
+			t.Fatalf("close: %v", err)
+		}
+		if err := <-failed; !errors.Is(err, ErrClosed) {
+			t.Fatalf("the proposal: %v", err)
+		}
+		s.inside.Wait()
+		s.running.Wait()
+		_ = s.disk.Close()
+		s.closeErr = nil // told above; the test's own Close is to be silent
+	})
 }
 
 func TestAFullDiskRefusesEarly(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	c.tune.Stall = time.Minute // a busy disk is no trouble here
-	var free atomic.Int64
-	free.Store(1 << 20)
-	c.free = func(cluster.NodeID) (int64, error) {
-		bytes, err := freeSpace(c.dir)
-		return min(bytes, free.Load()), err
-	}
-	s := c.found(1)[0]
-	setFree := func(bytes int64) {
-		free.Store(bytes)
-		c.await(s, "the watchdog measures the disk", func() bool { return s.Free() == bytes })
-	}
-	setFree(10)
-	_, _, err := s.ApplyLocal(c.ctx(), machine.NewNoop())
-	var room *RoomError
-	if !errors.Is(err, ErrNoRoom) || !errors.As(err, &room) || room.Free != 10 {
-		t.Fatalf("error %v, want no room", err)
-	}
-	if s.Trouble() == "" {
-		t.Error("the store says nothing of it")
-	}
-	setFree(1 << 20)
-	c.mkdir(s, "d")
-	if why := s.Trouble(); why != "" {
-		t.Errorf("trouble without a reason: %s", why)
-	}
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		c.tune.Stall = time.Minute // a busy disk is no trouble here
+		var free atomic.Int64
+		free.Store(1 << 20)
+		c.free = func(cluster.NodeID) (int64, error) {
+			bytes, err := freeSpace(c.dir)
+			return min(bytes, free.Load()), err
+		}
+		s := c.found(1)[0]
+		setFree := func(bytes int64) {
+			free.Store(bytes)
+			c.await(s, "the watchdog measures the disk", func() bool { return s.Free() == bytes })
+		}
+		setFree(10)
+		_, _, err := s.ApplyLocal(c.ctx(), machine.NewNoop())
+		var room *RoomError
+		if !errors.Is(err, ErrNoRoom) || !errors.As(err, &room) || room.Free != 10 {
+			t.Fatalf("error %v, want no room", err)
+		}
+		if s.Trouble() == "" {
+			t.Error("the store says nothing of it")
+		}
+		setFree(1 << 20)
+		c.mkdir(s, "d")
+		if why := s.Trouble(); why != "" {
+			t.Errorf("trouble without a reason: %s", why)
+		}
+	})
 }
 
 // A leader with a full disk refuses all writes. A node with room takes over, and accepts the full
 // node's proposals, too.
 func TestALeaderWithAFullDiskHandsOver(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	c.tune.Stall = 400 * time.Millisecond // the disk is checked four times as often
-	var mu sync.Mutex
-	full := cluster.NodeID("")
-	c.free = func(id cluster.NodeID) (int64, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if id == full {
-			return 10, nil
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		c.tune.Stall = 400 * time.Millisecond // the disk is checked four times as often
+		var mu sync.Mutex
+		full := cluster.NodeID("")
+		c.free = func(id cluster.NodeID) (int64, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			if id == full {
+				return 10, nil
+			}
+			return 1 << 30, nil
 		}
-		return 1 << 30, nil
-	}
-	stores := c.found(3)
-	old, others := c.leader(stores)
-	mu.Lock()
-	full = old.cfg.ID
-	mu.Unlock()
-	c.await(others[0], "another leader", func() bool {
-		id, ok := others[0].Leader()
-		return ok && id != old.cfg.ID
+		stores := c.found(3)
+		old, others := c.leader(stores)
+		mu.Lock()
+		full = old.cfg.ID
+		mu.Unlock()
+		c.await(others[0], "another leader", func() bool {
+			id, ok := others[0].Leader()
+			return ok && id != old.cfg.ID
+		})
+		c.mkdir(others[1], "of-a-node-with-room")
+		c.mkdir(old, "of-the-full-node")
+		c.await(old, "it says that its disk is full", func() bool { return old.Trouble() != "" })
+		c.agree(stores...)
 	})
-	c.mkdir(others[1], "of-a-node-with-room")
-	c.mkdir(old, "of-the-full-node")
-	c.await(old, "it says that its disk is full", func() bool { return old.Trouble() != "" })
-	c.agree(stores...)
 }
 
 // peekingLogs calls peek in the middle of a write.
@@ -186,17 +190,18 @@ func TestAFenceForGoodIsNotLifted(t *testing.T) {
 // The log turns out to be damaged while the watchdog checks the disk. The node stays fenced.
 func TestTheWatchdogLeavesADamagedLogFenced(t *testing.T) {
 	t.Parallel()
-	c := newTestCluster(t)
-	s := c.found(1)[0]
-	begun := time.Now().Add(-time.Hour)
-	s.logs.since.Store(&begun)
-	s.lookAtDisk()
-	s.report(&sealed.DamagedError{File: logFile})
-	s.logs.since.Store(nil)
-	s.lookAtDisk()
-	// The watchdog may still act on an earlier check, but then checks again.
-	c.await(s, "fenced for the log alone", func() bool { return s.stream.fenced() == logDamaged })
-	if !s.Silent() || s.Quorum() {
-		t.Errorf("silent: %v", s.Silent())
-	}
+	onVirtualTime(t, func(t *testing.T, c *testCluster) {
+		s := c.found(1)[0]
+		begun := time.Now().Add(-time.Hour)
+		s.logs.since.Store(&begun)
+		s.lookAtDisk()
+		s.report(&sealed.DamagedError{File: logFile})
+		s.logs.since.Store(nil)
+		s.lookAtDisk()
+		// The watchdog may still act on an earlier check, but then checks again.
+		c.await(s, "fenced for the log alone", func() bool { return s.stream.fenced() == logDamaged })
+		if !s.Silent() || s.Quorum() {
+			t.Errorf("silent: %v", s.Silent())
+		}
+	})
 }
