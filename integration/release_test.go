@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// newestFormat is the newest format of the log that the program under test understands.
+const newestFormat = 6
+
 // release is a version that operators have. New versions must open its data and work with its
 // members.
 type release struct {
@@ -17,10 +20,12 @@ type release struct {
 	format uint32 // the newest format of the log that it understands
 }
 
+// releases returns all releases, the oldest first.
 func releases() []release {
 	return []release{
 		{"92bece8b9ab9bc4e0dc139fcd805a7f6a7cac52b", 2},
 		{"67e5da0caaa46e1c39a00c064fe0d926fa20147d", 4},
+		{"390fb1e5da5abdcb4c981b1c51362b80ced2c296", 6},
 	}
 }
 
@@ -51,7 +56,15 @@ func (r release) build(t *testing.T) string {
 // can be restored. Until the format of the log moves, every node can go back to the release.
 func TestPromise_Available_UpgradeFromTheRelease(t *testing.T) {
 	t.Parallel()
-	for _, r := range releases() {
+	all := releases()
+	upgradeFrom(t, all[len(all)-1])
+}
+
+// An upgrade may skip releases.
+func TestPromise_Available_UpgradeFromEarlierReleases(t *testing.T) {
+	t.Parallel()
+	all := releases()
+	for _, r := range all[:len(all)-1] {
 		t.Run(r.commit[:8], func(t *testing.T) {
 			t.Parallel()
 			upgradeFrom(t, r)
@@ -117,7 +130,11 @@ func upgradeFrom(t *testing.T, r release) {
 	c.spreads(joiner, "from-a-new-member")
 	c.spreads(old[0], "from-an-old-member")
 	publishBesideOldMembers(t, c, leader)
-	leader.waitFormat(r.format, 6, old[0].name, old[1].name)
+	if r.format < newestFormat {
+		leader.waitFormat(r.format, newestFormat, old[0].name, old[1].name)
+	} else {
+		leader.waitFormat(newestFormat, newestFormat)
+	}
 	if r.format < 4 {
 		newCommandsBesideOldMembers(t, c, leader, old)
 		noRolloutsBesideOldMembers(t, c, leader, old)
@@ -126,7 +143,9 @@ func upgradeFrom(t *testing.T, r release) {
 	l.settle(c)
 	restoresWithTheRelease(t, leader, released)
 	for _, n := range []*node{leader, joiner} {
-		if !hasMarkerDir(n.tree) {
+		if r.format >= 5 {
+			waitUnmarked(t, n.tree)
+		} else if !hasMarkerDir(n.tree) {
 			t.Errorf("%s has no marker, which the release needs", n.name)
 		}
 		goesBack(t, c, n, released)
@@ -145,7 +164,7 @@ func upgradeFrom(t *testing.T, r release) {
 		upgraded(n)
 	}
 	for _, n := range c.nodes {
-		n.waitFormat(6, 6)
+		n.waitFormat(newestFormat, newestFormat)
 		waitUnmarked(t, n.tree)
 	}
 	target.tls.stop()
@@ -163,6 +182,9 @@ func upgradeFrom(t *testing.T, r release) {
 	c.spreads(first, "to-an-unmarked-target")
 	target.equal(first)
 	waitUnmarked(t, target.dst)
+	if r.format == newestFormat { // the way back stays open after the last node is upgraded
+		goesBack(t, c, first, released)
+	}
 
 	t.Run("an old revision", func(t *testing.T) {
 		to := filepath.Join(tempDir(t), "before")

@@ -8,9 +8,6 @@ import (
 	"github.com/gatesync/gatesync/internal/booted"
 )
 
-// packagedRelease is the first release with packages. Its scripts run in an upgrade from it.
-const packagedRelease = "67e5da0c"
-
 // packagesScript puts the packages into the directory $1: those of the release $3 into old, and
 // those of the program in the Debian package $2 into new.
 const packagesScript = `
@@ -38,13 +35,19 @@ leftovers() { find $units /var/lib/systemd /var/lib/misc -path '*gatesync*' ! -t
 
 type lifeCycleStep struct{ name, script string }
 
-// Both packages are installed, upgraded from the first release, removed and purged, with their real package managers.
+// Both packages are installed, upgraded from each release that has packages, removed and purged, with their real package managers.
 func TestPackageLifeCycle(t *testing.T) {
 	t.Parallel()
+	for _, release := range []string{"67e5da0c", "390fb1e5"} {
+		t.Run(release, func(t *testing.T) { packageLifeCycle(t, release) })
+	}
+}
+
+func packageLifeCycle(t *testing.T, release string) {
 	needs(t, "rpm", "/usr/bin/rpm")
 	needs(t, "systemd", "/lib/systemd/systemd")
 	network := booted.Start(t, 2)
-	build := exec.CommandContext(t.Context(), "bash", "-ec", packagesScript, "bash", network.Shared, debianPackage, packagedRelease)
+	build := exec.CommandContext(t.Context(), "bash", "-ec", packagesScript, "bash", network.Shared, debianPackage, release)
 	build.Dir = repository
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the packages: %v\n%s", err, out)
@@ -75,7 +78,7 @@ func upgradeSteps() []lifeCycleStep {
 		{"a package that was never used leaves nothing", `
 			add new; is "$(stat -c '%U %a' /var/lib/gatesync)" 'gatesync 700'; is "$(pid)" 0
 			purge; is "$(leftovers)" ''; test ! -e /var/lib/gatesync`},
-		{"the first release runs", `mkdir -p /srv/conf; add old; up; commits first`},
+		{"the release runs", `mkdir -p /srv/conf; add old; up; commits first`},
 		{"an upgrade restarts the service", `
 			before=$(pid); add new; is "$(state)" 'enabled active'; test "$(pid)" != "$before"
 			cmp "/proc/$(pid)/exe" /shared/unpacked/usr/bin/gatesync; commits upgraded
