@@ -41,9 +41,15 @@ type answer struct {
 	code           int
 }
 
+// driver returns the shared driver for the node as it is now.
+func (n *node) driver() daemontest.Node {
+	return daemontest.Node{T: n.t, Name: n.name, DataDir: n.data, LogFile: n.logFile(), Command: n.command}
+}
+
 // ask runs a command of the program with this node's data directory.
 func (n *node) ask(verb string, args ...string) answer {
-	return runCommand(n.command(append([]string{verb, "--data-dir", n.data}, args...)...))
+	stdout, stderr, code := n.driver().Ask(verb, args...)
+	return answer{stdout, stderr, code}
 }
 
 // runCommand runs a command to its end.
@@ -55,11 +61,7 @@ func runCommand(cmd *exec.Cmd) (a answer) {
 // must runs a command like ask, and fails the test if the command fails.
 func (n *node) must(verb string, args ...string) string {
 	n.t.Helper()
-	a := n.ask(verb, args...)
-	if a.code != 0 {
-		n.t.Fatalf("%s: gatesync %s %q: exit code %d\n%s%s", n.name, verb, args, a.code, a.stdout, a.stderr)
-	}
-	return a.stdout
+	return n.driver().Must(verb, args...)
 }
 
 // mustWithLeader is like must, for `status`, `verify` and `doctor`, which rightly fail during an election.
@@ -115,19 +117,13 @@ func (n *node) start() {
 // launch starts the daemon.
 func (n *node) launch() {
 	n.t.Helper()
-	if n.daemon != nil {
-		n.t.Fatalf("%s runs already", n.name)
-	}
-	n.daemon = daemontest.Start(n.t, n.command(append([]string{"run", "--data-dir", n.data}, n.args...)...), n.logFile())
+	n.daemon = n.driver().Launch(n.daemon, n.args...)
 }
 
 // answers waits until the launched daemon answers.
 func (n *node) answers() {
 	n.t.Helper()
-	eventually(n.t, 30*time.Second, n.name+" answers", func() error {
-		if state := n.daemon.State(); state != nil {
-			n.t.Fatalf("%s ended at its start: %v", n.name, state)
-		}
+	n.driver().Await(n.daemon, poller(), patience, func() error {
 		_, err := n.status()
 		return err
 	})
@@ -137,10 +133,7 @@ func (n *node) answers() {
 // writes its cache to the disk.
 func (n *node) kill() {
 	n.t.Helper()
-	if n.daemon == nil {
-		n.t.Fatalf("%s does not run", n.name)
-	}
-	n.daemon.Kill()
+	n.driver().Kill(n.daemon)
 	n.daemon = nil
 }
 
@@ -151,18 +144,14 @@ func (n *node) term() time.Duration {
 	if n.daemon == nil {
 		n.t.Fatalf("%s does not run", n.name)
 	}
-	start := time.Now()
 	slowest := flushing(filepath.Dir(n.data), n.daemon.Exited())
-	if !n.daemon.Stop(patience) {
-		n.daemon.Abort()
-		n.t.Errorf("%s did not end within %v of SIGTERM", n.name, patience)
-	}
-	took, state := time.Since(start), n.daemon.State()
+	took, code := n.driver().Term(n.daemon, patience)
+	state := n.daemon.State()
 	n.daemon = nil
 	// Each part of the daemon has a second to end, and five more for a flush.
-	if flush := <-slowest; flush > 700*time.Millisecond && state.ExitCode() == 1 {
+	if flush := <-slowest; flush > 700*time.Millisecond && code == 1 {
 		n.t.Logf("%s had to leave something behind when it ended: the machine stood still for up to %v", n.name, flush.Round(time.Millisecond))
-	} else if state.ExitCode() != 0 {
+	} else if code != 0 {
 		n.t.Errorf("%s ended %v after SIGTERM: %v; want exit status 0", n.name, took.Round(time.Millisecond), state)
 	}
 	return took
@@ -204,10 +193,7 @@ func (n *node) stop() {
 	if n.daemon == nil {
 		return
 	}
-	if !n.daemon.Stop(patience) {
-		n.daemon.Abort()
-		n.t.Errorf("%s had to be killed at the end of the test", n.name)
-	}
+	n.driver().Term(n.daemon, patience)
 	n.daemon = nil
 	if len(n.enter) > 0 {
 		return // its port belongs to another host

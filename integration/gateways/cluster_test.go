@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/daemontest"
 )
@@ -17,7 +18,7 @@ type node struct {
 	t                testing.TB
 	name, data, tree string
 	addr, http       string
-	daemon           *process
+	daemon           *daemontest.Process // nil while no daemon runs
 }
 
 // startCluster starts three nodes that keep one tree with the given preset. home is a directory
@@ -41,6 +42,12 @@ func startCluster(t testing.TB, home, preset string) []*node {
 			token := strings.TrimSpace(nodes[0].must("token"))
 			n.must("join", append([]string{nodes[0].addr, "--token", token}, flags...)...)
 		}
+		t.Cleanup(func() {
+			n.stop()
+			if t.Failed() {
+				t.Logf("---- the end of %s's log\n%s", name, daemontest.Tail(n.logFile(), 15))
+			}
+		})
 		n.start()
 		nodes = append(nodes, n)
 	}
@@ -50,12 +57,8 @@ func startCluster(t testing.TB, home, preset string) []*node {
 // start starts the daemon and waits until it is ready.
 func (n *node) start() {
 	n.t.Helper()
-	if n.daemon == nil {
-		n.daemon = launch(n.t, n.name, filepath.Join(filepath.Dir(n.data), "log"), "", gatesync, "run", "--data-dir", n.data)
-	} else {
-		n.daemon.start()
-	}
-	eventually(n.t, patience, n.name+" is ready", func() error {
+	n.daemon = n.driver().Launch(n.daemon)
+	n.driver().Await(n.daemon, poller(), patience, func() error {
 		status, body, err := get("http://" + n.http + "/readyz")
 		if err == nil && status != 200 {
 			err = errors.New(body)
@@ -64,17 +67,31 @@ func (n *node) start() {
 	})
 }
 
+// stop ends the daemon if it runs.
+func (n *node) stop() {
+	n.t.Helper()
+	if n.daemon != nil {
+		n.driver().Term(n.daemon, 20*time.Second)
+		n.daemon = nil
+	}
+}
+
+func (n *node) command(args ...string) *exec.Cmd { return exec.Command(gatesync, args...) }
+
+func (n *node) logFile() string { return filepath.Join(filepath.Dir(n.data), "log") }
+
+// driver returns the shared driver for the node as it is now.
+func (n *node) driver() daemontest.Node {
+	return daemontest.Node{T: n.t, Name: n.name, DataDir: n.data, LogFile: n.logFile(), Command: n.command}
+}
+
 // ask runs a command on the node.
 func (n *node) ask(verb string, args ...string) (stdout, stderr string, code int) {
-	return daemontest.Run(exec.Command(gatesync, append([]string{verb, "--data-dir", n.data}, args...)...))
+	return n.driver().Ask(verb, args...)
 }
 
 // must runs a command on the node and returns its standard output.
 func (n *node) must(verb string, args ...string) string {
 	n.t.Helper()
-	stdout, stderr, code := n.ask(verb, args...)
-	if code != 0 {
-		n.t.Fatalf("%s: gatesync %s: exit code %d\n%s%s", n.name, verb, code, stdout, stderr)
-	}
-	return stdout
+	return n.driver().Must(verb, args...)
 }

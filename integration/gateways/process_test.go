@@ -66,7 +66,9 @@ func (p *process) tail(lines int) string { return daemontest.Tail(p.log, lines) 
 // with the last error once the limit has passed.
 func eventually(t testing.TB, limit time.Duration, what string, ask func() error) time.Duration {
 	t.Helper()
-	return daemontest.Poller{MaxInterval: 20 * time.Millisecond}.Eventually(t, limit, what, ask)
+	return poller().Eventually(t, limit, what, ask)
 }
+
+func poller() daemontest.Poller { return daemontest.Poller{MaxInterval: 20 * time.Millisecond} }
 
 func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }

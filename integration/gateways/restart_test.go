@@ -30,7 +30,7 @@ func (b *bed) restarts(app string) {
 		b.place(filepath.Join(n.tree, name), content)
 	}
 	for i, n := range b.nodes {
-		n.daemon.stop()
+		n.stop()
 		publish(b.nodes[(i+1)%len(b.nodes)])
 		n.start()
 		b.serve(b.beside, app, version)

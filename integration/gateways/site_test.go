@@ -99,7 +99,7 @@ func (n *node) hooks(text string) {
 	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
 		n.t.Fatal(err)
 	}
-	n.daemon.stop()
+	n.stop()
 	n.start()
 }
 

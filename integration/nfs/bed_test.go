@@ -119,5 +119,9 @@ const slack = 4
 // It returns how long it took. It leaves most of the guest's only processor to the nodes.
 func eventually(t testing.TB, limit time.Duration, what string, ask func() error) time.Duration {
 	t.Helper()
-	return daemontest.Poller{MaxInterval: 250 * time.Millisecond, IdleFactor: 3}.Eventually(t, limit*slack, what, ask)
+	return poller().Eventually(t, limit*slack, what, ask)
+}
+
+func poller() daemontest.Poller {
+	return daemontest.Poller{MaxInterval: 250 * time.Millisecond, IdleFactor: 3}
 }

@@ -42,21 +42,22 @@ type answer struct {
 	took           time.Duration
 }
 
+// driver returns the shared driver for the node as it is now.
+func (n *node) driver() daemontest.Node {
+	return daemontest.Node{T: n.host.b.t, Name: n.name, DataDir: n.data, LogFile: n.logFile(), Command: n.command}
+}
+
 // ask runs a gatesync command with this node's data directory. It may be called from any goroutine.
 func (n *node) ask(verb string, args ...string) answer {
 	start := time.Now()
-	stdout, stderr, code := daemontest.Run(n.command(append([]string{verb, "--data-dir", n.data}, args...)...))
+	stdout, stderr, code := n.driver().Ask(verb, args...)
 	return answer{stdout, stderr, code, time.Since(start)}
 }
 
 // must runs a command like ask, and fails the test if the command fails.
 func (n *node) must(verb string, args ...string) string {
 	n.host.b.t.Helper()
-	a := n.ask(verb, args...)
-	if a.code != 0 {
-		n.host.b.t.Fatalf("%s: gatesync %s %q: exit code %d\n%s%s", n.name, verb, args, a.code, a.stdout, a.stderr)
-	}
-	return a.stdout
+	return n.driver().Must(verb, args...)
 }
 
 func (n *node) command(args ...string) *exec.Cmd {
@@ -71,16 +72,9 @@ func (n *node) command(args ...string) *exec.Cmd {
 
 // start starts the daemon and waits until it answers.
 func (n *node) start() {
-	t := n.host.b.t
-	t.Helper()
-	if n.daemon != nil {
-		t.Fatalf("%s runs already", n.name)
-	}
-	n.daemon = daemontest.Start(t, n.command("run", "--data-dir", n.data), n.logFile())
-	eventually(t, 60*time.Second, n.name+" answers", func() error {
-		if state := n.daemon.State(); state != nil {
-			t.Fatalf("%s ended at its start: %v\n%s", n.name, state, n.logTail(20))
-		}
+	n.host.b.t.Helper()
+	n.daemon = n.driver().Launch(n.daemon)
+	n.driver().Await(n.daemon, poller(), slack*time.Minute, func() error {
 		_, err := n.status()
 		return err
 	})
@@ -108,15 +102,10 @@ func (n *node) term(limit time.Duration) time.Duration {
 	t := n.host.b.t
 	t.Helper()
 	limit *= slack
-	start := time.Now()
 	if state := n.daemon.State(); state != nil {
 		t.Fatalf("%s ended before SIGTERM: %v\n%s", n.name, state, n.logTail(20))
 	}
-	if !n.daemon.Stop(limit) {
-		n.daemon.Abort()
-		t.Errorf("%s did not end within %v of SIGTERM\n%s", n.name, limit, n.logTail(200))
-	}
-	took, code := time.Since(start), n.daemon.State().ExitCode()
+	took, code := n.driver().Term(n.daemon, limit)
 	n.daemon = nil
 	if took <= limit && code != 0 {
 		t.Errorf("%s ended with exit code %d after SIGTERM\n%s", n.name, code, n.logTail(20))
