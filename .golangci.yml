@@ -1,4 +1,4 @@
-# `make golangci` runs these linters on the lines that differ from the last release.
+# `make golangci` runs these linters on the lines that differ from the baseline, new-from-rev.
 version: "2"
 linters:
   default: none

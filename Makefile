@@ -10,8 +10,11 @@ export CGO_ENABLED := 0
 GOBUILD     := go build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 PROGRAM     ?= bin/gatesync
 TOOLS       := $(CURDIR)/.tools
-# The commit of the last release. integration/release_test.go lists all releases.
-RELEASE     := 67e5da0caaa46e1c39a00c064fe0d926fa20147d
+# The name depends on the pinned versions, not on the age of a file, so that a fresh clone can reuse the tools.
+TOOLS_STAMP := $(TOOLS)/stamp-$(firstword $(shell cat tools/go.mod tools/go.sum | cksum))
+# The commit of the last release, and the earlier ones. integration/release_test.go lists them, too.
+RELEASE     := 390fb1e5da5abdcb4c981b1c51362b80ced2c296
+EARLIER     := 67e5da0caaa46e1c39a00c064fe0d926fa20147d 92bece8b9ab9bc4e0dc139fcd805a7f6a7cac52b
 # golangci-lint is installed by its own go.mod, so that its many dependencies stay out of tools/go.mod.
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI    := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
@@ -20,8 +23,9 @@ ACTIONLINT  := $(TOOLS)/actionlint-$(ACTIONLINT_VERSION)
 # These two take longer to compile than to run, and golangci-lint has a hundred linters that we do not use.
 # So their code is not optimised. The type checker and the other libraries that do the work still are.
 QUICKLY     := -gcflags='github.com/...=-N -l -dwarf=false' -ldflags='-s -w'
+GOTEST      := go test -json -vet=off -count=1
 # The race detector needs a C compiler. Without one, the same tests run without it.
-RACETEST    := $(if $(shell command -v gcc cc),CGO_ENABLED=1 go test -race,go test) -json -vet=off
+RACETEST    := $(if $(shell command -v gcc cc),CGO_ENABLED=1 $(GOTEST) -race,$(GOTEST))
 # How many packages, or tests with real processes, run at once. They mostly wait, so this number keeps two cores busy.
 WAITING     ?= 4
 # How many tests of one package run at once. Most wait for a timer or a disk. Under the race detector
@@ -33,22 +37,34 @@ NEXT        := Format|Version|Snapshot|Machine|Authority
 FIRST       := ThreeEmptyNodes|WritersOnAllNodes|SameFileOnTwoNodes|KilledAtRandom|KilledNodeReturns|LeaderKilled|$\
                QuorumLost|RecoverAfterALostMajority|BackupAndRestoreCluster|DamagedLog|MembersByHand|TwoGatewaysAndAWitness|$\
                Tree15|RootGoneForAWhile|Approve|WrongTokens|OddEntries|LocalAPIIsLinearizable|PushMeetsWhatWasMadeThere
-# WITHOUT=regexp leaves scenarios out of `make test-all`.
+# `make test-core` runs these tests of ./integration, ./integration/nfs and $(ALSO). `make test-rest` skips them.
+CORE        := UpgradeFromTheRelease$$|^TestTreeDriver$$
+CORE_NFS    := StandbyWhenTheServerIsLost$$
+CORE_ALSO   := ^TestNginx$$
+# The tests of the command line that add, change and remove trees.
+CLI_TREES   := WithoutARestart|OnlyTreeOfTheNode|AnotherPathDeletesNothing
+# WITHOUT=regexp leaves scenarios out of `make test-rest`.
 WITHOUT     ?=
 # ALSO='./integration/gateways ./integration/guides' adds tests that need other programs to `make test-all`.
 ALSO        ?=
-# EVENTS=file keeps the events of `make test`, for the report of a later run with SUMFLAGS='-earlier file'.
+# EVENTS=/path keeps the events of `make test`. `make test-core` counts them, and runs the tests that were skipped.
 EVENTS      ?= /dev/null
 SUMMARY      = go -C tools run ./testsum $(SUMFLAGS)
 IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integration/nfs$$' -e '/integration/gateways$$' -e '/integration/guides$$')
 # These packages start no goroutine, so the race detector finds nothing in them, and it makes them slow.
 # All of their tests run in `make test`.
 SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
-# The tests of the command line start whole daemons, whose code package node covers. Under the race detector
-# they take four minutes, so only `make test-unit` runs them that way.
-CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL)|cmd/gatesync/cli)$$')
+# These packages coordinate the operations on a tree.
+COORDINATE  := node/(opener|internal/.*|trees|release)|internal/(relocate|standby|deploy|client)
+COORDINATING = $(shell go list ./... | grep -E '^$(MODULE)/($(COORDINATE))$$')
+# The other packages for the race detector. The tests of the command line start whole daemons, whose code package node
+# covers. Under the race detector they take four minutes, so only `make test-unit` runs all of them that way.
+CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL)|$(COORDINATE)|cmd/gatesync/cli)$$')
 
-.PHONY: build packages image demo screenshots test test-all test-unit test-integration test-nfs test-gateways test-guides test-kubernetes fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs bench-nfs check tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check vuln reproducible proto bench bench-smoke tools clean
+.PHONY: build packages image demo screenshots proto tools clean bench bench-smoke bench-nfs
+.PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-kubernetes cover
+.PHONY: fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs soak-tree
+.PHONY: check tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check vuln reproducible
 
 build: ## one static binary: bin/gatesync
 	$(GOBUILD) -o $(PROGRAM) ./cmd/gatesync
@@ -65,20 +81,43 @@ demo: build ## three nodes on this machine with real files
 	bin/gatesync demo
 
 test: ## under four minutes, for an ordinary user with Go alone: unit tests, the simulator, the scenarios that find most
-	@{ go test -json -p $(WAITING) -parallel $(TOGETHER) $(TESTFLAGS) $(IN_PROCESS); \
-	   go test -json -count=1 -timeout 20m -parallel $(WAITING) -run '$(FIRST)' $(TESTFLAGS) ./integration; \
-	   go -C tools test -json ./...; } 2>&1 | tee $(EVENTS) | $(SUMMARY)
+	@{ failed=0; \
+	   go test -json -vet=off -timeout 20m -p $(WAITING) -parallel $(TOGETHER) $(TESTFLAGS) $(IN_PROCESS) || failed=1; \
+	   $(GOTEST) -timeout 20m -parallel $(WAITING) -run '$(FIRST)' $(TESTFLAGS) ./integration || failed=1; \
+	   go -C tools test -json -vet=off ./... || failed=1; \
+	   exit $$failed; } 2>&1 | tee $(EVENTS) | $(SUMMARY)
+
+test-all: test-core test-rest ## all that `make test` leaves out
 
 # The NFS guests run beside the other tests, with the processor time that these leave (chrt --idle).
-# Their clock stands still meanwhile.
-test-all: ## the rest: the race detector, all scenarios with real processes, faults that need root, NFS guests
-	@{ guests=$$(mktemp); trap 'rm -f "$$guests"' EXIT; \
-	   chrt --idle 0 go test -json -count=1 -timeout 90m $(TESTFLAGS) ./integration/nfs >"$$guests" 2>&1 & \
-	   $(if $(ALSO),go test -json -count=1 -timeout 15m $(TESTFLAGS) $(ALSO);) \
+# Their clock stands still meanwhile. A command that fails between these two fails the target, and the others still run.
+START_GUESTS = failed=0; guests=$$(mktemp); trap 'rm -f "$$guests"' EXIT; trap 'failed=1' ERR; \
+               chrt --idle 0 $(GOTEST) -timeout 90m $(1) $(TESTFLAGS) ./integration/nfs >"$$guests" 2>&1 &
+AWAIT_GUESTS = wait $$!; cat "$$guests"; exit $$failed
+
+test-core: ## the race detector on the packages that coordinate, the upgrade from the last release, one NFS guest
+	@{ $(call START_GUESTS,-run '$(CORE_NFS)') \
+	   go -C tools run ./testsum -skipped <$(EVENTS) | while read -r package tests; do \
+	     $(GOTEST) -parallel $(WAITING) -run "$$tests" $(TESTFLAGS) "$$package"; \
+	   done; \
+	   $(RACETEST) -parallel $(WAITING) $(TESTFLAGS) $(COORDINATING); \
+	   $(RACETEST) -parallel 2 -run '$(CLI_TREES)' $(TESTFLAGS) ./cmd/gatesync/cli; \
+	   $(GOTEST) -timeout 20m -parallel $(WAITING) -run '$(CORE)' $(TESTFLAGS) ./integration; \
+	   $(if $(ALSO),$(GOTEST) -timeout 15m -run '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
+	   $(AWAIT_GUESTS); } 2>&1 | $(SUMMARY) -earlier $(EVENTS)
+
+test-rest: ## the race detector on the other packages, the other scenarios and NFS guests, faults that need root
+	@{ $(call START_GUESTS,-skip '$(CORE_NFS)') \
+	   $(if $(ALSO),$(GOTEST) -timeout 20m -skip '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
 	   $(RACETEST) -parallel $(WAITING) -timeout 30m $(TESTFLAGS) $(CONCURRENT); \
-	   go test -json -vet=off -tags gatesync_nextformat $(TESTFLAGS) -run '$(NEXT)' ./raftstore/...; \
-	   go test -json -count=1 -timeout 60m -parallel $(WAITING) -skip '$(FIRST)$(if $(WITHOUT),|$(WITHOUT))' $(TESTFLAGS) ./integration; \
-	   wait; cat "$$guests"; } 2>&1 | $(SUMMARY)
+	   $(GOTEST) -tags gatesync_nextformat $(TESTFLAGS) -run '$(NEXT)' ./raftstore/...; \
+	   $(GOTEST) -timeout 90m -parallel $(WAITING) -skip '$(FIRST)|$(CORE)$(if $(WITHOUT),|$(WITHOUT))' $(TESTFLAGS) ./integration; \
+	   $(AWAIT_GUESTS); } 2>&1 | $(SUMMARY)
+
+SCENARIOS   ?= ^TestTree|Standby|Move|Deploy|Hold|Rules|Rollout|Publish
+UNITS       ?= $(COORDINATING) ./node ./cmd/gatesync/cli
+cover: ## statement coverage of the packages that coordinate; SCENARIOS=regexp and UNITS=packages choose the tests
+	@tools/cover '$(COORDINATING)' '$(UNITS)' '$(value SCENARIOS)' -parallel $(WAITING) $(TESTFLAGS)
 
 screenshots: ## the status page in all sizes and colours, as pictures in bin/screenshots, and README's; needs chromium
 	mkdir -p bin/screenshots
@@ -118,7 +157,7 @@ fuzz: ## all fuzz targets, FUZZTIME=10s each; FUZZ=regexp chooses
 	  done; \
 	done
 
-soak: soak-steps soak-sim soak-fuzz soak-churn soak-procs ## the long forms of the tests that search, GATESYNC_SOAK=<duration> (an hour) of real processes
+soak: soak-steps soak-sim soak-fuzz soak-churn soak-procs soak-tree ## the long forms of the tests that search, GATESYNC_SOAK=<duration> (an hour) of real processes
 
 soak-steps: ## a power cut and a failure at every step of a change; as root
 	GATESYNC_LONG=1 go test -count=1 -timeout 0 -run 'PowerCut|StepFails' $(TESTFLAGS) ./syncer ./blob ./raftstore
@@ -136,6 +175,9 @@ soak-churn: ## 100 replacements of machines under constant writes
 
 soak-procs: ## real processes with random kills, partitions and disk failures; the last two need root
 	GATESYNC_SOAK=$${GATESYNC_SOAK:-1h} go test -v -count=1 -timeout 0 -run 'Soak$$' $(TESTFLAGS) ./integration
+
+soak-tree: ## all operations on a tree at random, with kills and lost mounts; GATESYNC_SOAK=<duration> (20 minutes)
+	GATESYNC_SOAK=$${GATESYNC_SOAK:-20m} go test -v -count=1 -timeout 0 -run '^TestTreeDriver$$' $(TESTFLAGS) ./integration
 
 # The results are in bin/bench.md, the samples in bin/bench.json. GATESYNC_BENCH_BASE=file also measures
 # an older program. BENCHFLAGS='-scenarios "^(S|L)$$" -rounds 1 -add' measures a part, `-help` lists all.
@@ -170,7 +212,7 @@ staticcheck: tools
 	$(TOOLS)/staticcheck -tags gatesync_nextformat ./raftstore/...
 	cd tools && $(TOOLS)/staticcheck ./...
 
-golangci: $(GOLANGCI) ## dropped errors, error wrapping and long lines, in the code that is new since the last release
+golangci: $(GOLANGCI) ## dropped errors, error wrapping and long lines, in the code that is newer than the baseline in .golangci.yml
 	$(GOLANGCI) run ./...
 	$(GOLANGCI) run --build-tags gatesync_nextformat ./raftstore/...
 	cd tools && $(GOLANGCI) run ./...
@@ -181,8 +223,8 @@ lint: ## the house rules: layers, doc.go, length of files
 actionlint: $(ACTIONLINT) ## the GitHub workflows, and their scripts if shellcheck is installed
 	$(ACTIONLINT) .github/workflows/*.yml
 
-apidiff: tools ## the exported Go API of the last release still works
-	@tools/apicheck $(TOOLS) $(RELEASE)
+apidiff: tools ## the exported Go API of the releases still works, and tools/api-additions.txt lists each new name
+	@tools/apicheck $(TOOLS) $(RELEASE) $(EARLIER)
 
 proto: tools ## generate the protobuf code anew
 	PATH=$(TOOLS):$$PATH protoc -I proto --go_out=. --go_opt=module=github.com/gatesync/gatesync \
@@ -212,8 +254,9 @@ vuln: tools
 	case $$rc in 0) echo "vuln: no known vulnerability is reached";; 3) echo "$$out"; exit 1;; \
 	*) echo "vuln: not checked, the database cannot be reached: $$(echo "$$out" | tail -1)"; [ "$(VULN_DATABASE)" = optional ];; esac
 
-tools: $(TOOLS)/stamp
-$(TOOLS)/stamp: tools/go.mod tools/go.sum
+tools: $(TOOLS_STAMP)
+$(TOOLS_STAMP):
+	@rm -f $(TOOLS)/stamp*
 	@echo "building the tools of the checks, which takes some minutes the first time"
 	GOBIN=$(TOOLS) go -C tools install tool
 	@touch $@

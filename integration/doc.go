@@ -16,7 +16,7 @@
 //   - GATESYNC_SEED repeats the random choices of a run.
 //
 // The Makefile lists the scenarios that `make test` runs (FIRST). All others belong to
-// `make test-all`. Some of them need root and the Debian packages that .ci/run names. Without
+// `make test-all`. Some of them need root and the Debian packages that .ci/setup.sh names. Without
 // them they are skipped, and say what they need.
 //
 // These files cause faults: host_test.go gives nodes their own network namespaces and

@@ -9,6 +9,7 @@
 // run executed it. So a test that needs root may be skipped in an ordinary
 // user's run, if a later run as root executes it. With -earlier FILE, testsum
 // adds the events of a run before this one. It does not print that run again.
+// With -skipped, testsum only lists the tests that a later run has to execute.
 //
 // The exit code is 1 if a test failed, if a package did not build, or if no test
 // passed. With -noskip it is also 1 if a test was skipped.

@@ -10,8 +10,15 @@ import (
 func main() {
 	noskip := flag.Bool("noskip", false, "fail if a test was skipped")
 	earlier := flag.String("earlier", "", "`file` with the events of an earlier run, which count too")
+	skipped := flag.Bool("skipped", false, "only list the skipped tests of each package")
 	flag.Parse()
-	ok, err := run(*earlier, *noskip, os.Stdin, os.Stdout)
+	var err error
+	ok := true
+	if *skipped {
+		err = listSkipped(os.Stdin, os.Stdout)
+	} else {
+		ok, err = run(*earlier, *noskip, os.Stdin, os.Stdout)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testsum:", err)
 	}

@@ -1,0 +1,45 @@
+# Runs .ci/run for each push. The nightly workflow calls this one for both scripts.
+name: ci
+
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_call:
+    inputs:
+      script:
+        description: The name of a script in .ci
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      # The tests need Debian's packages, namespaces and loop devices. The NFS guests keep their memory in /dev/shm.
+      image: golang:1.26-bookworm
+      options: --privileged --init --volume /dev:/dev --volume /tmp
+    env:
+      SCRIPT: ${{ inputs.script || 'run' }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the tests build the releases
+          persist-credentials: false
+
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /home/gatesync-ci/.cache
+            /home/gatesync-ci/go/pkg/mod
+          key: ${{ env.SCRIPT }}-${{ hashFiles('go.sum', 'tools/go.sum', 'Makefile') }}
+          restore-keys: ${{ env.SCRIPT }}-
+
+      - name: Run the script
+        run: |
+          chown -R root: . # git refuses a repository of another user
+          bash ".ci/$SCRIPT"
