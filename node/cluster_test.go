@@ -63,6 +63,7 @@ func (g *gateway) run() *gateway {
 
 func (g *gateway) runTuned(tuning raftstore.Tuning) *gateway {
 	g.t.Helper()
+	tuning.Lease = time.Second // the longest that Raft allows, because a busy machine delays heartbeats
 	n, err := Open(g.cfg, Options{Version: "test", Patience: patience, Log: slog.New(slog.NewTextHandler(g.log, &slog.HandlerOptions{Level: slog.LevelDebug})), Tuning: tuning})
 	if err != nil {
 		g.t.Fatalf("%s: %v", g.cfg.Name, err)

@@ -51,6 +51,20 @@ func (g *gateway) awaitStatus(ok func(status.Status) bool) (s status.Status) {
 	return s
 }
 
+// joinWithLeader returns the cluster's decision about a join. A member cannot decide during an election,
+// which a busy machine can cause at any time. The joiner then follows the advice to ask again.
+func (g *gateway) joinWithLeader(opts offline.JoinOptions) (made offline.Made, err error) {
+	g.t.Helper()
+	eventually(g.t, func() error {
+		made, err = offline.Join(g.t.Context(), g.cfg, opts)
+		if err != nil && strings.Contains(err.Error(), "try again in a moment") {
+			return err
+		}
+		return nil
+	})
+	return made, err
+}
+
 func TestEmptyNodesTakeThePlacesOfSilentMembers(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
@@ -58,12 +72,13 @@ func TestEmptyNodesTakeThePlacesOfSilentMembers(t *testing.T) {
 	waitForFile(t, "a.xml", "a", g[:]...)
 	token := g[0].token(time.Hour, 9)
 
+	via := offline.JoinOptions{Via: g[1].address(), Token: token, Version: "test"}
 	intruder := newGateway(t, "gw3")
-	if err := intruder.join(g[1], token); err == nil || !strings.Contains(err.Error(), "which answers at") {
+	if _, err := intruder.joinWithLeader(via); err == nil || !strings.Contains(err.Error(), "which answers at") {
 		t.Fatalf("the name of a living member: %v", err)
 	}
 	intruder.cfg.Name, intruder.cfg.Advertise = "gw4", g[2].address()
-	if err := intruder.join(g[1], token); err == nil || !strings.Contains(err.Error(), "--advertise") {
+	if _, err := intruder.joinWithLeader(via); err == nil || !strings.Contains(err.Error(), "--advertise") {
 		t.Fatalf("the address of a living member: %v", err)
 	}
 
@@ -74,12 +89,12 @@ func TestEmptyNodesTakeThePlacesOfSilentMembers(t *testing.T) {
 	waitForFile(t, "b.xml", "b", g[:2]...)
 	lost := newGateway(t, "gw3")
 	lost.cfg.Listen = address
-	if err := lost.join(g[1], token); err != nil {
+	if _, err := lost.joinWithLeader(via); err != nil {
 		t.Fatal(err)
 	}
 	g[2] = newGateway(t, "host")
 	g[2].cfg.Listen = address
-	made, err := offline.Join(t.Context(), g[2].cfg, offline.JoinOptions{Via: g[1].address(), Token: token, FindName: true})
+	made, err := g[2].joinWithLeader(offline.JoinOptions{Via: g[1].address(), Token: token, FindName: true})
 	if err != nil || made.Name != "gw3" || made.Replaced == "" {
 		t.Fatalf("%+v, %v", made, err)
 	}

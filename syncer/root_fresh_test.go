@@ -131,8 +131,8 @@ func TestMarkerThatCannotBeWrittenForgetsNothing(t *testing.T) {
 	b.until("no marker", func() bool { _, bare := b.s.tree.Root().State(); return bare })
 	b.s.Rule(ctxOf(t), loop.Restore)
 	b.until("it was tried", func() bool { lost, _ := b.s.tree.Root().State(); return lost != worktree.ErrNoMarker.Error() })
-	must(t, os.RemoveAll(b.root))
-	must(t, os.Rename(b.root+".real", b.root)) // as after a mount
+	must(t, os.Rename(b.root, b.root+".empty")) // in one step, because the syncer still creates files in it
+	must(t, os.Rename(b.root+".real", b.root))  // as after a mount
 	b.until("the root is back", func() bool { return !b.lost() })
 	b.settle()
 	b.halt()

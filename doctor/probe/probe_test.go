@@ -192,7 +192,8 @@ func TestVisitOfWhatHangs(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Dir(fifo), 0o755), unix.Mkfifo(fifo, 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	v := Machine{Limit: 100 * time.Millisecond}.Visit(Asked{Path: root, Judge: judge(nil)})
+	// The steps before the marker must keep the limit on a busy machine, too.
+	v := Machine{Limit: 2 * time.Second}.Visit(Asked{Path: root, Judge: judge(nil)})
 	if v.Tree.Hung != "reading its marker" || v.Tree.Trial != nil || v.Nonce != "" {
 		t.Errorf("%+v", v.Tree)
 	}
