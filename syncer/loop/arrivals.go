@@ -79,6 +79,13 @@ func (g *deletionGuard) accepted(p manifest.Path, committed, now time.Time) {
 	g.holds.changed = true
 }
 
+// overwritten records that a change from elsewhere replaces the entry was at p. Its content is no arrival of this disk.
+func (g *deletionGuard) overwritten(p manifest.Path, was, is manifest.Entry) {
+	if !was.SameContent(is) {
+		delete(g.arrivals, p)
+	}
+}
+
 // use records that a committed move ended at this path.
 func (g *deletionGuard) use(p manifest.Path) {
 	if a, ok := g.arrivals[p]; ok {

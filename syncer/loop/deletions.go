@@ -107,10 +107,15 @@ func (l *Loop) countCommits(commits []manifest.Commit) {
 // countCommit counts the files that a commit took from this disk or added to it. On a
 // mount these are the commits of all its nodes.
 func (l *Loop) countCommit(c manifest.Commit) {
+	g := &l.deletions
 	if !l.location.ours(c) {
+		for _, ch := range c.Changes {
+			if ch.Old.Entry.IsLeaf() {
+				g.overwritten(ch.Path, ch.Old.Entry, ch.New)
+			}
+		}
 		return
 	}
-	g := &l.deletions
 	age := min(max(l.now.Sub(time.Unix(0, c.Time)), 0), l.cfg.Window) // the leader's clock may be wrong
 	at := l.now.Add(-age)
 	var came []manifest.Path

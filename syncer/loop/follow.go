@@ -8,6 +8,9 @@ import "github.com/gatesync/gatesync/manifest"
 // content loses and is saved as a conflict for that reason.
 func (l *Loop) follow(w *work, s sides, why string) {
 	l.unqueue(w)
+	if s.merged == nil {
+		l.deletions.overwritten(w.path, s.disk, s.committed.Entry)
+	}
 	if err := s.committed.Entry.ValidateAt(w.path); err != nil && !s.committed.Entry.Absent() {
 		// The machine refuses such entries. If one was committed anyway, it is not
 		// written to a disk, and other paths do not wait for it.

@@ -21,7 +21,8 @@ type deletionStage uint8
 const (
 	candidate deletionStage = iota + 1
 	heldBack
-	released // it was held, and is looked at again
+	released  // it was held, and is looked at again
+	unchecked // the check refuses it, and may pass it together with a later batch
 	underWay
 )
 
@@ -102,6 +103,9 @@ func (e netEffect) pending() map[manifest.Path]deletionStage {
 			in[p] = stage
 		}
 	}
+	for _, p := range e.refusedLoss() {
+		add(p, unchecked)
+	}
 	for p, n := range l.notes.byPath {
 		if n.holdsDeletion() {
 			add(p, heldBack)
@@ -123,6 +127,20 @@ func (e netEffect) pending() map[manifest.Path]deletionStage {
 		add(p, candidate)
 	}
 	return in
+}
+
+// refusedLoss lists the deleted files that the check refuses, less one for each new file that it refuses.
+func (e netEffect) refusedLoss() (gone []manifest.Path) {
+	added := 0
+	for _, p := range e.l.noteSum().byGuard[GuardCheck] {
+		switch was, is := e.l.view.Manifest.Entry(p).IsLeaf(), e.l.notes.at(p).Entry.IsLeaf(); {
+		case was && !is:
+			gone = append(gone, p)
+		case is && !was:
+			added++
+		}
+	}
+	return gone[min(added, len(gone)):]
 }
 
 // went returns when a file was first found missing.
