@@ -40,6 +40,9 @@ func (s *Syncer) guardRoot(ctx context.Context) {
 			continue
 		}
 		pulse.Busy(ctx, pulse.Short)
+		if tries == 0 {
+			s.waiting.ask(ctx, (*loop.Loop).Waiting) // the next directory may be another one
+		}
 		s.rootLooks.begin()
 		found, err := s.tree.FindRoot(ctx, s.newMarkerAllowed.Load())
 		if err == nil {

@@ -148,7 +148,7 @@ func (p *mountDetector) leaveNonce(g *worktree.OpenedRoot, again bool) {
 	p.mu.Lock()
 	present := p.nonceRoot == g
 	p.mu.Unlock()
-	nonce, err := cluster.NewNonce(), error(nil)
+	nonce, err := cluster.NewNonce()+p.s.cfg.nonceSuffix(), error(nil)
 	if !present {
 		err = g.FS.WriteNote(noncePrefix+p.s.cfg.Self, []byte(nonce))
 	}
@@ -275,6 +275,7 @@ func (p *mountDetector) update() mountDecision {
 	p.view.shares = p.s.cfg.Mounts.Shares()
 	p.view.joiner = p.holdsUnknown
 	p.view.logUnread = !p.s.hasCaughtUp()
+	p.view.formerMates = p.view.matesOfLastRun()
 	n := p.view.decide()
 	was := p.refuses
 	p.refuses = false
@@ -296,6 +297,7 @@ func (p *mountDetector) update() mountDecision {
 	acting := n.location.Steward == p.view.self && p.takenEpoch == n.location.Epoch && n.location.Mount != ""
 	p.s.inbox.postLocation(loop.LocationChanged{
 		Unknown: n.location.Unknown, Mount: n.location.Mount, Acting: acting, Epoch: n.location.Epoch, Known: n.location.Known,
+		Failed: n.failed, MayHaveFailed: n.mayHaveFailed,
 	})
 	return n
 }

@@ -53,6 +53,8 @@ type mountView struct {
 	logUnread bool // the log is still being read, and may yet contain the owner of an unknown nonce as a member
 	member    func(cluster.NodeID) bool
 	name      func(cluster.NodeID) string
+
+	formerMates []cluster.NodeNonce // see matesOfLastRun
 }
 
 // mountDecision is the result of decide: where the tree is, what to report to the log
@@ -62,6 +64,8 @@ type mountDecision struct {
 	report        *cluster.MountReport
 	lookForNonces bool
 	awaitLog      bool // until the log was read
+
+	failed, mayHaveFailed bool // see loop.LocationChanged
 }
 
 // decide is pure. Two nodes have one directory if each reads the nonce that the
@@ -90,6 +94,7 @@ func (s mountView) decide() mountDecision {
 			open = append(open, id)
 		}
 	}
+	n.failed, n.mayHaveFailed = s.failure(mates, open)
 	want := s.report()
 	if said || claimed || s.announce || len(want.Sees) > 0 || s.storage == StorageDirect {
 		if !same(want, mine) {
@@ -115,7 +120,7 @@ func (s mountView) decide() mountDecision {
 		n.location = unknownLocation("waiting for %s to say whether it has the same directory", s.names(open))
 	case s.storage == StorageDirect:
 		n.location = s.decideAlone(mount, on, direct)
-	case n.report != nil && said && len(mine.Sees) > 0:
+	case n.report != nil && said && len(mine.Sees) > 0 && !s.leftFailed(): // a failover needs no quorum
 		n.location = unknownLocation("waiting until the log confirms that the directory is not shared any more")
 	}
 	return n

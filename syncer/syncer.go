@@ -39,6 +39,7 @@ type Syncer struct {
 	lanes        lanes
 	closes       *closeWatch
 	mounts       *mountDetector
+	waiting      *waitingRecorder
 	flood        commitThrottle
 	rulings      rulings
 	reasons      deletionReasons
@@ -97,6 +98,7 @@ func Open(cfg Config) (*Syncer, error) {
 	s.scanner = newScanner(s)
 	s.watcher = newWatcher(s)
 	s.closes = newCloseWatch(s)
+	s.waiting = &waitingRecorder{s: s, wake: wait.NewSignal()}
 	s.begin(opened.State)
 	return s, nil
 }
@@ -186,8 +188,10 @@ func (s *Syncer) Run(ctx context.Context) error {
 			cancel()
 		}
 	})
+	wg.Go(func() { s.waiting.run(ctx) })
 	s.runLoop(ctx)
 	wg.Wait()
+	s.waiting.record(s.loop.Waiting)
 	s.background.Wait()
 	stopPersisting() // last, because all others hand their results to it
 	last.Wait()
@@ -250,6 +254,7 @@ func (s *Syncer) runLoop(ctx context.Context) {
 		}
 		if len(events) > 0 { // a question alone changes nothing
 			s.rounds.Send()
+			s.waiting.wake.Send()
 		}
 	}
 }

@@ -54,6 +54,10 @@ func (l *Loop) decide(w *work) {
 	if l.skipCovered(w, &f) || l.applyGuards(beforeComparison, w, &f) {
 		return
 	}
+	if l.isFromBackup(w, &f) {
+		l.replaceBackup(w, f.sides)
+		return
+	}
 	verdict := manifest.Reconcile(w.views(f.sides))
 	if merged, ok := f.merge(w); ok {
 		verdict = manifest.Offer
@@ -198,6 +202,7 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 		if l.volumes.drop(w.path); a.Stamp.Volume != 0 {
 			l.volumes.add(w.path)
 		}
+		l.gap.agreed(*a)
 		rev = a.Revision
 	}
 	for len(w.news.chain) > 0 && w.news.chain[0].revision <= rev {
@@ -215,7 +220,7 @@ func (l *Loop) finish(w *work) {
 		w.lookHandled()
 		fresh := work{path: w.path, news: w.news, unsettledSince: w.unsettledSince, obs: &unseen, counted: w.counted, touched: w.touched}
 		fresh.evidence.here = w.evidence.here && !w.evidence.offered && !w.evidence.looked
-		fresh.evidence.missed = w.evidence.missed
+		fresh.evidence.missed, fresh.inGap = w.evidence.missed, w.inGap
 		*w = fresh
 		l.lookNow(w)
 		return

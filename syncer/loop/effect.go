@@ -166,6 +166,10 @@ type LocationChanged struct {
 	Acting  bool   // this node is the steward and has begun its work
 	Epoch   uint64 // of the steward
 	Known   bool   // another node of the mount knows the files there
+
+	// Failed is true if another node has left the directory because it failed. MayHaveFailed is true
+	// if a node of the directory that keeps a standby copy has not said yet whether it is still there.
+	Failed, MayHaveFailed bool
 }
 
 // Scanned reports that a complete scan has ended, and all its hints were sent before. Nothing is

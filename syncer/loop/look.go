@@ -37,6 +37,7 @@ func (l *Loop) hinted(ev Hinted) {
 		}
 		l.hint(p)
 		w.evidence.missed = w.evidence.missed || l.root.scan == scanOutdated
+		w.inGap = !ev.Witnessed && (w.inGap || l.gap.open)
 	}
 }
 
@@ -319,6 +320,7 @@ func (l *Loop) hintBelow(dir *work) {
 			w.witnessed()
 		}
 		w.evidence.missed = w.evidence.missed || dir.evidence.missed
+		w.inGap = w.inGap || dir.inGap
 		return true
 	})
 }

@@ -76,6 +76,7 @@ type Loop struct {
 	// The directory.
 	root     rootState
 	location location
+	gap      watchGap
 
 	// The paths that may differ.
 	works             *workMap
@@ -125,8 +126,10 @@ func New(cfg Config, st State) *Loop {
 		if a.Stamp.Volume != 0 {
 			l.volumes.add(p)
 		}
+		l.gap.agreed(a)
 		return true
 	})
+	l.gap.begin(l.location.LocationChanged)
 	return l
 }
 

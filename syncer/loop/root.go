@@ -7,6 +7,9 @@ func (l *Loop) rootGone(why string) {
 	if l.root.lostWhy == why {
 		return
 	}
+	if !l.root.lost() {
+		l.gap.lostAt = l.now
+	}
 	l.root.lose(why)
 	l.note("", Note{Guard: GuardRoot, Why: why})
 	l.works.each(func(w *work) bool {
@@ -25,6 +28,9 @@ func (l *Loop) rootFound(ev RootBack) {
 		return
 	}
 	l.forget("")
+	if l.now.Sub(l.gap.lostAt) >= l.cfg.Settle { // a deployment swaps the directory in less time
+		l.gap.begin(l.location.LocationChanged)
+	}
 	if ev.Fresh {
 		l.root.replace(ev.Aside)
 		clear(l.deletions.arrivals)
@@ -91,6 +97,7 @@ func (l *Loop) HasRoot() bool { return !l.root.lost() }
 
 func (l *Loop) scanEnded(unread []Trouble) {
 	l.root.scanned(unread)
+	l.gap.open = false
 	l.refusals.due, l.refusals.awaited = true, true
 	l.readOnly.mark(l.works, unread)
 	l.root.markStart(l.works, l.rulings)

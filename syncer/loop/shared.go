@@ -96,7 +96,10 @@ func (l *Loop) locationChanged(p LocationChanged) {
 			return true
 		})
 	}
-	if p.Acting && !was.Acting {
+	if p.Failed && !was.Failed {
+		l.gap.begin(p)
+	}
+	if p.Acting && !was.Acting || p.Failed && !was.Failed {
 		l.emit(Rescan{})
 	}
 	l.readyAll()

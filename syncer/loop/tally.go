@@ -163,7 +163,7 @@ func (m *workMap) counted() *tally {
 // Miscounted says which work or note is not counted as it is, for the tests; "": none.
 func (l *Loop) Miscounted() (wrong string) {
 	l.works.counted()
-	sum := newTally()
+	sum := tally{pending: map[manifest.Revision]int{}, awaited: map[uint32]int{}}
 	l.works.each(func(w *work) bool {
 		if is := w.count(); is != w.counted {
 			wrong = fmt.Sprintf("%q was counted as %+v and is %+v", w.path, w.counted, is)
@@ -178,6 +178,9 @@ func (l *Loop) Miscounted() (wrong string) {
 	if wrong == "" && (t.activities != sum.activities || t.due != sum.due || t.again != sum.again || t.stuck != sum.stuck ||
 		!maps.Equal(t.pending, sum.pending) || !maps.Equal(t.awaited, sum.awaited)) {
 		wrong = fmt.Sprintf("the tally is %+v and should be %+v", t, sum)
+	}
+	if kept := l.noteSum(); len(l.notes.byPath)+len(kept.notes)+len(kept.localLinks) == 0 {
+		return wrong
 	}
 	if kept, is := l.noteSum(), l.notes.computeSum(l.anc, l.view.Manifest); !reflect.DeepEqual(kept, is) {
 		wrong = fmt.Sprintf("the sum of the notes is %+v and should be %+v", kept, is)

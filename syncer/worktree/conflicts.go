@@ -205,7 +205,7 @@ func (t *Tree) KeepAside(e loop.Keep) (Conflict, error) {
 }
 
 // Live calls fn for all content that the records of this tree refer to:
-// conflicts, held content, and the content of the ancestor. The collection of
+// conflicts, held and waiting content, and the content of the ancestor. The collection of
 // blobs must keep it.
 func (t *Tree) Live(fn func(p manifest.Path, e manifest.Entry, why string)) error {
 	conflicts, err := t.Conflicts()
@@ -218,7 +218,16 @@ func (t *Tree) Live(fn func(p manifest.Path, e manifest.Entry, why string)) erro
 		}
 	}
 	return t.records.db.View(func(tx *sealed.Tx) error {
-		err := tx.Bucket(bucketNotes).ForEach(func(k, v []byte) error {
+		waiting, err := readWaiting(tx)
+		if err != nil {
+			return err
+		}
+		for p, e := range waiting {
+			if e.HasContent() {
+				fn(p, e, "waits for its commit")
+			}
+		}
+		err = tx.Bucket(bucketNotes).ForEach(func(k, v []byte) error {
 			n, err := decodeNote(v)
 			if err == nil && n.Entry.HasContent() {
 				fn(noteKey(k), n.Entry, "held by "+string(n.Guard))

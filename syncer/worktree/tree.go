@@ -278,7 +278,7 @@ func (t *Tree) forgetIgnored(st loop.State) error {
 // run left in the staging directory. With remake, a root without a marker may get
 // a new one.
 func (t *Tree) FindRoot(ctx context.Context, remake bool) (Found, error) {
-	found, err := t.root.find(ctx, t.neverMarked.Load(), remake, t.recoverStaging)
+	found, err := t.root.find(ctx, t.neverMarked.Load(), remake, t.prepareRoot)
 	if err == nil && found.Fresh {
 		t.reached.Store(0) // nothing counts any more that was agreed on before
 	}

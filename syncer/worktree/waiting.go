@@ -1,0 +1,172 @@
+package worktree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// This file saves edits that were read and not committed as conflicts when their directory is gone.
+
+const (
+	// metaWaiting and a path are the key of an edit that waits. These keys are in bucketMeta, because
+	// earlier versions take a file with another bucket for damaged.
+	metaWaiting = "waiting/"
+
+	whyStranded = "it was not committed yet when the tree's directory was lost or replaced"
+)
+
+type edits = map[manifest.Path]manifest.Entry
+
+// RecordWaiting replaces the recorded edits that wait for their commit with the result of list.
+// Their content must be in the blob store.
+func (t *Tree) RecordWaiting(list func(before map[manifest.Path]manifest.Entry) map[manifest.Path]manifest.Entry) error {
+	var before edits
+	if err := t.records.db.View(func(tx *sealed.Tx) (err error) { before, err = readWaiting(tx); return err }); err != nil {
+		return err
+	}
+	now := list(before)
+	if maps.Equal(before, now) {
+		return nil
+	}
+	if err := t.cfg.Blobs.Flush(); err != nil {
+		return err
+	}
+	return t.records.db.Update(func(tx *sealed.Tx) error { return writeWaiting(tx, now) })
+}
+
+func readWaiting(tx *sealed.Tx) (edits, error) {
+	found := edits{}
+	return found, tx.Bucket(bucketMeta).ForEach(func(k, v []byte) error {
+		p, ok := strings.CutPrefix(string(k), metaWaiting)
+		if !ok {
+			return nil
+		}
+		n, err := decodeNote(v)
+		found[manifest.Path(p)] = n.Entry
+		return err
+	})
+}
+
+func writeWaiting(tx *sealed.Tx, now edits) error {
+	before, err := readWaiting(tx)
+	if err != nil {
+		return err
+	}
+	values := map[string][]byte{}
+	for p := range before {
+		if _, stays := now[p]; !stays {
+			values[metaWaiting+string(p)] = nil
+		}
+	}
+	for p, e := range now {
+		if e != before[p] {
+			values[metaWaiting+string(p)] = encodeNote(loop.Note{Entry: e})
+		}
+	}
+	return putAll(tx.Bucket(bucketMeta), values)
+}
+
+// readUncommitted returns the files and links that wait or are held, and differ from their ancestors.
+func readUncommitted(tx *sealed.Tx) (edits, error) {
+	found, err := readWaiting(tx)
+	if err != nil {
+		return nil, err
+	}
+	err = tx.Bucket(bucketNotes).ForEach(func(k, v []byte) error {
+		n, err := decodeNote(v)
+		if _, newer := found[noteKey(k)]; !newer && n.Entry.IsLeaf() && n.Guard != loop.GuardUnfit && n.Guard != loop.GuardRejected {
+			found[noteKey(k)] = n.Entry
+		}
+		return err
+	})
+	maps.DeleteFunc(found, func(p manifest.Path, e manifest.Entry) bool {
+		b, getErr := tx.Bucket(bucketAncestor).Get([]byte(p))
+		if err = errors.Join(err, getErr); b == nil {
+			return false
+		}
+		a, decodeErr := decodeAncestor(b)
+		err = errors.Join(err, decodeErr)
+		return a.Entry.SameContent(e)
+	})
+	return found, err
+}
+
+// saveStranded saves edits as conflicts, unless the history has them. It returns those that it has saved.
+func (t *Tree) saveStranded(stranded edits) (saved []Conflict, err error) {
+	for p, e := range stranded {
+		if !t.inHistory(p, e) && (!e.HasContent() || t.cfg.Blobs.Has(e.Digest)) {
+			saved = append(saved, newConflict(p, e, 0, whyStranded, t.cfg.Now()))
+		}
+	}
+	if len(saved) == 0 {
+		return nil, nil
+	}
+	if err = t.cfg.Blobs.Flush(); err == nil {
+		err = t.records.db.Update(Job{conflicts: saved}.write)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("save the edits of the former directory as conflicts: %w", err)
+	}
+	t.logger.Warn("edits in the former directory were not committed, and are saved as conflicts: see `gatesync conflicts`", "count", len(saved))
+	return saved, nil
+}
+
+// SaveEditsOf saves the uncommitted edits of a directory that the tree has left as conflicts, without
+// touching that directory. file has its records, in which they count as read afterwards. No Copy may have it open.
+func (t *Tree) SaveEditsOf(file string) error {
+	return changeClosedRecords(file, func(tx *sealed.Tx) error {
+		stranded, err := readUncommitted(tx)
+		if err != nil {
+			return err
+		}
+		saved, err := t.saveStranded(stranded)
+		var read []loop.Update
+		for _, c := range saved {
+			read = append(read, loop.Update{Path: c.Path, Ancestor: &loop.Ancestor{Entry: c.Lost, Stamp: loop.Stamp{Racy: true}}})
+		}
+		return errors.Join(err, writeAncestors(tx.Bucket(bucketAncestor), read), writeWaiting(tx, nil))
+	})
+}
+
+// prepareRoot runs before a root is used. If that is another directory than before, the uncommitted edits
+// that it lacks become conflicts.
+func (t *Tree) prepareRoot(ctx context.Context, root vfs.FS, other bool) error {
+	if other {
+		var stranded edits
+		if err := t.records.db.View(func(tx *sealed.Tx) (err error) { stranded, err = readUncommitted(tx); return err }); err != nil {
+			return err
+		}
+		maps.DeleteFunc(stranded, func(p manifest.Path, e manifest.Entry) bool { return hasContent(ctx, root, p, e) })
+		if _, err := t.saveStranded(stranded); err != nil {
+			return err
+		}
+	}
+	return t.recoverStaging(ctx, root, other)
+}
+
+// hasContent reports whether a path can be read, and has the content of a file or the target of a link.
+func hasContent(ctx context.Context, root vfs.FS, p manifest.Path, e manifest.Entry) bool {
+	st, err := root.Lstat(p)
+	if err != nil || st.Kind != e.Kind {
+		return false
+	}
+	if e.Kind == manifest.Symlink {
+		target, err := root.Readlink(p)
+		return err == nil && target == e.Target
+	}
+	f, err := root.OpenFresh(p)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	ref, err := Digester{}.Put(newWatchedReader(ctx, f, st))
+	return err == nil && ref == e.Blob()
+}
