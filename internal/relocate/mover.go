@@ -65,6 +65,7 @@ type Mover struct {
 	cfg    Config
 	gates  map[string]*vfs.Gate
 	pinned *pinnedRoot
+	mirror mirror
 	dryRun bool
 	urgent bool
 }

@@ -33,6 +33,8 @@ type Place struct {
 	Unread bool `json:"unread,omitempty"`
 	// Left is when the tree left the directory, or zero.
 	Left time.Time `json:"left,omitzero"`
+	// Failed is true if the tree has left the directory without reading it, and it has not been filled since.
+	Failed bool `json:"failed,omitempty"`
 	// Brought is a time up to which all of its ignored files and local links were brought along, or zero.
 	Brought time.Time `json:"brought,omitzero"`
 	// Remote is true if the directory was on a file server.
