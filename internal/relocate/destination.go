@@ -235,6 +235,11 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 			}
 			return looksLike(p, want, func(p manifest.Path) (vfs.Stat, error) { return freshStat(root, p) })
 		})
+		if len(missing) == 0 && m.journal.get().Places[dir].Failed {
+			if missing, err = m.outdatedIn(ctx, dir, gate); err != nil {
+				return err
+			}
+		}
 		switch {
 		case len(missing) == 0:
 			return nil
@@ -246,6 +251,28 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 			return err
 		}
 	}
+}
+
+// outdatedIn lists the paths of a directory that have the content of an earlier revision. A return to a
+// directory that has failed must wait until there are none, because it ends the record of the failure.
+func (m *Mover) outdatedIn(ctx context.Context, dir string, gate *vfs.Gate) (paths []manifest.Path, err error) {
+	before, err := m.view()
+	if err != nil {
+		return nil, err
+	}
+	c, err := m.openCopy(dir, gate, false)
+	if err != nil {
+		return nil, err
+	}
+	err = c.Survey(ctx, func(v worktree.Surveyed) error {
+		now, err := m.view()
+		current := v.Entry.Same(before.Manifest.Entry(v.Path)) || err == nil && v.Entry.Same(now.Manifest.Entry(v.Path))
+		if v.Entry.IsLeaf() && !current && m.cfg.Worktree.InHistory(v.Path, v.Entry) {
+			paths = append(paths, v.Path)
+		}
+		return err
+	})
+	return paths, errors.Join(err, c.Close())
 }
 
 // looksLike reports whether a path exists, and has the size of an entry if that is a file.

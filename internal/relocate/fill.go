@@ -64,6 +64,10 @@ func (m *Mover) keep(ctx context.Context, dir string) (Result, error) {
 	if err := m.fill(ctx, dir, gate, &res); err != nil {
 		return res, err
 	}
+	// A later move to the copy must not remove the files that the mount has lost.
+	if err := m.journal.updatePlace(dir, func(p *Place) { p.Brought = time.Time{} }); err != nil {
+		return res, err
+	}
 	m.bring(ctx, source, dir, gate, bringPolicy{owners: true, mirror: true}, &res)
 	return res, ctx.Err()
 }
@@ -87,7 +91,7 @@ func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Resul
 		}
 	}
 	view, err := m.view()
-	if err != nil {
+	if err = errors.Join(err, m.saveUnswept(dir)); err != nil {
 		return err
 	}
 	if err := m.journal.updatePlace(dir, func(p *Place) { p.Followed, p.Remote = false, remote(dir) }); err != nil {
@@ -125,7 +129,7 @@ func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Resul
 		return err
 	}
 	res.Revision = view.Revision
-	return m.journal.updatePlace(dir, func(p *Place) { p.Filled, p.Revision, p.Unread = true, view.Revision, false })
+	return m.journal.updatePlace(dir, func(p *Place) { p.Filled, p.Revision, p.Unread, p.Failed = true, view.Revision, false, false })
 }
 
 // filler is one pass of a fill.

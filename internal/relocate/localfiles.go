@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -53,7 +54,7 @@ func (m *Mover) rootLost() bool {
 type bringPolicy struct {
 	owners  bool      // the tree's own entries get the owners that they have in the source
 	newer   bool      // a newer file replaces an older one
-	mirror  bool      // any other file replaces it, and what the source lacks is removed
+	mirror  bool      // any other file replaces it, and what was deleted in the source is removed
 	changed time.Time // only files that have changed after this are brought
 	// returning is true if the tree has been in the destination before. What the source lacks has been
 	// deleted since if it is older than brought. It is then removed, and otherwise reported.
@@ -67,14 +68,15 @@ type bringPolicy struct {
 // bringer copies what is not replicated: ignored files, links that leave the tree, and owners.
 type bringer struct {
 	bringPolicy
-	source   sourceDir
-	toGate   *vfs.Gate
-	from, to *os.Root
-	ignores  func(p manifest.Path, isDir bool) bool
-	save     func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error // as a conflict
-	res      *Result
-	failures int
-	stale    []manifest.Path // of the destination, and gone from the source
+	source    sourceDir
+	toGate    *vfs.Gate
+	from, to  *os.Root
+	ignores   func(p manifest.Path, isDir bool) bool
+	save      func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error // as a conflict
+	committed func(manifest.Path) bool
+	res       *Result
+	failures  int
+	found     listing
 }
 
 // bring copies the local files. What it cannot bring is a warning and no error. It returns the time up
@@ -83,6 +85,8 @@ func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *v
 	begun := time.Now()
 	tree := m.owner.Current().Syncer.Worktree()
 	b := &bringer{bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
+	view, known := m.owner.Current().Release.View(m.cfg.Tree.Name)
+	b.committed = func(p manifest.Path) bool { return !known || !view.Manifest.Entry(p).Absent() }
 	b.save = func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error {
 		return m.saveFile(gate, root, p, e, whyBoth, res)
 	}
@@ -91,13 +95,14 @@ func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *v
 	}
 	err := errors.New("it does not answer")
 	if source.info != nil {
-		err = b.run(ctx, dir, func() bool { // an emptied directory must not empty the copy
-			g, done, err := tree.Root().Borrow()
-			if err != nil {
-				return false
+		err = b.run(ctx, dir, func(found listing) []manifest.Path {
+			if len(found.stale) > 0 && !hasRoot(tree) { // an emptied directory must not empty the destination
+				found.stale = nil
 			}
-			defer done()
-			return tree.Root().Verify(g) == nil
+			if policy.mirror {
+				m.mirror, found.stale = m.mirror.next(opening{tree, tree.Root().Finding()}, found)
+			}
+			return found.stale
 		})
 	}
 	if err != nil && ctx.Err() == nil {
@@ -112,7 +117,18 @@ func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *v
 	return begun
 }
 
-func (b *bringer) run(ctx context.Context, dir string, sourceIsTree func() bool) (err error) {
+// hasRoot reports whether the tree's directory is still in its place.
+func hasRoot(tree *worktree.Tree) bool {
+	g, done, err := tree.Root().Borrow()
+	if err != nil {
+		return false
+	}
+	defer done()
+	return tree.Root().Verify(g) == nil
+}
+
+// run brings the files to dir. deleted selects the entries that may be removed there.
+func (b *bringer) run(ctx context.Context, dir string, deleted func(listing) []manifest.Path) (err error) {
 	open := func(gate *vfs.Gate, dir string) (*os.Root, error) {
 		return vfs.Pass(gate, "open", func() (*os.Root, error) { return os.OpenRoot(dir) }, func(r *os.Root) { _ = r.Close() })
 	}
@@ -124,11 +140,11 @@ func (b *bringer) run(ctx context.Context, dir string, sourceIsTree func() bool)
 		return err
 	}
 	defer b.toGate.Close("close", b.to.Close) //nolint:errcheck // likewise
-	if err := b.walk(ctx, ""); err != nil || len(b.stale) == 0 || !sourceIsTree() {
+	if err := b.walk(ctx, ""); err != nil {
 		return err
 	}
 	var kept []manifest.Path
-	for _, p := range b.stale {
+	for _, p := range deleted(b.found) {
 		if !b.mirror && !b.wasBrought(p) {
 			kept = append(kept, p)
 			continue
@@ -206,12 +222,19 @@ func (b *bringer) walk(ctx context.Context, dir manifest.Path) error {
 		return err
 	}
 	for name, e := range ours {
-		if _, stays := theirs[name]; (b.mirror || b.returning) && !stays && b.local(dir.Join(name), e) {
-			b.stale = append(b.stale, dir.Join(name))
+		switch _, stays := theirs[name]; {
+		case stays, !b.mirror && !b.returning:
+		case b.local(dir.Join(name), e):
+			b.found.stale = append(b.found.stale, dir.Join(name))
+		case b.committed(dir.Join(name)):
+			b.found.incomplete = true
 		}
 	}
 	for name, e := range theirs {
 		p := dir.Join(name)
+		if b.mirror && b.local(p, e) {
+			b.found.local, b.found.hasFiles = append(b.found.local, p), b.found.hasFiles || !e.IsDir()
+		}
 		there, err := b.entry(p, e, ours[name])
 		if err == nil && there && e.IsDir() {
 			err = b.walk(ctx, p)

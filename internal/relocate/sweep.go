@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -33,6 +34,7 @@ const (
 
 // Run carries writes to directories that the tree has left over to the tree, until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
+	m.saveFailed(ctx)
 	for {
 		var due <-chan time.Time
 		for _, p := range m.journal.get().Places {
@@ -44,10 +46,53 @@ func (m *Mover) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-m.moved:
+			m.saveFailed(ctx)
 		case <-due:
 			m.follow(ctx)
 		}
 	}
+}
+
+// LeftFailed reports whether the tree stays away from a directory that has failed.
+func (m *Mover) LeftFailed() bool {
+	for _, p := range m.journal.get().Places {
+		if p.Failed {
+			return true
+		}
+	}
+	return m.State().Standby // earlier versions did not record Place.Failed
+}
+
+// saveFailed saves the edits that waited in directories that have failed.
+func (m *Mover) saveFailed(ctx context.Context) {
+	if !m.LeftFailed() {
+		return
+	}
+	_, release, err := m.owner.Admit(ctx, operation.Copy)
+	for err != nil { // the deployment that the failover has aborted has to end first
+		if wait.For(ctx, minSweepInterval) != nil {
+			return
+		}
+		_, release, err = m.owner.Admit(ctx, operation.Copy)
+	}
+	defer release()
+	for dir, p := range m.journal.get().Places {
+		if p.Followed {
+			continue
+		}
+		if err := m.saveUnswept(dir); err != nil {
+			m.cfg.Logger.Error("cannot save the edits that waited in a failed directory", "tree", m.cfg.Tree.Name, "dir", dir, "err", err)
+		}
+	}
+}
+
+// saveUnswept saves the edits that waited when the tree left a directory as conflicts, unless a sweep
+// or a fill has read the directory since. It uses only the node's own disk.
+func (m *Mover) saveUnswept(dir string) error {
+	if p := m.journal.get().Places[dir]; !p.Unread || p.Swept {
+		return nil
+	}
+	return m.owner.Current().Syncer.Worktree().SaveEditsOf(m.journal.recordsOf(dir))
 }
 
 // follow sweeps each directory that is followed.
@@ -102,13 +147,26 @@ func (m *Mover) Collect(ctx context.Context, dir string) (Result, error) {
 // the paths that could not be read, mostly because a program has them open.
 func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []manifest.Path, err error) {
 	s := sweeper{m: m, place: m.journal.get().Places[dir], res: res}
+	if s.place.Failed { // the directory may be back without them
+		if err := m.saveUnswept(dir); err != nil {
+			return nil, err
+		}
+	}
+	defer func() {
+		if err != nil && ctx.Err() == nil {
+			err = errors.Join(err, m.saveUnswept(dir))
+		}
+	}()
 	gate := m.gate(ctx, dir)
 	switch hidden := m.hidden(dir); {
 	case hidden && m.pinned == nil, !hidden && s.place.Remote && !remote(dir):
 		return nil, fmt.Errorf("%s is not mounted", dir)
 	case !hidden:
 		users, err := vfs.Pass(gate, "read the nonces", func() ([]string, error) { return m.usersOf(dir) }, nil)
-		if errors.Is(err, fs.ErrNotExist) && !s.place.Remote { // the operator has removed it
+		if errors.Is(err, fs.ErrNotExist) && !s.place.Remote && !s.place.Failed { // the operator has removed it
+			if err := m.saveUnswept(dir); err != nil {
+				return nil, err
+			}
 			return nil, errors.Join(m.journal.update(func(s *saved) { delete(s.Places, dir) }), removeFile(m.journal.recordsOf(dir)))
 		} else if err != nil {
 			return nil, err
@@ -121,7 +179,7 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.copy.Close()) }()
-	if !s.place.Swept {
+	if !s.place.Swept && !s.place.Failed { // the nonce shows the other nodes which directory has failed
 		_ = s.copy.RemoveNote(syncer.NoncePrefix + string(m.cfg.Self)) // the log says, too, that it is void
 	}
 	if err := s.run(ctx); err != nil {
@@ -248,6 +306,8 @@ type pinnedRoot struct {
 	vfs.Labeler
 	dir string
 }
+
+var _ vfs.Labeler = (*pinnedRoot)(nil)
 
 // Check accepts that the path leads elsewhere.
 func (*pinnedRoot) Check() error { return nil }
