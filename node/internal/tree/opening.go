@@ -66,6 +66,7 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		MakeRoot: func() error { return makeRoot(at.Root) },
 		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
+		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(),
 	}
 	if released.Checks() { // a tree without one proposes at once
 		settings.Check = released.Check
