@@ -46,22 +46,26 @@ func (m *Mover) Move(ctx context.Context, o Options) (Result, error) {
 		m.checkRoot(ctx)
 	}
 	kind, since := o.Kind(m.rootLost()), m.journal.get().Since
-	ctx, end, err := m.owner.Admit(ctx, kind)
+	turn, end, err := m.owner.Admit(ctx, kind)
 	if err != nil {
 		return Result{}, err
 	}
 	defer end()
-	if (kind.Urgent() || o.Back) && !m.journal.get().Since.Equal(since) {
+	switch overtaken := !m.journal.get().Since.Equal(since); {
+	case overtaken && (kind == operation.Failover || o.Back):
 		return Result{}, refuse("tree %s has moved to %s meanwhile: try again if it is still to move", m.cfg.Tree.Name, m.State().Directory)
+	case kind == operation.Rescue && !m.rootLost(): // it has become an ordinary move while it waited
+		end()
+		return m.Move(ctx, o)
 	}
 	m.dryRun, m.urgent = o.DryRun, kind.Urgent()
 	defer func() { m.dryRun, m.urgent = false, false }()
 	mv := &move{Mover: m, kind: kind, opts: o, res: Result{Tree: m.cfg.Tree.Name, DryRun: o.DryRun}}
-	err = mv.run(ctx)
+	err = mv.run(turn)
 	if mv.res.Moved {
 		m.moved.Send()
 	}
-	return mv.res, operation.Explain(ctx, err)
+	return mv.res, operation.Explain(turn, err)
 }
 
 // checkRoot makes the tree look at its directory, because an idle tree notices a loss only after seconds.
