@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,12 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/node/local"
 	nodestatus "github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // slowApply is an apply hook that records its runs, and lasts for as long as the file "slow" exists.
 const slowApply = `dir=$(pwd -P); cd "$(dirname "$0")"; echo began >>runs
-while [ -e slow ]; do sleep 0.1; done; echo "ended in $dir" >>runs`
+while [ -e slow ]; do sleep 0.3; done; echo "ended in $dir" >>runs`
 
 // site is a node with hooks and a standby copy, whose gateway reads through a link. The directory above
 // each of its directories stands in for a mount.
@@ -83,20 +87,28 @@ func (s *site) directory() string {
 	return dir
 }
 
-// state returns the status of the tree, or the zero value. Any goroutine may call it.
-func (s *site) state() nodestatus.TreeStatus {
-	var all nodestatus.Status
-	if json.Unmarshal([]byte(s.ask("status", "--json").stdout), &all) != nil || len(all.Trees) == 0 {
-		return nodestatus.TreeStatus{}
+// state returns the status of the tree, or the zero value. It starts no process, because it is polled.
+// Any goroutine may call it.
+func (s *site) state() (t nodestatus.TreeStatus) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	conn, err := local.Dial(ctx, s.data)
+	if err != nil {
+		return t
 	}
-	return all.Trees[0]
+	defer conn.Close()
+	if all, err := client.Status(ctx, pb.NewLocalClient(conn)); err == nil && len(all.Trees) > 0 {
+		t = all.Trees[0]
+	}
+	return t
 }
 
 func (s *site) await(what string, reached func(nodestatus.TreeStatus) bool) {
 	s.t.Helper()
 	eventually(s.t, time.Minute, s.name+" "+what, func() error {
-		if !reached(s.state()) {
-			return errors.New(s.ask("status").stdout)
+		if t := s.state(); !reached(t) {
+			text, err := json.Marshal(t)
+			return errors.Join(errors.New(string(text)), err)
 		}
 		return nil
 	})

@@ -38,11 +38,11 @@ type treeRound struct {
 }
 
 // overlapTime is how long an operation gets before the next one begins. No result depends on it.
-const overlapTime = 3 * time.Second
+const overlapTime = 2 * time.Second
 
 func (r *treeRound) linger(enough func() bool) {
 	for end := time.Now().Add(overlapTime); !enough() && time.Now().Before(end); {
-		_ = sleep(r.sites[0].t.Context(), 100*time.Millisecond) // the loop has its own end
+		_ = sleep(r.sites[0].t.Context(), 200*time.Millisecond) // the loop has its own end
 	}
 }
 
