@@ -99,7 +99,9 @@ func (n *node) reportChange(paths ...manifest.Path) {
 				i.edit, i.restored = true, false
 			}
 			for _, o := range n.diskUsers() {
-				o.excuses.end(q)
+				if o.excuses.end(q); o.rules.unrestored[q] {
+					o.excuses.grant(q, writtenToNewRoot)
+				}
 			}
 		}
 		for dir := p.Dir(); dir != ""; dir = dir.Dir() {
@@ -114,7 +116,11 @@ func (n *node) reportChange(paths ...manifest.Path) {
 		n.rules.recordReadOnly(n, p)
 		n.markOwnChange(p)
 	}
-	if n.alive && !n.w.chance(0.1) {
+	delivered := n.alive && !n.w.chance(0.1)
+	for _, p := range hints {
+		n.rules.unnoticed[p] = !delivered
+	}
+	if delivered {
 		n.rules.countEvents(hints, 1)
 		n.later(5*time.Millisecond, func() {
 			n.rules.countEvents(hints, -1)

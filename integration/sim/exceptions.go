@@ -26,6 +26,7 @@ const (
 
 	heldPath      exception = "guarantees.md#converge: status reports the path as held"
 	loadedEdit    exception = "guarantees.md#truth: a reload reads a local edit"
+	unnoticedEdit exception = "guarantees.md#truth: a reload reads an edit whose file events were lost"
 	blockedByEdit exception = "guarantees.md#truth: a held edit keeps the gateway from loading a revision"
 
 	hiddenByEdit     exception = "guarantees.md#rollouts: a local edit hides a change from a canary"

@@ -18,7 +18,7 @@ func SwitchOptions(seed uint64) Options {
 		o.Standby.Return = 3 * time.Second
 	}
 	o.Outages, o.Chaos = 1+rng.IntN(4), 45*time.Second
-	o.Unmounts, o.Removals = 0, 0
+	o.Unmounts, o.Removals, o.Absence = 0, 0, seed%5 == 0
 	return o
 }
 
@@ -70,9 +70,15 @@ func (m *mount) beginOutage(w *world, nodes []*node, left int) (length time.Dura
 	if w.chance(0.7) {
 		length += w.some(4 * w.opt.Standby.After)
 	}
+	absence := all && w.opt.Absence && length > w.opt.Standby.After
+	if absence {
+		n := nodes[w.rng.IntN(len(nodes))]
+		n.crash(false)
+		w.after(length+w.some(4*time.Second), n.start)
+	}
 	w.after(length, func() {
 		switch how := w.rng.IntN(4); {
-		case all && how == 0:
+		case all && how == 0, absence && how > 1:
 			m.restore(w, m.backup)
 		case all && how == 1:
 			m.restore(w, newDisk())
@@ -114,8 +120,8 @@ func (m *mount) loseWrites(w *world) {
 	}
 }
 
-// restore gives the file server the files of a backup, which may be empty. While no node uses the directory,
-// that is a rollback, which nothing on the disk shows. Otherwise the nodes find another directory,
+// restore gives the file server the files of a backup, which may be empty. While no node runs in the directory
+// and one has left it, that is a rollback, which nothing on the disk shows. Otherwise the nodes find another directory,
 // because the guarantees exclude a rollback under a running tree.
 func (m *mount) restore(w *world, backup *disk) {
 	w.trace("the file server returns with %q", backup.below(""))
@@ -129,9 +135,31 @@ func (m *mount) restore(w *world, backup *disk) {
 		d.place(p)
 	}
 	d.flush()
+	if failed, unreported := m.failure(); (failed || unreported) && len(d.at) > 0 && !m.runsOnIt() {
+		for p, i := range d.at { // a gateway's write is still an edit if no revision has it or a later one
+			e := i.entry()
+			i.edit = !w.oracle.hasHeld(p, e) && e.MTime >= w.oracle.view().Manifest.Entry(p).MTime
+		}
+		return
+	}
 	for _, n := range m.nodes {
 		n.root.bare, n.root.remake, n.root.approved = true, len(d.at) > 0, false
 	}
+}
+
+// runsOnIt reports whether a daemon runs whose tree is on the mount.
+func (m *mount) runsOnIt() bool {
+	return slices.ContainsFunc(m.nodes, func(n *node) bool { return n.alive })
+}
+
+// failure reports whether a node is on its standby copy that can tell the log so, and whether one is that cannot.
+func (m *mount) failure() (failed, unreported bool) {
+	for _, n := range m.owners {
+		if n.on == nil {
+			failed, unreported = failed || n.alive, unreported || !n.alive
+		}
+	}
+	return failed, unreported
 }
 
 // clone returns a copy of the directories and the complete files.

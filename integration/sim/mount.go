@@ -140,6 +140,7 @@ func (n *node) notifyLocation() {
 		return
 	}
 	p := loop.LocationChanged{Mount: n.on.id, Epoch: n.on.epoch, Acting: n.on.steward == n, Known: n.on.knownTo(n)}
+	p.Failed, p.MayHaveFailed = n.on.failure()
 	n.w.trace("node %d hears of the steward of epoch %d", n.index, p.Epoch)
 	n.acting = p.Acting
 	n.post(p)

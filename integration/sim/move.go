@@ -112,13 +112,17 @@ func (m *mount) usedBesides(n *node) bool {
 	return slices.ContainsFunc(m.nodes, func(o *node) bool { return o != n && o.alive && !o.root.bare })
 }
 
-// findsTreeOn reports whether a disk has each committed entry. As the real check, it compares only sizes.
+// findsTreeOn reports whether a disk has each committed entry. As the real check, it compares sizes,
+// and accepts no content of an earlier revision.
 func (n *node) findsTreeOn(d *disk) bool {
 	v, found := n.view()
 	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
 		found = d.at[p] != nil && (c.Entry.Kind != manifest.File || d.at[p].entry().Size == c.Entry.Size)
 		return found
 	})
+	for p, i := range d.at {
+		found = found && (i.kind == manifest.Dir || i.entry().Same(v.Manifest.Entry(p)) || !n.former(p, i.entry()))
+	}
 	return found
 }
 
@@ -155,6 +159,7 @@ func (n *node) relink(to *place) {
 	n.disk, n.rules.by, n.rules.lately, n.root = to.disk, to.by, to.lately, root{}
 	clear(n.refused)
 	clear(n.excuses)
+	clear(n.rules.unrestored)
 	if to == n.standby.mount {
 		n.w.trace("node %d goes back to the mount", n.index)
 		n.on, n.leases, m.nodes = m, false, append(m.nodes, n)

@@ -193,7 +193,7 @@ func (n *node) scheduleHousekeeping() {
 			n.hasRoot() // the daemon also checks the marker regularly
 		}
 		n.applyLog()
-		if n.w.chance(0.3) {
+		if n.w.chance(0.3) && !n.w.faultsEnded { // no node restarts after that
 			n.snap = n.w.freeze(n.machine, n.applied)
 		}
 		n.scheduleHousekeeping()
@@ -235,6 +235,7 @@ func (n *node) crash(power bool) {
 	if power {
 		n.boot = false
 		n.powerCut()
+		n.forgetLostFiles()
 	}
 }
 

@@ -20,6 +20,9 @@ type nodeOracle struct {
 	before   map[manifest.Path]bool              // files that existed when the node joined and have not changed since
 	readOnly map[manifest.Path]bool              // the last edit was made while the tree accepted none
 
+	unnoticed  map[manifest.Path]bool // the event of the last edit was lost, and no look has found that edit
+	unrestored map[manifest.Path]bool // the committed entry has not been in the replaced root yet
+
 	// For a shared mount, which other daemons and gateways also change.
 	saw     map[manifest.Path]bool           // the last look saw an edit of a gateway
 	sawOld  map[manifest.Path]bool           // the last look saw a file from a backup
@@ -43,6 +46,7 @@ func newNodeOracle() nodeOracle {
 		gone: map[manifest.Path]time.Time{}, before: map[manifest.Path]bool{}, readOnly: map[manifest.Path]bool{},
 		saw: map[manifest.Path]bool{}, events: map[manifest.Path]int{}, unread: map[manifest.Path]bool{},
 		sawLate: map[manifest.Path]manifest.Entry{}, sawOld: map[manifest.Path]bool{},
+		unnoticed: map[manifest.Path]bool{}, unrestored: map[manifest.Path]bool{},
 	}
 }
 
@@ -116,6 +120,12 @@ func (r *nodeOracle) afterPowerCut(d *disk) {
 func (r *nodeOracle) looked(n *node, obs loop.Observation) {
 	if (obs.Result == loop.Seen || obs.Result == loop.Gone) && r.events[obs.Path] == 0 {
 		delete(r.unread, obs.Path)
+	}
+	if obs.Result == loop.Seen || obs.Result == loop.Gone {
+		delete(r.unnoticed, obs.Path)
+		if s := n.proxy.loaded; obs.Entry.Same(s.entries[obs.Path]) {
+			delete(s.unnoticed, obs.Path)
+		}
 	}
 	switch obs.Result {
 	case loop.Seen:

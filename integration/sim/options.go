@@ -47,6 +47,7 @@ type Options struct {
 
 	Standby standby.Policy // of the nodes on the mount; zero: they keep no standby copy
 	Outages int            // of the file server, one after another
+	Absence bool           // a node is off during each long outage of all nodes
 
 	Mishaps   float64              // probability of a crash between two steps of a task
 	Leaseless float64              // share of nodes whose file system has no leases

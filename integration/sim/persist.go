@@ -61,6 +61,9 @@ func (n *node) drain() {
 				}
 			}
 			n.saved.update(u)
+			if u.Ancestor != nil {
+				delete(n.rules.unrestored, u.Path)
+			}
 		}
 		switch {
 		case j.note == nil:

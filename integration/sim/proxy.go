@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -19,6 +20,14 @@ type proxy struct {
 type treeSnapshot struct {
 	entries map[manifest.Path]manifest.Entry
 	excuses map[manifest.Path]exception // why the entry, or its absence, may differ from the log
+
+	unnoticed map[manifest.Path]bool // edits whose events were lost, and that no look has found since
+	ancestors *loop.AncestorMap
+}
+
+func (s treeSnapshot) ancestorOf(p manifest.Path) manifest.Entry {
+	a, _ := s.ancestors.Get(p)
+	return a.Entry
 }
 
 func (n *node) snapshotTree() treeSnapshot {
@@ -27,6 +36,7 @@ func (n *node) snapshotTree() treeSnapshot {
 		s.entries[p], s.excuses[p] = i.entry(), n.excuseFor(p, unrecordedWrite)
 	}
 	ancestors := n.loop.Ancestor()
+	s.unnoticed, s.ancestors = maps.Clone(n.rules.unnoticed), ancestors
 	for p := range n.rules.lately {
 		if a, _ := ancestors.Get(p); !a.Entry.Same(s.entries[p]) {
 			s.excuses[p] = loadedEdit
@@ -44,6 +54,14 @@ func (n *node) snapshotTree() treeSnapshot {
 		s.excuses[p] = heldPath
 	}
 	return s
+}
+
+// forgetLostFiles models the start of a gateway after a power cut, which does not load the temporary files that the disk has lost.
+func (n *node) forgetLostFiles() {
+	s := n.proxy.loaded
+	maps.DeleteFunc(s.entries, func(p manifest.Path, _ manifest.Entry) bool {
+		return tempname.Is(p) && s.excuses[p] == loadedEdit && n.disk.at[p] == nil
+	})
 }
 
 // defect is what a file does to a gateway.

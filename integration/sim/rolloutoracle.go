@@ -47,6 +47,11 @@ func (t *rolloutOracle) tried(n *node, s treeSnapshot) {
 			if s.excuses[p] != "" {
 				t.hidden[gatewayPath{n, p}] = c.Revision
 			}
+			// The gateway recovers through an edit that its node cannot know of, which looks like a repair by a later revision.
+			if k := slices.Index(t.victims[d], n); k >= 0 && n.rules.unnoticed[p] {
+				n.w.use(unnoticedEdit)
+				t.victims[d] = slices.Delete(t.victims[d], k, k+1)
+			}
 		case !slices.Contains(t.victims[d], n):
 			t.victims[d] = append(t.victims[d], n)
 		}

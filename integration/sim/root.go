@@ -55,6 +55,7 @@ func (n *node) findRoot() {
 			for p := range n.disk.at {
 				n.excuses.grant(p, writtenToNewRoot)
 			}
+			n.w.oracle.view().Manifest.All(func(p manifest.Path, _ manifest.Node) bool { n.rules.unrestored[p] = true; return true })
 			if r.approved {
 				n.excuseApprovedRoot()
 			}

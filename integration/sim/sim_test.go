@@ -134,11 +134,22 @@ func TestExcuseCoversOneNodeAndPathUntilTheNextWrite(t *testing.T) {
 	}
 }
 
-// TestSwitchSeedsThatFoundFaults runs seeds in which a join ended too early, so that a file from a backup counted as an edit.
-func TestSwitchSeedsThatFoundFaults(t *testing.T) {
-	for _, seed := range []uint64{371, 752} {
-		if err := Run(SwitchOptions(seed)); err != nil {
-			t.Errorf("seed %d: %v", seed, err)
+func TestSeedsThatFoundFaults(t *testing.T) {
+	for name, opt := range map[string]Options{
+		"a join ends too early":                        SwitchOptions(371),
+		"a file from a backup counts as an edit":       SwitchOptions(752),
+		"a write comes before its path is restored":    SwitchOptions(1166),
+		"a lost conflict counts as a new file":         SwitchOptions(229),
+		"another node's content counts as a move":      SwitchOptions(288),
+		"a return ends the record of a failure":        SwitchOptions(1100),
+		"a backup has content that no revision has":    SwitchOptions(1210),
+		"a power cut removes a loaded file":            HookOptions(832),
+		"a refused deletion empties the tree":          CheckOptions(532),
+		"a reload reads a file whose events were lost": HookOptions(383),
+		"a canary recovers through such a file":        RolloutOptions(675),
+	} {
+		if err := Run(opt); err != nil {
+			t.Errorf("%s (seed %d): %v", name, opt.Seed, err)
 		}
 	}
 }

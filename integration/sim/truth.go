@@ -78,7 +78,11 @@ func (w *world) checkGateways() {
 func (n *node) checkLoaded() {
 	loaded := n.proxy.loaded.entries
 	for _, p := range append(n.disk.below(""), slices.SortedFunc(maps.Keys(loaded), manifest.Compare)...) {
-		if have := n.disk.at[p].entry(); !have.Same(loaded[p]) && !n.reportsHeld(p) {
+		switch have := n.disk.at[p].entry(); {
+		case have.Same(loaded[p]), n.reportsHeld(p):
+		case n.proxy.loaded.unnoticed[p] && n.proxy.loaded.excuses[p] == loadedEdit && n.proxy.loaded.ancestorOf(p).Same(have):
+			n.w.use(unnoticedEdit) // it was undone, so the node has never seen a difference
+		default:
 			n.w.fail("Truth: the gateway of node %d has loaded %q as %s, and its tree has %s", n.index, p, loaded[p], have)
 		}
 	}
