@@ -246,6 +246,7 @@ type targetStatus struct {
 }
 
 type treeStatus struct {
+	Unsent                    count
 	Name, Path, Storage       string
 	Applied                   uint64
 	RootDigest                string `json:"root_digest"`
