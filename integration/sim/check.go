@@ -13,6 +13,10 @@ func (w *world) checkSettled() {
 	w.checkOrder()
 	w.checkLedger()
 	w.checkContent()
+	if w.lacksCanary() {
+		w.use(noCanary) // the trees are checked after the operators have decided
+		return
+	}
 	if r := w.oracle.view().Rollout; r != nil {
 		w.fail("Converge: the rollout of %s does not end: %+v", r.Doubted(), r)
 	}
@@ -30,6 +34,13 @@ func (w *world) checkSettled() {
 		w.checkTree(n, st)
 		w.checkRefusals(n, st)
 	}
+}
+
+// lacksCanary reports whether a rollout runs, and each gateway says that a held path of its own keeps `apply` from running.
+func (w *world) lacksCanary() bool {
+	return !w.lenient && w.oracle.view().Rollout != nil && !slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return !n.gone && (n.hooks.tracker.Waits() == "" || len(n.held()) == 0)
+	})
 }
 
 // checkNothingHeld also checks that nothing is held any more.

@@ -31,6 +31,7 @@ const (
 
 	hiddenByEdit     exception = "guarantees.md#rollouts: a local edit hides a change from a canary"
 	gatewayLeftOut   exception = "guarantees.md#rollouts: a held or blocked gateway is left out"
+	noCanary         exception = "guarantees.md#rollouts: a rollout waits while all gateways are blocked"
 	revertNeedsHuman exception = "guarantees.md#rollouts: a rollout pauses because it cannot revert safely"
 
 	// docs/guarantees.md refers to this section for shared mounts.

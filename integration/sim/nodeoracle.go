@@ -241,7 +241,7 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	case !edited && r.sawOld[s.Path] && n.former(s.Path, lost): // saveConflict leaves it to the history
 	case !edited && r.sawLate[s.Path].Same(lost) && n.w.oracle.hasHeld(s.Path, lost):
 		n.w.use(lateSteward)
-	case !edited && !n.excused(s.Path, unrecordedWrite):
+	case !edited && !n.excused(s.Path, unrecordedWrite, restoredAndApproved):
 		n.w.fail("node %d saves %s of %q as a conflict, and its gateway never wrote that", n.index, lost, s.Path)
 	case s.Aside.Why == "another node's change was committed first" && ownCommit && !n.w.oracle.reverts[s.New.Revision]:
 		if !n.excused(s.Path, writtenToNewRoot) {
