@@ -235,7 +235,6 @@ func (n *node) crash(power bool) {
 	if power {
 		n.boot = false
 		n.powerCut()
-		n.forgetLostFiles()
 	}
 }
 

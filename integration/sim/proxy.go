@@ -4,7 +4,6 @@ import (
 	"maps"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -54,14 +53,6 @@ func (n *node) snapshotTree() treeSnapshot {
 		s.excuses[p] = heldPath
 	}
 	return s
-}
-
-// forgetLostFiles models the start of a gateway after a power cut, which does not load the temporary files that the disk has lost.
-func (n *node) forgetLostFiles() {
-	s := n.proxy.loaded
-	maps.DeleteFunc(s.entries, func(p manifest.Path, _ manifest.Entry) bool {
-		return tempname.Is(p) && s.excuses[p] == loadedEdit && n.disk.at[p] == nil
-	})
 }
 
 // defect is what a file does to a gateway.

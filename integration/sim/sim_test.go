@@ -147,6 +147,8 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"deletions overtake the only new file":         HookOptions(1629),
 		"a deletion is restored and approved":          MountedOptions(1559),
 		"all gateways are blocked":                     RolloutOptions(1372),
+		"a loaded temporary file is deleted":           HookOptions(1743),
+		"a late disk counts as a backup":               SwitchOptions(1686),
 		"a refused deletion empties the tree":          CheckOptions(532),
 		"a reload reads a file whose events were lost": HookOptions(383),
 		"a canary recovers through such a file":        RolloutOptions(675),

@@ -15,6 +15,8 @@ type Record struct {
 	// Dirty is true if the gateway may have read an edit that the cluster does not have. The hooks
 	// run again when that edit is gone.
 	Dirty bool `json:"dirty,omitempty"`
+	// Temporary is true if the gateway may have read a temporary file. The hooks run again when none is left.
+	Temporary bool `json:"temporary,omitempty"`
 	// HeldPaths counts the paths that were held or busy when the tree was last at rest. The gateway may
 	// have read them, so the hooks run again when there are fewer.
 	HeldPaths int `json:"held_paths,omitempty"`

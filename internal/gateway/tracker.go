@@ -93,6 +93,12 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 	case r.Dirty && !disk.Changing:
 		r.Dirty, changed = false, true
 	}
+	switch {
+	case disk.TemporaryLate, disk.Temporary && t.running == Apply:
+		r.Temporary = true
+	case r.Temporary && !disk.Temporary && !disk.Changing:
+		r.Temporary, changed = false, true
+	}
 	if !disk.Changing {
 		changed, r.HeldPaths = changed || disk.HeldPaths < r.HeldPaths, disk.HeldPaths
 	}
@@ -200,7 +206,7 @@ func (t *Tracker) begin(now time.Time, hook Hook, onTrial bool) (Hook, time.Time
 	command := t.hooks.Health
 	if hook == Apply {
 		t.files, t.dueSince, command = r.Placed, time.Time{}, t.hooks.Apply
-		r.Dirty = r.Dirty || t.disk.Changing
+		r.Dirty, r.Temporary = r.Dirty || t.disk.Changing, r.Temporary || t.disk.Temporary
 	} else if onTrial {
 		t.failures = 0 // a rollout asks every second, which must not lengthen the retry delay after it
 	}

@@ -54,11 +54,11 @@ func (l *Loop) decide(w *work) {
 	if l.skipCovered(w, &f) || l.applyGuards(beforeComparison, w, &f) {
 		return
 	}
-	if l.isFromBackup(w, &f) {
+	verdict := manifest.Reconcile(w.views(f.sides))
+	if (verdict == manifest.Offer || verdict == manifest.Collide) && l.isFromBackup(w, &f) {
 		l.replaceBackup(w, f.sides)
 		return
 	}
-	verdict := manifest.Reconcile(w.views(f.sides))
 	if merged, ok := f.merge(w); ok {
 		verdict = manifest.Offer
 		if !merged.Same(f.disk) { // the disk gets the merged file, which is then an ordinary edit

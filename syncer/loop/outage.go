@@ -35,7 +35,7 @@ func (l *Loop) isFromBackup(w *work, f *pathFacts) bool {
 		return false
 	case !f.seen(), f.look.Ignored, f.ruling != 0, f.takenOver, l.root.joiner(), w.dirToPropose && f.committed.Entry.Absent():
 		return false
-	case f.disk.Same(f.committed.Entry), f.disk.Same(f.ancestor.Entry), f.note.Guard != "" && f.note.Entry.Same(f.disk):
+	case f.note.Guard != "" && f.note.Entry.Same(f.disk):
 		return false
 	}
 	return !f.disk.IsLeaf() || l.former(w, f.disk) || f.stamp.MTime < max(l.gap.since, f.committed.Entry.MTime)

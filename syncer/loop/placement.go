@@ -24,6 +24,9 @@ type Placement struct {
 	Changes uint64
 	// Changing is true while edits are on their way to the log, or commits to the disk.
 	Changing bool
+	// Temporary is true while new paths wait because of their temporary names. TemporaryLate is true if no
+	// file event has reported one of them, so that it is unknown since when it exists.
+	Temporary, TemporaryLate bool
 	// Refused is the first local edit that the check refuses, or "".
 	Refused manifest.Path
 	// HeldPaths counts the paths that guards hold, or that programs keep busy. The disk may differ from the log there.
@@ -46,6 +49,7 @@ func (l *Loop) Placement() Placement {
 		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()),
 		HeldPaths: len(l.notes.byPath) + t.stuck - t.delayed - l.looks.temporary.stuck(l.works),
 	}
+	p.Temporary, p.TemporaryLate = t.delayed > 0, t.delayed > 0 && l.looks.temporary.late
 	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
 		p.Refused = refused[0]
 	}

@@ -29,6 +29,7 @@ type temporaryNames struct {
 	written time.Time // the last change of any path by a process of this machine
 	open    pathSet   // new temporary files that the last look could not read
 	waiting bool      // a path may be delayed
+	late    bool      // a scan has found a delayed path, so it may be much older than its first look
 	wakeAt  time.Time // for which a timer is set
 }
 
@@ -80,7 +81,7 @@ func (t *temporaryNames) delays(w *work, f *pathFacts, now time.Time, timers *ti
 	if !isNew || w.urgent || w.dirToPropose || f.ruling != 0 || !now.Before(t.end()) || !isTemporary(w.path, f.disk) {
 		return false
 	}
-	t.waiting = true
+	t.waiting, t.late = true, t.late || !w.evidence.here
 	t.setTimer(now, timers)
 	return true
 }
@@ -107,7 +108,7 @@ func (t *temporaryNames) takeDue(works *workMap, now time.Time, timers *timerHea
 		t.setTimer(now, timers)
 		return nil
 	}
-	t.waiting = false
+	t.waiting, t.late = false, false
 	works.each(func(w *work) bool {
 		if w.delayed {
 			due = append(due, w)
