@@ -1,6 +1,6 @@
 // Package sim simulates a cluster in one process on virtual time. Each node has the real
-// loop.Loop, machine.Machine, gateway.Tracker, leader.RolloutControl and standby.State. Everything
-// else is a model, and a seed decides everything that happens.
+// loop.Loop, machine.Machine, gateway.Tracker, leader.RolloutControl, standby.State and
+// operation.Queue (supervisor.go). Everything else is a model, and a seed decides everything that happens.
 //
 // The models are:
 //
@@ -12,7 +12,7 @@
 //   - the disk of a machine (disk.go, power.go) and its blob store (store.go);
 //   - the executor (executor.go, look.go, persist.go, apply.go, quarantine.go);
 //   - a shared mount (mount.go) and its file server, which hangs and loses files (fileserver.go);
-//   - the probes of a standby copy (standby.go), and moves to it and back (move.go, formerdir.go);
+//   - the probes of a standby copy (standby.go), and the file work of moves (move.go, formerdir.go);
 //   - hooks (hooks.go) and the process that they reload (proxy.go);
 //   - holds and rollouts (rollout.go), with heartbeats and terms of leaders (steering.go);
 //   - gateways (gateway.go, edit.go) and operators (operator.go).

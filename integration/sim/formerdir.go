@@ -13,10 +13,10 @@ import (
 // readFormer takes over what has changed in a directory since the node last saw it. It carries edits over to the tree
 // if the directory is followed, and otherwise saves them as conflicts. It reports whether it has read everything.
 func (n *node) readFormer(from *place) bool {
-	if from.followed && !from.swept {
+	if from.Followed {
 		n.carryDeletions(from)
 	}
-	from.swept = true
+	from.Swept = true
 	done := true
 	for _, p := range from.disk.below("") {
 		i, was := from.disk.at[p], from.ancestors[p].Entry
@@ -27,7 +27,7 @@ func (n *node) readFormer(from *place) bool {
 			continue
 		case i.entry().Same(was):
 			continue
-		case from.followed && !held && n.carry(p, i, was):
+		case from.Followed && !held && n.carry(p, i, was):
 		case i.kind == manifest.File && i.text != "" && !i.entry().SameContent(was):
 			n.store.put(i.text)
 			n.saveConflictOf(from.disk, p, i.entry())
@@ -37,7 +37,7 @@ func (n *node) readFormer(from *place) bool {
 		}
 		from.ancestors[p] = loop.Ancestor{Entry: i.entry()}
 	}
-	from.unread = !done
+	from.Unread = !done
 	return done
 }
 
@@ -47,7 +47,7 @@ func (n *node) carryDeletions(from *place) {
 		_, held := from.held[p]
 		return held || from.disk.at[p] != nil
 	})
-	if len(gone) > 1 && len(gone) == len(from.ancestors) || n.w.opt.Limit.Exceeded(len(gone), len(from.ancestors)) {
+	if !from.CarriesDeletions(len(gone), len(from.ancestors), n.w.opt.Limit) {
 		return
 	}
 	for _, p := range slices.Backward(gone) {

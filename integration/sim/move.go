@@ -5,22 +5,19 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// This file models package relocate. A fill takes no time, and only a link is switched.
+// This file carries out on the simulated disks what the supervisor has admitted. Only a link is switched.
 
 // place is one of the two directories in which a node's tree can be.
 type place struct {
+	relocate.Place
 	disk      *disk
-	filled    bool // it has had all files of revision, and has not been the tree's since
-	revision  manifest.Revision
 	ancestors map[manifest.Path]loop.Ancestor // what the node has last seen or written there
-	followed  bool                            // writes there are carried over to the tree
-	swept     bool                            // that has happened once
 	held      map[manifest.Path]loop.Note     // the paths that were held when the tree left
-	unread    bool                            // it may have writes that no node has read
 
 	by, lately map[manifest.Path]map[entryKey]bool // see nodeOracle
 }
@@ -31,8 +28,8 @@ func newPlace(d *disk, r nodeOracle) *place {
 
 // keepCopy brings the standby copy up to date.
 func (n *node) keepCopy() {
-	if c := n.standby.local; n.reader.read && (!c.filled || n.reader.at > c.revision) && n.readFormer(c) {
-		c.followed = false
+	if c := n.standby.local; n.reader.read && (!c.Filled || n.reader.at > c.Revision) && n.readFormer(c) {
+		c.Followed = false
 		n.fill(c)
 	}
 }
@@ -75,7 +72,7 @@ func (n *node) fill(to *place) bool {
 	d.flushAll()
 	clear(d.deleted)
 	clear(to.lately)
-	to.filled, to.revision, to.ancestors = true, v.Revision, ancestors
+	to.Filled, to.Revision, to.ancestors = true, v.Revision, ancestors
 	return true
 }
 
@@ -89,7 +86,7 @@ func (n *node) switchToCopy() {
 // A directory that running nodes use must have the tree's files, and any other one is filled.
 func (n *node) goBack(begins func()) {
 	m, to := n.w.mount, n.standby.mount
-	switch to.filled = false; {
+	switch to.Filled = false; {
 	case !n.reader.read:
 		return
 	case m.usedBesides(n):
@@ -164,7 +161,7 @@ func (n *node) relink(to *place) {
 		n.w.trace("node %d goes back to the mount", n.index)
 		n.on, n.leases, m.nodes = m, false, append(m.nodes, n)
 	} else {
-		n.w.trace("node %d switches to its copy of revision %d", n.index, to.revision)
+		n.w.trace("node %d switches to its copy of revision %d", n.index, to.Revision)
 		n.on, n.leases, m.nodes = nil, true, slices.DeleteFunc(m.nodes, func(o *node) bool { return o == n })
 		if m.steward == n {
 			m.steward = nil
@@ -186,12 +183,13 @@ func (n *node) recoverMove() {
 		from = s.mount
 	}
 	saved := &n.saved
-	from.filled, from.unread, from.followed, from.swept = false, true, !s.active, false
+	from.Place = relocate.PlaceLeft(n.w.now, s.active)
+	s.supervisor.moves++
 	from.ancestors, from.held = saved.ancestors, saved.notes
 	saved.notes, saved.ancestors = map[manifest.Path]loop.Note{}, map[manifest.Path]loop.Ancestor{}
-	saved.joined, saved.begun, saved.followed, saved.reached = to.filled, false, 0, 0
-	if to.filled {
-		saved.ancestors, saved.followed = maps.Clone(to.ancestors), to.revision
+	saved.joined, saved.begun, saved.followed, saved.reached = to.Filled, false, 0, 0
+	if to.Filled {
+		saved.ancestors, saved.followed = maps.Clone(to.ancestors), to.Revision
 	}
-	to.filled, to.unread = false, false
+	to.Filled, to.Unread = false, false
 }

@@ -30,6 +30,9 @@ func TestPromise_Converge_SimulatedMount(t *testing.T) { simulate(t, MountedOpti
 // undo no commit, an unread write becomes a conflict or a revision, a short outage switches nothing, and nothing flaps.
 func TestPromise_Converge_SimulatedSwitch(t *testing.T) { simulate(t, SwitchOptions, 100) }
 
+// TestPromise_Converge_SimulatedSupervisor adds slow moves and changes of settings. None delays a failover or loses a write.
+func TestPromise_Converge_SimulatedSupervisor(t *testing.T) { simulate(t, SupervisorOptions, 50) }
+
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
 // No node ever places a change that was not released to it, a bad change stays in the step in which
 // it failed, and a change that has passed is not reverted because of a later one.

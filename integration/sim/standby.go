@@ -3,6 +3,8 @@ package sim
 import (
 	"time"
 
+	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/standby"
 )
 
@@ -13,7 +15,8 @@ type standbyCopy struct {
 	journal      *place // where a move that has begun leads, or nil
 
 	// State in the daemon's memory.
-	decision standby.State
+	decision   standby.State
+	supervisor *supervisor
 
 	truth switchOracle
 }
@@ -27,7 +30,10 @@ func (n *node) startStandby() {
 	if s := n.standby; s != nil {
 		s.decision = standby.State{}
 		s.truth = switchOracle{}
-		n.recoverMove()
+		s.supervisor = &supervisor{requests: map[operation.ID]request{}}
+		if n.recoverMove(); n.w.opt.Overlaps {
+			n.scheduleOperations(s.supervisor)
+		}
 	}
 }
 
@@ -46,24 +52,39 @@ func (n *node) stepStandby() {
 	health := w.mount.health(n)
 	s.truth.probed(n, health)
 	var action standby.Action
-	in := standby.Input{Now: w.now, Health: health, Active: s.active, Complete: s.local.filled}
+	in := standby.Input{Now: w.now, Health: health, Active: s.active, Complete: s.local.Filled}
 	s.decision, action = s.decision.Next(w.opt.Standby, in)
 	switch {
 	case action == standby.Switch:
 		s.truth.switches(n)
-		n.switchToCopy()
+		n.requestMove(relocate.Options{Immediate: true}, 0, n.switchToCopy)
 	case action == standby.Return:
 		s.truth.returnsByItself(n)
-		n.goBack(func() { s.truth.returns++ })
+		n.requestReturn(func() { s.truth.returns++ })
+	default:
+		n.request(request{operation.Copy, standby.StepInterval / 2, n.tendPlaces})
+	}
+}
+
+// tendPlaces updates the copy, or reads the mount that the tree has left.
+func (n *node) tendPlaces() {
+	switch s, m := n.standby, n.w.mount; {
 	case !s.active:
 		n.keepCopy()
-	case health.Answers() && s.mount.unread && n.reader.read:
-		if w.mount.usedBesides(n) {
-			s.mount.unread = false // the other nodes propose what is there
-		} else {
-			n.readFormer(s.mount)
-		}
+	case !m.health(n).Answers() || !s.mount.Unread || !n.reader.read:
+	case m.usedBesides(n):
+		s.mount.Unread = false // the other nodes propose what is there
+	default:
+		n.readFormer(s.mount)
 	}
+}
+
+func (n *node) requestReturn(begins func()) {
+	n.requestMove(relocate.Options{Back: true}, standby.StepInterval, func() {
+		if n.w.mount.health(n).Answers() {
+			n.goBack(begins)
+		}
+	})
 }
 
 // returnByCommand lets the operators of some nodes run `gatesync move --back` after the faults have ended.
@@ -79,8 +100,8 @@ func (w *world) returnByCommand() {
 					w.after(w.some(100*time.Millisecond), n.gatewayActs)
 				}
 				w.after(50*time.Millisecond, func() {
-					if n.standby.active && w.mount.health(n).Answers() {
-						n.goBack(func() {})
+					if n.standby.active {
+						n.requestReturn(func() {})
 					}
 				})
 			})

@@ -28,7 +28,7 @@ func (o *switchOracle) probed(n *node, health standby.Health) {
 	if !health.Answers() || o.answersSince.IsZero() {
 		o.answersSince = w.now
 	}
-	if !n.standby.local.filled || o.ableSince.IsZero() {
+	if !n.standby.local.Filled || o.ableSince.IsZero() {
 		o.ableSince = w.now
 	}
 	if failed := w.now.Sub(o.failsSince); failed > limit && w.now.Sub(o.ableSince) > limit {

@@ -165,9 +165,9 @@ func (j *journal) completion(sw pathSwitch) []func() error {
 // arrive records a complete switch.
 func (s *saved) arrive(sw pathSwitch, boot string) {
 	now, path := time.Now(), Resolve(s.Path)
-	s.Places[sw.From] = Place{
-		Unread: true, Left: now, Brought: sw.Brought, Remote: sw.Remote, Mount: sw.Above, Followed: !sw.Immediate, Failed: sw.Immediate,
-	}
+	left := PlaceLeft(now, sw.Immediate)
+	left.Brought, left.Remote, left.Mount = sw.Brought, sw.Remote, sw.Above
+	s.Places[sw.From] = left
 	delete(s.Places, sw.To)
 	s.Mirrored = sw.To
 	s.State = State{Directory: sw.To, Previous: sw.From, Since: now, Why: sw.Why, Standby: sw.Standby, Places: s.Places}

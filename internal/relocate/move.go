@@ -52,7 +52,7 @@ func (m *Mover) Move(ctx context.Context, o Options) (Result, error) {
 	}
 	defer end()
 	switch overtaken := !m.journal.get().Since.Equal(since); {
-	case overtaken && (kind == operation.Failover || o.Back):
+	case overtaken && o.Relative():
 		return Result{}, refuse("tree %s has moved to %s meanwhile: try again if it is still to move", m.cfg.Tree.Name, m.State().Directory)
 	case kind == operation.Rescue && !m.rootLost(): // it has become an ordinary move while it waited
 		end()

@@ -236,10 +236,8 @@ func (s *sweeper) run(ctx context.Context) error {
 	if s.shared {
 		s.open = nil
 	}
-	// Later deletions are somebody's clean-up, and so are many at once.
 	deletions = slices.DeleteFunc(deletions, func(v worktree.Surveyed) bool { return s.copy.Held(v.Path) })
-	mass := len(deletions) > 1 && len(deletions) == s.copy.Known() || s.m.owner.DeleteLimit().Exceeded(len(deletions), s.copy.Known())
-	if s.place.Followed && !s.place.Swept && !s.shared && !mass {
+	if !s.shared && s.place.CarriesDeletions(len(deletions), s.copy.Known(), s.m.owner.DeleteLimit()) {
 		slices.Reverse(deletions) // a directory after what is in it
 		edits = append(deletions, edits...)
 	}

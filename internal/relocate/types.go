@@ -47,6 +47,17 @@ type Place struct {
 	Swept    bool `json:"swept,omitempty"`
 }
 
+// PlaceLeft describes a directory that the tree has just left. immediate is true if it was not read for that.
+func PlaceLeft(now time.Time, immediate bool) Place {
+	return Place{Unread: true, Left: now, Followed: !immediate, Failed: immediate}
+}
+
+// CarriesDeletions reports whether a sweep repeats deletions in the tree, when gone of the known paths are
+// missing. Later deletions are somebody's clean-up, and so are many at once.
+func (p Place) CarriesDeletions(gone, known int, limit manifest.DeleteLimit) bool {
+	return p.Followed && !p.Swept && (gone <= 1 || gone != known) && !limit.Exceeded(gone, known)
+}
+
 // Whole reports whether the directory has had the whole tree, as a copy or as the tree's local directory.
 func (p Place) Whole() bool { return p.Filled || !p.Left.IsZero() && !p.Remote }
 
@@ -79,6 +90,9 @@ func (o Options) Kind(lost bool) operation.Kind {
 	}
 	return operation.Move
 }
+
+// Relative reports whether a move is about the tree's present directory, so that it is void if another move comes first.
+func (o Options) Relative() bool { return o.Back || o.Immediate && !o.DryRun }
 
 // Result describes a move, or an update of a copy.
 type Result struct {
