@@ -111,3 +111,31 @@ func TestFailoverSavesAnEditThatWaits(t *testing.T) {
 		})
 	}
 }
+
+func TestCopyKeepsTheIgnoredFilesThatTheMountHasLost(t *testing.T) {
+	t.Parallel()
+	n := standbyCluster(t, 1).nodes[0]
+	standby := filepath.Join(filepath.Dir(n.data), "local", "copy")
+	remove := func(path string) {
+		if err := os.Remove(filepath.Join(n.tree, path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	n.term()
+	remove(unpackedApp)
+	write(t, n.tree, "webapps/app/stays.jsp", "new\n")
+	write(t, n.tree, "webapps/app/goes.jsp", "new\n")
+	n.start()
+	copied := func() error { return checkFile(standby, "webapps/app/goes.jsp", "new\n") }
+	eventually(t, time.Minute, "the copy has the new file", copied)
+	remove("webapps/app/goes.jsp")
+	eventually(t, time.Minute, "the copy drops the deleted file", func() error {
+		if copied() == nil {
+			return fs.ErrExist
+		}
+		return nil
+	})
+	if err := checkFile(standby, unpackedApp, "unpacked\n"); err != nil {
+		t.Error(err)
+	}
+}

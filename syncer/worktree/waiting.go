@@ -115,7 +115,7 @@ func (t *Tree) saveStranded(stranded edits) (saved []Conflict, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("save the edits of the former directory as conflicts: %w", err)
 	}
-	t.logger.Warn("edits in the former directory were not committed, and are saved as conflicts: see `gatesync conflicts`", "count", len(saved))
+	t.logger.Warn("uncommitted edits of the former directory are saved as conflicts: see `gatesync conflicts`", "count", len(saved))
 	return saved, nil
 }
 
