@@ -123,6 +123,10 @@ func (l *Loop) sharedJoinSettled() bool {
 func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool {
 	l.saveOverwritten(w, s)
 	l.location.restores.expire(l.now)
+	if w.assumed() && len(w.news.chain) > 1 && s.ancestor.Entry.Absent() && s.committed.Entry.Absent() {
+		l.lookNow(w) // an earlier steward may have placed the file, and not removed it again
+		return true
+	}
 	if v == manifest.Nothing || v == manifest.Agree {
 		w.noDoubt()
 		return false
