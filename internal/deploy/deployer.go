@@ -86,6 +86,7 @@ type Deployer struct {
 	// These belong to the goroutine that has the turn.
 	attachBy time.Time // until then the command line may not have taken the lock yet
 	begun    string    // the id of the last deployment that this process has opened
+	watched  string    // the id of the last one whose directory it has seen
 	putBack  map[manifest.Path]bool
 	read     reading // of the commit that is running
 

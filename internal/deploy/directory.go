@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -13,8 +14,8 @@ import (
 var (
 	errOtherDirectory = errors.New("the tree has another directory than when the deployment began, " +
 		"after a failover, a move or a replacement: deploy again")
-	errEmptied = errors.New("the daemon was restarted during the deployment, and the tree is empty now: " +
-		"deploy again, also if it is to be empty")
+	errEmptied = errors.New("the daemon was restarted during the deployment, and the tree has lost all its files: " +
+		"deploy again, also if that was meant")
 )
 
 // displaced reports whether the tree's directory has a newer generation than a deployment. The record
@@ -49,20 +50,17 @@ func (d *Deployer) checkRead(ctx context.Context, r Record, edits []Edit, base m
 	switch {
 	case d.displaced(r):
 		return errOtherDirectory
-	case r.Phase == Open && r.ID != d.begun && empties(edits, base.Manifest):
+	case r.Phase == Open && r.ID != d.begun && !r.Emptied && removesAll(edits, base.Manifest):
 		return errEmptied
 	}
 	return nil
 }
 
-// empties reports whether edits leave no file of a tree that had some.
-func empties(edits []Edit, base *manifest.Manifest) bool {
+// removesAll reports whether edits remove each file of a tree that had some.
+func removesAll(edits []Edit, base *manifest.Manifest) bool {
 	gone := map[manifest.Path]bool{}
 	for _, e := range edits {
-		if e.Disk.IsLeaf() || e.Problem != "" {
-			return false
-		}
-		gone[e.Path] = true
+		gone[e.Path] = !e.Disk.IsLeaf() && e.Problem == ""
 	}
 	had, left := false, false
 	base.All(func(p manifest.Path, n manifest.Node) bool {
@@ -70,6 +68,25 @@ func empties(edits []Edit, base *manifest.Manifest) bool {
 		return !left
 	})
 	return had && !left
+}
+
+// watchEmpty records when the programs of a deployment empty the directory. It aborts the deployment if
+// that has happened while the daemon was stopped, because a volume may have been wiped.
+func (d *Deployer) watchEmpty(r Record) error {
+	o := d.cfg.Owner.Opening()
+	dir, err := vfs.Pass(o.Mount, "list", func() (vfs.DirProbe, error) { return vfs.ProbeDir(o.Path, 3) }, nil)
+	if err != nil {
+		return nil // the generation covers a directory that is missing
+	}
+	empty := !slices.ContainsFunc(dir.Names, func(name string) bool { return name != manifest.MarkerDir && name != "lost+found" })
+	if empty && !r.Empty && r.ID != d.begun && r.ID != d.watched {
+		return d.startAbort(r, errEmptied.Error())
+	}
+	if d.watched = r.ID; empty == r.Empty {
+		return nil
+	}
+	r.Empty, r.Emptied = empty, true
+	return d.gate().SaveDeployment(&r)
 }
 
 // requireRoot accepts another directory in the place of the root, if it is on the deployment's file system.

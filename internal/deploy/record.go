@@ -31,6 +31,9 @@ type Record struct {
 	Device uint64 `json:"device"`
 	// Generation is that of the directory to which the deployment writes.
 	Generation uint64 `json:"generation,omitempty"`
+	// Empty is true if the daemon has last seen the directory without entries, and Emptied if it ever has.
+	Empty   bool `json:"empty,omitempty"`
+	Emptied bool `json:"emptied,omitempty"`
 	// Unread lists the paths that were busy or unreadable at the beginning.
 	Unread []manifest.Path `json:"unread,omitempty"`
 	// Revision has all changes of a deployment that is committed.

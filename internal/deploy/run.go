@@ -113,7 +113,7 @@ func (d *Deployer) watch(r Record) error {
 	case now.After(d.attachBy):
 		return d.startAbort(r, whyAbandoned)
 	}
-	return nil
+	return d.watchEmpty(r)
 }
 
 // findOutcome continues a commit that was interrupted. It has succeeded if the log has all its changes.
