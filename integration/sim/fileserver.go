@@ -18,7 +18,7 @@ func SwitchOptions(seed uint64) Options {
 		o.Standby.Return = 3 * time.Second
 	}
 	o.Outages, o.Chaos = 1+rng.IntN(4), 45*time.Second
-	o.Unmounts, o.Removals, o.Absence = 0, 0, seed%5 == 0
+	o.Unmounts, o.Removals, o.absence = 0, 0, seed%5 == 0
 	return o
 }
 
@@ -70,7 +70,7 @@ func (m *mount) beginOutage(w *world, nodes []*node, left int) (length time.Dura
 	if w.chance(0.7) {
 		length += w.some(4 * w.opt.Standby.After)
 	}
-	absence := all && w.opt.Absence && length > w.opt.Standby.After
+	absence := all && w.opt.absence && length > w.opt.Standby.After
 	if absence {
 		n := nodes[w.rng.IntN(len(nodes))]
 		n.crash(false)

@@ -45,10 +45,10 @@ type Options struct {
 
 	Mounted int // how many of the first nodes share a mount
 
-	Overlaps bool           // operations on a tree take time, and operators request further ones
+	overlaps bool           // operations on a tree take time, and operators request further ones
 	Standby  standby.Policy // of the nodes on the mount; zero: they keep no standby copy
 	Outages  int            // of the file server, one after another
-	Absence  bool           // a node is off during each long outage of all nodes
+	absence  bool           // a node is off during each long outage of all nodes
 
 	Mishaps   float64              // probability of a crash between two steps of a task
 	Leaseless float64              // share of nodes whose file system has no leases

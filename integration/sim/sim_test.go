@@ -31,7 +31,7 @@ func TestPromise_Converge_SimulatedMount(t *testing.T) { simulate(t, MountedOpti
 func TestPromise_Converge_SimulatedSwitch(t *testing.T) { simulate(t, SwitchOptions, 100) }
 
 // TestPromise_Converge_SimulatedSupervisor adds slow moves and changes of settings. None delays a failover or loses a write.
-func TestPromise_Converge_SimulatedSupervisor(t *testing.T) { simulate(t, SupervisorOptions, 50) }
+func TestPromise_Converge_SimulatedSupervisor(t *testing.T) { simulate(t, supervisorOptions, 50) }
 
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
 // No node ever places a change that was not released to it, a bad change stays in the step in which

@@ -7,10 +7,10 @@ import (
 	"github.com/gatesync/gatesync/internal/relocate"
 )
 
-// SupervisorOptions returns SwitchOptions in which operations take time, and operators request more of them.
-func SupervisorOptions(seed uint64) Options {
+// supervisorOptions returns SwitchOptions in which operations take time, and operators request more of them.
+func supervisorOptions(seed uint64) Options {
 	o := SwitchOptions(seed)
-	o.Overlaps = true
+	o.overlaps = true
 	return o
 }
 
@@ -59,7 +59,7 @@ func (n *node) decideTurns(s *supervisor) {
 			if n.endTurn(s, d.ID, func() {}); d.Kind == operation.Reconfigure && n.alive {
 				n.request(r)
 			}
-		case n.w.opt.Overlaps && r.takes > 0:
+		case n.w.opt.overlaps && r.takes > 0:
 			n.w.trace("node %d: %s begins", n.index, d.Kind)
 			n.w.after(n.w.some(r.takes), func() { n.endTurn(s, d.ID, r.effect) })
 		default:
