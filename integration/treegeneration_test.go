@@ -26,8 +26,8 @@ func TestDeployInADirectoryThatWasReplacedDuringARestart(t *testing.T) {
 		n.kill()
 		replace()
 		n.start()
-		expectAnswer(t, n.ask("deploy", "commit"), 1, "deploy again")
 		n.waitDeployEnd()
+		expectAnswer(t, n.ask("deploy", "commit"), 1, "deploy again")
 		n.waits()
 		expectFiles(t, map[string]string{"api/a.xml": "1"}, n, other)
 	}
@@ -38,6 +38,15 @@ func TestDeployInADirectoryThatWasReplacedDuringARestart(t *testing.T) {
 	write(t, n.tree, "api/a.xml", "2")
 	n.must("deploy", "commit")
 	expectFiles(t, map[string]string{"api/a.xml": "2"}, n, other)
+
+	n.must("deploy", "begin") // so is its own removal of all files before a restart
+	remove(t, n.tree, "api")
+	(&site{node: n}).await("sees the empty tree", func(t nodestatus.TreeStatus) bool { return t.Release.Hold.Deployment.Empty })
+	n.kill()
+	n.start()
+	write(t, n.tree, "b.xml", "3")
+	n.must("deploy", "commit")
+	expectFiles(t, map[string]string{"b.xml": "3"}, n, other)
 }
 
 func TestOfflineCommandsDuringADeployment(t *testing.T) {
@@ -135,4 +144,16 @@ func TestASwitchOfARunningWSO2GatewayIsAnnounced(t *testing.T) {
 	expect(true)
 	n.must("config", "set", "trees.server.hooks.switch", "true {dir}")
 	expect(false)
+}
+
+func TestAFailoverThatFailsLetsAMoveFinish(t *testing.T) {
+	t.Parallel()
+	_, sites := newSites(t, 1, 0)
+	s := sites[0]
+	write(t, s.home, "switch", `case $1 in */copy) exit 1;; esac; sleep 7; ln -sfT "$1" `+s.tree)
+	s.must("config", "set", "trees.server.hooks.switch", "sh "+s.home+"/switch {dir}")
+	s.loseMount()
+	s.waitForStatus(time.Minute, "cannot switch to the copy")
+	s.must("move", s.newDirectory())
+	expectFiles(t, map[string]string{"base.xml": "base"}, s.node)
 }

@@ -65,7 +65,7 @@ func TestRootLooksAreCounted(t *testing.T) {
 		found := false
 		looks.begin() // under way when the caller comes, so it may have seen an older state
 		returned := make(chan error, 1)
-		go func() { returned <- looks.wait(t.Context(), looks.count()+1, func() bool { return found }) }()
+		go func() { returned <- looks.wait(t.Context(), nil, looks.count()+1, func() bool { return found }) }()
 		synctest.Wait()
 		looks.end()
 		synctest.Wait()

@@ -47,11 +47,11 @@ func Decide(first, second Kind) Verdict {
 		// Columns: Reconfigure, Remove, Move, Rescue, Failover, Copy, Begin, Finish, Hold.
 		Reconfigure: {wait, wait, wait, cancel, cancel, wait, wait, wait, wait},
 		Remove:      {wait, wait, refuse, refuse, cancel, refuse, refuse, refuse, refuse},
-		Move:        {wait, refuse, wait, wait, cancel, wait, wait, wait, wait},
+		Move:        {wait, refuse, wait, cancel, cancel, wait, wait, wait, wait},
 		Rescue:      {wait, refuse, wait, wait, cancel, wait, wait, wait, wait},
 		Failover:    {wait, wait, wait, wait, wait, wait, wait, wait, wait},
 		Copy:        {cancel, cancel, cancel, cancel, cancel, wait, cancel, run, run},
-		Begin:       {wait, refuse, wait, wait, cancel, wait, wait, run, wait},
+		Begin:       {wait, refuse, wait, cancel, cancel, wait, wait, run, wait},
 		Finish:      {wait, wait, wait, wait, cancel, run, wait, run, run},
 		Hold:        {wait, wait, wait, wait, cancel, run, wait, run, wait},
 

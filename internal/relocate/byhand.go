@@ -13,8 +13,10 @@ import (
 // Strayed reports whether an operator or another program has switched the gateway's path between the
 // mount and the standby copy. The next opening of the tree follows that. It touches no file server.
 func (m *Mover) Strayed() bool {
-	_, strayed := m.journal.get().switchedByHand(m.owner.Settings())
-	return strayed
+	before := m.journal.get()
+	_, strayed := before.switchedByHand(m.owner.Settings())
+	after := m.journal.get() // a move may have switched the path meanwhile
+	return strayed && after.Switch == nil && after.Since.Equal(before.Since)
 }
 
 // switchedByHand describes that switch, and reports whether there was one.

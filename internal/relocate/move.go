@@ -45,7 +45,8 @@ func (m *Mover) Move(ctx context.Context, o Options) (Result, error) {
 	if !o.Immediate {
 		m.checkRoot(ctx)
 	}
-	kind, since := o.Kind(m.rootLost()), m.journal.get().Since
+	t := m.owner.Current() // one that is being reopened has no root either
+	kind, since := o.Kind(m.rootLost() && !t.Syncer.Closed()), m.journal.get().Since
 	turn, end, err := m.owner.Admit(ctx, kind)
 	if err != nil {
 		return Result{}, err

@@ -85,7 +85,7 @@ func (o Options) Kind(lost bool) operation.Kind {
 		return operation.Copy
 	case o.Immediate:
 		return operation.Failover
-	case lost:
+	case lost && !o.DryRun:
 		return operation.Rescue
 	}
 	return operation.Move

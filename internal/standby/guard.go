@@ -37,6 +37,7 @@ type TreeFacts struct {
 	HasFiles  bool              // the cluster has entries in it
 	Rejected  bool              // its directory is held as unknown or emptied
 	Deploying bool              // `gatesync deploy` is changing it
+	Moving    bool              // `gatesync move` is running
 }
 
 // Status describes a Guard at one moment.
@@ -167,6 +168,7 @@ func (g *Guard) step(ctx context.Context) {
 	}
 	switch {
 	case g.job != nil:
+	case action == Switch && tree.Moving && g.trouble[switchJob] != "": // it would cancel the remedy, and fail again
 	case action == Switch:
 		g.startSwitch(ctx, in.Health)
 	case action == Return:

@@ -138,9 +138,9 @@ func (g *Group) Configure(cfg config.Config) {
 	g.node.Trees.Want(cfg.Trees)
 	for _, p := range g.all {
 		switch t, kept := find(cfg, p.name); {
-		case p.retired():
 		case !kept:
 			p.retire(removed)
+		case p.retired():
 		case t.Path != p.path:
 			p.retire(otherPath)
 		default:

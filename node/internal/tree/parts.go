@@ -177,7 +177,12 @@ func (p *parts) close(why departure) {
 
 // Admit implements operation.Admitter.
 func (p *parts) Admit(ctx context.Context, k operation.Kind) (context.Context, func(), error) {
-	return p.owner.Admit(ctx, k)
+	ctx, end, err := p.owner.Admit(ctx, k)
+	if err == nil && p.retired() && k != operation.Failover && k != operation.Finish { // it was queued before the removal
+		end()
+		return nil, nil, &operation.RefusedError{By: operation.Remove}
+	}
+	return ctx, end, err
 }
 
 // Reopen implements relocate.Owner.
@@ -263,5 +268,7 @@ func (p *parts) Facts() (f standby.TreeFacts) {
 	_, f.Rejected = t.Syncer.Worktree().Root().State()
 	r := t.Release.Deployment()
 	f.Deploying = r != nil && r.Phase != deploy.Aborting
+	running := p.owner.current()
+	f.Moving = running == operation.Move || running == operation.Rescue
 	return f
 }

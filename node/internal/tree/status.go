@@ -4,6 +4,7 @@ import (
 	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/node/status"
+	"github.com/gatesync/gatesync/syncer"
 )
 
 // AddStatus adds what the supervisors know to the trees of a status.
@@ -15,7 +16,7 @@ func (g *Group) AddStatus(s *status.Status) {
 			continue
 		}
 		t.Operation, t.SwitchRisk = p.owner.current().String(), standby.SwitchRisk(p.Settings())
-		if p.owner.state() == operation.Held {
+		if p.owner.state() == operation.Held && t.Storage != syncer.StorageLocal {
 			t.HoldSharedWith = p.sharedWith()
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -67,6 +68,7 @@ type supervisor struct {
 	leaving    context.Context
 	leave      context.CancelFunc
 	done       chan struct{}
+	hurried    atomic.Bool // see interrupt
 
 	// These belong to the goroutine of run.
 	own     *turn // its request to reconfigure or remove the tree, or nil
@@ -135,7 +137,12 @@ func (s *supervisor) state() operation.Kind {
 	return opened.state()
 }
 
-func (s *supervisor) hurry() { s.driver.hurry() }
+// interrupt ends calls that wait in a failed mount. The opening keeps its short timeouts, so another one has to follow.
+func (s *supervisor) interrupt() {
+	s.driver.hurry()
+	s.hurried.Store(true)
+	s.wake.Send()
+}
 
 // await waits until the tree runs with the settings that it is to have, or has been closed for good. It
 // does not wait for the first opening at the start of the node, unless the settings have changed since.
@@ -193,7 +200,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	var tending sync.WaitGroup
 	defer func() {
 		cancel()
-		s.hurry()
+		s.driver.hurry()
 		s.endOwn()
 		s.stop()
 		tending.Wait()
@@ -240,7 +247,7 @@ func (s *supervisor) step(ctx context.Context) (ended bool, err error) {
 	return ctx.Err() != nil, nil
 }
 
-// tune applies the keys that are live, and reports whether others have changed, too.
+// tune applies the keys that are live, and reports whether the tree needs a new opening.
 func (s *supervisor) tune() (outdated bool) {
 	s.mu.Lock()
 	now, wanted := s.inForce, s.wanted
@@ -253,7 +260,7 @@ func (s *supervisor) tune() (outdated bool) {
 		s.note(now, s.opened, s.failure)
 		s.progress.Send()
 	}
-	return needsReopening(now, wanted)
+	return s.opened == nil || s.hurried.Load() || needsReopening(now, wanted)
 }
 
 // followSettings requests the turn that the newest settings need.
@@ -262,7 +269,7 @@ func (s *supervisor) followSettings(ctx context.Context) {
 	case s.own != nil || s.retry != nil:
 	case s.leaving.Err() != nil:
 		s.own = s.request(ctx, operation.Remove)
-	case s.opened == nil || outdated:
+	case outdated:
 		s.own = s.request(ctx, operation.Reconfigure)
 	}
 }
@@ -277,7 +284,7 @@ func (s *supervisor) takeOwnTurn(ctx context.Context, refusal error) (ended bool
 		if ended = s.shut(ctx, r) == nil; ended {
 			s.note(s.Settings(), nil, nil)
 		}
-	default:
+	case s.tune():
 		if failure := s.reopen(ctx, r); s.mustOpen && s.leaving.Err() == nil {
 			err = failure
 		}
@@ -361,7 +368,7 @@ func (s *supervisor) open(ctx context.Context, k operation.Kind) error {
 	}
 	s.mu.Unlock()
 	var opened openTree
-	if err == nil {
+	if s.hurried.Store(false); err == nil {
 		opened, err = s.driver.open(ctx, settings)
 	}
 	defer s.progress.Send()
@@ -397,7 +404,7 @@ func (s *supervisor) closeTree() error {
 		return nil
 	}
 	s.stopRun()
-	s.hurry()
+	s.driver.hurry()
 	err := <-s.ran
 	s.ran = nil
 	return err

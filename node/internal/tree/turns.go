@@ -13,7 +13,7 @@ import (
 type turns struct {
 	tree interface {
 		state() operation.Kind
-		hurry()
+		interrupt()
 	}
 	open sync.WaitGroup // the turns that have not ended
 
@@ -68,8 +68,8 @@ func (t *turns) decide() {
 			r.decided <- &operation.RefusedError{By: d.By}
 		default:
 			r.cancel(&operation.CanceledError{By: d.By})
-			if d.By == operation.Failover && d.Kind != operation.Copy { // it may wait in the failed mount
-				t.tree.hurry()
+			if d.By.Urgent() && d.Kind != operation.Copy { // it may wait in the failed mount
+				t.tree.interrupt()
 			}
 		}
 	}
