@@ -10,7 +10,7 @@ import (
 )
 
 func TestAHungMountIsNoReasonForARestart(t *testing.T) {
-	var n Node
+	var n process
 	for _, name := range []string{"tree conf", "tree conf: scans", "summaries of the trees", "share", "targets: dmz", "members"} {
 		ctx, done := n.loops.Watch(context.Background(), name)
 		defer done()
