@@ -106,6 +106,9 @@ func (g *Guard) Status() Status {
 	if active := onCopy(at, s.Dir); active != s.Active { // the tree has moved since that step
 		s = Status{Dir: s.Dir, Active: active, Complete: true}
 	}
+	if s.Active && at.Directory != relocate.Resolve(s.Dir) { // the setting has changed since the switch
+		s.Dir = at.Directory
+	}
 	if s.Active {
 		s.Complete, s.Current, s.Since, s.Mount = true, true, at.Since, at.Previous
 		s.Why, s.Returns = cmp.Or(at.Why, "a command has moved the tree"), at.Standby && t.StandbyReturn > 0
@@ -158,8 +161,8 @@ func (g *Guard) step(ctx context.Context) {
 		return
 	}
 	policy := Policy{After: t.StandbyDelay(), Return: t.StandbyReturn.Std()}
-	if !at.Standby {
-		policy.Return = 0 // what a command has moved stays
+	if !at.Standby || tree.Deploying {
+		policy.Return = 0 // what a command has moved stays, and a refused return would be repeated late
 	}
 	var action Action
 	g.state, action = g.state.Next(policy, in)

@@ -42,7 +42,8 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 	if err != nil {
 		return s, false, errors.Join(fmt.Errorf("nothing was changed: %w", err), config.Restore(a.dataDir, text))
 	}
-	if slices.ContainsFunc(changed, func(key string) bool { return isTreeKey(key, ".standby", ".preset", ".hooks.switch", ".hooks.apply") }) {
+	ofSwitch := func(key string) bool { return isTreeKey(key, ".standby", ".preset", ".hooks.switch", ".hooks.apply") }
+	if len(left) == 0 && slices.ContainsFunc(changed, ofSwitch) {
 		a.warnOfStandby()
 	}
 	for _, t := range left { // the daemon may be stopped, or be restarted below
