@@ -157,3 +157,41 @@ func TestAFailoverThatFailsLetsAMoveFinish(t *testing.T) {
 	s.must("move", s.newDirectory())
 	expectFiles(t, map[string]string{"base.xml": "base"}, s.node)
 }
+
+func TestDeployWhenTheMountIsLostDuringItsCheck(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"with a copy": "standby copy", "without one": "directory is missing"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, sites := newSites(t, 1, 0)
+			s, script := sites[0], "cd "+sites[0].home+"; rm armed || exit 0; mv mount-* lost; "
+			if name == "with a copy" {
+				script += "sleep 100"
+			} else {
+				s.must("config", "unset", "trees.server.standby_after")
+				s.must("config", "unset", "trees.server.standby")
+			}
+			s.must("config", "set", "trees.server.hooks.check", "sh -c '"+script+"' {dir}")
+			s.must("deploy", "begin")
+			write(t, s.tree, "base.xml", "new")
+			write(t, s.home, "armed", "")
+			a := s.ask("deploy", "commit", "--timeout", "4m")
+			if said := a.stdout + a.stderr; a.code == 0 || !strings.Contains(said, want) || strings.Contains(said, "within 4m") {
+				t.Errorf("got %+v, want an early failure with %q", a, want)
+			}
+		})
+	}
+}
+
+func TestDeployIsAbortedWhenAnotherNodeTakesItsDirectory(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	n, other := c.nodes[0], c.join()
+	write(t, n.tree, "a.xml", "1")
+	n.waits()
+	n.must("deploy", "begin")
+	write(t, n.tree, "a.xml", "half a release")
+	other.must("config", "set", "trees.server.path", n.tree)
+	n.waitDeployEnd()
+	expectAnswer(t, n.ask("deploy", "commit"), 1, "shared with gw2")
+}

@@ -66,6 +66,8 @@ type Owner interface {
 	Opening() Opening
 	// Generation returns the generation of the tree's directory. With an error, that is not stored yet.
 	Generation() (uint64, error)
+	// SharedWith names the other nodes that have the directory. It returns "" for none.
+	SharedWith(context.Context) string
 }
 
 // Config holds the settings and dependencies of a Deployer.
@@ -314,9 +316,9 @@ func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res 
 		}
 		switch res, err = propose(ctx, r, changes); {
 		case errors.Is(err, cluster.ErrNotCommitted):
-			return res, err
+			return res, cluster.NotCommitted(operation.Explain(ctx, err))
 		case err != nil:
-			return res, fmt.Errorf("it is not known whether this was committed; check with `gatesync log --limit 1`: %w", err)
+			return res, fmt.Errorf("it is not known whether this was committed; check with `gatesync log --limit 1`: %w", operation.Explain(ctx, err))
 		case len(res.Refused) > 0:
 			return res, fmt.Errorf("nothing was committed: %w", refusal(res.Refused))
 		}

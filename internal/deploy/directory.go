@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -18,22 +19,25 @@ var (
 		"deploy again, also if that was meant")
 )
 
-// displaced reports whether the tree's directory has a newer generation than a deployment. The record
-// of an older version has none, and belongs to the first.
-func (d *Deployer) displaced(r Record) bool {
-	now, _ := d.cfg.Owner.Generation() // the comparison does not need it stored
-	return now != max(r.Generation, 1)
+// displaced returns an error if the tree's directory has a newer generation than a deployment, or is no
+// longer this node's alone. The record of an older version has no generation, and belongs to the first.
+func (d *Deployer) displaced(ctx context.Context, r Record) error {
+	if now, _ := d.cfg.Owner.Generation(); now != max(r.Generation, 1) { // the comparison does not need it stored
+		return errOtherDirectory
+	}
+	if others := d.cfg.Owner.SharedWith(ctx); others != "" {
+		return fmt.Errorf("the directory is now shared with %s, which may have replicated a part of the deployment: "+
+			"check `gatesync log`, and use `gatesync publish`", others)
+	}
+	return nil
 }
 
 // requireOwnRoot returns an error unless the directory is the deployment's. One that its programs have
 // swapped in is accepted, and r gets its generation.
 func (d *Deployer) requireOwnRoot(ctx context.Context, r *Record) (err error) {
 	lost := d.tree().RequireRoot(ctx, false, false)
-	switch {
-	case d.displaced(*r):
-		return errOtherDirectory
-	case lost == nil:
-		return nil
+	if err := d.displaced(ctx, *r); err != nil || lost == nil {
+		return err
 	}
 	if err := d.requireRoot(ctx, *r, false); err != nil {
 		return err
@@ -47,13 +51,10 @@ func (d *Deployer) checkRead(ctx context.Context, r Record, edits []Edit, base m
 	if err := d.tree().RequireRoot(ctx, false, false); err != nil {
 		return err
 	}
-	switch {
-	case d.displaced(r):
-		return errOtherDirectory
-	case r.Phase == Open && r.ID != d.begun && !r.Emptied && removesAll(edits, base.Manifest):
+	if r.Phase == Open && r.ID != d.begun && !r.Emptied && removesAll(edits, base.Manifest) {
 		return errEmptied
 	}
-	return nil
+	return d.displaced(ctx, r)
 }
 
 // removesAll reports whether edits remove each file of a tree that had some.

@@ -91,7 +91,7 @@ func (d *Deployer) noteObstacle(ctx context.Context, err error) {
 func (d *Deployer) advance(ctx context.Context, r Record) error {
 	switch r.Phase {
 	case Open:
-		return d.watch(r)
+		return d.watch(ctx, r)
 	case Committing:
 		return d.findOutcome(ctx, r)
 	case Committed:
@@ -101,10 +101,11 @@ func (d *Deployer) advance(ctx context.Context, r Record) error {
 }
 
 // watch aborts a deployment whose directory is gone, whose time is over, or whose programs have all ended.
-func (d *Deployer) watch(r Record) error {
+func (d *Deployer) watch(ctx context.Context, r Record) error {
+	if why := d.displaced(ctx, r); why != nil && ctx.Err() == nil {
+		return d.startAbort(r, why.Error())
+	}
 	switch now := time.Now(); {
-	case d.displaced(r):
-		return d.startAbort(r, errOtherDirectory.Error())
 	case now.After(r.Deadline):
 		return d.startAbort(r, whyTimeout)
 	case !r.Attached:

@@ -62,6 +62,7 @@ func (n *restarted) Edits(context.Context, manifest.View) ([]Edit, error) {
 func (n *restarted) CaughtUp() bool                                { return true }
 func (n *restarted) Sees(context.Context, manifest.Revision) bool  { return true }
 func (n *restarted) RequireRoot(context.Context, bool, bool) error { return nil }
+func (n *restarted) SharedWith(context.Context) string             { return "" }
 func (n *restarted) Opening() Opening                              { return Opening{Path: n.dir, Gate: n, Tree: n} }
 func (n *restarted) Generation() (uint64, error)                   { return 1, nil }
 func (n *restarted) Resume(context.Context) error                  { n.note("resume"); return nil }

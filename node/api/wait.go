@@ -229,10 +229,8 @@ func (s *localService) waitOne(ctx context.Context, id cluster.NodeID, rev manif
 }
 
 func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, rev manifest.Revision) ([]*pb.TreeState, error) {
-	for _, t := range s.treesOf(id) {
-		if t.GetUnfit() && t.GetHeld() > 0 {
-			return nil, errHeld
-		}
+	if slices.ContainsFunc(s.treesOf(id), rootLost) {
+		return nil, errHeld
 	}
 	if id == s.cfg.Self {
 		if _, err := s.cfg.WaitApplied(ctx, rev); err != nil {

@@ -35,7 +35,7 @@ func (s service) HoldTree(ctx context.Context, req *pb.HoldTreeRequest) (*pb.Hol
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	defer end()
-	if others := p.sharedWith(); others != "" && !req.GetEnd() && !p.alone(ctx) {
+	if others := p.SharedWith(ctx); others != "" && !req.GetEnd() {
 		return nil, status.Errorf(codes.FailedPrecondition, "tree %s cannot be held, because its directory is shared with %s, "+
 			"whose writes reach this gateway at once: `gatesync drain` takes the gateway out of the load balancer, "+
 			"and `gatesync move DIR` gives it a directory of its own", p.name, others)
@@ -44,14 +44,21 @@ func (s service) HoldTree(ctx context.Context, req *pb.HoldTreeRequest) (*pb.Hol
 	return res, operation.Explain(ctx, err)
 }
 
-// alone reports whether the tree knows that no other node has its directory. The log learns of a failover only with a quorum.
-func (p *parts) alone(ctx context.Context) bool {
-	st, err := p.Current().Syncer.Status(ctx)
-	return err == nil && st.Loop.RootLost == "" && !st.Location.Unknown && st.Location.Mount == ""
+// SharedWith implements deploy.Owner. The tree's own knowledge goes first, because the log learns of a
+// failover only with a quorum.
+func (p *parts) SharedWith(ctx context.Context) string {
+	others := p.reportedSharers()
+	if others == "" {
+		return ""
+	}
+	if st, err := p.Current().Syncer.Status(ctx); err == nil && st.Loop.RootLost == "" && !st.Location.Unknown && st.Location.Mount == "" {
+		return ""
+	}
+	return others
 }
 
-// sharedWith names the other members that have the tree's directory, as far as the log knows. It returns "" for none.
-func (p *parts) sharedWith() string {
+// reportedSharers names the other members that have the tree's directory, as far as the log knows. It returns "" for none.
+func (p *parts) reportedSharers() string {
 	self, shares := p.node.File.Node, p.Shares()
 	mount, _ := shares.MountOf(self)
 	others := slices.Clone(mount.Members)

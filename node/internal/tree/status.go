@@ -17,7 +17,7 @@ func (g *Group) AddStatus(s *status.Status) {
 		}
 		t.Operation, t.SwitchRisk = p.owner.current().String(), standby.SwitchRisk(p.Settings())
 		if p.owner.state() == operation.Held && t.Storage != syncer.StorageLocal {
-			t.HoldSharedWith = p.sharedWith()
+			t.HoldSharedWith = p.reportedSharers()
 		}
 	}
 }
