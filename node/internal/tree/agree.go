@@ -45,7 +45,8 @@ func (n *Node) agree(ctx context.Context, name string) (datadir.TreeFile, error)
 		if err != nil {
 			if mine.Returned && n.Members.LogRead() && !said {
 				said = true
-				n.Logger.Warn("the recovered cluster does not know a tree of this node, which leaves it alone: to have it again, add it to gatesync.yaml of another member first", "tree", name)
+				n.Logger.Warn("the recovered cluster does not know a tree of this node, which leaves it alone: "+
+					"to have it again, add it to gatesync.yaml of another member first", "tree", name)
 			}
 			n.Logger.Debug("cannot add the tree to the cluster yet", "tree", name, "err", err)
 			select {
