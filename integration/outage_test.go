@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -137,5 +138,56 @@ func TestCopyKeepsTheIgnoredFilesThatTheMountHasLost(t *testing.T) {
 	})
 	if err := checkFile(standby, unpackedApp, "unpacked\n"); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestFileThatIsNoLongerIgnoredIsNotTakenForABackup(t *testing.T) {
+	t.Parallel()
+	for name, failover := range map[string]bool{"gw1 is off": false, "gw1 is on its copy": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := standbyCluster(t, 3)
+			first, n := c.nodes[0], c.nodes[1]
+			n.must("rules", "set", "ignore+=*.dat")
+			for _, n := range c.nodes {
+				n.waits()
+			}
+			paths, old := []string{"k.dat", "dir.dat/k.xml"}, time.Now().Add(-time.Hour)
+			for _, p := range paths {
+				write(t, n.tree, p, "keep\n")
+				if err := os.Chtimes(filepath.Join(n.tree, p), old, old); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if failover {
+				for _, other := range c.nodes[1:] {
+					other.term()
+				}
+				rename(t, c.dir, "export", "away")
+				first.waitForFile("api/a.xml", "first\n")
+				rename(t, c.dir, "away", "export")
+				for _, p := range paths { // or gw1 proposes them from its copy
+					if err := os.RemoveAll(filepath.Join(first.tree, p)); err != nil {
+						t.Fatal(err)
+					}
+				}
+				for _, other := range c.nodes[1:] {
+					other.start()
+				}
+				n.waitForStatus(time.Minute, "copy is current")
+			} else {
+				first.term()
+			}
+			n.must("rules", "set", "ignore-=*.dat")
+			n.must("rules", "set", "ignore+=*.other") // the tree opens again before it has read the files
+			for _, p := range paths {
+				eventually(t, time.Minute, p+" is committed", func() error {
+					if !strings.Contains(n.must("log", "--paths"), p) {
+						return fs.ErrNotExist
+					}
+					return checkFile(n.tree, p, "keep\n")
+				})
+			}
+		})
 	}
 }

@@ -338,7 +338,7 @@ type Rescan struct{}
 type Joined struct{}
 
 // Opened asks to save that all edits from the time when the tree took none are held.
-// Not answered.
+// It also ends State.EarlierRules. Not answered.
 type Opened struct{}
 
 // Started says that the differences from the start of this run are gone (Config.ClusterWins).

@@ -77,6 +77,7 @@ type Loop struct {
 	root     rootState
 	location location
 	gap      watchGap
+	earlier  earlierRules
 
 	// The paths that may differ.
 	works             *workMap
@@ -114,7 +115,7 @@ func New(cfg Config, st State) *Loop {
 		steps: newStepQueue(works, cfg.BigFile), groups: newGroupWaits(cfg.Settle, timers),
 		notes: newNoteMap(st.Notes), rulings: map[manifest.Path]Verb{}, deletions: newDeletionGuard(),
 		refusals: refusals{seen: map[manifest.Path]*Observation{}}, repairs: newRepairs(),
-		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed},
+		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed}, earlier: earlierRules{all: st.EarlierRules},
 	}
 	if l.anc == nil {
 		l.anc = NewAncestorMap()
@@ -150,7 +151,7 @@ func (l *Loop) Handle(now time.Time, ev Event) []Effect {
 		// A join and some holds end when everything is decided. These steps note what stays
 		// held, and may make further paths due for a look.
 		l.endJoining()
-		if l.mayAct() && l.readOnly.end(l.works) {
+		if l.mayAct() && (l.readOnly.end(l.works) || l.endEarlierRules()) {
 			l.emit(Opened{})
 		}
 		if l.root.endStart(l.works, l.anc, l.rulings) {

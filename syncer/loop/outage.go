@@ -1,6 +1,11 @@
 package loop
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // This file keeps the old files of a file server that has failed from counting as edits
 // (docs/decisions/shared-directories.md, under "The standby copy").
@@ -27,6 +32,33 @@ func (g *watchGap) begin(at LocationChanged) {
 
 func (g *watchGap) agreed(a Ancestor) { g.newest = max(g.newest, a.Stamp.CTime) }
 
+// earlierRulesPeriod is how long the earlier rules are kept at least, because a node that has left
+// a file to the steward may become the steward.
+const earlierRulesPeriod = time.Minute
+
+// earlierRules explains old files that the log lacks because they were ignored until recently.
+type earlierRules struct {
+	all   []*manifest.Ignore // State.EarlierRules
+	since time.Time          // when this run could first decide paths
+}
+
+func (r *earlierRules) ignored(p manifest.Path, e manifest.Entry) bool {
+	return slices.ContainsFunc(r.all, func(rules *manifest.Ignore) bool { return rules.Match(p, e.IsDir()) })
+}
+
+// endEarlierRules forgets the earlier rules once all paths are decided, and reports whether it did.
+func (l *Loop) endEarlierRules() bool {
+	r := &l.earlier
+	if r.since.IsZero() {
+		r.since = l.now
+	}
+	if len(r.all) == 0 || l.now.Sub(r.since) < earlierRulesPeriod || l.gap.open || l.works.len() > 0 || l.readOnly.closed() {
+		return false
+	}
+	r.all = nil
+	return true
+}
+
 // isFromBackup reports whether a difference may be the old state of a file server that has failed.
 // Only new content with a new time is certain to be an edit.
 func (l *Loop) isFromBackup(w *work, f *pathFacts) bool {
@@ -36,6 +68,8 @@ func (l *Loop) isFromBackup(w *work, f *pathFacts) bool {
 	case !f.seen(), f.look.Ignored, f.ruling != 0, f.takenOver, l.root.joiner(), w.dirToPropose && f.committed.Entry.Absent():
 		return false
 	case f.note.Guard != "" && f.note.Entry.Same(f.disk):
+		return false
+	case f.committed.Entry.Absent() && l.earlier.ignored(w.path, f.disk):
 		return false
 	}
 	return !f.disk.IsLeaf() || l.former(w, f.disk) || f.stamp.MTime < max(l.gap.since, f.committed.Entry.MTime)

@@ -22,6 +22,8 @@ type State struct {
 	// Closed is true if the tree took no edits in the last run. Edits made then are held, even
 	// if the tree takes edits now.
 	Closed bool
+	// EarlierRules has the rules for ignored paths of the runs since the last Opened, if they have changed.
+	EarlierRules []*manifest.Ignore
 	// Followed is the revision up to which the disk has followed the log, as the last
 	// Follow said.
 	Followed manifest.Revision

@@ -37,6 +37,7 @@ const (
 	metaLost       = "lost"       // present, with joiner: the disk was known, and the records were damaged
 	metaClosed     = "closed"     // present: the tree took no edits when it was last open
 	metaRules      = "rules"      // the patterns of ignored paths when the tree was last open, as JSON
+	metaEarlier    = "earlier"    // a JSON list of earlier values of metaRules: loop.State.EarlierRules
 	metaFollowed   = "followed"   // the disk has followed every revision up to this one
 	metaMounts     = "mounts"     // present: the ancestors say which files were mounted
 )
@@ -72,6 +73,7 @@ type recordState struct {
 	// generation of the marker that the records belong to, 0 if unknown.
 	generation uint64
 	rules      []byte // see followRules, nil: not known
+	earlier    []byte // the value of metaEarlier, or nil
 }
 
 func openRecords(file string) (r *records, err error) {
@@ -142,6 +144,8 @@ func (r *records) load(bootID string) (out recordState, err error) {
 				out.state.Closed = true
 			case metaRules:
 				out.rules = bytes.Clone(v)
+			case metaEarlier:
+				out.earlier = bytes.Clone(v)
 			case metaBoot:
 				known = true
 				out.state.SameBoot = bootID != "" && string(v) == bootID
@@ -397,7 +401,7 @@ func (j Job) writeMeta(meta *sealed.Bucket) error {
 		values[metaReached] = binary.BigEndian.AppendUint64(nil, uint64(j.reached))
 	}
 	if j.Opened {
-		values[metaClosed] = nil
+		values[metaClosed], values[metaEarlier] = nil, nil
 	}
 	if j.Joined {
 		values[metaJoiner], values[metaBegun], values[metaAside], values[metaLost] = nil, nil, nil, nil

@@ -42,12 +42,12 @@ func inGitSyntax(saved []string) (patterns []string) {
 // committed files, and keeps others that it finds there aside.
 //
 // Records of an earlier version do not have the rules. They are taken to be the same.
-func (t *Tree) followRules(known recordState) error {
+func (t *Tree) followRules(known *recordState) error {
 	now, err := json.Marshal(append(t.cfg.Ignore.Patterns(), gitSyntaxMark))
 	if err != nil || bytes.Equal(now, known.rules) {
 		return err
 	}
-	forget, err := t.forgetUnignored(known)
+	forget, err := t.forgetUnignored(*known)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,46 @@ func (t *Tree) followRules(known recordState) error {
 			return err
 		}
 	}
-	return t.records.setMeta(map[string][]byte{metaRules: now})
+	if known.rules != nil {
+		if known.earlier, err = appendEarlierRules(known.earlier, known.rules); err != nil {
+			return err
+		}
+	}
+	return t.records.setMeta(map[string][]byte{metaRules: now, metaEarlier: known.earlier})
+}
+
+// maxEarlierRules bounds the list in metaEarlier.
+const maxEarlierRules = 32
+
+// appendEarlierRules adds a value of metaRules to a value of metaEarlier.
+func appendEarlierRules(earlier, rules []byte) ([]byte, error) {
+	var all []json.RawMessage
+	if earlier != nil {
+		if err := json.Unmarshal(earlier, &all); err != nil {
+			return nil, fmt.Errorf("the rules of earlier runs: %w", err)
+		}
+	}
+	all = append(all, rules)
+	return json.Marshal(all[max(0, len(all)-maxEarlierRules):])
+}
+
+// parseEarlierRules returns the rules in a value of metaEarlier.
+func parseEarlierRules(earlier []byte) (all []*manifest.Ignore, err error) {
+	if earlier == nil {
+		return nil, nil
+	}
+	var lists [][]string
+	if err := json.Unmarshal(earlier, &lists); err != nil {
+		return nil, fmt.Errorf("the rules of earlier runs: %w", err)
+	}
+	for _, patterns := range lists {
+		rules, err := manifest.NewIgnore("", inGitSyntax(patterns))
+		if err != nil {
+			return nil, fmt.Errorf("the rules of an earlier run: %w", err)
+		}
+		all = append(all, rules)
+	}
+	return all, nil
 }
 
 // forgetUnignored removes the ancestors in memory that only the rules of the last run ignore.

@@ -249,7 +249,10 @@ func (t *Tree) resume(known recordState) (out Opened, err error) {
 	if err := t.forgetIgnored(known.state); err != nil {
 		return out, err
 	}
-	if err := t.followRules(known); err != nil {
+	if err := t.followRules(&known); err != nil {
+		return out, err
+	}
+	if known.state.EarlierRules, err = parseEarlierRules(known.earlier); err != nil {
 		return out, err
 	}
 	t.reached.Store(uint64(known.state.Reached))
