@@ -71,9 +71,11 @@ type Config struct {
 	// Announce reports this node's nonce to the log even if no other node sees it. That tells the
 	// others that the nonce in a directory which this node has left is void.
 	Announce bool
-	// HasStandby is true if the tree switches to a copy when its directory fails. LeftFailed is true while
-	// it stays away from a directory that has failed. The other nodes of that directory learn both through the log.
-	HasStandby, LeftFailed bool
+	// HasStandby is true if the tree switches to a copy when its directory fails.
+	HasStandby bool
+	// LeftFailed is when the tree last left a failed directory to which it has not returned, or zero.
+	// The other nodes of that directory learn this and HasStandby through the log.
+	LeftFailed time.Time
 	// Nudge wakes programs that watch a shared tree on this machine when another
 	// node has changed a file.
 	Nudge bool

@@ -120,7 +120,7 @@ func (s mountView) decide() mountDecision {
 		n.location = unknownLocation("waiting for %s to say whether it has the same directory", s.names(open))
 	case s.storage == StorageDirect:
 		n.location = s.decideAlone(mount, on, direct)
-	case n.report != nil && said && len(mine.Sees) > 0 && !s.leftFailed(): // a failover needs no quorum
+	case n.report != nil && said && len(mine.Sees) > 0 && !failedBetween(mine.Nonce, s.nonce): // a failover needs no quorum
 		n.location = unknownLocation("waiting until the log confirms that the directory is not shared any more")
 	}
 	return n

@@ -53,19 +53,22 @@ func (m *Mover) Run(ctx context.Context) {
 	}
 }
 
-// LeftFailed reports whether the tree stays away from a directory that has failed.
-func (m *Mover) LeftFailed() bool {
+// LeftFailed returns when the tree last left a failed directory to which it has not returned, or zero.
+func (m *Mover) LeftFailed() (at time.Time) {
 	for _, p := range m.journal.get().Places {
-		if p.Failed {
-			return true
+		if p.Failed && p.Left.After(at) {
+			at = p.Left
 		}
 	}
-	return m.State().Standby // earlier versions did not record Place.Failed
+	if s := m.State(); at.IsZero() && s.Standby { // earlier versions did not record Place.Failed
+		return s.Since
+	}
+	return at
 }
 
 // saveFailed saves the edits that waited in directories that have failed.
 func (m *Mover) saveFailed(ctx context.Context) {
-	if !m.LeftFailed() {
+	if m.LeftFailed().IsZero() {
 		return
 	}
 	_, release, err := m.owner.Admit(ctx, operation.Copy)
