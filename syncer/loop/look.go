@@ -316,7 +316,8 @@ func (l *Loop) hintBelow(dir *work) {
 			l.hint(p)
 			w = l.works.get(p)
 		}
-		if dir.evidence.here && !dir.evidence.offered { // the whole directory went, so the event is about its files, too
+		// The whole directory went, so the event is about its files, too, unless a backup has lacked them before.
+		if dir.evidence.here && !dir.evidence.offered && !l.foundAfterOutage(w) {
 			w.witnessed()
 		}
 		w.evidence.missed = w.evidence.missed || dir.evidence.missed

@@ -59,11 +59,16 @@ func (l *Loop) endEarlierRules() bool {
 	return true
 }
 
+// foundAfterOutage reports whether the first scan after a possible failure of the directory has found the path.
+func (l *Loop) foundAfterOutage(w *work) bool {
+	return w.inGap && (l.gap.failed || l.location.MayHaveFailed)
+}
+
 // isFromBackup reports whether a difference may be the old state of a file server that has failed.
 // Only new content with a new time is certain to be an edit.
 func (l *Loop) isFromBackup(w *work, f *pathFacts) bool {
 	switch {
-	case !w.inGap, w.evidence.here, !l.gap.failed && !l.location.MayHaveFailed:
+	case !l.foundAfterOutage(w), w.evidence.here:
 		return false
 	case !f.seen(), f.look.Ignored, f.ruling != 0, f.takenOver, l.root.joiner(), w.dirToPropose && f.committed.Entry.Absent():
 		return false
