@@ -59,6 +59,7 @@ type Tracker struct {
 	failures int       // in a row, with the same files
 	switchAt time.Time // when the gateway serves the loaded files; zero: not known yet
 	skipped  bool      // `apply` has run again before the first run of `health`
+	masked   bool      // a failing gateway on trial has reloaded while the tree changed, so an edit may hide the cause
 }
 
 // New returns a Tracker that continues a saved record. The zero Record stands for none.
@@ -143,6 +144,7 @@ func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) 
 	if t.running != "" || !t.known {
 		return "", time.Time{}
 	}
+	t.masked = t.masked && onTrial
 	healthAt, healthDue := t.healthAt(onTrial)
 	applyAt, applyDue := t.applyAt()
 	// New files may be what makes the gateway healthy, so only the first run of `health` goes
@@ -207,6 +209,8 @@ func (t *Tracker) begin(now time.Time, hook Hook, onTrial bool) (Hook, time.Time
 	if hook == Apply {
 		t.files, t.dueSince, command = r.Placed, time.Time{}, t.hooks.Apply
 		r.Dirty, r.Temporary = r.Dirty || t.disk.Changing, r.Temporary || t.disk.Temporary
+		failing := t.masked || r.Apply.Failed() || r.Health.Failed() || !r.FailingSince.IsZero()
+		t.masked = failing && onTrial && t.disk.Changing
 	} else if onTrial {
 		t.failures = 0 // a rollout asks every second, which must not lengthen the retry delay after it
 	}
@@ -242,6 +246,9 @@ func (t *Tracker) finish(now time.Time, result *Run) {
 		if t.switchAt = now.Add(t.switchDelay(result)); result == nil { // the gateway finds the files by itself
 			t.switchAt = t.changedAt.Add(t.switchDelay(nil))
 		}
+	case !result.Failed() && t.masked && t.disk.Changing:
+		// The recovery counts only when the edits are committed, or the rollout would release the files that have failed.
+		r.FailingSince, t.switchAt, t.skipped = time.Time{}, now.Add(healthInterval), false
 	case !result.Failed():
 		r.Health, r.Healthy, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
 	default:
