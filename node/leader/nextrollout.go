@@ -83,15 +83,20 @@ func NextRollout(r manifest.Rollout, gateways []Gateway, well time.Duration) Rol
 }
 
 // repair gives the newest revision of a paused rollout to the gateways that have failed with an
-// earlier one, because it may be the correction. The rollout stays paused.
+// earlier one, because it may be the correction. The rollout stays paused. A revision that has failed
+// on as many gateways as there are canaries is no correction.
 func repair(r manifest.Rollout, gateways []Gateway) RolloutStep {
 	step := RolloutStep{Action: machine.RolloutRelease, Why: r.Why}
+	failed := 0
 	for _, g := range gateways {
+		if g.Failed != "" && r.Reached(g.ID) {
+			failed++
+		}
 		if g.Failed != "" && g.Alive && !g.Held && r.UpTo(g.ID) > r.Base && !r.Reached(g.ID) {
 			step.Nodes = append(step.Nodes, g.ID)
 		}
 	}
-	if len(step.Nodes) == 0 {
+	if len(step.Nodes) == 0 || failed >= max(1, r.Rules.Canary) {
 		return RolloutStep{}
 	}
 	return step
