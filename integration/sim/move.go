@@ -87,7 +87,7 @@ func (n *node) switchToCopy() {
 func (n *node) goBack(begins func()) {
 	m, to := n.w.mount, n.standby.mount
 	switch to.Filled = false; {
-	case !n.reader.read:
+	case !n.reader.read, !n.hasQuorum():
 		return
 	case m.usedBesides(n):
 		if !n.findsTreeOn(m.disk) {
@@ -102,6 +102,17 @@ func (n *node) goBack(begins func()) {
 	}
 	begins()
 	n.moveTo(to)
+}
+
+// hasQuorum reports whether the node is connected to a majority of the voters. The real move is refused otherwise.
+func (n *node) hasQuorum() bool {
+	reached := 0
+	for _, id := range n.w.voters {
+		if n.w.connected(n, n.w.node(id)) {
+			reached++
+		}
+	}
+	return reached > len(n.w.voters)/2
 }
 
 // usedBesides reports whether the directory has a marker, and is the tree of a running node other than n.

@@ -237,8 +237,9 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	lost := s.Aside.Lost
 	edited := r.by[s.Path][entryKeyOf(lost)] && (n.on == nil || r.saw[s.Path] || r.sawOld[s.Path])
 	ownCommit := s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry)
+	outdated := r.sawOld[s.Path] || strings.Contains(s.Aside.Why, "on the file server after an outage")
 	switch {
-	case !edited && r.sawOld[s.Path] && n.former(s.Path, lost): // saveConflict leaves it to the history
+	case !edited && outdated && n.former(s.Path, lost): // saveConflict leaves it to the history
 	case !edited && r.sawLate[s.Path].Same(lost) && n.w.oracle.hasHeld(s.Path, lost):
 		n.w.use(lateSteward)
 	case !edited && !n.excused(s.Path, unrecordedWrite, restoredAndApproved):

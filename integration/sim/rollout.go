@@ -133,7 +133,12 @@ func (w *world) decidePauses() {
 		return
 	}
 	actions := []machine.RolloutAction{machine.RolloutResume, machine.RolloutFinish, machine.RolloutAbort}
-	action := actions[w.rng.IntN(2+int(min(r.Base, 1)))] // to abort the first rollout would empty the tree
+	hadFiles := false
+	w.trials.manifests[r.Base].All(func(_ manifest.Path, c manifest.Node) bool { hadFiles = c.Entry.IsLeaf(); return !hadFiles })
+	if !hadFiles { // an abort would empty the tree
+		actions = actions[:2]
+	}
+	action := actions[w.rng.IntN(len(actions))]
 	w.trace("a person decides %d about the rollout of %s", action, r.Doubted())
 	steer := &pb.SteerRollout{Tree: treeName, Action: uint32(action)}
 	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: steer}})})

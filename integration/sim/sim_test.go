@@ -156,6 +156,16 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a refused deletion empties the tree":          CheckOptions(532),
 		"a reload reads a file whose events were lost": HookOptions(383),
 		"a canary recovers through such a file":        RolloutOptions(675),
+		"an uncommitted edit heals a canary":           RolloutOptions(2242),
+		"such an edit ends a rollout":                  RolloutOptions(4511),
+		"a failed revision counts as a repair":         RolloutOptions(4488),
+		"such a repair reaches the leader":             RolloutOptions(6431),
+		"a person aborts to an empty tree":             RolloutOptions(4534),
+		"a file of a move counts as a backup":          SwitchOptions(2522),
+		"a file of a steward counts as a backup":       SwitchOptions(5263),
+		"a write deletes what a backup lacks":          supervisorOptions(1356),
+		"a write deletes two levels of that":           supervisorOptions(725),
+		"a node goes back without a quorum":            supervisorOptions(7260),
 	} {
 		if err := Run(opt); err != nil {
 			t.Errorf("%s (seed %d): %v", name, opt.Seed, err)
