@@ -175,7 +175,7 @@ func (l *Loop) sendRefused() {
 		obs := l.refusals.seen[c.Path]
 		return l.works.get(c.Path) != nil || obs == nil || !obs.Entry.Same(c.New)
 	})
-	for _, c := range l.refusals.proposable(idle, l.view.Manifest) {
+	for _, c := range l.refusals.proposable(idle, l.view.Manifest, 0) {
 		l.recheckWork(c.Path).obs = l.refusals.seen[c.Path]
 		b.add(c)
 	}
@@ -216,7 +216,28 @@ func (l *Loop) Unchecked() []manifest.Change {
 		busy := w.trouble.tries > 0 && (w.state == lookDue || w.state == looking)
 		return busy || w.news.pending != 0 || w.obs != &unseen && !w.obs.Entry.Same(c.New)
 	})
-	return l.refusals.proposable(current, l.view.Manifest)
+	if len(current) == 0 {
+		return current
+	}
+	return l.refusals.proposable(current, l.view.Manifest, l.proposedLosses(current))
+}
+
+// proposedLosses returns by how many files the running proposals shrink the tree, apart from some changes in path order.
+func (l *Loop) proposedLosses(besides []manifest.Change) (lost int) {
+	byPath := func(c manifest.Change, p manifest.Path) int { return manifest.Compare(c.Path, p) }
+	l.works.each(func(w *work) bool {
+		if w.state != proposed {
+			return true
+		}
+		if _, found := slices.BinarySearchFunc(besides, w.path, byPath); !found && l.view.Manifest.Entry(w.path).IsLeaf() {
+			lost++
+		}
+		if w.proposal.entry.IsLeaf() {
+			lost--
+		}
+		return true
+	})
+	return max(0, lost)
 }
 
 // fittingRefusals lists the refused edits that still fit the log.
@@ -227,12 +248,13 @@ func (l *Loop) fittingRefusals() []manifest.Change {
 			out = append(out, manifest.Change{Path: p, Expect: c.Revision, New: l.notes.at(p).Entry})
 		}
 	}
-	return l.refusals.proposable(out, l.view.Manifest)
+	return l.refusals.proposable(out, l.view.Manifest, 0)
 }
 
 // proposable returns the well-formed changes, without the deletions if they would empty the tree. The
 // deletion guard has let those pass because of other files, so it must judge them again.
-func (r *refusals) proposable(changes []manifest.Change, committed *manifest.Manifest) []manifest.Change {
+// alsoLost counts the files that other changes remove at the same time.
+func (r *refusals) proposable(changes []manifest.Change, committed *manifest.Manifest, alsoLost int) []manifest.Change {
 	changes = wellFormed(changes, committed)
 	deletesFile := func(c manifest.Change) bool { return c.New.Absent() && committed.Entry(c.Path).IsLeaf() }
 	deleted, unapproved := 0, false
@@ -244,7 +266,7 @@ func (r *refusals) proposable(changes []manifest.Change, committed *manifest.Man
 			deleted, unapproved = deleted+1, unapproved || !r.approved.has(c.Path)
 		}
 	}
-	if !unapproved || deleted < countLeaves(committed) {
+	if !unapproved || deleted+alsoLost < countLeaves(committed) {
 		return changes
 	}
 	return wellFormed(slices.DeleteFunc(changes, deletesFile), committed)
