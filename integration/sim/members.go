@@ -112,8 +112,9 @@ func without(ids []string, id string) []string {
 // removed, and a careful operator checks that.
 func (w *world) canLose(n *node) bool {
 	others := without(w.voters, n.id)
+	staying := slices.DeleteFunc(slices.Clone(others), func(id string) bool { return w.oracle.removed[id] })
 	for _, d := range w.oracle.retained() {
-		if w.holders(d, others) <= len(others)/2 {
+		if w.holders(d, staying) <= len(others)/2 {
 			return false
 		}
 	}
