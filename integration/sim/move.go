@@ -99,6 +99,12 @@ func (n *node) goBack(begins func()) {
 		for _, o := range m.nodes {
 			o.root.remake, o.root.approved = o.root.bare, false // the fill has left a marker
 		}
+		for p, s := range m.shadows {
+			if s.at.Equal(n.w.now) { // a machine sees its own changes at once
+				s.by = n
+				m.shadows[p] = s
+			}
+		}
 	}
 	begins()
 	n.moveTo(to)

@@ -166,6 +166,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a write deletes what a backup lacks":          supervisorOptions(1356),
 		"a write deletes two levels of that":           supervisorOptions(725),
 		"a node goes back without a quorum":            supervisorOptions(7260),
+		"a cache hides a node's own move":              SwitchOptions(301),
 		"a directory replaces the last file":           CheckOptions(3633),
 		"two removals take all copies":                 HookOptions(6562),
 	} {
