@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/atomicfile"
 	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -202,7 +203,7 @@ func (d *Deployer) open(ctx context.Context, r Record) (manifest.Revision, error
 		err = d.tree().WaitPlaced(ctx, base)
 	}
 	if err != nil {
-		return 0, errors.Join(err, d.gate().SaveDeployment(nil), removeLock(d.cfg.LockFile))
+		return 0, errors.Join(err, d.gate().SaveDeployment(nil), atomicfile.Remove(d.cfg.LockFile))
 	}
 	d.tree().Pause()
 	d.begun, d.attachBy = r.ID, time.Now().Add(attachTimeout)

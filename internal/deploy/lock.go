@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/atomicfile"
 )
 
 // The lock file tells the daemon whether the programs of a deployment still run. The command line
@@ -35,17 +37,10 @@ func Revoked(lock *os.File) bool {
 
 // createLock makes a new lock file, which no process of an earlier deployment holds.
 func createLock(path string) error {
-	if err := removeLock(path); err != nil {
+	if err := atomicfile.Remove(path); err != nil {
 		return err
 	}
 	return os.WriteFile(path, nil, 0o600)
-}
-
-func removeLock(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }
 
 // locked reports whether a process holds a lock on the open file.

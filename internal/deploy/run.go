@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/atomicfile"
 	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/wait"
@@ -193,7 +194,7 @@ func (d *Deployer) stopWriters(ctx context.Context) error {
 		return err
 	}
 	defer lock.Close()
-	if err := removeLock(d.cfg.LockFile); err != nil {
+	if err := atomicfile.Remove(d.cfg.LockFile); err != nil {
 		return err
 	}
 	for giveUp := time.Now().Add(writerTimeout); locked(lock) && time.Now().Before(giveUp); {
@@ -206,7 +207,7 @@ func (d *Deployer) stopWriters(ctx context.Context) error {
 
 // end releases the hold and lets the loop continue.
 func (d *Deployer) end(ctx context.Context, r Record) error {
-	if err := errors.Join(removeLock(d.cfg.LockFile), d.gate().SaveDeployment(nil)); d.gate().Deployment() != nil {
+	if err := errors.Join(atomicfile.Remove(d.cfg.LockFile), d.gate().SaveDeployment(nil)); d.gate().Deployment() != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)

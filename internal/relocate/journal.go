@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/atomicfile"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -123,7 +123,7 @@ func (j *journal) updatePlace(dir string, change func(*Place)) error {
 // steps returns the steps of a switch. The tree must be closed. recover must follow, whether they succeed or not.
 func (j *journal) steps(ctx context.Context, sw pathSwitch) []func() error {
 	steps := []func() error{
-		func() error { return removeFile(j.recordsOf(sw.From)) },
+		func() error { return atomicfile.Remove(j.recordsOf(sw.From)) },
 		func() error { return worktree.CopyRecords(j.data.Records(j.tree), j.recordsOf(sw.From)) },
 		func() error { return j.update(func(s *saved) { s.Switch = &sw }) },
 	}
@@ -152,7 +152,7 @@ func (j *journal) completion(sw pathSwitch) []func() error {
 	return []func() error{
 		func() error {
 			if sw.Shared { // empty records make this node a joiner there
-				return removeFile(j.recordsOf(sw.To))
+				return atomicfile.Remove(j.recordsOf(sw.To))
 			}
 			return nil
 		},
@@ -220,13 +220,6 @@ func runSteps(steps []func() error) error {
 		if err := step(); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-func removeFile(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
 	}
 	return nil
 }

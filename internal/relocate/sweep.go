@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/atomicfile"
 	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
@@ -170,7 +171,7 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 			if err := m.saveUnswept(dir); err != nil {
 				return nil, err
 			}
-			return nil, errors.Join(m.journal.update(func(s *saved) { delete(s.Places, dir) }), removeFile(m.journal.recordsOf(dir)))
+			return nil, errors.Join(m.journal.update(func(s *saved) { delete(s.Places, dir) }), atomicfile.Remove(m.journal.recordsOf(dir)))
 		} else if err != nil {
 			return nil, err
 		}

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/atomicfile"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/release"
@@ -33,7 +33,7 @@ func (f Files) Hold() (hold *release.Hold, err error) {
 // SaveHold replaces the tree's hold. nil ends it.
 func (f Files) SaveHold(h *release.Hold) error {
 	if h == nil {
-		return remove(f.dir.HoldPath(f.tree))
+		return atomicfile.Remove(f.dir.HoldPath(f.tree))
 	}
 	return datadir.WriteJSON(f.dir.HoldPath(f.tree), h)
 }
@@ -84,7 +84,7 @@ func (f Files) Remove() error {
 	if err := f.Detach(); err != nil {
 		return err
 	}
-	return errors.Join(f.SaveHold(nil), remove(f.dir.DeployLock(f.tree)))
+	return errors.Join(f.SaveHold(nil), atomicfile.Remove(f.dir.DeployLock(f.tree)))
 }
 
 // Forget makes a detached tree forget its directory, a deployment there, and what its gateway has
@@ -94,15 +94,8 @@ func (f Files) Forget() error {
 	if hold != nil && hold.Deployment != nil {
 		err = f.Remove()
 	}
-	if err := errors.Join(err, worktree.ForgetDirectory(f.dir.Records(f.tree)), remove(f.dir.GatewayPath(f.tree))); err != nil {
+	if err := errors.Join(err, worktree.ForgetDirectory(f.dir.Records(f.tree)), atomicfile.Remove(f.dir.GatewayPath(f.tree))); err != nil {
 		return fmt.Errorf("tree %s: forget its former directory: %w", f.tree, err)
 	}
-	return remove(f.dir.DetachedPath(f.tree))
-}
-
-func remove(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return atomicfile.Remove(f.dir.DetachedPath(f.tree))
 }
