@@ -21,6 +21,9 @@ type History interface {
 type reading struct {
 	base  manifest.View
 	edits []Edit // also those that another node has committed meanwhile
+	// changes are what the log lacks of the edits. It has the rest as of upTo.
+	changes []manifest.Change
+	upTo    manifest.Revision
 }
 
 // Outcome is a deployment that is committed.

@@ -91,7 +91,6 @@ type Deployer struct {
 	begun    string    // the id of the last deployment that this process has opened
 	watched  string    // the id of the last one whose directory it has seen
 	putBack  map[manifest.Path]bool
-	read     reading // of the commit that is running
 
 	mu       sync.Mutex
 	last     ending
@@ -249,8 +248,6 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (Out
 			err = errors.Join(err, saveErr)
 		}
 	}
-	read := d.read
-	d.read = reading{}
 	done()
 	d.wake.Send()
 	if err == nil {
@@ -259,7 +256,7 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (Out
 		if _, err := d.awaitEnd(ctx, r.ID); err != nil {
 			d.cfg.Logger.Warn("a deployment is committed, and the tree does not continue yet", "tree", d.cfg.Name, "err", err)
 		}
-		return Outcome{res, read}, nil
+		return res, nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout) // the time for the commit may be over
 	defer cancel()
@@ -305,8 +302,9 @@ func (d *Deployer) none(id string) error {
 }
 
 // commit takes an open deployment to the phase Committed.
-func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res manifest.Result, err error) {
-	changes, upTo, err := d.changes(ctx, &r)
+func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res Outcome, err error) {
+	res.read, err = d.read(ctx, &r)
+	changes := res.read.changes
 	if err != nil {
 		return res, fmt.Errorf("nothing was committed: %w", operation.Explain(ctx, err))
 	}
@@ -315,51 +313,53 @@ func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res 
 		if err := d.gate().SaveDeployment(&r); err != nil {
 			return res, fmt.Errorf("nothing was committed: %w", err)
 		}
-		switch res, err = propose(ctx, r, changes); {
+		switch res.Result, err = propose(ctx, r, changes); {
 		case errors.Is(err, cluster.ErrNotCommitted):
 			return res, cluster.NotCommitted(operation.Explain(ctx, err))
 		case err != nil:
-			return res, fmt.Errorf("it is not known whether this was committed; check with `gatesync log --limit 1`: %w", operation.Explain(ctx, err))
+			return res, fmt.Errorf("it is not known whether this was committed; check with `gatesync log --limit 1`: %w",
+				operation.Explain(ctx, err))
 		case len(res.Refused) > 0:
 			return res, fmt.Errorf("nothing was committed: %w", refusal(res.Refused))
 		}
 	}
-	r.Phase, r.Revision = Committed, max(upTo, res.Revision, res.AsOf)
+	r.Phase, r.Revision = Committed, max(res.read.upTo, res.Revision, res.AsOf)
 	if err := d.gate().SaveDeployment(&r); err != nil && len(changes) == 0 { // otherwise Run finds the changes in the log
 		return res, err
 	}
 	return res, nil
 }
 
-// changes returns what the log lacks of the deployment. The log has the rest as of upTo.
-func (d *Deployer) changes(ctx context.Context, r *Record) (changes []manifest.Change, upTo manifest.Revision, err error) {
+// read compares the deployment on the disk with the log.
+func (d *Deployer) read(ctx context.Context, r *Record) (found reading, err error) {
 	if err := d.requireOwnRoot(ctx, r); err != nil {
-		return nil, 0, err
+		return found, err
 	}
 	for giveUp := time.Now().Add(writerTimeout); ; {
 		base, _, err := d.views(ctx)
 		if err != nil {
-			return nil, 0, err
+			return found, err
 		}
 		all, err := d.tree().Edits(ctx, base)
 		if err != nil {
-			return nil, 0, err
+			return found, err
 		}
 		if err := d.checkRead(ctx, *r, all, base); err != nil {
-			return nil, 0, err
+			return found, err
 		}
 		edits := withNeeded(ownEdits(all, r.Unread), all, base.Manifest)
 		if !slices.ContainsFunc(edits, func(e Edit) bool { return e.Busy }) || time.Now().After(giveUp) {
-			d.read = reading{base, edits}
+			found = reading{base: base, edits: edits}
 			_, newest, err := d.views(ctx)
 			if err != nil || len(edits) == 0 {
-				return nil, 0, err
+				return found, err
 			}
-			changes, err = plan(edits, base.Manifest, newest.Manifest)
-			return changes, newest.Revision, err
+			found.upTo = newest.Revision
+			found.changes, err = plan(edits, base.Manifest, newest.Manifest)
+			return found, err
 		}
 		if err := wait.For(ctx, retryInterval); err != nil {
-			return nil, 0, err
+			return found, err
 		}
 	}
 }

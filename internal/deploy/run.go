@@ -123,14 +123,14 @@ func (d *Deployer) findOutcome(ctx context.Context, r Record) error {
 	if !d.gate().CaughtUp() {
 		return nil
 	}
-	changes, upTo, err := d.changes(ctx, &r)
+	found, err := d.read(ctx, &r)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case err != nil || len(changes) > 0:
+	case err != nil || len(found.changes) > 0:
 		return d.startAbort(r, whyStopped)
 	}
-	r.Phase, r.Revision = Committed, upTo
+	r.Phase, r.Revision = Committed, found.upTo
 	return d.gate().SaveDeployment(&r)
 }
 
