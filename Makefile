@@ -53,7 +53,7 @@ SUMMARY      = go -C tools run ./testsum $(SUMFLAGS)
 IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integration/nfs$$' -e '/integration/gateways$$' -e '/integration/guides$$')
 # These packages start no goroutine, so the race detector finds nothing in them, and it makes them slow.
 # All of their tests run in `make test`.
-SEQUENTIAL  := integration/sim|sealed|delta|manifest|raftstore/machine|syncer/loop
+SEQUENTIAL  := integration/sim|sealed|delta|raftstore/machine|syncer/loop
 # These packages coordinate the operations on a tree.
 COORDINATE  := node/(opener|internal/.*|trees|release)|internal/(relocate|standby|deploy|client|operation|treestate)
 COORDINATING = $(shell go list ./... | grep -E '^$(MODULE)/($(COORDINATE))$$')

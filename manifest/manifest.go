@@ -1,6 +1,10 @@
 package manifest
 
-import "github.com/tidwall/btree"
+import (
+	"sync"
+
+	"github.com/tidwall/btree"
+)
 
 // Manifest maps the paths of a tree to their nodes. Use New to make one. While a goroutine
 // changes a Manifest, no other one may use it. To share it, pass on a Clone, which is O(1).
@@ -8,6 +12,8 @@ import "github.com/tidwall/btree"
 type Manifest struct {
 	nodes *btree.BTreeG[item]
 	hint  btree.PathHint
+	// cloning is held during Clone, because the btree writes to the original when it is copied.
+	cloning *sync.Mutex
 }
 
 type item struct {
@@ -17,15 +23,19 @@ type item struct {
 
 // New returns an empty manifest.
 func New() *Manifest {
-	return &Manifest{nodes: btree.NewBTreeGOptions(
+	return &Manifest{cloning: new(sync.Mutex), nodes: btree.NewBTreeGOptions(
 		func(a, b item) bool { return Compare(a.path, b.path) < 0 },
 		btree.Options{NoLocks: true, Degree: 64},
 	)}
 }
 
 // Clone returns an independent copy in O(1) (copy on write). It must not run
-// concurrently with a write to m.
-func (m *Manifest) Clone() *Manifest { return &Manifest{nodes: m.nodes.Copy()} }
+// concurrently with a write to m. Several readers may clone it at the same time.
+func (m *Manifest) Clone() *Manifest {
+	m.cloning.Lock()
+	defer m.cloning.Unlock()
+	return &Manifest{cloning: new(sync.Mutex), nodes: m.nodes.Copy()}
+}
 
 // Len counts the entries.
 func (m *Manifest) Len() int { return m.nodes.Len() }
