@@ -141,15 +141,16 @@ func expectRefusal(t *testing.T, command string, err error, words string) {
 }
 
 // Every membership command is run at every size, for a node that is alive and for one that is
-// dead. A command either is refused or leaves a cluster that commits.
+// dead. A command either is refused or leaves a cluster that commits. The clusters run one after another,
+// because 29 nodes in one process delay each other's heartbeats until a leader steps down.
 func TestPromise_Available_MembershipAtEverySize(t *testing.T) {
 	t.Parallel()
-	t.Run("1 alive", func(t *testing.T) { t.Parallel(); commandsForTheOnlyVoter(t) })
-	t.Run("2 dead", func(t *testing.T) { t.Parallel(); commandsWithoutAQuorum(t) })
+	t.Run("1 alive", func(t *testing.T) { commandsForTheOnlyVoter(t) })
+	t.Run("2 dead", func(t *testing.T) { commandsWithoutAQuorum(t) })
 	for size := 2; size <= 5; size++ {
-		t.Run(fmt.Sprint(size, " alive"), func(t *testing.T) { t.Parallel(); commandsForALivingVoter(t, size) })
+		t.Run(fmt.Sprint(size, " alive"), func(t *testing.T) { commandsForALivingVoter(t, size) })
 		if size > 2 {
-			t.Run(fmt.Sprint(size, " dead"), func(t *testing.T) { t.Parallel(); commandsForADeadVoter(t, size) })
+			t.Run(fmt.Sprint(size, " dead"), func(t *testing.T) { commandsForADeadVoter(t, size) })
 		}
 	}
 }
