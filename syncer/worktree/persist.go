@@ -39,6 +39,7 @@ type persister struct {
 
 	mu          sync.Mutex
 	queue       []Job
+	unsaved     []loop.Remember          // the notes of the queued jobs and of those that are being written, oldest first
 	lateFlushes map[manifest.Path]uint64 // large files that are being flushed, each with its ticket
 	tickets     uint64
 	followed    manifest.Revision // kept back until late is empty
@@ -61,8 +62,16 @@ func (p *persister) add(j Job) {
 		delete(p.lateFlushes, u.Path)
 	}
 	p.queue = append(p.queue, j)
+	p.unsaved = append(p.unsaved, j.Notes...)
 	p.mu.Unlock()
 	p.wake()
+}
+
+// unsavedNotes returns the notes that the records may still lack, oldest first.
+func (p *persister) unsavedNotes() []loop.Remember {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.unsaved)
 }
 
 func (p *persister) wake() {
@@ -88,7 +97,7 @@ func (p *persister) run(ctx context.Context) {
 // round saves everything that is queued now.
 func (p *persister) round(ctx context.Context) {
 	p.mu.Lock()
-	jobs := p.queue
+	jobs, notes := p.queue, len(p.unsaved)
 	p.queue = nil
 	p.mu.Unlock()
 	if len(jobs) == 0 {
@@ -98,6 +107,9 @@ func (p *persister) round(ctx context.Context) {
 	p.flush(ctx, jobs)
 	p.holdFollowed(jobs)
 	err := p.commit(ctx, jobs)
+	p.mu.Lock()
+	p.unsaved = slices.Clone(p.unsaved[notes:])
+	p.mu.Unlock()
 	for _, j := range jobs {
 		if j.done != nil {
 			j.done(err)

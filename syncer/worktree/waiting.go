@@ -75,18 +75,26 @@ func writeWaiting(tx *sealed.Tx, now edits) error {
 }
 
 // readUncommitted returns the files and links that wait or are held, and differ from their ancestors.
-func readUncommitted(tx *sealed.Tx) (edits, error) {
+// The unsaved notes replace those in the records.
+func readUncommitted(tx *sealed.Tx, unsaved []loop.Remember) (edits, error) {
 	found, err := readWaiting(tx)
 	if err != nil {
 		return nil, err
 	}
+	notes := map[manifest.Path]*loop.Note{}
 	err = tx.Bucket(bucketNotes).ForEach(func(k, v []byte) error {
 		n, err := decodeNote(v)
-		if _, newer := found[noteKey(k)]; !newer && n.Entry.IsLeaf() && n.Guard != loop.GuardUnfit && n.Guard != loop.GuardRejected {
-			found[noteKey(k)] = n.Entry
-		}
+		notes[noteKey(k)] = &n
 		return err
 	})
+	for _, r := range unsaved {
+		notes[r.Path] = r.Note
+	}
+	for p, n := range notes {
+		if _, newer := found[p]; !newer && n != nil && n.Entry.IsLeaf() && n.Guard != loop.GuardUnfit && n.Guard != loop.GuardRejected {
+			found[p] = n.Entry
+		}
+	}
 	maps.DeleteFunc(found, func(p manifest.Path, e manifest.Entry) bool {
 		b, getErr := tx.Bucket(bucketAncestor).Get([]byte(p))
 		if err = errors.Join(err, getErr); b == nil {
@@ -123,7 +131,7 @@ func (t *Tree) saveStranded(stranded edits) (saved []Conflict, err error) {
 // touching that directory. file has its records, in which they count as read afterwards. No Copy may have it open.
 func (t *Tree) SaveEditsOf(file string) error {
 	return changeClosedRecords(file, func(tx *sealed.Tx) error {
-		stranded, err := readUncommitted(tx)
+		stranded, err := readUncommitted(tx, nil)
 		if err != nil {
 			return err
 		}
@@ -140,8 +148,9 @@ func (t *Tree) SaveEditsOf(file string) error {
 // that it lacks become conflicts.
 func (t *Tree) prepareRoot(ctx context.Context, root vfs.FS, other bool) error {
 	if other {
+		unsaved := t.persister.unsavedNotes() // first, so that a note that is saved meanwhile is in one of the two
 		var stranded edits
-		if err := t.records.db.View(func(tx *sealed.Tx) (err error) { stranded, err = readUncommitted(tx); return err }); err != nil {
+		if err := t.records.db.View(func(tx *sealed.Tx) (err error) { stranded, err = readUncommitted(tx, unsaved); return err }); err != nil {
 			return err
 		}
 		maps.DeleteFunc(stranded, func(p manifest.Path, e manifest.Entry) bool { return hasContent(ctx, root, p, e) })
