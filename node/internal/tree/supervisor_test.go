@@ -270,9 +270,12 @@ func TestLiveSettingsApplyAtOnceDuringAMove(t *testing.T) {
 		begun := time.Now()
 		b.wanted.MaxDelete, b.wanted.Rollout.Canary = &config.MaxDelete{Count: 50}, 1
 		b.s.configure(b.wanted)
-		if err := b.s.await(t.Context()); err != nil || time.Since(begun) > 0 || b.settings.Rollout.Canary != 1 {
-			t.Errorf("after %s the tree has %+v: %v", time.Since(begun), b.settings, err)
-		}
+		err := b.s.await(t.Context())
+		b.with(func() { // the move is still running
+			if err != nil || time.Since(begun) > 0 || b.settings.Rollout.Canary != 1 {
+				t.Errorf("after %s the tree has %+v: %v", time.Since(begun), b.settings, err)
+			}
+		})
 		if o := <-move; o.err != nil || b.openings != 2 || b.settings.MaxDelete.Count != 50 {
 			t.Errorf("after %d openings the tree has %+v: %v", b.openings, b.settings, o.err)
 		}
