@@ -105,6 +105,10 @@ func (r *rootState) usable() bool { return !r.lost() && r.scan == scanCurrent }
 // joiner reports whether the cluster does not know the files in the root yet.
 func (r *rootState) joiner() bool { return r.phase != member && r.phase != joined }
 
+// joinsWith reports whether the path with the ancestor a is one of a joiner's unknown files. A join can
+// outlast a restart, and the paths on which it has agreed are like those of a member.
+func (r *rootState) joinsWith(a Ancestor) bool { return r.joiner() && a.Entry.Absent() }
+
 // rejoining reports whether the files in the root belong to an earlier incarnation of the cluster.
 func (r *rootState) rejoining() bool { return r.phase == rejoining || r.phase == recoveringRejoining }
 

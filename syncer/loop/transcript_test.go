@@ -266,7 +266,7 @@ func (p *player) parse(f []string) Event {
 		return Hinted{Paths: paths}
 	case "witness": // PATH …: this machine's file events tell
 		return Hinted{Paths: paths, Witnessed: true}
-	case "place": // unknown | local | MOUNT [steward] [known] EPOCH
+	case "place": // unknown | local | MOUNT [steward] [known] [failed] EPOCH
 		return p.place(f[1:])
 	case "see": // PATH TEXT …
 		var ev Looked
@@ -321,6 +321,8 @@ func (p *player) place(f []string) LocationChanged {
 		case s == "local":
 		case s == "steward":
 			ev.Acting = true
+		case s == "failed":
+			ev.Failed = true
 		case s == "known":
 			ev.Known = true
 		case strings.HasPrefix(s, "m"):
