@@ -151,10 +151,18 @@ func (l *Loop) step(w *work, s sides, why string) Step {
 	if step.Op = OpFor(s.disk, step.Placed()); step.Op == Remove {
 		step.New.Revision = l.view.Revision
 	}
-	if why != "" && s.disk.IsLeaf() {
+	if why != "" && s.disk.IsLeaf() && !l.wasOutdatedAtJoin(w, s.disk) {
 		step.Aside = &Aside{Lost: s.disk, Winner: s.committed.Revision, Why: why}
 	}
 	return step
+}
+
+// wasOutdatedAtJoin reports whether d is an earlier revision that this node found when it joined the
+// directory. Such a file is no edit, however long after the join it is replaced.
+func (l *Loop) wasOutdatedAtJoin(w *work, d manifest.Entry) bool {
+	n := l.notes.at(w.path)
+	found := n.Guard == GuardJoiner && n.Entry.Same(d) || w.shared != nil && w.shared.predates
+	return found && !w.evidence.here && l.former(w, d)
 }
 
 // OpFor returns the operation that changes one entry into another.

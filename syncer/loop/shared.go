@@ -188,7 +188,7 @@ func (l *Loop) handleSharedEdit(w *work, s sides) bool {
 		return true
 	case s.disk.SameContent(s.committed.Entry) || !l.former(w, s.disk):
 		return false
-	case l.location.Epoch <= 1 && !l.predatesThisNode(w, s):
+	case !l.predatesThisNode(w, s) && l.location.Epoch <= 1:
 		return l.keepLooking(w, l.cfg.Settle)
 	case !l.location.steward():
 		l.leaveToSteward(w, s.committed)
