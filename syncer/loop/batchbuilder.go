@@ -179,12 +179,22 @@ func (bb *batchBuilder) cleared(p manifest.Path, b *batch) bool {
 func (bb *batchBuilder) notEmptied(w *work, d manifest.Entry, whyHeld string, b *batch) {
 	switch {
 	case bb.holdWithContent(w, d, whyHeld, b):
-	case !bb.l.location.steward() && bb.l.works.doubtsBelow(w.path):
+	case !bb.l.location.steward() && (bb.l.works.doubtsBelow(w.path) || bb.idleBelow(w.path)):
 		c, _ := bb.l.view.Manifest.Get(w.path)
 		bb.l.leaveToSteward(w, c) // the steward holds or restores its content
 	default:
 		bb.l.lookAgain(w)
 	}
+}
+
+// idleBelow reports whether a committed path below dir has neither a work nor a note, so that this node
+// will not propose its deletion.
+func (bb *batchBuilder) idleBelow(dir manifest.Path) (idle bool) {
+	bb.l.view.Manifest.Under(dir, func(p manifest.Path, _ manifest.Node) bool {
+		idle = !bb.l.works.has(p) && bb.l.notes.at(p).Guard == ""
+		return !idle
+	})
+	return idle
 }
 
 // holdWithContent holds the removal or replacement of the committed directory at w, if deletions
