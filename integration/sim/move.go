@@ -87,7 +87,7 @@ func (n *node) switchToCopy() {
 func (n *node) goBack(begins func()) {
 	m, to := n.w.mount, n.standby.mount
 	switch to.Filled = false; {
-	case !n.reader.read, !n.hasQuorum():
+	case !n.reader.read, !n.hasQuorum(), !n.catchesUp():
 		return
 	case m.usedBesides(n):
 		if !n.findsTreeOn(m.disk) {
@@ -121,13 +121,22 @@ func (n *node) hasQuorum() bool {
 	return reached > len(n.w.voters)/2
 }
 
+// catchesUp reads what was committed while the node had no leader, and reports whether that succeeded.
+// The real move waits for raftstore.Store.CaughtUp.
+func (n *node) catchesUp() bool {
+	if n.applied < n.standby.missed {
+		n.applyLog()
+	}
+	return n.alive && n.applied >= n.standby.missed
+}
+
 // usedBesides reports whether the directory has a marker, and is the tree of a running node other than n.
 func (m *mount) usedBesides(n *node) bool {
 	return slices.ContainsFunc(m.nodes, func(o *node) bool { return o != n && o.alive && !o.root.bare })
 }
 
 // findsTreeOn reports whether a disk has each committed entry. As the real check, it compares sizes,
-// and accepts no content of an earlier revision.
+// and accepts no content that may be from a backup.
 func (n *node) findsTreeOn(d *disk) bool {
 	v, found := n.view()
 	v.Manifest.All(func(p manifest.Path, c manifest.Node) bool {
@@ -135,7 +144,10 @@ func (n *node) findsTreeOn(d *disk) bool {
 		return found
 	})
 	for p, i := range d.at {
-		found = found && (i.kind == manifest.Dir || i.entry().Same(v.Manifest.Entry(p)) || !n.former(p, i.entry()))
+		if left := n.standby.mount; found && i.kind != manifest.Dir && !i.entry().Same(v.Manifest.Entry(p)) {
+			_, held := left.held[p]
+			found = !left.MayBeFromBackup(i.stamp.MTime, n.former(p, i.entry()), held)
+		}
 	}
 	return found
 }

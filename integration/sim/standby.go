@@ -17,6 +17,8 @@ type standbyCopy struct {
 	// State in the daemon's memory.
 	decision   standby.State
 	supervisor *supervisor
+	cutOff     bool // the last step found no quorum
+	missed     int  // length of the log when two steps in a row last found none, so that the node had lost its leader
 
 	truth switchOracle
 }
@@ -51,6 +53,10 @@ func (n *node) stepStandby() {
 	w, s := n.w, n.standby
 	health := w.mount.health(n)
 	s.truth.probed(n, health)
+	wasCutOff := s.cutOff
+	if s.cutOff = !n.hasQuorum(); s.cutOff && wasCutOff {
+		s.missed = len(w.log)
+	}
 	var action standby.Action
 	in := standby.Input{Now: w.now, Health: health, Active: s.active, Complete: s.local.Filled}
 	s.decision, action = s.decision.Next(w.opt.Standby, in)

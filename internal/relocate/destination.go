@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
@@ -253,7 +254,7 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 	}
 }
 
-// outdatedIn lists the paths of a directory that have the content of an earlier revision. A return to a
+// outdatedIn lists the paths of a directory whose content may be from a backup. A return to a
 // directory that has failed must wait until there are none, because it ends the record of the failure.
 func (m *Mover) outdatedIn(ctx context.Context, dir string, gate *vfs.Gate) (paths []manifest.Path, err error) {
 	before, err := m.view()
@@ -264,10 +265,12 @@ func (m *Mover) outdatedIn(ctx context.Context, dir string, gate *vfs.Gate) (pat
 	if err != nil {
 		return nil, err
 	}
+	place := m.journal.get().Places[dir]
 	err = c.Survey(ctx, func(v worktree.Surveyed) error {
 		now, err := m.view()
 		current := v.Entry.Same(before.Manifest.Entry(v.Path)) || err == nil && v.Entry.Same(now.Manifest.Entry(v.Path))
-		if v.Entry.IsLeaf() && !current && m.cfg.Worktree.InHistory(v.Path, v.Entry) {
+		if v.Result == loop.Seen && v.Entry.IsLeaf() && !current &&
+			place.MayBeFromBackup(v.Stamp.MTime, m.cfg.Worktree.InHistory(v.Path, v.Entry), c.Held(v.Path)) {
 			paths = append(paths, v.Path)
 		}
 		return err

@@ -58,6 +58,13 @@ func (p Place) CarriesDeletions(gone, known int, limit manifest.DeleteLimit) boo
 	return p.Followed && !p.Swept && (gone <= 1 || gone != known) && !limit.Exceeded(gone, known)
 }
 
+// MayBeFromBackup reports whether a file or link in a failed directory, which differs from the committed entry,
+// may be old. A backup can also have content that the history lacks, such as the loser of a conflict.
+// wasHeld is true if the path was held when the tree left, which explains such content.
+func (p Place) MayBeFromBackup(mtime int64, inHistory, wasHeld bool) bool {
+	return inHistory || !wasHeld && mtime < p.Left.UnixNano()
+}
+
 // Whole reports whether the directory has had the whole tree, as a copy or as the tree's local directory.
 func (p Place) Whole() bool { return p.Filled || !p.Left.IsZero() && !p.Remote }
 
