@@ -229,3 +229,26 @@ func TestMoveKeepsIgnoredFiles(t *testing.T) {
 		t.Errorf("the conflicts %q lack the earlier version", ids)
 	}
 }
+
+// A stopped node would take older files in its directory for edits, and so undo commits.
+func TestHeldTreeDoesNotFillDirectoryOfStoppedNode(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	n, mate := c.nodes[0], c.nodes[1]
+	write(t, n.tree, "a.xml", "old")
+	c.waitEqual(30 * time.Second)
+	n.must("hold", "server")
+	write(t, c.nodes[2].tree, "a.xml", "new")
+	awaitFiles(t, map[string]string{"a.xml": "new"}, mate.tree)
+	mate.kill()
+	eventually(t, 30*time.Second, "the node counts as stopped", func() error {
+		if a := n.ask("move", "--dry-run", mate.tree); strings.Contains(a.stderr, "is shared with") || strings.Contains(a.stderr, "has not read") {
+			return errors.New(a.stderr)
+		}
+		return nil
+	})
+	n.refusesMove("of a node that does not run", mate.tree)
+	n.must("hold", "--end", "server")
+	awaitFiles(t, map[string]string{"a.xml": "new"}, n.tree)
+	n.move(mate.tree)
+}

@@ -31,8 +31,9 @@ const (
 
 // destination is what was found at a directory that is to be filled or joined.
 type destination struct {
-	marked bool     // it has the tree's marker
-	users  []string // the other running nodes whose tree it is
+	marked      bool     // it has the tree's marker
+	users       []string // the other running nodes whose tree it is
+	offlineUser bool     // it is also the tree of a node that does not run
 }
 
 // checkApart refuses a directory that overlaps with another one of this node.
@@ -112,7 +113,7 @@ func (m *Mover) inspectFiles(dir string, tree *manifest.Manifest) (d destination
 		return d, err
 	}
 	d.marked = true
-	d.users, err = m.usersOf(dir)
+	d.users, d.offlineUser, err = m.usersOf(dir)
 	return d, err
 }
 
@@ -137,19 +138,24 @@ func (m *Mover) checkSpace(dir string, tree *manifest.Manifest) error {
 	return nil
 }
 
-// usersOf names the other running nodes whose tree a directory is. A node that has left it has announced another nonce.
-func (m *Mover) usersOf(dir string) (names []string, err error) {
+// usersOf names the other running nodes whose tree a directory is, and reports whether a node that does
+// not run has it. A node that has left it has announced another nonce.
+func (m *Mover) usersOf(dir string) (names []string, offline bool, err error) {
 	nonces, err := vfs.NotesOf(dir, syncer.NoncePrefix)
 	shares := m.owner.Shares()
 	for note, nonce := range nonces {
 		id := cluster.NodeID(strings.TrimPrefix(note, syncer.NoncePrefix))
 		report, announced := shares.Of(id)
-		if name, runs := m.owner.Running(id); runs && id != m.cfg.Self && (!announced || report.Nonce == strings.TrimSpace(string(nonce))) {
+		switch name, runs := m.owner.Running(id); {
+		case id == m.cfg.Self, announced && report.Nonce != strings.TrimSpace(string(nonce)):
+		case runs:
 			names = append(names, name)
+		default:
+			offline = true
 		}
 	}
 	slices.Sort(names)
-	return names, err
+	return names, offline, err
 }
 
 // makeDir makes a directory with the owner and the mode of the tree's present one, which is nil if it does not answer.

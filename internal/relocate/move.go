@@ -153,11 +153,16 @@ func (mv *move) plan(ctx context.Context) (view manifest.View, err error) {
 func (mv *move) check(view manifest.View) (destination, error) {
 	d, err := mv.inspect(mv.sw.To, mv.toGate, view.Manifest)
 	mv.sw.Shared, mv.res.SharedWith = len(d.users) > 0, d.users
+	stays := mv.owner.Current().Release.Stays()
+	if err == nil && !mv.sw.Shared && !mv.opts.Immediate && d.offlineUser && stays != "" { // that node would take the older files for edits
+		return d, refuse("%s is the directory of a node that does not run, and may have newer files than this node's tree is to get, "+
+			"because %s: move it afterwards", mv.sw.To, stays)
+	}
 	if err != nil || !mv.sw.Shared {
 		return d, err
 	}
 	shared := fmt.Sprintf("%s is shared with %s", mv.sw.To, strings.Join(d.users, ", "))
-	switch stays := mv.owner.Current().Release.Stays(); {
+	switch {
 	case mv.cfg.Worktree.Edits != manifest.EditsOffered:
 		return d, refuse("%s, where write: never does not work: set write: any first", shared)
 	case mv.cfg.Tree.Storage == syncer.StorageLocal:

@@ -166,7 +166,10 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 	case hidden && m.pinned == nil, !hidden && s.place.Remote && !remote(dir):
 		return nil, fmt.Errorf("%s is not mounted", dir)
 	case !hidden:
-		users, err := vfs.Pass(gate, "read the nonces", func() ([]string, error) { return m.usersOf(dir) }, nil)
+		users, err := vfs.Pass(gate, "read the nonces", func() ([]string, error) {
+			users, _, err := m.usersOf(dir)
+			return users, err
+		}, nil)
 		if errors.Is(err, fs.ErrNotExist) && !s.place.Remote && !s.place.Failed { // the operator has removed it
 			if err := m.saveUnswept(dir); err != nil {
 				return nil, err
