@@ -169,6 +169,12 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a cache hides a node's own move":              SwitchOptions(301),
 		"a directory replaces the last file":           CheckOptions(3633),
 		"two removals take all copies":                 HookOptions(6562),
+		"a node goes back before it has read the log":  SwitchOptions(3979),
+		"a joiner takes a backup for an edit":          SwitchOptions(6995),
+		"a backup has the loser of a conflict":         SwitchOptions(7320),
+		"a join finds a deleted file":                  SwitchOptions(5035),
+		"a joiner holds an earlier revision":           SwitchOptions(5364),
+		"a deleted directory waits for the steward":    SwitchOptions(6546),
 	} {
 		if err := Run(opt); err != nil {
 			t.Errorf("%s (seed %d): %v", name, opt.Seed, err)
