@@ -153,6 +153,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a loaded temporary file is deleted":           HookOptions(1743),
 		"a late disk counts as a backup":               SwitchOptions(1686),
 		"a new steward misses a deleted file":          SwitchOptions(2083),
+		"a slow path hides a failed canary":            RolloutOptions(9416),
 		"a refused deletion empties the tree":          CheckOptions(532),
 		"a reload reads a file whose events were lost": HookOptions(383),
 		"a canary recovers through such a file":        RolloutOptions(675),

@@ -90,6 +90,7 @@ func (g *Gateway) judge(t *pb.TreeState, r manifest.Rollout) (takesPart bool) {
 	case record.GetHeld() > uint64(r.Base) && g.Healthy:
 		return false // a guard keeps a part of the change from the disk, so its health proves nothing
 	}
+	g.limit = rev
 	return !g.Held || rev > r.Base && (rev >= r.Newest || !g.Healthy)
 }
 

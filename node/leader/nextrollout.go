@@ -28,6 +28,7 @@ type Gateway struct {
 	// Waits says what keeps the gateway from a revision, for people.
 	Waits string
 
+	limit   manifest.Revision // the newest revision of which it may have loaded a part; 0 if it is not known
 	placed  manifest.Revision // the revision of its files; 0 if it is not known
 	healthy manifest.Revision // the last revision with which it was healthy; placed if it is not known
 }

@@ -113,12 +113,23 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 
 // stranded reports whether a gateway is held or silent with a revision that was taken back, and was
 // healthy with the files before it. Its state says nothing about what remains of the rollout.
+// A gateway that may have a later change is not stranded, because one slow path keeps its placed revision back.
 func (t *trial) stranded(g Gateway) bool {
 	if g.Alive && !g.Held {
 		return false
 	}
 	r, ok := t.revertOf(max(g.placed, t.authored[g.ID]))
-	return ok && (g.placed == 0 || g.healthy >= r.backTo)
+	return ok && (g.placed == 0 || g.healthy >= r.backTo) && t.lastChange(g.limit) < r.revision
+}
+
+// lastChange returns the newest revision up to rev that is no revert and was not taken back.
+func (t *trial) lastChange(rev manifest.Revision) manifest.Revision {
+	for _, r := range slices.Backward(t.reverts) {
+		if r.backTo < rev && rev <= r.revision {
+			rev = r.backTo
+		}
+	}
+	return rev
 }
 
 // noteRemovals remembers the gateways that left the cluster without a known good health, because

@@ -232,3 +232,20 @@ func TestGatewayBlockedAfterLoadingTheChange(t *testing.T) {
 		})
 	}
 }
+
+// A gateway reports revision 3, which was taken back, because one path is slow. It may have later files all the same.
+func TestGatewayWithALaterChangeIsNotStranded(t *testing.T) {
+	tr := newTrial("site", 1)
+	tr.reverts = []revert{{revision: 4, backTo: 2}, {revision: 6, backTo: 4}}
+	for upTo, want := range map[manifest.Revision]bool{3: true, 4: true, 5: true, 6: true, 7: false} {
+		r := manifest.Rollout{Base: 1, Newest: 7, Nodes: []manifest.ReleasedNode{{Node: "n-1", UpTo: upTo}}}
+		for _, held := range []bool{true, false} { // a gateway that is not held is silent
+			g := Gateway{ID: "n-1", Alive: held}
+			record := &pb.GatewayState{Placed: 3, Loaded: 3, Healthy: 3, Obstacle: &pb.Obstacle{Revision: 8}}
+			g.judge(&pb.TreeState{Gateway: record, Health: &pb.TreeHealth{Held: held}}, r)
+			if got := tr.stranded(g); got != want {
+				t.Errorf("released up to %d, held %v: stranded is %v", upTo, held, got)
+			}
+		}
+	}
+}
