@@ -154,6 +154,8 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a late disk counts as a backup":               SwitchOptions(1686),
 		"a new steward misses a deleted file":          SwitchOptions(2083),
 		"a slow path hides a failed canary":            RolloutOptions(9416),
+		"a chmod meets a refused edit":                 RolloutOptions(8387),
+		"a held deletion hides an own commit":          HookOptions(8400),
 		"a refused deletion empties the tree":          CheckOptions(532),
 		"a reload reads a file whose events were lost": HookOptions(383),
 		"a canary recovers through such a file":        RolloutOptions(675),

@@ -46,3 +46,23 @@ func TestHealthRunsOnTrialWhileApplyIsBlocked(t *testing.T) {
 	b.onTrial = true
 	b.pass(2*time.Second, Health, Health, Health)
 }
+
+// A revision that changes only a held path leaves the disk as it is. The gateway has not loaded it, or any later one.
+func TestChangeOfAHeldPathDoesNotCountAsLoaded(t *testing.T) {
+	for _, refused := range []bool{true, false} {
+		b := newFixture(t)
+		b.place(1)
+		b.pass(time.Minute, Apply, Health)
+		if refused {
+			b.disk.Refused = "f"
+		} else {
+			b.disk.Missing = 1
+		}
+		b.disk.Held, b.disk.Revision = 2, 3
+		b.pass(time.Minute)
+		b.requireRevisions(3, 1, 1)
+		b.disk.Refused, b.disk.Missing, b.disk.Held = "", 0, 0
+		b.pass(time.Minute, Apply, Health)
+		b.requireRevisions(3, 3, 3)
+	}
+}

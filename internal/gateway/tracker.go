@@ -87,7 +87,7 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 		t.changedAt, t.dueSince = now, now // the tree gets its time to rest
 	}
 	commands := t.hooks.Apply + "\n" + t.hooks.Health
-	changed := disk.Checksum != r.Checksum || disk.Changes != t.disk.Changes
+	changed := disk.Checksum != r.Checksum || disk.Changes != t.disk.Changes || skipsHeldChange(r.Placed, disk)
 	switch {
 	case disk.Refused != "":
 		r.Dirty = true // `apply` may have run before the check refused it
@@ -113,6 +113,12 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 			files.Revision = disk.Revision
 		}
 	}
+}
+
+// skipsHeldChange reports whether the disk's revision moves on without a committed change of a held path, while
+// `apply` is blocked. The checksum stays the same then, but the loaded files must not get the new revision.
+func skipsHeldChange(placed Files, disk loop.Placement) bool {
+	return min(disk.Held, disk.Revision) > placed.Revision && (disk.Refused != "" || disk.Missing > 0)
 }
 
 func (t *Tracker) newGeneration(now time.Time) {
