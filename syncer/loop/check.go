@@ -35,6 +35,21 @@ type refusals struct {
 	pauses  int       // how often that time has come since the last change
 
 	approved pathSet // an operator had approved these before the check refused them
+	// unconfirmed has the deletions of an earlier run, until two looks of this run have found them.
+	// The file may have come back since its note was saved.
+	unconfirmed pathSet
+}
+
+// newRefusals finds the refused edits among the saved notes.
+func newRefusals(saved map[manifest.Path]Note) refusals {
+	r := refusals{seen: map[manifest.Path]*Observation{}, unconfirmed: pathSet{}}
+	for p, n := range saved {
+		r.noted(p, n)
+		if n.Guard == GuardCheck && n.Entry.Absent() {
+			r.unconfirmed.add(p)
+		}
+	}
+	return r
 }
 
 // noted keeps the list of paths in step with the notes. The zero Note means that p has none.
@@ -46,6 +61,7 @@ func (r *refusals) noted(p manifest.Path, n Note) {
 	case n.Guard != GuardCheck && was:
 		delete(r.seen, p)
 		delete(r.approved, p)
+		delete(r.unconfirmed, p)
 		r.changed()
 	}
 }
@@ -54,6 +70,7 @@ func (r *refusals) noted(p manifest.Path, n Note) {
 func (r *refusals) looked(obs *Observation) {
 	if _, refused := r.seen[obs.Path]; refused {
 		r.seen[obs.Path] = obs
+		delete(r.unconfirmed, obs.Path)
 	}
 }
 
@@ -209,6 +226,9 @@ func (l *Loop) releaseMisfits(fitting []manifest.Change) {
 // while the disk or the log has a newer state of its path that is not decided yet.
 func (l *Loop) Unchecked() []manifest.Change {
 	current := slices.DeleteFunc(l.fittingRefusals(), func(c manifest.Change) bool {
+		if l.refusals.unconfirmed.has(c.Path) {
+			return true
+		}
 		w := l.works.get(c.Path)
 		if w == nil {
 			return false

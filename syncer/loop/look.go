@@ -281,7 +281,8 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	if _, had := l.anc.Get(w.path); !had {
 		return true
 	}
-	if n, held := l.notes.get(w.path); held && n.Entry.Absent() && !w.seenPresent || l.rulings[w.path] != 0 {
+	n, held := l.notes.get(w.path)
+	if held && n.Entry.Absent() && !w.seenPresent && !l.refusals.unconfirmed.has(w.path) || l.rulings[w.path] != 0 {
 		return true // it has been missing for long, or an operator has decided
 	}
 	if _, covered := l.notes.coverAbove(w.path); covered {

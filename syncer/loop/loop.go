@@ -114,14 +114,11 @@ func New(cfg Config, st State) *Loop {
 		looks: newLookQueue(), proposals: newProposalQueue(cfg.Order), fetches: newFetchQueue(),
 		steps: newStepQueue(works, cfg.BigFile), groups: newGroupWaits(cfg.Settle, timers),
 		notes: newNoteMap(st.Notes), rulings: map[manifest.Path]Verb{}, deletions: newDeletionGuard(),
-		refusals: refusals{seen: map[manifest.Path]*Observation{}}, repairs: newRepairs(),
+		refusals: newRefusals(st.Notes), repairs: newRepairs(),
 		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed}, earlier: earlierRules{all: st.EarlierRules},
 	}
 	if l.anc == nil {
 		l.anc = NewAncestorMap()
-	}
-	for p, n := range st.Notes {
-		l.refusals.noted(p, n)
 	}
 	l.anc.All(func(p manifest.Path, a Ancestor) bool {
 		if a.Stamp.Volume != 0 {

@@ -190,6 +190,9 @@ func (p *player) event(f []string) []Effect {
 	case "noted": // PATH GUARD
 		p.state.Notes[manifest.Path(f[1])] = Note{Guard: Guard(f[2])}
 		return nil
+	case "refused": // PATH TEXT BASE: the check has refused this edit in an earlier run
+		p.state.Notes[manifest.Path(f[1])] = Note{Guard: GuardCheck, Entry: p.entry(f[2]), Base: manifest.Revision(p.number(f[3]))}
+		return nil
 	case "joiner":
 		p.state.Joiner = true
 		return nil
