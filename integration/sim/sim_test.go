@@ -158,6 +158,8 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a held deletion hides an own commit":          HookOptions(8400),
 		"a power cut brings back a refused deletion":   HookOptions(4453),
 		"a refused deletion outlives a new file":       CheckOptions(8628),
+		"an approved edit stays refused":               CheckOptions(8490),
+		"an approved directory stays refused":          CheckOptions(9108),
 		"a refused deletion empties the tree":          CheckOptions(532),
 		"a reload reads a file whose events were lost": HookOptions(383),
 		"a canary recovers through such a file":        RolloutOptions(675),

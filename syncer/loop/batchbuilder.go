@@ -217,6 +217,7 @@ func (bb *batchBuilder) holdWithContent(w *work, d manifest.Entry, why string, b
 	case held:
 		bb.l.holdBack(w, GuardMassDelete, why, d)
 	case refused != "" && !pending:
+		bb.l.refusals.keepApproval(w.path, bb.l.rulings)
 		bb.l.holdBack(w, GuardCheck, refused, d)
 		bb.l.refusals.changed()
 	default:

@@ -86,18 +86,29 @@ func (r *refusals) ignoredChanged(now time.Time, timers *timerHeap) {
 	}
 }
 
+// keepApproval takes the approval of a refused path out of the rulings, because an approval does not overrule the check.
+func (r *refusals) keepApproval(p manifest.Path, rulings map[manifest.Path]Verb) {
+	if rulings[p] != Approve {
+		return
+	}
+	delete(rulings, p)
+	if r.approved == nil {
+		r.approved = pathSet{}
+	}
+	r.approved.add(p)
+}
+
+// needsApproval reports whether a refused edit may not be proposed, because the tree takes only approved edits.
+func (r *refusals) needsApproval(p manifest.Path, tree *readOnlyEdits) bool {
+	return tree.closed() && !r.approved.has(p)
+}
+
 // refusedByCheck holds a path whose proposal the check has refused.
 func (l *Loop) refusedByCheck(w *work, why string) {
 	c, _ := l.view.Manifest.Get(w.path)
 	l.note(w.path, Note{Guard: GuardCheck, Why: why, Entry: *w.proposal.entry, Base: c.Revision})
 	l.refusals.looked(w.obs)
-	if l.rulings[w.path] == Approve {
-		delete(l.rulings, w.path) // an approval does not overrule the check
-		if l.refusals.approved == nil {
-			l.refusals.approved = pathSet{}
-		}
-		l.refusals.approved.add(w.path)
-	}
+	l.refusals.keepApproval(w.path, l.rulings)
 	w.trouble.tries, w.trouble.why, w.proposal.failed, w.dirToPropose = 0, "", false, false
 	l.wakeBelow(w) // they may be what the directory lacked
 	if w.again || w.otherRoot {
@@ -136,7 +147,7 @@ func (l *Loop) recheckRefused() {
 		}
 		return
 	}
-	if l.readOnly.closed() || l.root.joiner() {
+	if l.readOnly.closed() && len(r.approved) == 0 || l.root.joiner() {
 		return
 	}
 	if !r.at.IsZero() && !l.now.Before(r.at) {
@@ -190,7 +201,7 @@ func (l *Loop) sendRefused() {
 	fitting := l.fittingRefusals()
 	idle := slices.DeleteFunc(slices.Clone(fitting), func(c manifest.Change) bool {
 		obs := l.refusals.seen[c.Path]
-		return l.works.get(c.Path) != nil || obs == nil || !obs.Entry.Same(c.New)
+		return l.works.get(c.Path) != nil || obs == nil || !obs.Entry.Same(c.New) || l.refusals.needsApproval(c.Path, &l.readOnly)
 	})
 	for _, c := range l.refusals.proposable(idle, l.view.Manifest, 0) {
 		l.recheckWork(c.Path).obs = l.refusals.seen[c.Path]
@@ -226,7 +237,7 @@ func (l *Loop) releaseMisfits(fitting []manifest.Change) {
 // while the disk or the log has a newer state of its path that is not decided yet.
 func (l *Loop) Unchecked() []manifest.Change {
 	current := slices.DeleteFunc(l.fittingRefusals(), func(c manifest.Change) bool {
-		if l.refusals.unconfirmed.has(c.Path) {
+		if l.refusals.unconfirmed.has(c.Path) || l.refusals.needsApproval(c.Path, &l.readOnly) {
 			return true
 		}
 		w := l.works.get(c.Path)
