@@ -37,7 +37,7 @@ func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surve
 // netChange describes this push together with the held ones before it. The files that those have added
 // are still new, because otherwise the second push of a wrong folder would find a larger tree and pass.
 func (d *planner) netChange(leaving []*worktree.Surveyed) loss.Change {
-	c := loss.Change{LostBefore: d.recent, OtherSource: true, NewRoot: true}
+	c := loss.Change{LostBefore: d.recent, NewRoot: true}
 	added := map[manifest.Path]bool{}
 	for _, p := range d.addedInHold {
 		added[manifest.Path(p)] = true

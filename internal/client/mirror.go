@@ -54,20 +54,11 @@ func clearFolder(m *manifest.Manifest, dir manifest.Path) {
 // guardDeletions asks the deletion guard about what --delete removes, because a wrong source directory
 // would empty the gateways. Paths that --remove names are not judged.
 func (p *publisher) guardDeletions(is, want *manifest.Manifest) error {
-	change := loss.Change{OtherSource: true}
-	var kept []loss.File
-	is.All(func(path manifest.Path, n manifest.Node) bool {
-		file := loss.File{Path: path, Content: loss.ContentOf(n.Entry)}
-		named := slices.ContainsFunc(p.in.Paths, func(q manifest.Path) bool { return path == q || path.Under(q) })
-		switch {
-		case !n.Entry.IsLeaf():
-		case want.Entry(path).IsLeaf():
-			kept = append(kept, file)
-		case !named:
-			change.Missing = append(change.Missing, loss.Missing{File: file})
-		}
-		return true
-	})
+	is, want = is.Clone(), want.Clone()
+	for _, named := range p.in.Paths {
+		clearFolder(is, named)
+	}
+	change := loss.Between(is, want)
 	if len(change.Missing) == 0 {
 		return nil
 	}
@@ -80,13 +71,13 @@ func (p *publisher) guardDeletions(is, want *manifest.Manifest) error {
 		if err != nil {
 			return err
 		}
-		change.New = append(change.New, loss.New{File: loss.File{Path: f.path, Content: loss.ContentOf(e)}})
+		want.Set(f.path, manifest.Node{Entry: e})
 	}
-	change.Kept, change.Present = len(kept), slices.Values(kept)
+	change = loss.Between(is, want)
 	if !loss.Judge(cmp.Or(p.MaxDelete[p.in.Tree], manifest.DefaultDeleteLimit()), change).Hold {
 		return nil
 	}
 	return fmt.Errorf("nothing was committed: --delete would delete %s of the tree's %s, including %s; "+
 		"list them with --dry-run, and add --force if that is intended", text.Count(len(change.Missing)),
-		text.Plural(len(change.Missing)+len(kept), "file"), text.Path(string(change.Missing[0].Path)))
+		text.Plural(len(change.Missing)+change.Kept, "file"), text.Path(string(change.Missing[0].Path)))
 }

@@ -29,6 +29,7 @@ type namedContent struct {
 }
 
 // newOriginals indexes the present files whose names the originals of the missing ones can have.
+// An empty file is no original.
 func newOriginals(present iter.Seq[File], missing []Missing) originals {
 	o := originals{map[string]bool{}, map[manifest.Path]bool{}, map[namedContent]time.Time{}, map[namedContent]time.Time{}}
 	wanted := map[string]bool{}
@@ -36,7 +37,11 @@ func newOriginals(present iter.Seq[File], missing []Missing) originals {
 		stem, _ := backupStem(f.Path.Base())
 		wanted[f.Path.Base()], wanted[stem] = true, true
 	}
+	nothing := manifest.DigestOf(nil)
 	for f := range present {
+		if f.Content.Digest == nothing {
+			continue
+		}
 		if o.dirs[f.Path.Dir()] = true; !wanted[f.Path.Base()] {
 			continue
 		}

@@ -56,7 +56,7 @@ type Change struct {
 	Missing []Missing
 	New     []New
 	Kept    int            // the number of files that remain, without New
-	Present iter.Seq[File] // the files that remain; it is read only if the loss is large or has new files, and may be nil
+	Present iter.Seq[File] // the files that remain; it may be nil
 	// MaxSize is the Verdict.Size of the verdict that first held the change, or 0. A tree that grows
 	// afterwards does not make the loss look smaller.
 	MaxSize int
@@ -66,16 +66,13 @@ type Change struct {
 	NewRoot bool
 	// LostBefore is the number of files that recent changes have lost, beside those in Missing.
 	LostBefore int
-	// OtherSource is true if the change may come from a wrong directory, as a push can. Unrelated new files
-	// then replace nothing, and a tree that keeps or replaces none of its files counts as emptied.
-	OtherSource bool
 }
 
 // Verdict is the result of Judge. Its maps lead from an index of Change.Missing to one of Change.New.
 type Verdict struct {
 	Hold     bool        // a person must approve the deletions, except for the moves
 	Emptied  bool        // the reason is that the tree is empty, or is still nearly so
-	Lost     int         // the number of files that the gateway loses; an upper bound for a small change that was never held
+	Lost     int         // the number of files that the gateway loses
 	Size     int         // the number of files with which Lost is compared
 	Moved    map[int]int // files whose content has a new path
 	Replaced map[int]int // files that are no loss because of a new file; they must not be deleted before it is there
@@ -86,46 +83,30 @@ type Verdict struct {
 }
 
 // Judge decides whether a change may be replicated. It must be held if it loses more files than the limit
-// allows, or if it empties a tree that has more than one file.
+// allows, or if it keeps or replaces nothing of a tree that has more than one file. New files that succeed
+// none have no effect on the verdict.
 func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 	m := newMatcher(c.Missing, c.New)
 	v := Verdict{Moved: m.moves()}
 	left, held := c.left(v.Moved), c.count(Held)
-	exceeded := func() bool {
-		v.Lost, v.Size = len(m.open)+c.LostBefore, left+len(m.open)+c.LostBefore
-		if c.OtherSource { // files that succeed none do not make the loss look smaller
-			v.Size -= len(m.free)
-		}
-		if c.MaxSize > 0 {
-			v.Size = min(v.Size, c.MaxSize)
-		}
-		return limit.Exceeded(v.Lost, v.Size)
-	}
-	// A few files that a gateway writes into an emptied tree do not fill it again.
-	v.Emptied = left == 0 && (c.count(Pending) > 1 || held > 0 || c.NewRoot) || c.WasEmptied && held > 0 && 2*left <= held
-	if !v.Emptied {
+	if v.Emptied = left == 0 && (c.count(Pending) > 1 || held > 0 || c.NewRoot); !v.Emptied {
 		m.excuse(func(f Missing) bool { return tempname.Is(f.Path) })
+		if c.Present != nil && len(m.open) > 0 {
+			v.Copies = m.excuse(newOriginals(c.Present, c.Missing).has)
+		}
+		v.Refilled = m.refills(v.Moved)
+		lost, unrelated := slices.Clone(m.open), 0
+		v.Replaced, unrelated = m.replacements()
+		m.excuseSuperseded(lost)
+		left -= unrelated
+		// A few files that a gateway writes into an emptied tree do not fill it again.
+		v.Emptied = left == 0 && m.uncommitted() > 1 || c.WasEmptied && held > 0 && 2*left <= held
 	}
-	if v.Hold = exceeded() || v.Emptied; v.Emptied {
-		return v
+	v.Lost = len(m.open) + c.LostBefore
+	if v.Size = left + v.Lost; c.MaxSize > 0 {
+		v.Size = min(v.Size, c.MaxSize)
 	}
-	small := !v.Hold && held == 0 && !c.OtherSource
-	if c.Present != nil && (!small || m.missesNewFiles()) {
-		v.Copies = m.excuse(newOriginals(c.Present, c.Missing).has)
-	}
-	if v.Refilled = m.refills(v.Moved); small {
-		return v
-	}
-	if c.OtherSource {
-		v.Replaced = m.successors(c.Kept+len(v.Moved) > 0)
-		v.Emptied = c.Kept+len(v.Moved)+len(v.Replaced) == 0 && len(m.open) > 1
-		v.Hold = exceeded() || v.Emptied
-		return v
-	}
-	lost := slices.Clone(m.open)
-	v.Replaced = m.replacements()
-	m.excuseSuperseded(lost)
-	v.Hold = exceeded()
+	v.Hold = v.Emptied || limit.Exceeded(v.Lost, v.Size)
 	return v
 }
 

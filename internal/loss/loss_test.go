@@ -23,6 +23,14 @@ func files(n int, path, content string, since time.Time) (out []File) {
 	return out
 }
 
+func emptied(list []File) (out []File) {
+	for _, f := range list {
+		f.Content.Digest = manifest.DigestOf(nil)
+		out = append(out, f)
+	}
+	return out
+}
+
 func change(stage Stage, gone, arrived, kept []File) Change {
 	c := Change{WasEmptied: stage == Held && len(kept) == 0, Kept: len(kept), Present: slices.Values(slices.Concat(kept, arrived))}
 	for _, f := range gone {
@@ -49,7 +57,7 @@ func TestJudge(t *testing.T) {
 		"both files":      {gone: conf[:2], hold: true},
 
 		"a file in an emptied tree": {stage: Held, gone: conf[:5], arrived: files(1, "%d.pid", "%d", at(9)), hold: true},
-		"a small release, late":     {stage: Held, gone: conf[:5], arrived: files(4, "v2/n%d.json", "%d", at(9))},
+		"a small release, late":     {stage: Held, gone: conf[:5], arrived: files(4, "conf/n%d.xml", "%d", at(9))},
 
 		"temporary files":         {gone: files(30, "conf/%d.tmp", "%d", old), kept: rest},
 		"emptied, all temporary":  {gone: files(30, "a.tmp/%d.xml", "%d", old), hold: true},
@@ -59,13 +67,16 @@ func TestJudge(t *testing.T) {
 		"copied, and deleted later": {gone: conf, arrived: files(30, "b/m%d", "v1 %d", at(-30))},
 		"the backup is left":        {gone: conf, arrived: files(30, "conf.old/%d.xml", "v1 %d", at(-30)), hold: true},
 
-		"replaced an hour later": {stage: Held, gone: conf, arrived: files(30, "v2/n%d.json", "%d", at(3600)), kept: rest},
-		"new files first":        {gone: conf, arrived: files(30, "v2/n%d.json", "%d", at(-1)), kept: rest},
-		"new files long before":  {gone: conf, arrived: files(30, "conf/n%d.xml", "%d", at(-10)), kept: rest, hold: true},
-		"ten similar files":      {gone: conf, arrived: files(10, "conf/n%d.xml", "%d", at(1)), kept: rest},
-		"nine similar files":     {gone: conf, arrived: files(9, "conf/n%d.xml", "%d", at(1)), kept: rest, hold: true},
-		"14 unrelated files":     {gone: conf, arrived: files(14, "logs/%d.log", "%d", at(1)), kept: rest, hold: true},
-		"15 unrelated files":     {gone: conf, arrived: files(15, "logs/%d.log", "%d", at(1)), kept: rest},
+		"replaced an hour later":  {stage: Held, gone: conf, arrived: files(30, "v2/%d.xml", "%d", at(3600)), kept: rest},
+		"new files first":         {gone: conf, arrived: files(30, "v2/%d.xml", "%d", at(-1)), kept: rest},
+		"new files long before":   {gone: conf, arrived: files(30, "conf/n%d.xml", "%d", at(-10)), kept: rest, hold: true},
+		"ten similar files":       {gone: conf, arrived: files(10, "conf/n%d.xml", "%d", at(1)), kept: rest},
+		"nine similar files":      {gone: conf, arrived: files(9, "conf/n%d.xml", "%d", at(1)), kept: rest, hold: true},
+		"many unrelated files":    {gone: conf, arrived: files(500, "logs/%d.log", "%d", at(1)), kept: rest, hold: true},
+		"only unrelated files":    {gone: conf[:5], arrived: files(50, "logs/%d.log", "%d", at(1)), hold: true},
+		"another only file":       {gone: conf[:1], arrived: files(1, "logs/%d.log", "%d", at(1))},
+		"empty files":             {gone: conf, arrived: emptied(files(30, "conf/n%d.xml", "%d", at(1))), kept: rest, hold: true},
+		"in place of empty files": {gone: emptied(conf), arrived: files(30, "conf/n%d.xml", "%d", at(1)), kept: rest},
 
 		"right after an import": {gone: files(30, "a%d.xml", "a%d", at(-1)), arrived: files(40, "b%d.xml", "b%d", at(-1)), hold: true},
 		"import of equal files": {gone: files(30, "a%d.xml", "%d", at(-10)), arrived: files(40, "b%d.xml", "%d", at(-9.9)), hold: true},

@@ -3,13 +3,9 @@ package loss
 import (
 	"cmp"
 	"maps"
-	"path"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
 
-	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -76,9 +72,14 @@ func (m *matcher) excuse(noLoss func(Missing) bool) map[int]bool {
 	return excused
 }
 
-// missesNewFiles reports whether a file that is about to be deleted was new a short time ago.
-func (m *matcher) missesNewFiles() bool {
-	return slices.ContainsFunc(m.open, func(i int) bool { return m.missing[i].Stage != Done && !m.missing[i].Since.IsZero() })
+// uncommitted counts the lost files whose deletion is not replicated yet.
+func (m *matcher) uncommitted() (n int) {
+	for _, i := range m.open {
+		if m.missing[i].Stage != Done {
+			n++
+		}
+	}
+	return n
 }
 
 // refills pairs missing files with the staged files that were moved into their directory. Such a move brings
@@ -120,26 +121,36 @@ func (m *matcher) moves() map[int]int {
 			latest[f.Content] = f.Since
 		}
 	}
-	pairs := pair(m, func(f File) Content { return f.Content }, func(f Missing, to New) bool {
+	pairs := pair(m, contentKey, func(f Missing, to New) bool {
 		return m.belongsTo(f, to, latest[f.Content]) || to.Since.Sub(latest[f.Content]) > maxPause && !isBackup(to.Path)
 	})
 	m.take(pairs)
 	return pairs
 }
 
-// replacements pairs missing files with the new files of their deployment.
-func (m *matcher) replacements() map[int]int {
+// replacements pairs missing files with the new files of their deployment. It also counts the new files of that
+// deployment that succeed none.
+func (m *matcher) replacements() (pairs map[int]int, unrelated int) {
+	if len(m.open) == 0 {
+		return nil, 0
+	}
 	var latest time.Time
 	for _, i := range m.open {
 		if at := m.missing[i].Accepted; at.After(latest) {
 			latest = at
 		}
 	}
-	return m.replace(func(f Missing, to New) bool { return m.belongsTo(f, to, latest) })
+	first := m.missing[m.open[len(m.open)-1]]
+	pairs = m.replace(func(f Missing, to New) bool { return m.belongsTo(f, to, latest) })
+	for _, i := range m.free {
+		if to := m.arrived[i]; !to.Unsure && m.belongsTo(first, to, latest) {
+			unrelated++
+		}
+	}
+	return pairs, unrelated
 }
 
 // replace pairs the files that have the same name, and then those that have the same directory and extension.
-// Other new files count only if they replace at least half of the rest, because a gateway also writes files of its own.
 func (m *matcher) replace(fits func(Missing, New) bool) map[int]int {
 	all := map[int]int{}
 	for _, key := range []func(File) string{nameKey, extensionKey} {
@@ -147,67 +158,7 @@ func (m *matcher) replace(fits func(Missing, New) bool) map[int]int {
 		m.take(similar)
 		maps.Copy(all, similar)
 	}
-	if others := pair(m, func(File) bool { return true }, fits); 2*len(others) >= len(m.open) {
-		m.take(others)
-		maps.Copy(all, others)
-	}
 	return all
-}
-
-// successors is replacements for a change that may come from a wrong directory. Unless other files show that
-// the trees are related, a new file must also begin with the same word as the one that it replaces.
-func (m *matcher) successors(related bool) map[int]int {
-	fits := func(Missing, New) bool { return true }
-	all := pair(m, nameKey, fits)
-	m.take(all)
-	key := extensionKey
-	if !related && len(all) == 0 {
-		key = firstWordKey
-	}
-	similar := pair(m, key, fits)
-	m.take(similar)
-	maps.Copy(all, similar)
-	return all
-}
-
-// firstWordKey is equal for orders_1.0.car and orders_1.1.car in one directory.
-func firstWordKey(f File) string {
-	name := f.Path.Base()
-	if end := strings.IndexFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }); end >= 0 {
-		name = name[:end]
-	}
-	return extensionKey(f) + "/" + name
-}
-
-func nameKey(f File) string { return f.Path.Base() }
-
-// extensionKey is equal for the files of one directory that have the same extension. A file without
-// an extension has a key of its own.
-func extensionKey(f File) string {
-	ext := path.Ext(f.Path.Base())
-	if ext == "" {
-		return string(f.Path)
-	}
-	return string(f.Path.Dir()) + "/*" + ext
-}
-
-// pair gives each open file the latest free file with the same key, if that fits. An earlier one would not fit
-// better. A file with a temporary name succeeds no other.
-func pair[K comparable](m *matcher, key func(File) K, fits func(Missing, New) bool) map[int]int {
-	free := map[K][]int{}
-	for _, i := range m.free {
-		if f := m.arrived[i].File; !tempname.Is(f.Path) {
-			free[key(f)] = append(free[key(f)], i)
-		}
-	}
-	pairs := map[int]int{}
-	for _, i := range m.open {
-		k := key(m.missing[i].File)
-		if to := free[k]; len(to) > 0 && fits(m.missing[i], m.arrived[to[0]]) {
-			pairs[i], free[k] = to[0], to[1:]
-		}
-	}
-	return pairs
 }
 
 // take removes some pairs from the open and the free files.

@@ -1,7 +1,6 @@
 package loop
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"runtime"
@@ -97,7 +96,10 @@ func (b *bulk) look(p manifest.Path) Observation {
 	case path.Ext(string(p)) == "":
 		return Observation{Path: p, Result: Seen, Entry: manifest.Entry{Kind: manifest.Dir, Mode: 0o755}}
 	}
-	text := []byte(cmp.Or(b.text[p], p.Base()))
+	text := []byte(p.Base())
+	if own, ok := b.text[p]; ok {
+		text = []byte(own)
+	}
 	return Observation{Path: p, Result: Seen, Entry: manifest.Entry{
 		Kind: manifest.File, Mode: 0o644, Size: int64(len(text)), Digest: manifest.DigestOf(text),
 	}}

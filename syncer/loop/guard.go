@@ -37,6 +37,7 @@ func firstHold(stage guardStage, f pathFacts) (Note, bool) {
 
 		{onHeldEdit, isRejectedByGateway, rejectedNote},
 		{onHeldEdit, awaitsOperator, renewedNote},
+		{onHeldEdit, cameBackEmpty, renewedNote},
 		{onHeldEdit, wasReplacedByUnfit, replacedNote},
 		{onHeldEdit, isUnchangedSinceHeld, sameNote},
 
@@ -157,6 +158,13 @@ func awaitsOperator(f pathFacts) bool {
 	return f.note.Guard == GuardRewritten
 }
 
+// cameBackEmpty reports whether an empty file has taken the place of one with content whose deletion is held.
+func cameBackEmpty(f pathFacts) bool {
+	return f.note.Guard == GuardMassDelete && isEmptyFile(f.disk) && f.committed.Entry.Size > 0 && !f.repairsEdits()
+}
+
+func isEmptyFile(e manifest.Entry) bool { return e.Kind == manifest.File && e.Size == 0 }
+
 func renewedNote(f pathFacts) Note { return f.hold(f.note.Guard, f.note.Why) }
 
 // wasReplacedByUnfit reports whether a committed file is missing because a link or a FIFO took its place
@@ -200,7 +208,7 @@ func joinerNote(f pathFacts) Note { return f.hold(GuardJoiner, whyJoiner) }
 
 // mayBeEmptied reports whether a file is empty, and no record can tell that from the damage of a power cut.
 func mayBeEmptied(f pathFacts) bool {
-	return f.approvedAfterPowerLoss && f.disk.Kind == manifest.File && f.disk.Size == 0
+	return f.approvedAfterPowerLoss && isEmptyFile(f.disk)
 }
 
 func emptiedNote(f pathFacts) Note {

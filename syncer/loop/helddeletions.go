@@ -33,7 +33,10 @@ type heldDeletions struct {
 }
 
 // holdsDeletion reports whether the deletion guard holds a missing file or directory with this note.
-func (n Note) holdsDeletion() bool { return n.Guard == GuardMassDelete && n.Entry.Absent() }
+// A file that has come back empty is still missing.
+func (n Note) holdsDeletion() bool {
+	return n.Guard == GuardMassDelete && (n.Entry.Absent() || isEmptyFile(n.Entry))
+}
 
 // add records the hold of a file.
 func (h *heldDeletions) add(f loss.Missing, v loss.Verdict) {

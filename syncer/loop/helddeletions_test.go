@@ -51,7 +51,7 @@ func numbered(format string, n int) (paths []manifest.Path) {
 func TestASlowReleaseEndsTheHold(t *testing.T) {
 	for _, pause := range []time.Duration{10 * time.Millisecond, 2 * time.Second, 10 * time.Minute} {
 		b, _ := withHeldFolder(t, 60)
-		b.bring(numbered("v2/n%d.json", 60), pause)
+		b.bring(numbered("old/n%d.xml", 60), pause)
 		b.pass(5 * time.Second)
 		b.wantHeld(t, 0)
 		if files := countLeaves(b.view.Manifest); files != 61 {
@@ -78,7 +78,7 @@ func TestFilesThatAreStillComingBackAreNotDeleted(t *testing.T) {
 
 func TestPromise_NoSurpriseDelete_GatewayWritesOn(t *testing.T) {
 	b, _ := withHeldFolder(t, 25)
-	b.bring(numbered("n%d.log", 12), time.Hour)
+	b.bring(numbered("n%d.log", 200), time.Second)
 	b.wantHeld(t, 25)
 }
 
@@ -104,7 +104,7 @@ func TestASlowReleaseGoesOnAfterARestart(t *testing.T) {
 	b, _ := withHeldFolder(t, 60)
 	b.loop = New(b.loop.cfg, State{SameBoot: true, Ancestors: b.loop.Ancestor(), Notes: maps.Clone(b.loop.notes.byPath)})
 	b.run(Committed{View: b.view, Jump: true}, Scanned{})
-	b.bring(numbered("v2/n%d.json", 60), 5*time.Second)
+	b.bring(numbered("old/n%d.xml", 60), 5*time.Second)
 	b.wantHeld(t, 0)
 }
 
@@ -133,5 +133,26 @@ func TestAnEmptiedTreeStaysHeldUntilItIsFilledAgain(t *testing.T) {
 	b.wantHeld(t, 0)
 	if left := countLeaves(b.view.Manifest); left != 13 {
 		t.Errorf("%d files are committed, want 13", left)
+	}
+}
+
+// A copy that fails on a full disk leaves empty files.
+func TestFilesThatComeBackEmptyStayHeld(t *testing.T) {
+	b, files := withHeldFolder(t, 40)
+	b.text = map[manifest.Path]string{}
+	for _, p := range files {
+		b.text[p] = ""
+	}
+	before := b.view.Revision
+	b.bring(files[:30], time.Second)
+	b.pass(time.Minute)
+	if b.wantHeld(t, 40); b.view.Revision != before {
+		t.Errorf("%d revisions were committed", b.view.Revision-before)
+	}
+	b.text = nil
+	b.bring(files, time.Second)
+	b.pass(time.Minute)
+	if b.wantHeld(t, 0); b.view.Revision != before {
+		t.Errorf("%d revisions after all files have their content again", b.view.Revision-before)
 	}
 }

@@ -103,6 +103,7 @@ func TestManyDeletionsThatMayPassAreJudgedOnce(t *testing.T) {
 	const n = 200
 	b := withFolder(n)
 	b.run(Hinted{Paths: []manifest.Path{"stays.xml"}})
+	b.pass(time.Hour)
 	b.loop.cfg.MaxDelete = manifest.DeleteLimit{Count: 2 * n, Percent: 100}
 	var counted []int
 	b.sent = func(Propose) { counted = append(counted, len(b.loop.deletions.unsent.counted)) }

@@ -1,0 +1,65 @@
+package loss
+
+import (
+	"maps"
+	"path"
+
+	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Successors pairs missing files with related new files, one with one. A new file with other content must also
+// fit. Of several related files only the first is tried, so the best candidates come first in arrived.
+func Successors(missing, arrived []File, fits func(missing, arrived manifest.Path) bool) map[int]int {
+	m := &matcher{}
+	for i, f := range missing {
+		m.missing, m.open = append(m.missing, Missing{File: f}), append(m.open, i)
+	}
+	for i, f := range arrived {
+		m.arrived, m.free = append(m.arrived, New{File: f}), append(m.free, i)
+	}
+	pairs := pair(m, contentKey, func(Missing, New) bool { return true })
+	m.take(pairs)
+	maps.Copy(pairs, m.replace(func(f Missing, to New) bool { return fits(f.Path, to.Path) }))
+	return pairs
+}
+
+func contentKey(f File) Content { return f.Content }
+
+func nameKey(f File) string { return f.Path.Base() }
+
+// extensionKey is equal for the files of one directory that have the same extension. A file without
+// an extension has a key of its own.
+func extensionKey(f File) string {
+	ext := path.Ext(f.Path.Base())
+	if ext == "" {
+		return string(f.Path)
+	}
+	return string(f.Path.Dir()) + "/*" + ext
+}
+
+// pair gives each open file the first free file with the same key, if that fits. A file with a temporary
+// name succeeds no other, and an empty file succeeds only an empty one.
+func pair[K comparable](m *matcher, key func(File) K, fits func(Missing, New) bool) map[int]int {
+	type kind struct {
+		key   K
+		empty bool
+	}
+	nothing, free := manifest.DigestOf(nil), map[kind][]int{}
+	for _, i := range m.free {
+		if f := m.arrived[i].File; !tempname.Is(f.Path) {
+			k := kind{key(f), f.Content.Digest == nothing}
+			free[k] = append(free[k], i)
+		}
+	}
+	pairs := map[int]int{}
+	for _, i := range m.open {
+		f := m.missing[i]
+		k := kind{key(f.File), f.Content.Digest == nothing}
+		k.empty = k.empty && len(free[k]) > 0
+		if to := free[k]; len(to) > 0 && fits(f, m.arrived[to[0]]) {
+			pairs[i], free[k] = to[0], to[1:]
+		}
+	}
+	return pairs
+}
