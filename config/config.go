@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"path/filepath"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/reserve"
 )
 
 // fileName is the settings' name inside the data directory.
@@ -186,7 +188,7 @@ func Default() Config {
 		SSH:         "ssh",
 		History:     History{Keep: Duration(30 * 24 * time.Hour), Revisions: 100_000},
 		Ready:       Ready{MaxLag: Duration(30 * time.Second), WithoutQuorum: WithoutQuorumServe},
-		FreeReserve: 256 << 20,
+		FreeReserve: reserve.Default,
 		TLS:         TLS{Lifetime: Duration(365 * 24 * time.Hour)},
 		Log:         Log{Level: "info", Format: "text"},
 	}

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/reserve"
 )
 
 func checkTrees(s *checkBuilder, f Facts) {
@@ -42,8 +43,8 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 	if t.Mode&0o002 != 0 {
 		s.warn(t.Name, "chmod o-w "+t.Path, "every user of this machine may write there (mode %s), and such changes go to all gateways", t.Mode)
 	}
-	if t.Size > 0 && t.Free < f.Data.Reserve {
-		s.found(t.Name, diagnosis.TreeFull(t.Free, f.Data.Reserve))
+	if kept := reserve.OfTree(f.Data.Reserve, t.Size); t.Size > 0 && t.Free < kept {
+		s.found(t.Name, diagnosis.TreeFull(t.Free, kept))
 	}
 	if t.Unpacked != "" {
 		s.warn(t.Name, "`gatesync rules set preset=tomcat --tree "+t.Name+"`",

@@ -32,10 +32,8 @@ func newLane() *lane { return &lane{ready: wait.NewSignal()} }
 
 func (l lanes) add(a markedApply) {
 	to := l.small
-	for _, s := range a.Steps {
-		if s.Op == loop.PutFile && s.New.Entry.Size >= worktree.BigFile {
-			to = l.big
-		}
+	if len(a.Steps) == 1 && a.Steps[0].Op == loop.PutFile && a.Steps[0].New.Entry.Size >= worktree.BigFile {
+		to = l.big
 	}
 	to.mu.Lock()
 	to.queue = append(to.queue, a)
@@ -69,15 +67,10 @@ func (s *Syncer) runLane(ctx context.Context, l *lane) {
 			if !ok || !s.tree.Begin(ctx, a.marker, a.Begun) {
 				break
 			}
-			for rest := a.Steps; len(rest) > 0 && ctx.Err() == nil; {
-				pulse.Busy(ctx, pulse.Long)
-				n := worktree.GroupLen(rest)
-				if done := s.tree.Apply(ctx, rest[:n], a.Reached); len(done) > 0 {
-					s.inbox.post(loop.Applied{Results: done})
-					s.closes.stepped(done)
-					s.placed(done)
-				}
-				rest = rest[n:]
+			if done := s.tree.Apply(ctx, a.Steps, a.Reached); len(done) > 0 {
+				s.inbox.post(loop.Applied{Results: done})
+				s.closes.stepped(done)
+				s.placed(done)
 			}
 		}
 	}

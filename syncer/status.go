@@ -28,6 +28,7 @@ type Status struct {
 	Quarantine int      // number of displaced files that are not judged yet
 	Location   Location // where the tree is
 	Free       int64    // free space on the disk of the root; negative while it is unknown
+	DiskSize   int64    // of that disk; 0: unknown
 	Warnings   []string // what works less well than it should, and what to do
 }
 
@@ -47,7 +48,7 @@ func (s *Syncer) Status(ctx context.Context) (Status, error) {
 		st.Warnings = append(st.Warnings, worktree.RecordsLost(file))
 	}
 	if g, done, err := s.tree.Root().Borrow(); err == nil {
-		st.Path = g.FS.Path()
+		st.Path, st.DiskSize = g.FS.Path(), g.FS.Capabilities().Size
 		if !g.FS.Capabilities().Leases && st.Location.Mount == "" { // a shared mount never has them, and nobody can change that
 			st.Warnings = append(st.Warnings, "read leases do not work on this file system, so a file is read when it has rested for a second")
 		}

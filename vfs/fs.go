@@ -234,4 +234,5 @@ type Capabilities struct {
 	// GroupWrite is set for a root on a shared mount that belongs to another user, and to which the daemon
 	// writes as a member of its group. The daemon cannot give files to that user.
 	GroupWrite bool
+	Size       int64 // of the file system when the root was opened; 0: unknown
 }

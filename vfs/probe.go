@@ -7,8 +7,9 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // probeMove checks that files can move from stage into the root. Comparing device numbers is
@@ -77,6 +78,9 @@ func probeName() string {
 func (r *Root) probe() (c Capabilities, err error) {
 	r.caps.Leases = true // to be tried
 	err = r.stage.move(func(dirfd int) error {
+		if st := (unix.Statfs_t{}); unix.Fstatfs(dirfd, &st) == nil {
+			c.Size = int64(st.Blocks) * st.Bsize
+		}
 		c.Leases = r.leasable() && r.probeLease()
 		a, b := probeName(), probeName()
 		defer func() { _ = unix.Unlinkat(dirfd, a, 0); _ = unix.Unlinkat(dirfd, b, 0) }()

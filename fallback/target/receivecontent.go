@@ -88,6 +88,9 @@ func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
 		}
 		f.byRef[e.Digest] = append(f.byRef[e.Digest], i)
 	}
+	if x.r.roomFor(bytes) != nil {
+		ask, bytes = f.withoutMoves(ask, *p)
+	}
 	if err := x.r.roomFor(bytes); err != nil {
 		return err
 	}
@@ -128,7 +131,7 @@ func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
 // roomFor refuses content that does not fit on the disk.
 func (r *Receiver) roomFor(bytes int64) error {
 	free, err := freeOn(r.cfg.DataDir)
-	if err != nil || bytes <= free-r.cfg.Reserve {
+	if err != nil || bytes == 0 || bytes <= free-r.cfg.Reserve {
 		return nil // writing will show it
 	}
 	return refused(CodeRoom, "no room for %d bytes on the target's disk (%d are free, and %d of them are reserved; data directory %s); free some space and push again; content that has arrived is not sent again",

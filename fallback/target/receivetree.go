@@ -222,7 +222,7 @@ func (x *treeReceiver) notePusher(stateFile string) error {
 // apply changes the tree and notes the result of each step.
 func (x *treeReceiver) apply(ctx context.Context, p plan) (deleted int, err error) {
 	x.lines = append(x.lines, p.lines...)
-	steps := x.keepDisplaced(ctx, p.steps)
+	steps := x.keepDisplaced(ctx, x.keepReplaced(p.steps))
 	total, done, last := len(steps), 0, time.Now()
 	for try := 0; len(steps) > 0; try++ {
 		byPath := make(map[manifest.Path]loop.Step, len(steps))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/reserve"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 )
@@ -22,8 +23,8 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 			Command: RunDoctor, Advice: t.Root, // the reason may offer commands that change files
 		})
 	}
-	if reserve := d.status.Data.Reserve; t.Free != nil && *t.Free < reserve {
-		found = append(found, TreeFull(*t.Free, reserve))
+	if kept := reserve.OfTree(d.status.Data.Reserve, t.DiskSize); t.Free != nil && *t.Free < kept {
+		found = append(found, TreeFull(*t.Free, kept))
 	}
 	found = append(found, standby(t)...)
 	if t.Standby != nil && t.SwitchRisk != "" {

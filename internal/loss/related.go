@@ -24,6 +24,23 @@ func Successors(missing, arrived []File, fits func(missing, arrived manifest.Pat
 	return pairs
 }
 
+// Related returns for each missing file one of the new files that have its name, or its directory and extension.
+func Related(missing, arrived []File) map[manifest.Path]manifest.Path {
+	related := map[manifest.Path]manifest.Path{}
+	for _, key := range []func(File) string{extensionKey, nameKey} {
+		byKey := map[string]manifest.Path{}
+		for _, f := range arrived {
+			byKey[key(f)] = f.Path
+		}
+		for _, f := range missing {
+			if to, found := byKey[key(f)]; found {
+				related[f.Path] = to
+			}
+		}
+	}
+	return related
+}
+
 func contentKey(f File) Content { return f.Content }
 
 func nameKey(f File) string { return f.Path.Base() }

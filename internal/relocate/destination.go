@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/reserve"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -129,7 +130,7 @@ func (m *Mover) checkSpace(dir string, tree *manifest.Manifest) error {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return err
 	}
-	need := m.cfg.Worktree.Reserve
+	need := reserve.OfTree(m.cfg.Worktree.Reserve, int64(st.Blocks)*st.Bsize)
 	tree.All(func(_ manifest.Path, n manifest.Node) bool { need += n.Entry.Size; return true })
 	if free := int64(st.Bavail) * st.Bsize; st.Blocks > 0 && free < need {
 		return refuse("%s has %d MiB free, and the tree needs %d MiB with free_reserve: make room, or name another directory",

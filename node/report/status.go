@@ -271,7 +271,7 @@ func (r *Report) treeStatus(a treeAnswer) status.TreeStatus {
 		ts.Conflicts = conflicts
 	}
 	if st.Free >= 0 {
-		ts.Free = &st.Free
+		ts.Free, ts.DiskSize = &st.Free, st.DiskSize
 	}
 	ts.LagSeconds = r.Trees.Lag(st.Loop.Applied).Seconds()
 	return ts

@@ -220,6 +220,8 @@ type TreeStatus struct {
 	RootReadOnly bool `json:"root_read_only,omitempty"`
 	// Free is the free space on the disk of the tree, once it is known.
 	Free *int64 `json:"free_bytes,omitempty"`
+	// DiskSize is the size of that disk, on which its reserve depends.
+	DiskSize int64 `json:"disk_bytes,omitempty"`
 	// Release has the results of the hooks, and the reason why the tree does not take the newest revision.
 	Release *release.Status `json:"release,omitempty"`
 	// RolloutNeeds names the members that have to be upgraded before the rollout of the settings

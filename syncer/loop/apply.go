@@ -18,9 +18,7 @@ func (l *Loop) fetch(w *work, ref manifest.BlobRef) {
 		return
 	}
 	l.enter(w, fetching)
-	if l.steps.isBig(w) {
-		l.steps.bigComing.add(w.path)
-	} else {
+	if !l.steps.isBig(w) {
 		l.groups.awaitContent(w)
 	}
 	base := w.obs.Entry // the blob store has the content that was seen last, and that of the ancestor
@@ -97,7 +95,7 @@ func (l *Loop) stageRemovals() {
 		blocked := false
 		l.works.under(p, func(below *work) bool {
 			going := below.state == staged || below.state == applying
-			blocked = !going || below.step.Op != Remove
+			blocked = !going || below.step.Op != Remove || w.step.Op == Remove && l.steps.waits(below.path)
 			return !blocked
 		})
 		if blocked {
@@ -123,7 +121,6 @@ func (l *Loop) applySteps() {
 	if l.steps.running > 0 {
 		return
 	}
-	l.steps.releaseDeferred(l.view.Manifest)
 	if len(l.steps.small) == 0 || l.groups.awaitsContent(l.view.Revision, len(l.steps.small), l.now) {
 		return
 	}
@@ -203,13 +200,17 @@ func (l *Loop) stepEnded(w *work, r StepResult) {
 	case StepLeft:
 		l.agree(w, Ancestor{}, false)
 		l.holdBack(w, GuardLeft, "it still holds ignored files", w.step.Expect.Entry)
+	case StepKept:
+		l.lookNow(w)
 	case StepSurprise:
+		w.trouble.noRoom = false
 		w.trouble.setbacks++
 		if r.Err != nil {
 			w.trouble.why = r.Err.Error()
 		}
 		l.lookLater(w, backoff.Delay(busyDelay, maxFailDelay, int(w.trouble.setbacks)))
 	case StepBusy:
+		w.trouble.noRoom = false
 		w.trouble.why = "a program is writing it"
 		if r.Err != nil {
 			w.trouble.why = r.Err.Error()

@@ -36,6 +36,7 @@ func (l *Loop) committed(ev Committed) {
 			l.takeChange(c, ch, live)
 		}
 	}
+	l.steps.replacements.take(ev, l.anc)
 	if othersDeleted {
 		l.judgeAgain() // the waiting deletions may now be all that is left
 	}

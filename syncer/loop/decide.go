@@ -21,6 +21,7 @@ func (l *Loop) decideReady() {
 			}
 		}
 	}
+	l.steps.arrangeWaits(l.view.Manifest)
 	l.stageRemovals()
 	l.judgeDeletes()
 	l.offerBatches()

@@ -454,6 +454,8 @@ const (
 	StepNoRoom
 	// StepFailed means a missing permission or an I/O error, as Err says. Try again later.
 	StepFailed
+	// StepKept means that a removal was not tried, because a file of the same Apply could not be written.
+	StepKept
 )
 
 // StepResult answers one Step.

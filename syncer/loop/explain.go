@@ -44,6 +44,9 @@ func (l *Loop) Explain(p manifest.Path) Explanation {
 	e.Working = l.works.has(p)
 	if w := l.works.get(p); w != nil {
 		e.Why, e.Failing, e.Unsent, e.Since = w.trouble.why, w.trouble.failing, w.proposal.failed, l.firstFailure[p]
+		if l.steps.kept.has(p) {
+			e.Why = whyKept
+		}
 		if w.delayed {
 			e.Why = whyDelayed
 		}

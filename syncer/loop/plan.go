@@ -7,6 +7,7 @@ import "github.com/gatesync/gatesync/manifest"
 type plan struct {
 	Op              Op
 	Ordered, Repair bool
+	moved           bool           // a removal has the same content, so the step is probably a rename
 	New             *manifest.Node // the committed one, if it is equal
 	Expect          *Ancestor
 	Volume          *Volume // nil: none
@@ -19,6 +20,7 @@ var nothing Ancestor
 
 func (l *Loop) plan(s Step) *plan {
 	p := &plan{Op: s.Op, Ordered: s.Ordered, Repair: s.Repair, Expect: &nothing, Aside: s.Aside, Merged: s.Merged}
+	p.moved = l.steps.replacements.newNames.has(s.Path)
 	p.New = l.view.Manifest.Node(s.Path)
 	if p.New == nil || *p.New != s.New {
 		own := s.New

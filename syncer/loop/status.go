@@ -85,7 +85,7 @@ func (l *Loop) Status() Status {
 		Looking: t.activities[activityLooking], Offering: t.activities[activityOffering], Following: t.activities[activityFollowing],
 		Unsent: t.unsent.len(), Unsettled: l.Unsettled(math.MaxUint32) + t.delayed,
 		Busy:    l.works.troubles(t.busy, func(w *work) string { return w.trouble.why }),
-		Failing: l.works.troubles(t.failing, func(w *work) string { return w.trouble.failing }),
+		Failing: l.works.troubles(t.failing, l.steps.whyFailing()),
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()

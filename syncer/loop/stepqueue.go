@@ -7,19 +7,21 @@ type stepQueue struct {
 	works   *workMap // has the steps themselves
 	bigFile int64    // Config.BigFile
 
-	small     pathSet         // staged for the next Apply
-	inOrder   []manifest.Path // small in the order of its steps, when it was sorted last
-	running   int             // steps in the running Apply of small steps
-	big       pathSet         // staged, each for an Apply of its own, so that small steps do not wait
-	bigComing pathSet         // big files that are committed, and not known to be in place
-	deferred  pathSet         // staged, but the link's target or the file's new name is still to come
-	leaving   pathSet         // directories to be deleted or replaced once they are empty
+	small    pathSet         // staged for the next Apply
+	inOrder  []manifest.Path // small in the order of its steps, when it was sorted last
+	running  int             // steps in the running Apply of small steps
+	big      pathSet         // staged, each for an Apply of its own, so that small steps do not wait
+	deferred pathSet         // staged links whose targets are still to come, and the removals of their old targets
+	kept     pathSet         // staged removals that wait for their replacements
+	leaving  pathSet         // directories to be deleted or replaced once they are empty
+
+	replacements replacements
 }
 
 func newStepQueue(works *workMap, bigFile int64) stepQueue {
 	return stepQueue{
-		works: works, bigFile: bigFile,
-		small: pathSet{}, big: pathSet{}, bigComing: pathSet{}, deferred: pathSet{}, leaving: pathSet{},
+		works: works, bigFile: bigFile, replacements: newReplacements(works),
+		small: pathSet{}, big: pathSet{}, kept: pathSet{}, deferred: pathSet{}, leaving: pathSet{},
 	}
 }
 
@@ -28,7 +30,7 @@ func (q *stepQueue) add(w *work) {
 	switch {
 	case q.isBig(w):
 		q.big.add(w.path)
-	case w.step.Op == PutSymlink, q.removesBigFile(w):
+	case w.step.Op == PutSymlink:
 		q.deferred.add(w.path)
 	default:
 		q.small.add(w.path)
@@ -40,6 +42,7 @@ func (q *stepQueue) drop(p manifest.Path) {
 	q.leaving.drop(p)
 	q.small.drop(p)
 	q.deferred.drop(p)
+	q.kept.drop(p)
 	q.big.drop(p)
 }
 
@@ -100,14 +103,24 @@ func (q *stepQueue) sort(order manifest.Order) []manifest.Path {
 // isBig reports whether w's step takes so long that other steps must not wait for
 // it.
 func (q *stepQueue) isBig(w *work) bool {
-	return w.step.Op == PutFile && w.step.New.Entry.Size >= q.bigFile
+	return w.step.Op == PutFile && !w.step.moved && w.step.New.Entry.Size >= q.bigFile
 }
 
-// isUnplaced reports whether a committed file is on its way to the disk, and is not among
-// the steps that can be applied now.
-func (q *stepQueue) isUnplaced(w *work, committed *manifest.Manifest) bool {
-	return w.news.pending != 0 && !w.stuck() && !w.trouble.noRoom && !q.small.has(w.path) && committed.Entry(w.path).Kind == manifest.File
+// arrangeWaits decides which staged steps wait for others, unless no Apply can begin anyway.
+func (q *stepQueue) arrangeWaits(committed *manifest.Manifest) {
+	if q.running > 0 {
+		return
+	}
+	for p := range q.kept {
+		q.small.add(p)
+	}
+	q.kept = q.kept.emptied()
+	q.releaseDeferred(committed)
+	q.keepOldFiles(committed)
 }
+
+// waits reports whether the staged step of p is left out of the next Apply.
+func (q *stepQueue) waits(p manifest.Path) bool { return q.kept.has(p) || q.deferred.has(p) }
 
 // releaseDeferred makes the deferred steps ready that need not wait any longer. It also defers the
 // removal of the old targets of links that still wait.
@@ -120,9 +133,11 @@ func (q *stepQueue) releaseDeferred(committed *manifest.Manifest) {
 		w := q.works.get(p)
 		if w.step.Op == PutSymlink {
 			return q.works.linkTargetPostponed(p, w.step.New.Entry.Target) ||
-				q.works.linkTargetHas(p, w.step.New.Entry.Target, func(to *work) bool { return q.isUnplaced(to, committed) })
+				q.works.linkTargetHas(p, w.step.New.Entry.Target, func(to *work) bool {
+					return committed.Entry(to.path).Kind == manifest.File && q.lacks(to.path, committed)
+				})
 		}
-		return q.awaitsNewName(w, committed) || manifest.AtOrUnderAny(p, ledTo)
+		return manifest.AtOrUnderAny(p, ledTo)
 	}
 	for _, links := range []bool{true, false} {
 		for _, p := range q.deferred.sorted() {
@@ -147,26 +162,4 @@ func (q *stepQueue) releaseDeferred(committed *manifest.Manifest) {
 			q.deferred.add(p)
 		}
 	}
-}
-
-func (q *stepQueue) removesBigFile(w *work) bool {
-	old := w.step.Expect.Entry
-	return w.step.Op == Remove && old.Kind == manifest.File && old.Size >= q.bigFile
-}
-
-// awaitsNewName reports whether the content that w removes is still to come under another
-// name. Small files come with the removal, and big ones take their time.
-func (q *stepQueue) awaitsNewName(w *work, committed *manifest.Manifest) bool {
-	if !q.removesBigFile(w) {
-		return false
-	}
-	for p := range q.bigComing {
-		to := q.works.get(p)
-		if to == nil || !q.isUnplaced(to, committed) {
-			q.bigComing.drop(p)
-		} else if committed.Entry(p).SameContent(w.step.Expect.Entry) {
-			return true
-		}
-	}
-	return false
 }

@@ -45,7 +45,7 @@ func (t *Tree) StageEarly(ctx context.Context, blob *blob.Arrival) error {
 	if !local || t.hooks.Shared() {
 		return nil
 	}
-	if free, err := root.Free(); err != nil || free-t.cfg.Reserve < earlySpaceFactor*blob.Ref.Size {
+	if free, err := root.Free(); err != nil || free-t.reserveOn(root) < earlySpaceFactor*blob.Ref.Size {
 		return err
 	}
 	file, err := root.CreateUnnamed()

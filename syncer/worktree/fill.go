@@ -39,9 +39,9 @@ type stagedFile struct {
 }
 
 // startFilling starts the goroutines, which finish ends.
-func (a *applier) startFilling() *fillPool {
+func (a *applier) startFilling(jobs []*stepJob) *fillPool {
 	count, largest := 0, int64(1)
-	for _, j := range a.jobs {
+	for _, j := range jobs {
 		if j.outcome == 0 && j.step.Op == loop.PutFile {
 			count, largest = count+1, max(largest, j.step.New.Entry.Size)
 		}

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -22,7 +24,7 @@ const groupBytes = 128 << 20
 func GroupLen(steps []loop.Step) int {
 	var size int64
 	for i, st := range steps {
-		if st.Op == loop.PutFile {
+		if st.Op == loop.PutFile && (i == 0 || !loop.Renames(steps[i-1], st)) {
 			size += st.New.Entry.Size
 		}
 		if size > groupBytes && i > 0 {
@@ -39,6 +41,7 @@ type stepJob struct {
 	name        string     // in the staging directory, "" if nothing is staged
 	ino         uint64     // inode of the staged file; any other inode came out of the tree
 	mtime       int64      // mtime of the staged file
+	unstaged    bool       // the step before has the file under its old name, so it needs no copy
 	outcome     loop.StepOutcome
 	err         error
 	ancestor    *loop.Ancestor
@@ -72,6 +75,7 @@ type applier struct {
 	jobs       []*stepJob
 	arrived    Arrived
 	marker     string // marker of the root before the first step
+	keepOld    bool   // a new file could not be written, so nothing is removed
 	// reached is the revision of the steps.
 	reached manifest.Revision
 }
@@ -79,9 +83,17 @@ type applier struct {
 // Apply carries out steps that belong together. It stages all files, flushes
 // once, saves the plan, moves the files into place one by one, flushes once, and
 // saves the ancestor. It returns a result for each step that it has reached
-// before ctx ended.
+// before ctx ended. If a file cannot be written, the removals end with loop.StepKept.
 func (t *Tree) Apply(ctx context.Context, steps []loop.Step, reached manifest.Revision) []loop.StepResult {
-	return t.prepare(ctx, steps, reached, nil).place()
+	var out []loop.StepResult
+	for keepOld := false; len(steps) > 0 && ctx.Err() == nil; {
+		pulse.Busy(ctx, pulse.Long)
+		n := GroupLen(steps)
+		group := t.prepare(ctx, steps[:n], reached, nil)
+		out = append(out, group.place(keepOld)...)
+		steps, keepOld = steps[n:], group.keepOld
+	}
+	return out
 }
 
 // prepare is the part of Apply that does not change the tree. The caller must call place.
@@ -113,24 +125,32 @@ func (t *Tree) prepare(ctx context.Context, steps []loop.Step, reached manifest.
 	return a
 }
 
-// place is the rest of Apply.
-func (a *applier) place() []loop.StepResult {
+// place is the rest of Apply. keepOld is true if a file of an earlier group could not be written.
+func (a *applier) place(keepOld bool) []loop.StepResult {
+	a.keepOld = keepOld || slices.ContainsFunc(a.jobs, (*stepJob).unwritten)
 	if a.fs == nil {
 		return a.results()
 	}
 	defer a.returnRoot()
 	for i, j := range a.jobs {
-		if j.outcome != 0 || a.ctx.Err() != nil {
-			continue
+		switch {
+		case j.outcome != 0, a.ctx.Err() != nil:
+		case i+1 < len(a.jobs) && a.jobs[i+1].unstaged:
+			a.moveFile(j, a.jobs[i+1])
+		default:
+			a.step(j)
 		}
-		if next := a.successor(i); next != nil && a.rename(j, next) {
-			continue
-		}
-		a.step(j)
 	}
 	a.removeOutdated()
 	return a.finish()
 }
+
+// unwritten reports whether the job has failed to put something into the tree.
+func (j *stepJob) unwritten() bool {
+	return j.step.Op != loop.Remove && j.step.Op != loop.SetMode && (j.outcome == loop.StepNoRoom || j.outcome == loop.StepFailed)
+}
+
+var errKept = errors.New("stays until the files that replace it can be written")
 
 // fit is the last check of an entry from another node before the disk gets it.
 // The machine and the loop refuse the same entries.
@@ -143,6 +163,11 @@ func fit(st loop.Step) error {
 
 // step carries out one job in the tree.
 func (a *applier) step(j *stepJob) {
+	if j.step.Op == loop.Remove && a.keepOld {
+		j.end(loop.StepKept, errKept)
+		return
+	}
+	defer func() { a.keepOld = a.keepOld || j.unwritten() }()
 	var err error
 	if !j.step.Ordered {
 		if err := a.t.hooks.MayWrite(); err != nil {

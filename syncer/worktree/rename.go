@@ -1,29 +1,69 @@
 package worktree
 
 import (
+	"sync"
+
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// successor returns the job that brings the file of the removal i under a new name, nil if there
-// is none. The file must already have the mode and time that its new name gets.
-func (a *applier) successor(i int) *stepJob {
-	if i+1 == len(a.jobs) {
-		return nil
+// findRenames marks the jobs that get their file from the removal before them. A file that needs
+// another mode or time is copied instead, if there is room for that.
+func (a *applier) findRenames() {
+	room := sync.OnceValue(a.hasRoomForAll)
+	for i := 1; i < len(a.jobs); i++ {
+		old, next := a.jobs[i-1], a.jobs[i]
+		if old.outcome != 0 || next.outcome != 0 || !loop.Renames(old.step, next.step) || old.step.Volume != next.step.Volume {
+			continue
+		}
+		was, is := old.step.Expect, next.step.New.Entry
+		_, arrived := a.arrived[next.step.Path]
+		equal := was.Entry.Mode == is.Mode && (was.Stamp.MTime == is.MTime || was.Entry.MTime == is.MTime)
+		next.unstaged = equal || !room() || !arrived && !a.t.cfg.Blobs.Has(is.Digest)
 	}
-	old, next := a.jobs[i], a.jobs[i+1]
-	if next.outcome != 0 || !loop.Renames(old.step, next.step) ||
-		old.step.Expect.Entry.Mode != next.step.New.Entry.Mode || old.step.Expect.Stamp.MTime != next.mtime {
-		return nil
+}
+
+// hasRoomForAll reports whether all files of the group can be staged.
+func (a *applier) hasRoomForAll() bool {
+	const block = 4096
+	free, err := a.fs.Free()
+	for _, j := range a.jobs {
+		if j.step.Op == loop.PutFile {
+			free -= j.step.New.Entry.Size + block
+		}
 	}
-	return next
+	return err != nil || free >= a.t.reserveOn(a.fs)
+}
+
+// moveFile carries out the two jobs of a moved file. If it cannot be renamed, the new name gets a copy
+// before the old one is removed.
+func (a *applier) moveFile(old, next *stepJob) {
+	if !a.mounted(old) {
+		next.end(old.outcome, old.err)
+		return
+	}
+	if a.rename(old, next) {
+		return
+	}
+	if err := a.createAll([]*stepJob{next}).finish(); err != nil {
+		a.failed(next, err)
+	}
+	if next.outcome == 0 {
+		a.step(next)
+	}
+	if next.outcome == loop.StepDone {
+		a.step(old)
+		return
+	}
+	a.keepOld = a.keepOld || next.unwritten()
+	old.end(loop.StepKept, errKept)
 }
 
 // rename gives a file its new name in one step, so that a gateway always finds it under one of
 // the two. If it returns false, the jobs have to be done one by one.
 func (a *applier) rename(old, next *stepJob) bool {
 	from, to := old.step, next.step
-	if from.Volume.Dir != "" || to.Volume.Dir != "" || !from.Ordered && a.t.hooks.MayWrite() != nil {
+	if !from.Ordered && a.t.hooks.MayWrite() != nil {
 		return false
 	}
 	h, err := a.openExpected(from.Path, from.Expect)
@@ -44,6 +84,13 @@ func (a *applier) rename(old, next *stepJob) bool {
 	}
 	old.treeChanged, next.treeChanged = true, true
 	old.end(loop.StepDone, nil)
+	if from.Expect.Entry.Mode != to.New.Entry.Mode {
+		if err := a.chmod(to.Path, h.st, to.New.Entry); err != nil {
+			a.failed(next, err)
+			return true
+		}
+		written = true
+	}
 	stamp := loop.Stamp{Ino: h.st.Ino, Racy: true}
 	if err == nil && !written && differences(h.st, st) == "" {
 		stamp = a.newStamp(st)

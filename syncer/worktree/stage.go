@@ -3,6 +3,7 @@ package worktree
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -15,16 +16,8 @@ import (
 // creates staged names, writes and flushes content, and saves the plan. A job
 // that fails ends here.
 func (a *applier) stage() {
-	a.makeRoom()
-	fill := a.startFilling()
-	for _, j := range a.jobs {
-		if j.outcome != 0 {
-			continue
-		}
-		if err := a.create(j, fill); err != nil {
-			a.failed(j, err)
-		}
-	}
+	a.findRenames()
+	fill := a.createAll(slices.DeleteFunc(slices.Clone(a.jobs), func(j *stepJob) bool { return j.unstaged }))
 	var planning errgroup.Group
 	plan := a.plan()
 	planning.Go(func() error { return a.t.persistPlan(plan) }) // at the same time as the flush, because both wait for the disk
@@ -37,11 +30,26 @@ func (a *applier) stage() {
 	}
 }
 
+// createAll makes the staged names of some jobs, and begins to write their content.
+func (a *applier) createAll(jobs []*stepJob) *fillPool {
+	a.makeRoom(jobs)
+	fill := a.startFilling(jobs)
+	for _, j := range jobs {
+		if j.outcome != 0 {
+			continue
+		}
+		if err := a.create(j, fill); err != nil {
+			a.failed(j, err)
+		}
+	}
+	return fill
+}
+
 // makeRoom refuses files that would use the reserve. The loop retries them, and
 // other files do not wait for them.
-func (a *applier) makeRoom() {
+func (a *applier) makeRoom(jobs []*stepJob) {
 	var need int64
-	for _, j := range a.jobs {
+	for _, j := range jobs {
 		if j.step.Op == loop.PutFile {
 			need += j.step.New.Entry.Size
 		}
@@ -53,8 +61,9 @@ func (a *applier) makeRoom() {
 	if err != nil {
 		return // the write reports it
 	}
-	free -= a.t.cfg.Reserve
-	for _, j := range a.jobs {
+	reserve := a.t.reserveOn(a.fs)
+	free -= reserve
+	for _, j := range jobs {
 		if j.step.Op != loop.PutFile {
 			continue
 		}
@@ -62,7 +71,7 @@ func (a *applier) makeRoom() {
 			free -= size
 		} else { // smaller files that follow may still fit
 			j.end(loop.StepNoRoom, fmt.Errorf("no space for %s in %s (%s are kept in reserve): free some, and it goes on by itself",
-				config.Size(size).Rounded(), a.fs.Path(), config.Size(a.t.cfg.Reserve).Rounded()))
+				config.Size(size).Rounded(), a.fs.Path(), config.Size(reserve).Rounded()))
 		}
 	}
 }

@@ -193,13 +193,15 @@ func (t *Target) Apply(ctx context.Context, steps []loop.Step, arrived Arrived, 
 	loop.Arrange(steps, t.order)
 	var out []loop.StepResult
 	var placing sync.WaitGroup
+	keepOld := false
 	for rest := steps; len(rest) > 0 && ctx.Err() == nil; {
-		group := rest[:min(GroupLen(rest), loop.ApplyMost)]
+		group := rest[:min(GroupLen(rest), loop.Cut(rest, loop.ApplyMost))]
 		rest = rest[len(group):]
 		staged := t.tree.prepare(ctx, group, group[0].New.Revision, arrived)
 		placing.Wait()
 		placing.Go(func() {
-			out = append(out, staged.place()...)
+			out = append(out, staged.place(keepOld)...)
+			keepOld = staged.keepOld
 			progress(len(out))
 		})
 		if slices.ContainsFunc(group, func(s loop.Step) bool { return s.Expect.Entry.HasContent() }) {

@@ -23,6 +23,7 @@ var level = map[string]int{
 	"internal/backoff":    0,
 	"internal/atomicfile": 0,
 	"internal/tempname":   0,
+	"internal/reserve":    0,
 	"internal/session":    0,
 	"internal/loss":       1,
 	"internal/periodic":   1,

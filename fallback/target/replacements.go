@@ -1,0 +1,66 @@
+package target
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// keepReplaced leaves out the removals of files whose replacements the source has not delivered, or the tree cannot take.
+func (x *treeReceiver) keepReplaced(steps []loop.Step) []loop.Step {
+	lacking := slices.Sorted(maps.Keys(x.skip))
+	for _, l := range x.lines {
+		if l.What == WhatFailed && l.Why != whyVanished {
+			lacking = append(lacking, l.Path)
+		}
+	}
+	var old, fresh []loss.File
+	for _, p := range lacking {
+		if v := surveyedAt(x.disk, p); v == nil || v.Result == loop.Gone {
+			fresh = append(fresh, loss.File{Path: p})
+		}
+	}
+	if len(fresh) == 0 {
+		return steps
+	}
+	for _, st := range steps {
+		if st.Op == loop.Remove && st.Expect.Entry.IsLeaf() {
+			old = append(old, fileOf(st.Path, st.Expect.Entry))
+		}
+	}
+	// Any of the related files may be the one that is replaced.
+	kept := loss.Related(old, fresh)
+	for _, f := range old {
+		if by, stays := kept[f.Path]; stays {
+			x.keepParents(f.Path)
+			x.line(Line{f.Path, WhatFailed, "stays until " + text.Path(string(by)) + " can be written", 0})
+		}
+	}
+	return slices.DeleteFunc(steps, func(st loop.Step) bool { return kept[st.Path] != "" })
+}
+
+// movedContent counts the files that a plan removes by their content. As many new files can get it by a rename.
+func (p plan) movedContent() map[manifest.Digest]int {
+	moved := map[manifest.Digest]int{}
+	for _, st := range p.steps {
+		if st.Op == loop.Remove && st.Expect.Entry.Kind == manifest.File && st.Aside == nil {
+			moved[st.Expect.Entry.Digest]++
+		}
+	}
+	return moved
+}
+
+// withoutMoves returns the wants whose content no rename can bring, and its size.
+func (f *contentReceiver) withoutMoves(ask []int, p plan) (rest []int, bytes int64) {
+	moved := p.movedContent()
+	for _, i := range ask {
+		if e := f.x.wants[i].entry; len(f.byRef[e.Digest]) > moved[e.Digest] {
+			rest, bytes = append(rest, i), bytes+e.Size
+		}
+	}
+	return rest, bytes
+}

@@ -1,0 +1,241 @@
+package loop
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// This file keeps a file on the disk until its replacement can be written. A committed removal waits for
+// the files of its own revision, and for one related new file of another revision. A moved file waits only
+// for its new name, because the two steps are then one rename.
+
+// maxChangePause is how long before the commit of a removal its replacement may have been committed. A later
+// removal is a change of its own, which may be meant to make room.
+const maxChangePause = 3 * time.Second
+
+// replacements knows what the committed removals wait for.
+type replacements struct {
+	works    *workMap
+	removals map[manifest.Path]*removal
+	changes  []*change    // those of the removals that write files
+	newNames pathSet      // the successors that have the content of their removals
+	recent   []commitTime // the commits within maxChangePause of the newest one
+}
+
+type commitTime struct {
+	revision manifest.Revision
+	time     int64
+}
+
+// change has the files and links that a revision with removals writes.
+type change struct {
+	writes pathSet
+	first  manifest.Revision // the oldest revision that may have a replacement
+	last   manifest.Revision // a path is written when the disk has followed it up to here
+}
+
+// removal is a file or link that the disk has, and the log has not any more.
+type removal struct {
+	content   loss.Content
+	change    *change
+	successor manifest.Path // "": none
+}
+
+func newReplacements(works *workMap) replacements {
+	return replacements{works: works, removals: map[manifest.Path]*removal{}, newNames: pathSet{}}
+}
+
+// take records the removals of an event whose paths have their works.
+func (r *replacements) take(ev Committed, anc *AncestorMap) {
+	for _, c := range ev.Commits {
+		r.recent = append(r.recent, commitTime{c.Revision, c.Time})
+		for time.Duration(c.Time-r.recent[0].time).Abs() > maxChangePause {
+			r.recent = r.recent[1:]
+		}
+		if slices.ContainsFunc(c.Changes, func(ch manifest.Committed) bool { return ch.New.Absent() }) {
+			r.takeCommit(c, anc)
+		}
+	}
+	if ev.Jump && anc.Len() > 0 {
+		r.takeJump(ev.View, anc)
+	}
+	r.prune(ev.View.Manifest)
+	r.pair(ev.View.Manifest, anc)
+}
+
+func (r *replacements) takeCommit(c manifest.Commit, anc *AncestorMap) {
+	next := &change{writes: pathSet{}, first: r.recent[0].revision, last: c.Revision}
+	var skipped []manifest.Path // removed before the disk has got them
+	for _, ch := range c.Changes {
+		switch a, _ := anc.Get(ch.Path); {
+		case ch.New.IsLeaf():
+			next.writes.add(ch.Path)
+		case ch.New.Absent() && a.Entry.IsLeaf():
+			r.add(ch.Path, a.Entry, next)
+		case ch.New.Absent():
+			skipped = append(skipped, ch.Path)
+		}
+	}
+	if len(next.writes) == 0 {
+		return
+	}
+	for _, earlier := range r.changes {
+		if slices.ContainsFunc(skipped, earlier.writes.has) { // so it waits for the replacement of its replacement
+			maps.Copy(earlier.writes, next.writes)
+			earlier.last = next.last
+		}
+	}
+	r.changes = append(r.changes, next)
+}
+
+// takeJump treats all differences as one change, because their revisions are unknown.
+func (r *replacements) takeJump(view manifest.View, anc *AncestorMap) {
+	all := &change{writes: pathSet{}, last: view.Revision}
+	r.works.each(func(w *work) bool {
+		a, _ := anc.Get(w.path)
+		switch e := view.Manifest.Entry(w.path); {
+		case e.IsLeaf() && w.news.pending != 0:
+			all.writes.add(w.path)
+		case e.Absent() && a.Entry.IsLeaf():
+			r.add(w.path, a.Entry, all)
+		}
+		return true
+	})
+	r.changes = append(r.changes, all)
+}
+
+func (r *replacements) add(p manifest.Path, was manifest.Entry, in *change) {
+	r.drop(p)
+	if w := r.works.byPath[p]; w != nil && w.state != proposed {
+		r.removals[p] = &removal{content: loss.ContentOf(was), change: in}
+	}
+}
+
+func (r *replacements) drop(p manifest.Path) {
+	if rm := r.removals[p]; rm != nil {
+		r.newNames.drop(rm.successor)
+		delete(r.removals, p)
+	}
+}
+
+// prune drops the removals that are done or were taken back.
+func (r *replacements) prune(committed *manifest.Manifest) {
+	if len(r.removals)+len(r.changes) == 0 {
+		return
+	}
+	used := map[*change]bool{}
+	for p, rm := range r.removals {
+		if r.works.byPath[p] != nil && committed.Entry(p).Absent() {
+			used[rm.change] = true
+		} else {
+			r.drop(p)
+		}
+	}
+	r.changes = slices.DeleteFunc(r.changes, func(c *change) bool { return !used[c] })
+	if len(r.removals) == 0 { // a map keeps its memory when it becomes empty
+		r.removals, r.newNames = map[manifest.Path]*removal{}, pathSet{}
+	}
+}
+
+// pair finds successors for the removals that have none, among the new files that the disk lacks.
+func (r *replacements) pair(committed *manifest.Manifest, anc *AncestorMap) {
+	var old, fresh []loss.File
+	taken := pathSet{}
+	for p, rm := range r.removals {
+		e := committed.Entry(rm.successor)
+		if loss.ContentOf(e) != rm.content {
+			r.newNames.drop(rm.successor)
+		}
+		if e.IsLeaf() {
+			taken.add(rm.successor)
+		} else {
+			rm.successor, old = "", append(old, loss.File{Path: p, Content: rm.content})
+		}
+	}
+	if len(old) == 0 {
+		return
+	}
+	r.works.each(func(w *work) bool {
+		if w.news.pending == 0 || taken.has(w.path) {
+			return true
+		}
+		if _, agreed := anc.Get(w.path); !agreed && committed.Entry(w.path).IsLeaf() {
+			fresh = append(fresh, loss.File{Path: w.path, Content: loss.ContentOf(committed.Entry(w.path))})
+		}
+		return true
+	})
+	created := func(p manifest.Path) manifest.Revision { return r.works.byPath[p].news.pending }
+	slices.SortFunc(old, func(a, b loss.File) int { return manifest.Compare(a.Path, b.Path) })
+	slices.SortStableFunc(fresh, func(a, b loss.File) int { return cmp.Compare(created(b.Path), created(a.Path)) })
+	for i, k := range loss.Successors(old, fresh, func(from, to manifest.Path) bool { return created(to) >= r.removals[from].change.first }) {
+		if r.removals[old[i].Path].successor = fresh[k].Path; old[i].Content == fresh[k].Content {
+			r.newNames.add(fresh[k].Path)
+		}
+	}
+}
+
+// keepOldFiles takes the staged removals that must wait out of the next Apply.
+func (q *stepQueue) keepOldFiles(committed *manifest.Manifest) {
+	r := &q.replacements
+	r.prune(committed)
+	incomplete := map[*change]bool{}
+	for _, c := range r.changes {
+		for p := range c.writes {
+			if w := q.works.byPath[p]; w != nil && w.news.pending > c.last || !q.works.has(p) && committed.Entry(p).IsLeaf() {
+				c.writes.drop(p)
+			} else if incomplete[c] = q.lacks(p, committed); incomplete[c] {
+				break
+			}
+		}
+	}
+	for p, rm := range r.removals {
+		waits := q.lacks(rm.successor, committed) || incomplete[rm.change] && !r.newNames.has(rm.successor)
+		if waits && q.small.has(p) && !q.works.byPath[p].step.Ordered {
+			q.small.drop(p)
+			q.kept.add(p)
+		}
+	}
+}
+
+// lacks reports whether a committed file or link is neither on the disk nor ready for the next Apply.
+// A path that a program keeps busy does not count.
+func (q *stepQueue) lacks(p manifest.Path, committed *manifest.Manifest) bool {
+	w := q.works.byPath[p]
+	switch {
+	case w == nil:
+		return p != "" && q.works.backlog.has(p)
+	case w.news.pending == 0, q.small.has(p), !committed.Entry(p).IsLeaf():
+		return false
+	case w.trouble.noRoom, w.trouble.failing != "":
+		return true
+	case w.step != nil && w.step.Expect.Entry.IsDir(): // it needs the removals in that directory first
+		return w.state == fetching
+	}
+	return !w.stuck()
+}
+
+// whyKept is the reason that Explain gives for a removal that waits.
+const whyKept = "it was deleted, and stays here until the files that replace it can be written"
+
+// whyFailing returns why the committed version of a path cannot be written, and what that means for old files.
+func (q *stepQueue) whyFailing() func(*work) string {
+	var first manifest.Path
+	for p := range q.kept {
+		if first == "" || p < first {
+			first = p
+		}
+	}
+	return func(w *work) string {
+		if first == "" || !w.trouble.noRoom {
+			return w.trouble.failing
+		}
+		return fmt.Sprintf("%s; the old files stay until then (%d, such as %q): if old and new do not fit side by side, "+
+			"enlarge the volume or delete the old files on this node", w.trouble.failing, len(q.kept), first)
+	}
+}
