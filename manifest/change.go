@@ -7,6 +7,8 @@ type Change struct {
 	Path   Path
 	Expect Revision // the revision that last changed the path, as the proposer knows it; 0: the path is absent
 	New    Entry    // the zero Entry deletes
+	// MissingSince is when the proposer first found a deleted path missing, on the clock of Changeset.Time; 0: unknown.
+	MissingSince int64
 }
 
 // Mode decides what happens to a changeset if one of its changes conflicts.
@@ -88,7 +90,7 @@ type Changeset struct {
 	Tree     string
 	Mode     Mode
 	Origin   Origin
-	Time     int64 // Unix nanoseconds on the proposer's clock; shown, never compared
+	Time     int64 // Unix nanoseconds on the proposer's clock; it does not order the log
 	Message  string
 	Changes  []Change
 	Receipts []Receipt
@@ -170,4 +172,6 @@ type Committed struct {
 	Path Path
 	Old  Node // zero where the path was absent
 	New  Entry
+	// MissingSince is that of the Change. Snapshots do not keep it.
+	MissingSince int64
 }

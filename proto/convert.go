@@ -98,7 +98,7 @@ func FromChangeset(c manifest.Changeset) *pb.Changeset {
 		Changes: make([]*pb.Change, len(c.Changes)), Receipts: make([]*pb.Receipt, len(c.Receipts)),
 	}
 	for i, ch := range c.Changes {
-		m.Changes[i] = &pb.Change{Path: []byte(ch.Path), Expect: uint64(ch.Expect), New: FromEntry(ch.New)}
+		m.Changes[i] = &pb.Change{Path: []byte(ch.Path), Expect: uint64(ch.Expect), New: FromEntry(ch.New), MissingSinceNs: ch.MissingSince}
 	}
 	for i, r := range c.Receipts {
 		m.Receipts[i] = &pb.Receipt{Node: r.Node, Store: r.Store}

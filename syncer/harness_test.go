@@ -70,7 +70,7 @@ func (h *hub) commit(c manifest.Changeset) manifest.Result {
 				} else {
 					h.tree.Set(ch.Path, manifest.Node{Entry: ch.New, Revision: commit.Revision, Author: c.ID.Node})
 				}
-				commit.Changes = append(commit.Changes, manifest.Committed{Path: ch.Path, Old: old, New: ch.New})
+				commit.Changes = append(commit.Changes, manifest.Committed{Path: ch.Path, Old: old, New: ch.New, MissingSince: ch.MissingSince})
 			}
 		}
 	}

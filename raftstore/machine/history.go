@@ -17,8 +17,9 @@ type keptCommit struct {
 // keptChange is one change of a kept commit. A node is nil where the path was, or is,
 // absent.
 type keptChange struct {
-	path     manifest.Path
-	old, new *manifest.Node
+	path         manifest.Path
+	old, new     *manifest.Node
+	missingSince int64
 }
 
 // commit returns the commit as others know it.
@@ -26,7 +27,7 @@ func (k keptCommit) commit() manifest.Commit {
 	c := k.about
 	c.Changes = make([]manifest.Committed, len(k.changes))
 	for i, ch := range k.changes {
-		c.Changes[i].Path = ch.path
+		c.Changes[i].Path, c.Changes[i].MissingSince = ch.path, ch.missingSince
 		if ch.old != nil {
 			c.Changes[i].Old = *ch.old
 		}

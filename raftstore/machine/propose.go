@@ -120,7 +120,9 @@ func parse(in []*pb.Change) (changes []manifest.Change, refused []manifest.Refus
 			refused = append(refused, manifest.Refusal{Path: path, Reason: manifest.Malformed})
 			continue
 		}
-		changes = append(changes, manifest.Change{Path: path, Expect: manifest.Revision(c.GetExpect()), New: entry})
+		changes = append(changes, manifest.Change{
+			Path: path, Expect: manifest.Revision(c.GetExpect()), New: entry, MissingSince: c.GetMissingSinceNs(),
+		})
 	}
 	inOrder(changes)
 	return changes, refused
@@ -210,7 +212,7 @@ func (w *changesetApplier) one(c manifest.Change) {
 		is = &manifest.Node{Entry: c.New, Revision: w.revision, Author: w.author}
 		w.nodes.Put(c.Path, is)
 	}
-	w.committed = append(w.committed, keptChange{c.Path, was, is})
+	w.committed = append(w.committed, keptChange{c.Path, was, is, c.MissingSince})
 }
 
 // inForce reports whether the path already has the entry of the change. Such a

@@ -263,5 +263,9 @@ func (bb *batchBuilder) unproposed(w *work, b *batch) bool {
 // change returns w's difference as a change for the log.
 func (bb *batchBuilder) change(w *work) manifest.Change {
 	s := bb.l.sides(w)
-	return manifest.Change{Path: w.path, Expect: s.committed.Revision, New: s.disk}
+	c := manifest.Change{Path: w.path, Expect: s.committed.Revision, New: s.disk}
+	if s.disk.Absent() {
+		c.MissingSince = netEffect{bb.l}.went(w.path).UnixNano()
+	}
+	return c
 }

@@ -91,6 +91,9 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 		entry: ch.New, revision: c.Revision, old: ch.Old.Revision,
 		from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack,
 	}
+	if ch.New.Absent() {
+		rev.deleted = l.deletionTime(c, ch)
+	}
 	if rev.self {
 		rev.sent = live && (w.proposal.entry != nil || l.proposals.unanswered.has(ch.Path))
 		l.proposals.unanswered.drop(ch.Path)

@@ -60,6 +60,10 @@ func (l *Loop) decide(w *work) {
 		l.replaceBackup(w, f.sides)
 		return
 	}
+	if verdict == manifest.Materialize && l.outlivesDeletion(w, &f) {
+		l.offerAgain(w)
+		return
+	}
 	if merged, ok := f.merge(w); ok {
 		verdict = manifest.Offer
 		if !merged.Same(f.disk) { // the disk gets the merged file, which is then an ordinary edit
@@ -101,6 +105,9 @@ func (l *Loop) decideUnchanged(w *work, s sides) {
 	case !w.seen():
 	case !s.disk.Absent() && s.stamp != s.ancestor.Stamp:
 		// The file was written again, perhaps with the same content, which may not be flushed.
+		if at := writtenAgain(w, s, l.location.shared()); at != 0 {
+			l.rewrites[w.path] = at
+		}
 		s.ancestor.Stamp = s.stamp
 		l.agree(w, s.ancestor, true)
 	case s.disk.Absent() && noted:
@@ -187,6 +194,7 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 	l.changedDirs.entry(w.path, was.Entry.IsDir() || a != nil && a.Entry.IsDir())
 	if a == nil && !was.Entry.Absent() || a != nil && !a.Entry.Same(was.Entry) {
 		l.changedDirs.changes++
+		delete(l.rewrites, w.path)
 	}
 	var rev manifest.Revision
 	if a == nil {

@@ -59,6 +59,7 @@ func (l *Loop) dropAncestors() {
 	l.anc, l.notes.sum = NewAncestorMap(), nil
 	l.changedDirs.all()
 	clear(l.volumes)
+	clear(l.rewrites)
 	l.progress.reset()
 	l.admitAll()
 	l.works.each(func(w *work) bool {

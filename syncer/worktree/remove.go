@@ -83,6 +83,10 @@ func (a *applier) takeOut(j *stepJob) (gone bool, err error) {
 		if h, err = a.openExpected(j.step.Path, j.step.Expect); err != nil {
 			return false, err
 		}
+		if a.writtenAgain(h, j.step) {
+			h.release()
+			return false, vfs.ErrChanged
+		}
 		h.closeIfUnleased()
 	}
 	j.moveTried = true
@@ -130,6 +134,12 @@ func (a *applier) takeOut(j *stepJob) (gone bool, err error) {
 		return true, nil
 	}
 	return false, a.putBack(j, differs)
+}
+
+// writtenAgain reports whether a file with the expected content was written after the loop has decided to remove it.
+// The times on a mount may come from a cache, so they prove nothing.
+func (a *applier) writtenAgain(h *openedFile, s loop.Step) bool {
+	return !a.t.hooks.Shared() && h.lease != nil && s.Expect.Stamp.CTime != 0 && h.st.MTime != s.Expect.Stamp.MTime
 }
 
 // stagedAs reports whether the displaced file has the expected content.

@@ -168,12 +168,14 @@ func (x *Node) GetAuthor() string {
 }
 
 type Change struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Expect        uint64                 `protobuf:"varint,2,opt,name=expect,proto3" json:"expect,omitempty"` // revision that last changed the path; 0: absent
-	New           *Entry                 `protobuf:"bytes,3,opt,name=new,proto3" json:"new,omitempty"`        // absent: delete
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Path   []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Expect uint64                 `protobuf:"varint,2,opt,name=expect,proto3" json:"expect,omitempty"` // revision that last changed the path; 0: absent
+	New    *Entry                 `protobuf:"bytes,3,opt,name=new,proto3" json:"new,omitempty"`        // absent: delete
+	// When a deleted path was first found missing. It has no effect on the replicated state, so older members may ignore it.
+	MissingSinceNs int64 `protobuf:"varint,4,opt,name=missing_since_ns,json=missingSinceNs,proto3" json:"missing_since_ns,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Change) Reset() {
@@ -225,6 +227,13 @@ func (x *Change) GetNew() *Entry {
 		return x.New
 	}
 	return nil
+}
+
+func (x *Change) GetMissingSinceNs() int64 {
+	if x != nil {
+		return x.MissingSinceNs
+	}
+	return 0
 }
 
 type ChangesetID struct {
@@ -1041,11 +1050,12 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\x04Node\x12(\n" +
 	"\x05entry\x18\x01 \x01(\v2\x12.gatesync.v1.EntryR\x05entry\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
-	"\x06author\x18\x03 \x01(\tR\x06author\"Z\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\"\x84\x01\n" +
 	"\x06Change\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x04R\x06expect\x12$\n" +
-	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\"3\n" +
+	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\x12(\n" +
+	"\x10missing_since_ns\x18\x04 \x01(\x03R\x0emissingSinceNs\"3\n" +
 	"\vChangesetID\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\",\n" +

@@ -1,0 +1,65 @@
+package loop
+
+import (
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// This file keeps a file that was written here after another node had deleted it, and before that deletion
+// arrived. A write of the same bytes makes no revision, so only its time shows which came last.
+
+// noticeDelay is how long a node may take to find a deleted file missing.
+const noticeDelay = 50 * time.Millisecond
+
+// rewrites has the times at which files were written again with the content of their ancestors, in Unix nanoseconds.
+type rewrites map[manifest.Path]int64
+
+// writtenAgain returns when a program has written the file that the last look found, or 0 if it is still that of the
+// ancestor. Without a file event only a new mtime counts, because a restored backup has new inodes, too.
+func writtenAgain(w *work, s sides, shared bool) int64 {
+	was, is := s.ancestor.Stamp, s.stamp
+	switch {
+	case !s.disk.IsLeaf(), was.CTime == 0, is.Ino == was.Ino && is.MTime == was.MTime:
+	case w.evidence.here:
+		return is.CTime
+	case !shared && is.MTime != was.MTime:
+		return min(is.MTime, is.CTime)
+	}
+	return 0
+}
+
+// deletionTime returns when the author of a commit deleted a file. If the commit does not say it, it is the latest possible time.
+func (l *Loop) deletionTime(c manifest.Commit, ch manifest.Committed) int64 {
+	at := c.Time
+	if ch.MissingSince != 0 {
+		at = ch.MissingSince - int64(noticeDelay)
+	} else if c.Origin.Kind != manifest.FromAPI {
+		at -= int64(l.cfg.Settle + noticeDelay)
+	}
+	return at - max(0, c.Time-l.now.UnixNano()) // the author's clock is ahead by at least that
+}
+
+// outlivesDeletion reports whether the file at a deleted path was written after that deletion.
+func (l *Loop) outlivesDeletion(w *work, f *pathFacts) bool {
+	if !f.committed.Entry.Absent() || len(w.news.chain) == 0 || !f.disk.SameContent(f.ancestor.Entry) {
+		return false
+	}
+	if f.ruling != 0 || f.pathEdits != manifest.EditsOffered || l.root.phase != member || l.replacedAbove(w.path) {
+		return false
+	}
+	last := w.news.chain[len(w.news.chain)-1]
+	written := max(l.rewrites[w.path], writtenAgain(w, f.sides, l.location.shared()))
+	if s := f.stamp; s.MTime == s.CTime && s.MTime != f.ancestor.Entry.MTime && f.disk.Kind == manifest.File && !l.location.shared() {
+		written = max(written, s.MTime) // only a write in place leaves these times, so it is still known after a restart
+	}
+	return last.deleted > 0 && !last.own && last.back == 0 && written > last.deleted
+}
+
+// offerAgain accepts the deletion of a path, so that its file is a new one.
+func (l *Loop) offerAgain(w *work) {
+	l.agree(w, Ancestor{}, false)
+	w.news.pending = 0
+	w.witnessed()
+	l.lookNow(w)
+}
