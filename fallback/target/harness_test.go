@@ -37,6 +37,7 @@ type fixture struct {
 	src, dst string
 	data     string
 	digests  string // file that remembers the folder; "": none
+	reserve  int64
 	tree     config.Tree
 	opts     target.Options
 	through  func(io.ReadWriteCloser) io.ReadWriteCloser // wraps the stream of the pusher
@@ -143,7 +144,9 @@ func diff(a, b map[string]string) string {
 // push pushes once.
 func (b *fixture) push() (target.Summary, error) {
 	b.t.Helper()
-	r, err := target.OpenReceiver(target.ReceiverConfig{DataDir: b.data, Trees: []config.Tree{b.tree}, Version: "test", Late: true})
+	r, err := target.OpenReceiver(target.ReceiverConfig{
+		DataDir: b.data, Trees: []config.Tree{b.tree}, Version: "test", Late: true, Reserve: b.reserve,
+	})
 	if err != nil {
 		return target.Summary{}, err
 	}

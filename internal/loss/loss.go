@@ -96,7 +96,7 @@ func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 		}
 		v.Refilled = m.refills(v.Moved)
 		lost, unrelated := slices.Clone(m.open), 0
-		v.Replaced, unrelated = m.replacements()
+		v.Replaced, unrelated = m.replacements(left)
 		m.excuseSuperseded(lost)
 		left -= unrelated
 		// A few files that a gateway writes into an emptied tree do not fill it again.

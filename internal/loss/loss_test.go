@@ -57,7 +57,7 @@ func TestJudge(t *testing.T) {
 		"both files":      {gone: conf[:2], hold: true},
 
 		"a file in an emptied tree": {stage: Held, gone: conf[:5], arrived: files(1, "%d.pid", "%d", at(9)), hold: true},
-		"a small release, late":     {stage: Held, gone: conf[:5], arrived: files(4, "conf/n%d.xml", "%d", at(9))},
+		"a small release, late":     {stage: Held, gone: conf[:5], arrived: files(4, "conf/%d-v2.xml", "%d", at(9))},
 
 		"temporary files":         {gone: files(30, "conf/%d.tmp", "%d", old), kept: rest},
 		"emptied, all temporary":  {gone: files(30, "a.tmp/%d.xml", "%d", old), hold: true},

@@ -108,7 +108,7 @@ func (m *matcher) excuseSuperseded(lost []int) {
 		}
 	}
 	earlier.sortFree()
-	earlier.replace(func(f Missing, to New) bool { return !to.Since.Before(f.Went) })
+	earlier.replace(func(f Missing, to New) bool { return !to.Since.Before(f.Went) }, nameKey, extensionKey)
 	m.open = earlier.open
 }
 
@@ -129,8 +129,8 @@ func (m *matcher) moves() map[int]int {
 }
 
 // replacements pairs missing files with the new files of their deployment. It also counts the new files of that
-// deployment that succeed none.
-func (m *matcher) replacements() (pairs map[int]int, unrelated int) {
+// deployment that succeed none. remaining counts all files of the tree, with the new ones.
+func (m *matcher) replacements(remaining int) (pairs map[int]int, unrelated int) {
 	if len(m.open) == 0 {
 		return nil, 0
 	}
@@ -141,19 +141,28 @@ func (m *matcher) replacements() (pairs map[int]int, unrelated int) {
 		}
 	}
 	first := m.missing[m.open[len(m.open)-1]]
-	pairs = m.replace(func(f Missing, to New) bool { return m.belongsTo(f, to, latest) })
-	for _, i := range m.free {
-		if to := m.arrived[i]; !to.Unsure && m.belongsTo(first, to, latest) {
-			unrelated++
+	deployed := func() (n int) {
+		for _, i := range m.free {
+			if to := m.arrived[i]; !to.Unsure && m.belongsTo(first, to, latest) {
+				n++
+			}
 		}
+		return n
 	}
-	return pairs, unrelated
+	fits := func(f Missing, to New) bool { return m.belongsTo(f, to, latest) }
+	pairs = m.replace(fits, nameKey)
+	// A wrong folder may have files with the same extension. So if no file shows that the trees are related,
+	// one pair must at least begin with the same word.
+	if len(m.open) == 1 || len(pairs) > 0 || deployed() < remaining || len(pair(m, firstWordKey, fits)) > 0 {
+		maps.Copy(pairs, m.replace(fits, extensionKey))
+	}
+	return pairs, deployed()
 }
 
-// replace pairs the files that have the same name, and then those that have the same directory and extension.
-func (m *matcher) replace(fits func(Missing, New) bool) map[int]int {
+// replace pairs the files that have the same key, for one kind of key after the other.
+func (m *matcher) replace(fits func(Missing, New) bool, keys ...func(File) string) map[int]int {
 	all := map[int]int{}
-	for _, key := range []func(File) string{nameKey, extensionKey} {
+	for _, key := range keys {
 		similar := pair(m, key, fits)
 		m.take(similar)
 		maps.Copy(all, similar)

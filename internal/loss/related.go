@@ -3,6 +3,8 @@ package loss
 import (
 	"maps"
 	"path"
+	"strings"
+	"unicode"
 
 	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
@@ -20,7 +22,7 @@ func Successors(missing, arrived []File, fits func(missing, arrived manifest.Pat
 	}
 	pairs := pair(m, contentKey, func(Missing, New) bool { return true })
 	m.take(pairs)
-	maps.Copy(pairs, m.replace(func(f Missing, to New) bool { return fits(f.Path, to.Path) }))
+	maps.Copy(pairs, m.replace(func(f Missing, to New) bool { return fits(f.Path, to.Path) }, nameKey, extensionKey))
 	return pairs
 }
 
@@ -53,6 +55,15 @@ func extensionKey(f File) string {
 		return string(f.Path)
 	}
 	return string(f.Path.Dir()) + "/*" + ext
+}
+
+// firstWordKey is equal for orders_1.0.car and orders_1.1.car in one directory.
+func firstWordKey(f File) string {
+	name := f.Path.Base()
+	if end := strings.IndexFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }); end >= 0 {
+		name = name[:end]
+	}
+	return extensionKey(f) + "/" + name
 }
 
 // pair gives each open file the first free file with the same key, if that fits. A file with a temporary
