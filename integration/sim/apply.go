@@ -17,6 +17,7 @@ type conflict struct {
 type applyRun struct {
 	n       *node
 	steps   []loop.Step
+	ended   map[manifest.Path]loop.StepOutcome // while they were staged
 	results []loop.StepResult
 	updates []loop.Update
 }
@@ -37,7 +38,7 @@ func (n *node) applyNow(e loop.Apply) {
 			n.saveConflict(s.Path, s.Aside.Lost)
 		}
 	}
-	a := &applyRun{n: n, steps: steps}
+	a := &applyRun{n: n, steps: steps, ended: n.stage(steps)}
 	a.next()
 }
 
@@ -52,6 +53,8 @@ func (a *applyRun) next() {
 		switch {
 		case !a.n.hasRoot():
 			res.Outcome = loop.StepFailed
+		case a.ended[s.Path] != 0:
+			res.Outcome = a.ended[s.Path]
 		case !a.n.mayWrite() && !s.Ordered:
 			res.Outcome = loop.StepSurprise
 		default:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -17,7 +18,8 @@ import (
 //   - It has a temporary name.
 //   - It is a copy of a file that remains.
 //   - A new file has its content, and is at most a minute older than the deletions.
-//   - A new file replaces it. That file is not older than the removed one, and no pause lies between it and the deletions.
+//   - A new file has its name, or its directory and extension.
+//     That file is not older than the removed one, and no pause lies between it and the deletions.
 //
 // Each new file stands for one removed file.
 type deletionOracle struct {
@@ -313,15 +315,24 @@ func (r removedFile) movedTo(f newFile) bool {
 }
 
 func (r removedFile) replacedBy(f newFile) bool {
-	return r.mayPrecede(f) && !f.at.Before(r.runStart) && !f.at.Before(r.born)
+	ext := path.Ext(r.path.Base())
+	related := f.path.Base() == r.path.Base() || f.path.Dir() == r.path.Dir() && ext != "" && path.Ext(f.path.Base()) == ext
+	return related && r.mayPrecede(f) && !f.at.Before(r.runStart) && !f.at.Before(r.born)
 }
 
 // countLost counts the removed files that are a loss.
-func countLost(tree *manifest.Manifest, removed []removedFile, added []newFile) int {
-	removed = slices.DeleteFunc(slices.Clone(removed), func(r removedFile) bool {
+func countLost(tree *manifest.Manifest, all []removedFile, added []newFile) int {
+	removed := slices.DeleteFunc(slices.Clone(all), func(r removedFile) bool {
 		return tempname.Is(r.path) || r.copy || isCopy(tree, r.path, r.what, !r.born.IsZero())
 	})
-	return unmatched(removed, added, func(r removedFile, f newFile) bool { return r.movedTo(f) || r.replacedBy(f) })
+	// A new file that was moved on replaces a file under its later name, as a staged release does.
+	movedOver := func(r removedFile, f newFile) bool {
+		return slices.ContainsFunc(all, func(m removedFile) bool {
+			return m.path == f.path && m.at.After(f.at) && m.newFile != r.newFile &&
+				slices.ContainsFunc(added, func(to newFile) bool { return m.movedTo(to) && r.replacedBy(to) })
+		})
+	}
+	return unmatched(removed, added, func(r removedFile, f newFile) bool { return r.movedTo(f) || r.replacedBy(f) || movedOver(r, f) })
 }
 
 // unmatched returns how many removed files are left over in the best assignment of new files to them.

@@ -42,7 +42,7 @@ func TestOnlyNewFilesOfTheSameDeploymentReplaceOthers(t *testing.T) {
 	for pause, allowed := range map[time.Duration]bool{time.Second: true, 10 * time.Second: false} {
 		w := deletionWorld(10)
 		n := w.nodes[0]
-		n.commitFiles(0, "+x", "+y", "+z")
+		n.commitFiles(0, "+v2/a", "+v2/b", "+v2/c")
 		w.now = w.now.Add(pause)
 		w.oracle.deletions.wrote(n, "a", manifest.Entry{})
 		if n.commitFiles(0, "a", "b", "c"); (w.fault == nil) != allowed {

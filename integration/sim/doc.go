@@ -9,7 +9,7 @@
 //   - proposals (propose.go) with receipts, and retries through several leaders;
 //   - membership (members.go) with joiners that have files, promotions, removals and
 //     wiped stores;
-//   - the disk of a machine (disk.go, power.go) and its blob store (store.go);
+//   - the disk of a machine (disk.go, volume.go, power.go) and its blob store (store.go);
 //   - the executor (executor.go, look.go, persist.go, apply.go, quarantine.go);
 //   - a shared mount (mount.go) and its file server, which hangs and loses files (fileserver.go);
 //   - the probes of a standby copy (standby.go), and the file work of moves (move.go, formerdir.go);

@@ -62,6 +62,7 @@ func (n *node) fill(to *place) bool {
 				text = n.store.blobs[e.Digest]
 			}
 			d.set(p, d.make(e.Kind, e.Mode, text, n.wall()))
+			d.at[p].stamp.MTime = e.MTime
 		}
 		d.place(p)
 		stamp := d.at[p].seen()

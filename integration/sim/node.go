@@ -31,6 +31,7 @@ type node struct {
 
 	// State on the machine's disks.
 	disk    *disk
+	volume  volume
 	store   *store
 	saved   savedState
 	refused map[manifest.Path]rejection // the versions that its gateway has rejected

@@ -185,7 +185,7 @@ func (r *nodeOracle) violation(n *node, c manifest.Change) string {
 		if seen := r.gone[p]; seen.IsZero() || n.w.now.Sub(seen) < time.Second {
 			return "it has not been missing for a second (NoSurpriseDelete)"
 		}
-		if n.standby != nil && !n.disk.wasDeleted(p) && !n.w.oracle.view().Manifest.Entry(p).Absent() {
+		if (n.standby != nil || n.w.opt.shortages > 0) && !n.disk.wasDeleted(p) && !n.w.oracle.view().Manifest.Entry(p).Absent() {
 			return "no gateway has deleted it there (NoSurpriseDelete)"
 		}
 	case r.before[p] && !n.adopt:
@@ -195,6 +195,7 @@ func (r *nodeOracle) violation(n *node, c manifest.Change) string {
 		if !committed && !r.saw[p] && !n.excused(p, lateSteward, restoredAndApproved) {
 			return "a daemon has written that (NoEcho)"
 		}
+	case c.Expect == 0 && r.saw[p] && n.w.oracle.hasHeld(p, c.New): // a write has met a deletion, and a power cut left the old bytes
 	case !r.lately[p][entry] && !n.excused(p, unrecordedWrite):
 		return "its gateway never wrote that (NoEcho)"
 	}

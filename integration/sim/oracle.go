@@ -18,6 +18,7 @@ type oracle struct {
 	held      map[manifest.Path]map[content]bool          // all contents that each path ever had
 	commits   map[manifest.ChangesetID]manifest.Revision  // the revision of each committed changeset
 	refused   map[manifest.ChangesetID][]manifest.Refusal // the refusals in each answer
+	deleted   map[manifest.Path][]manifest.Revision       // the revisions that deleted each path
 	removed   map[string]bool
 	last      manifest.Revision
 	deletions deletionOracle
@@ -31,7 +32,7 @@ type oracle struct {
 func newOracle() oracle {
 	return oracle{
 		machine: machine.NewMachine(), seen: map[manifest.Digest]manifest.Revision{}, held: map[manifest.Path]map[content]bool{},
-		left:    map[manifest.Digest]manifest.Revision{},
+		left: map[manifest.Digest]manifest.Revision{}, deleted: map[manifest.Path][]manifest.Revision{},
 		commits: map[manifest.ChangesetID]manifest.Revision{}, refused: map[manifest.ChangesetID][]manifest.Refusal{},
 		removed: map[string]bool{}, deletions: newDeletionOracle(), temporary: map[manifest.Path]time.Time{},
 		released: releaseLog{}, back: map[manifest.Revision]bool{}, reverts: map[manifest.Revision]bool{},
@@ -100,6 +101,9 @@ func (o *oracle) commit(w *world, c manifest.Commit) {
 		}
 		if ch.Old.Entry.HasContent() {
 			o.left[ch.Old.Entry.Digest] = c.Revision
+		}
+		if ch.New.Absent() {
+			o.deleted[ch.Path] = append(o.deleted[ch.Path], c.Revision)
 		}
 		if ch.New.IsLeaf() {
 			if o.held[ch.Path] == nil {

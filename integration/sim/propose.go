@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -35,7 +36,12 @@ type offer struct {
 func (n *node) offer(e loop.Propose) {
 	o := &offer{n: n, life: n.life, batch: proposal{e, n.skew}, voters: map[string]string{}}
 	o.cs = manifest.Changeset{
-		Tree: treeName, Origin: e.Origin, Time: n.wall(), Changes: e.Changes,
+		Tree: treeName, Origin: e.Origin, Time: n.wall(), Changes: slices.Clone(e.Changes),
+	}
+	for i, c := range e.Changes {
+		if c.MissingSince != 0 { // the loop here has no wall clock
+			o.cs.Changes[i].MissingSince += int64(n.skew)
+		}
 	}
 	if n.w.opt.Checks {
 		o.cs.Mode = manifest.Atomic

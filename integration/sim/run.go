@@ -140,6 +140,7 @@ func (w *world) scheduleFaults() {
 	for range w.opt.Stagings {
 		w.during(func() { w.someNode().deployStaged() })
 	}
+	w.scheduleShortages()
 	for range w.opt.Chmods {
 		w.during(w.raceModeAndContent)
 	}

@@ -33,6 +33,9 @@ func TestPromise_Converge_SimulatedSwitch(t *testing.T) { simulate(t, SwitchOpti
 // TestPromise_Converge_SimulatedSupervisor adds slow moves and changes of settings. None delays a failover or loses a write.
 func TestPromise_Converge_SimulatedSupervisor(t *testing.T) { simulate(t, supervisorOptions, 50) }
 
+// TestPromise_NoSurpriseDelete_SimulatedVolumes simulates full and small volumes, and writers that meet deletions.
+func TestPromise_NoSurpriseDelete_SimulatedVolumes(t *testing.T) { simulate(t, keepOptions, 100) }
+
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
 // No node ever places a change that was not released to it, a bad change stays in the step in which
 // it failed, and a change that has passed is not reverted because of a later one.

@@ -36,13 +36,14 @@ type commitTime struct {
 // change has the files and links that a revision with removals writes.
 type change struct {
 	writes pathSet
+	onDisk bool              // one of its removals has an ancestor
 	first  manifest.Revision // the oldest revision that may have a replacement
 	last   manifest.Revision // a path is written when the disk has followed it up to here
 }
 
 // removal is a file or link that the disk has, and the log has not any more.
 type removal struct {
-	content   loss.Content
+	content   loss.Content // of its ancestor; zero: it has none
 	change    *change
 	successor manifest.Path // "": none
 }
@@ -76,17 +77,19 @@ func (r *replacements) takeCommit(c manifest.Commit, anc *AncestorMap) {
 		switch a, _ := anc.Get(ch.Path); {
 		case ch.New.IsLeaf():
 			next.writes.add(ch.Path)
+		case ch.New.Absent() && ch.Old.Entry.IsLeaf() && !a.Entry.IsLeaf():
+			skipped = append(skipped, ch.Path)
+			r.add(ch.Path, manifest.Entry{}, next) // the disk may have it without a record
 		case ch.New.Absent() && a.Entry.IsLeaf():
 			r.add(ch.Path, a.Entry, next)
-		case ch.New.Absent():
-			skipped = append(skipped, ch.Path)
+			next.onDisk = true
 		}
 	}
 	if len(next.writes) == 0 {
 		return
 	}
 	for _, earlier := range r.changes {
-		if slices.ContainsFunc(skipped, earlier.writes.has) { // so it waits for the replacement of its replacement
+		if earlier.onDisk && slices.ContainsFunc(skipped, earlier.writes.has) { // so it waits for the replacement of its replacement
 			maps.Copy(earlier.writes, next.writes)
 			earlier.last = next.last
 		}
@@ -96,7 +99,7 @@ func (r *replacements) takeCommit(c manifest.Commit, anc *AncestorMap) {
 
 // takeJump treats all differences as one change, because their revisions are unknown.
 func (r *replacements) takeJump(view manifest.View, anc *AncestorMap) {
-	all := &change{writes: pathSet{}, last: view.Revision}
+	all := &change{writes: pathSet{}, last: view.Revision, onDisk: true}
 	r.works.each(func(w *work) bool {
 		a, _ := anc.Get(w.path)
 		switch e := view.Manifest.Entry(w.path); {
@@ -112,7 +115,7 @@ func (r *replacements) takeJump(view manifest.View, anc *AncestorMap) {
 
 func (r *replacements) add(p manifest.Path, was manifest.Entry, in *change) {
 	r.drop(p)
-	if w := r.works.byPath[p]; w != nil && w.state != proposed {
+	if w := r.works.byPath[p]; w != nil && w.obs.Result != Gone {
 		r.removals[p] = &removal{content: loss.ContentOf(was), change: in}
 	}
 }
@@ -154,7 +157,7 @@ func (r *replacements) pair(committed *manifest.Manifest, anc *AncestorMap) {
 		}
 		if e.IsLeaf() {
 			taken.add(rm.successor)
-		} else {
+		} else if rm.content != (loss.Content{}) {
 			rm.successor, old = "", append(old, loss.File{Path: p, Content: rm.content})
 		}
 	}

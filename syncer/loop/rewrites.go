@@ -49,7 +49,10 @@ func (l *Loop) outlivesDeletion(w *work, f *pathFacts) bool {
 		return false
 	}
 	last := w.news.chain[len(w.news.chain)-1]
-	written := max(l.rewrites[w.path], writtenAgain(w, f.sides, l.location.shared()))
+	written := l.rewrites[w.path]
+	if len(w.news.chain) == 1 || w.evidence.here { // otherwise a step may have written it just before a crash
+		written = max(written, writtenAgain(w, f.sides, l.location.shared()))
+	}
 	if s := f.stamp; s.MTime == s.CTime && s.MTime != f.ancestor.Entry.MTime && f.disk.Kind == manifest.File && !l.location.shared() {
 		written = max(written, s.MTime) // only a write in place leaves these times, so it is still known after a restart
 	}
