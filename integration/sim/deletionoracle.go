@@ -74,6 +74,11 @@ type newFile struct {
 	what content
 }
 
+type addedFile struct {
+	newFile
+	later []newFile
+}
+
 const (
 	deletionWindow  = time.Minute
 	deploymentPause = 2 * time.Second
@@ -252,7 +257,7 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 	b.sizes = slices.DeleteFunc(b.sizes, func(s treeSize) bool { return w.now.Sub(s.at) > 2*deletionWindow })
 	h.removed = slices.DeleteFunc(h.removed, func(f removedFile) bool { return w.now.Sub(f.at) >= deletionWindow })
 	offered := h.uncommitted(n)
-	added := slices.Concat(h.added, offered)
+	added := h.withLaterContents(slices.Concat(h.added, offered))
 	if h.onlyMoves(c, added) {
 		return
 	}
@@ -282,6 +287,15 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 	}
 }
 
+// withLaterContents notes for each new file what the gateway has put at its path since, because a move may end there.
+func (h *diskHistory) withLaterContents(added []newFile) (files []addedFile) {
+	for _, f := range added {
+		later := slices.DeleteFunc(slices.Clone(h.made), func(m newFile) bool { return m.path != f.path || m.at.Before(f.at) })
+		files = append(files, addedFile{f, later})
+	}
+	return files
+}
+
 // uncommitted returns the new files that a node has offered in the last minute, and that the log does not count yet.
 // If two nodes made the same move, the commit of the other node counts for both.
 func (h *diskHistory) uncommitted(n *node) (files []newFile) {
@@ -297,7 +311,7 @@ func (h *diskHistory) uncommitted(n *node) (files []newFile) {
 }
 
 // onlyMoves reports whether each file that a commit deletes was moved. Moves pass while the limit is exceeded.
-func (h *diskHistory) onlyMoves(c manifest.Commit, added []newFile) bool {
+func (h *diskHistory) onlyMoves(c manifest.Commit, added []addedFile) bool {
 	deleted := slices.DeleteFunc(slices.Clone(h.removed), func(f removedFile) bool {
 		return f.commit.Revision != c.Revision ||
 			!slices.ContainsFunc(c.Changes, func(ch manifest.Committed) bool { return ch.Path == f.path && ch.New.Absent() })
@@ -306,37 +320,38 @@ func (h *diskHistory) onlyMoves(c manifest.Commit, added []newFile) bool {
 }
 
 // mayPrecede reports whether a new file can stand for r at all. No file stands for itself.
-func (r removedFile) mayPrecede(f newFile) bool {
+func (r removedFile) mayPrecede(f addedFile) bool {
 	return !tempname.Is(f.path) && (f.path != r.path || f.at.After(r.at))
 }
 
-func (r removedFile) movedTo(f newFile) bool {
-	return r.mayPrecede(f) && f.what == r.what && r.lastWhole.Sub(f.at) <= deletionWindow
+func (r removedFile) movedTo(f addedFile) bool {
+	has := f.what == r.what || slices.ContainsFunc(f.later, func(m newFile) bool { return m.what == r.what })
+	return r.mayPrecede(f) && has && r.lastWhole.Sub(f.at) <= deletionWindow
 }
 
-func (r removedFile) replacedBy(f newFile) bool {
+func (r removedFile) replacedBy(f addedFile) bool {
 	ext := path.Ext(r.path.Base())
 	related := f.path.Base() == r.path.Base() || f.path.Dir() == r.path.Dir() && ext != "" && path.Ext(f.path.Base()) == ext
 	return related && r.mayPrecede(f) && !f.at.Before(r.runStart) && !f.at.Before(r.born)
 }
 
 // countLost counts the removed files that are a loss.
-func countLost(tree *manifest.Manifest, all []removedFile, added []newFile) int {
+func countLost(tree *manifest.Manifest, all []removedFile, added []addedFile) int {
 	removed := slices.DeleteFunc(slices.Clone(all), func(r removedFile) bool {
 		return tempname.Is(r.path) || r.copy || isCopy(tree, r.path, r.what, !r.born.IsZero())
 	})
 	// A new file that was moved on replaces a file under its later name, as a staged release does.
-	movedOver := func(r removedFile, f newFile) bool {
+	movedOver := func(r removedFile, f addedFile) bool {
 		return slices.ContainsFunc(all, func(m removedFile) bool {
 			return m.path == f.path && m.at.After(f.at) && m.newFile != r.newFile &&
-				slices.ContainsFunc(added, func(to newFile) bool { return m.movedTo(to) && r.replacedBy(to) })
+				slices.ContainsFunc(added, func(to addedFile) bool { return m.movedTo(to) && r.replacedBy(to) })
 		})
 	}
-	return unmatched(removed, added, func(r removedFile, f newFile) bool { return r.movedTo(f) || r.replacedBy(f) || movedOver(r, f) })
+	return unmatched(removed, added, func(r removedFile, f addedFile) bool { return r.movedTo(f) || r.replacedBy(f) || movedOver(r, f) })
 }
 
 // unmatched returns how many removed files are left over in the best assignment of new files to them.
-func unmatched(removed []removedFile, added []newFile, fits func(removedFile, newFile) bool) (left int) {
+func unmatched(removed []removedFile, added []addedFile, fits func(removedFile, addedFile) bool) (left int) {
 	owner := map[int]int{}
 	var assign func(r int, tried map[int]bool) bool
 	assign = func(r int, tried map[int]bool) bool {
