@@ -48,15 +48,7 @@ func (bb *batchBuilder) smallChanges() {
 			bb.take(p, &b)
 		}
 	}
-	if len(bb.over) > 0 && len(b.changes)+l.proposals.removals.len() > l.cfg.BatchChanges {
-		// The guard has counted on the files that replace directories, so other deletions must not go before them.
-		replaced := pathSet{}
-		for _, p := range bb.over {
-			replaced.add(p)
-		}
-		bb.removals(&b, replaced)
-	}
-	bb.removals(&b, nil)
+	bb.removals(&b)
 	for _, p := range bb.over {
 		if bb.cleared(p, &b) {
 			bb.add(p, &b)
@@ -128,15 +120,12 @@ func (b *batch) add(c manifest.Change) {
 }
 
 // removals adds deletions, deepest first. A directory comes with or after everything that
-// is committed below it. Unless below is nil, it adds only the deletions in those directories.
-func (bb *batchBuilder) removals(b *batch, below pathSet) {
+// is committed below it.
+func (bb *batchBuilder) removals(b *batch) {
 	l := bb.l
 	for p := range l.proposals.removals.backwards() {
 		if b.full(l.cfg) {
 			return
-		}
-		if below != nil && !manifest.AtOrUnderAny(p, below) {
-			continue
 		}
 		w := l.works.get(p)
 		was := l.view.Manifest.Entry(p)

@@ -182,13 +182,14 @@ func (e netEffect) addNew(c *loss.Change, lastMissing time.Time) {
 
 // incoming lists the new files that are about to be committed. Only recent looks count, because the event
 // of a later deletion may be lost. On a disk that other machines write to, proposed files do not count.
+// Nor does a file in the place of a directory, because it comes only after the deletions in there.
 func (e netEffect) incoming() pathSet {
 	l, in := e.l, pathSet{}
 	l.works.each(func(w *work) bool {
 		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) ||
 			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.Target, l.now)
 		sent := !l.location.shared() && w.state == proposed
-		if (queued || sent) && e.seenLately(w.path) && !w.again && w.obs.Entry.IsLeaf() && !l.view.Manifest.Entry(w.path).IsLeaf() {
+		if (queued || sent) && e.seenLately(w.path) && !w.again && w.obs.Entry.IsLeaf() && l.view.Manifest.Entry(w.path).Absent() {
 			in.add(w.path)
 		}
 		return true
