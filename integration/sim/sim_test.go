@@ -142,6 +142,8 @@ func TestExcuseCoversOneNodeAndPathUntilTheNextWrite(t *testing.T) {
 
 func TestSeedsThatFoundFaults(t *testing.T) {
 	for name, opt := range map[string]Options{
+		"a kept file is offered from a new root":       keepOptions(1211),
+		"a late node restores over a commit":           MountedOptions(2009),
 		"a join ends too early":                        SwitchOptions(371),
 		"a file from a backup counts as an edit":       SwitchOptions(752),
 		"a write comes before its path is restored":    SwitchOptions(1166),

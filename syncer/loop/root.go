@@ -13,7 +13,7 @@ func (l *Loop) rootGone(why string) {
 	l.root.lose(why)
 	l.note("", Note{Guard: GuardRoot, Why: why})
 	l.works.each(func(w *work) bool {
-		if w.state == looking || w.seen() {
+		if w.state == looking || w.seen() || (w.state == staged || w.state == waiting) && w.obs.Result != 0 {
 			l.lookNow(w)
 		}
 		return true

@@ -131,6 +131,10 @@ func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool
 		w.noDoubt()
 		return false
 	}
+	if l.rulings[w.path] == Restore && l.notes.at(w.path).IsHeldDeletion() && !s.disk.Absent() && !w.evidence.here {
+		l.forget(w.path) // another machine has written the path since, and this node may not know that commit yet
+		delete(l.rulings, w.path)
+	}
 	if l.rulings[w.path] != 0 {
 		return false // an operator has decided
 	}
