@@ -1,0 +1,56 @@
+package tree
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/node/datadir"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// putFirstRules commits the rules with which a new tree begins. It retries until the log has them or cannot
+// have them. A rule that an operator has set meanwhile stays.
+func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset string) error {
+	for {
+		first, present := rules.First(preset), rules.Find(n.Log.Rules().GetTrees(), f.Name)
+		if first == nil {
+			return nil
+		}
+		maps.Copy(first, rules.FromProto(present.GetRules()))
+		err := n.putRules(ctx, &pb.PutRules{
+			Tree: f.Name, Rules: first.Proto(), Expected: present.GetVersion(), Author: "gatesync", Node: n.File.Name,
+			Id: f.ID, // the log applies an id once
+		})
+		if err == nil {
+			return nil
+		}
+		refused, ok := errors.AsType[*machine.OutcomeError](err)
+		if errors.Is(err, errNoRules) || ok && refused.Code != machine.CodeRules {
+			n.Logger.Warn("a new tree keeps the default deletion limit: set guard.max_delete.count", "tree", f.Name, "err", err)
+			return nil
+		}
+		if err := wait.For(ctx, agreePause(nil)); err != nil {
+			return err
+		}
+	}
+}
+
+var errNoRules = errors.New("the format of the cluster's log is too old for rules")
+
+func (n *Node) putRules(ctx context.Context, put *pb.PutRules) error {
+	if n.Log.Format() < machine.UnattendedFormat {
+		return errNoRules
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	out, err := n.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutRules{PutRules: put}})
+	if err != nil {
+		return err
+	}
+	return machine.OutcomeErr(out)
+}
