@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
-
-	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/history"
@@ -28,6 +25,7 @@ type DeployOptions struct {
 	Tree    string
 	ID      string // "" means the open deployment of the tree
 	Rollout Rollout
+	Guard   bool // the deletion guard applies
 }
 
 // Deployment is a deployment that has begun.
@@ -65,12 +63,16 @@ func (c Client) BeginDeploy(ctx context.Context, o DeployOptions) (Deployment, e
 
 func (c Client) beginDeploy(ctx context.Context, o DeployOptions, attached bool) (Deployment, error) {
 	res, err := c.BeginDeployment(ctx, &pb.BeginDeploymentRequest{Header: o.header(), Attached: attached})
+	if err == nil && o.Guard && !res.GetCanGuard() {
+		o.ID = res.GetId()
+		return Deployment{}, c.abandon(ctx, o, errNoGuard)
+	}
 	return Deployment{o.Tree, res.GetId(), manifest.Revision(res.GetRevision()), time.Unix(0, res.GetDeadlineNs())}, err
 }
 
 // CommitDeploy commits a deployment. It does not wait for the nodes.
 func (c Client) CommitDeploy(ctx context.Context, o DeployOptions) (Result, error) {
-	answer, err := c.CommitDeployment(ctx, &pb.CommitDeploymentRequest{Header: o.header(), Id: o.ID}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	answer, err := c.requestCommit(ctx, o)
 	if err != nil {
 		return Result{}, c.explainCommit(ctx, err)
 	}

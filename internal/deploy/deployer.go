@@ -229,7 +229,8 @@ func (e *AbortedError) Unwrap() error { return e.Cause }
 
 // Commit proposes the changes of the open deployment, and waits until the tree continues. If id is not empty, it must be
 // that of the deployment. If the changes are not committed, the tree is put back, and the error is an *AbortedError.
-func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (Outcome, error) {
+// Only ErrEmpty leaves the deployment open.
+func (d *Deployer) Commit(ctx context.Context, id string, review Review, propose Proposer) (Outcome, error) {
 	if r := d.gate().Deployment(); r != nil && r.Phase == Aborting { // Run has the turn for most of that phase
 		return Outcome{}, aborted(*r)
 	}
@@ -242,7 +243,11 @@ func (d *Deployer) Commit(ctx context.Context, id string, propose Proposer) (Out
 		done()
 		return Outcome{}, err
 	}
-	res, err := d.commit(turn, r, propose)
+	res, err := d.commit(turn, r, review, propose)
+	if errors.Is(err, ErrEmpty) {
+		done()
+		return Outcome{}, err
+	}
 	if err != nil {
 		if saveErr := d.startAbort(r, err.Error()); saveErr != nil {
 			err = errors.Join(err, saveErr)
@@ -302,9 +307,15 @@ func (d *Deployer) none(id string) error {
 }
 
 // commit takes an open deployment to the phase Committed.
-func (d *Deployer) commit(ctx context.Context, r Record, propose Proposer) (res Outcome, err error) {
+func (d *Deployer) commit(ctx context.Context, r Record, review Review, propose Proposer) (res Outcome, err error) {
 	res.read, err = d.read(ctx, &r)
 	changes := res.read.changes
+	if err == nil {
+		err = review.check(res.read.base.Manifest, changes)
+	}
+	if errors.Is(err, ErrEmpty) { // the reading may have adopted another directory
+		err = cmp.Or(d.gate().SaveDeployment(&r), err)
+	}
 	if err != nil {
 		return res, fmt.Errorf("nothing was committed: %w", operation.Explain(ctx, err))
 	}

@@ -67,6 +67,10 @@ func beginDeploymentAction(r *pb.BeginDeploymentRequest) []string {
 	return []string{"deploy begin", option("--tree", r.GetHeader().GetTree())}
 }
 
+func commitGuardedDeploymentAction(r *pb.CommitDeploymentRequest) []string {
+	return append(commitDeploymentAction(r), "--guard")
+}
+
 func commitDeploymentAction(r *pb.CommitDeploymentRequest) []string {
 	return []string{"deploy commit", option("--tree", r.GetHeader().GetTree())}
 }

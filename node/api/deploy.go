@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -40,7 +41,7 @@ func (s *localService) BeginDeployment(ctx context.Context, req *pb.BeginDeploym
 	if err != nil {
 		return nil, fmt.Errorf("cannot begin a deployment in tree %s: %w", t.Config.Name, err)
 	}
-	return &pb.BeginDeploymentResponse{Id: r.ID, Revision: uint64(base), DeadlineNs: r.Deadline.UnixNano()}, nil
+	return &pb.BeginDeploymentResponse{Id: r.ID, Revision: uint64(base), DeadlineNs: r.Deadline.UnixNano(), CanGuard: true}, nil
 }
 
 // deploymentProposal checks the header of a deployment, and returns a proposal without changes.
@@ -106,13 +107,46 @@ func (s *localService) whileQuorum(ctx context.Context, fn func(context.Context)
 
 // CommitDeployment implements pb.LocalServer.
 func (s *localService) CommitDeployment(ctx context.Context, req *pb.CommitDeploymentRequest) (*pb.CommitDeploymentResponse, error) {
+	return s.finishDeployment(ctx, req, false)
+}
+
+// CommitGuardedDeployment implements pb.LocalServer.
+func (s *localService) CommitGuardedDeployment(ctx context.Context, req *pb.CommitDeploymentRequest) (*pb.CommitDeploymentResponse, error) {
+	if s.cfg.Rules == nil {
+		return nil, badProposal("this node does not know the limits of its guard")
+	}
+	return s.finishDeployment(ctx, req, true)
+}
+
+// deleteLimit returns the limit that the guard of a tree has now. It can change while the tree is open.
+func (s *localService) deleteLimit(tree string) *manifest.DeleteLimit {
+	cfg := rules.Effective(s.cfg.Rules.Settings(), s.cfg.Rules.Log.Rules())
+	limit := &cfg.Guard.MaxDelete
+	for _, t := range cfg.Trees {
+		if t.Name == tree {
+			limit = cmp.Or(t.MaxDelete, limit)
+		}
+	}
+	return new(cmp.Or(manifest.DeleteLimit(*limit), manifest.DefaultDeleteLimit()))
+}
+
+func (s *localService) finishDeployment(
+	ctx context.Context, req *pb.CommitDeploymentRequest, guard bool,
+) (*pb.CommitDeploymentResponse, error) {
 	p, err := s.deploymentProposal(ctx, req.GetHeader())
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(time.Duration(p.header.GetTimeoutNs()), proposeTimeout))
 	defer cancel()
-	res, err := p.tree.Deployer.Commit(ctx, req.GetId(), p.commitDeployment)
+	review := deploy.Review{StopIfEmpty: req.GetStopIfEmpty(), Ignore: p.tree.Ignore}
+	if guard {
+		review.Limit = s.deleteLimit(p.tree.Config.Name)
+	}
+	res, err := p.tree.Deployer.Commit(ctx, req.GetId(), review, p.commitDeployment)
+	if errors.Is(err, deploy.ErrEmpty) {
+		return &pb.CommitDeploymentResponse{StoppedEmpty: true}, nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ const deployTimeout = 10 * time.Minute
 type deployFlags struct {
 	commitFlags
 	tree, id, rollout string
+	guard             bool
 }
 
 func newDeployFlags(cmd *cobra.Command) *deployFlags {
@@ -39,6 +40,7 @@ func (f *deployFlags) forLog(cmd *cobra.Command, timeoutUsage string) {
 }
 
 func (f *deployFlags) forCommit(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.guard, "guard", false, "commit nothing if more files are lost than the deletion guard allows")
 	cmd.Flags().StringVar(&f.Wait, "wait", "live", "which nodes to wait for: live, all (including offline nodes), none")
 	cmd.Flags().StringVar(&f.rollout, "rollout", "",
 		"rollout rules, like canary=1,step=25%,health_for=30s, or off for all nodes at once (default: the tree's setting)")
@@ -63,7 +65,9 @@ func (a *app) withDeploy(cmd *cobra.Command, f *deployFlags, fn func(context.Con
 		if err != nil {
 			return err
 		}
-		return fn(cmd.Context(), c, client.DeployOptions{CommitOptions: f.CommitOptions, Tree: tree, ID: f.id, Rollout: rollout})
+		return fn(cmd.Context(), c, client.DeployOptions{
+			CommitOptions: f.CommitOptions, Tree: tree, ID: f.id, Rollout: rollout, Guard: f.guard,
+		})
 	})
 }
 
@@ -73,9 +77,9 @@ func (a *app) deployCmd() *cobra.Command {
 		Short: "Run a command, and commit what it changes in a tree as one revision",
 		Long: `Run a command that writes into a tree, and commit everything that it has changed as
 one revision. While the command runs, nothing leaves this node, changes of other
-nodes wait, and the apply hook does not run. The deletion guard does not hold a
-deployment. The check hook and the rollout apply, and the result is reported as
-publish reports it.
+nodes wait, and the apply hook does not run. The deletion guard applies only with
+--guard; without it, an empty tree is committed after a warning. The check hook and
+the rollout apply, and the result is reported as publish reports it.
 
 Nothing is committed if the command fails, is interrupted or runs longer than
 --timeout, if the check refuses the files, or if another node has changed one of

@@ -4436,6 +4436,7 @@ type BeginDeploymentResponse struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // that the tree has
 	DeadlineNs    int64                  `protobuf:"varint,3,opt,name=deadline_ns,json=deadlineNs,proto3" json:"deadline_ns,omitempty"`
+	CanGuard      bool                   `protobuf:"varint,4,opt,name=can_guard,json=canGuard,proto3" json:"can_guard,omitempty"` // the daemon has CommitGuardedDeployment
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4491,10 +4492,18 @@ func (x *BeginDeploymentResponse) GetDeadlineNs() int64 {
 	return 0
 }
 
+func (x *BeginDeploymentResponse) GetCanGuard() bool {
+	if x != nil {
+		return x.CanGuard
+	}
+	return false
+}
+
 type CommitDeploymentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Header        *ProposalHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"` // without message or author, those of the beginning count
-	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`         // empty: the open deployment, unless it is attached
+	Header        *ProposalHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`                                 // without message or author, those of the beginning count
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`                                         // empty: the open deployment, unless it is attached
+	StopIfEmpty   bool                   `protobuf:"varint,3,opt,name=stop_if_empty,json=stopIfEmpty,proto3" json:"stop_if_empty,omitempty"` // a deployment that would empty the tree stays open, so that the caller can warn
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4543,6 +4552,13 @@ func (x *CommitDeploymentRequest) GetId() string {
 	return ""
 }
 
+func (x *CommitDeploymentRequest) GetStopIfEmpty() bool {
+	if x != nil {
+		return x.StopIfEmpty
+	}
+	return false
+}
+
 type CommitDeploymentResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // 0: nothing differs
@@ -4551,6 +4567,7 @@ type CommitDeploymentResponse struct {
 	// revision to wait for. Older daemons send neither.
 	Content         []*Change `protobuf:"bytes,3,rep,name=content,proto3" json:"content,omitempty"`
 	ContentRevision uint64    `protobuf:"varint,4,opt,name=content_revision,json=contentRevision,proto3" json:"content_revision,omitempty"`
+	StoppedEmpty    bool      `protobuf:"varint,5,opt,name=stopped_empty,json=stoppedEmpty,proto3" json:"stopped_empty,omitempty"` // stop_if_empty has applied, and nothing is committed
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4611,6 +4628,13 @@ func (x *CommitDeploymentResponse) GetContentRevision() uint64 {
 		return x.ContentRevision
 	}
 	return 0
+}
+
+func (x *CommitDeploymentResponse) GetStoppedEmpty() bool {
+	if x != nil {
+		return x.StoppedEmpty
+	}
+	return false
 }
 
 type AbortDeploymentRequest struct {
@@ -5356,20 +5380,23 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"i\n" +
 	"\x16BeginDeploymentRequest\x123\n" +
 	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.ProposalHeaderR\x06header\x12\x1a\n" +
-	"\battached\x18\x02 \x01(\bR\battached\"f\n" +
+	"\battached\x18\x02 \x01(\bR\battached\"\x83\x01\n" +
 	"\x17BeginDeploymentResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1f\n" +
 	"\vdeadline_ns\x18\x03 \x01(\x03R\n" +
-	"deadlineNs\"^\n" +
+	"deadlineNs\x12\x1b\n" +
+	"\tcan_guard\x18\x04 \x01(\bR\bcanGuard\"\x82\x01\n" +
 	"\x17CommitDeploymentRequest\x123\n" +
 	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.ProposalHeaderR\x06header\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\tR\x02id\"\xaa\x01\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\"\n" +
+	"\rstop_if_empty\x18\x03 \x01(\bR\vstopIfEmpty\"\xcf\x01\n" +
 	"\x18CommitDeploymentResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\arollout\x18\x02 \x01(\bR\arollout\x12-\n" +
 	"\acontent\x18\x03 \x03(\v2\x13.gatesync.v1.ChangeR\acontent\x12)\n" +
-	"\x10content_revision\x18\x04 \x01(\x04R\x0fcontentRevision\"N\n" +
+	"\x10content_revision\x18\x04 \x01(\x04R\x0fcontentRevision\x12#\n" +
+	"\rstopped_empty\x18\x05 \x01(\bR\fstoppedEmpty\"N\n" +
 	"\x16AbortDeploymentRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -5398,7 +5425,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x06 \x01(\x03R\ttimeoutNs\"@\n" +
 	"\x10MoveTreeResponse\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\fR\x04json\x12\x18\n" +
-	"\afailure\x18\x02 \x01(\tR\afailure2\xba\x18\n" +
+	"\afailure\x18\x02 \x01(\tR\afailure2\xa2\x19\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -5441,7 +5468,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\bSetRules\x12\x15.gatesync.v1.PutRules\x1a\x1d.gatesync.v1.SetRulesResponse\x12S\n" +
 	"\fSteerRollout\x12 .gatesync.v1.SteerRolloutRequest\x1a!.gatesync.v1.SteerRolloutResponse\x12\\\n" +
 	"\x0fBeginDeployment\x12#.gatesync.v1.BeginDeploymentRequest\x1a$.gatesync.v1.BeginDeploymentResponse\x12_\n" +
-	"\x10CommitDeployment\x12$.gatesync.v1.CommitDeploymentRequest\x1a%.gatesync.v1.CommitDeploymentResponse\x12\\\n" +
+	"\x10CommitDeployment\x12$.gatesync.v1.CommitDeploymentRequest\x1a%.gatesync.v1.CommitDeploymentResponse\x12f\n" +
+	"\x17CommitGuardedDeployment\x12$.gatesync.v1.CommitDeploymentRequest\x1a%.gatesync.v1.CommitDeploymentResponse\x12\\\n" +
 	"\x0fAbortDeployment\x12#.gatesync.v1.AbortDeploymentRequest\x1a$.gatesync.v1.AbortDeploymentResponseB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (
@@ -5644,51 +5672,53 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	50,  // 73: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
 	70,  // 74: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
 	72,  // 75: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	74,  // 76: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	3,   // 77: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	5,   // 78: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	10,  // 79: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	12,  // 80: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	15,  // 81: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	99,  // 82: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	100, // 83: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	100, // 84: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	100, // 85: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	17,  // 86: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	22,  // 87: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	101, // 88: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	30,  // 89: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	33,  // 90: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	35,  // 91: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	37,  // 92: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	39,  // 93: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	41,  // 94: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	43,  // 95: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	45,  // 96: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	47,  // 97: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	54,  // 98: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	56,  // 99: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	59,  // 100: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	63,  // 101: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	65,  // 102: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	102, // 103: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	103, // 104: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
-	104, // 105: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
-	69,  // 106: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	81,  // 107: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	77,  // 108: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	79,  // 109: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	25,  // 110: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	27,  // 111: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	67,  // 112: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	105, // 113: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	106, // 114: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	51,  // 115: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	71,  // 116: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	73,  // 117: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	75,  // 118: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	77,  // [77:119] is the sub-list for method output_type
-	35,  // [35:77] is the sub-list for method input_type
+	72,  // 76: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	74,  // 77: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	3,   // 78: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	5,   // 79: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	10,  // 80: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	12,  // 81: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	15,  // 82: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	99,  // 83: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	100, // 84: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	100, // 85: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	100, // 86: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	17,  // 87: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	22,  // 88: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	101, // 89: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	30,  // 90: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	33,  // 91: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	35,  // 92: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	37,  // 93: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	39,  // 94: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	41,  // 95: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	43,  // 96: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	45,  // 97: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	47,  // 98: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	54,  // 99: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	56,  // 100: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	59,  // 101: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	63,  // 102: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	65,  // 103: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	102, // 104: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	103, // 105: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	104, // 106: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	69,  // 107: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	81,  // 108: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	77,  // 109: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	79,  // 110: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	25,  // 111: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	27,  // 112: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	67,  // 113: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	105, // 114: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	106, // 115: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	51,  // 116: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	71,  // 117: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	73,  // 118: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	73,  // 119: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	75,  // 120: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	78,  // [78:121] is the sub-list for method output_type
+	35,  // [35:78] is the sub-list for method input_type
 	35,  // [35:35] is the sub-list for extension type_name
 	35,  // [35:35] is the sub-list for extension extendee
 	0,   // [0:35] is the sub-list for field type_name

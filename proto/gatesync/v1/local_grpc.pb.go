@@ -19,48 +19,49 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Local_Status_FullMethodName           = "/gatesync.v1.Local/Status"
-	Local_Wait_FullMethodName             = "/gatesync.v1.Local/Wait"
-	Local_Token_FullMethodName            = "/gatesync.v1.Local/Token"
-	Local_Tokens_FullMethodName           = "/gatesync.v1.Local/Tokens"
-	Local_RevokeToken_FullMethodName      = "/gatesync.v1.Local/RevokeToken"
-	Local_RenewFileToken_FullMethodName   = "/gatesync.v1.Local/RenewFileToken"
-	Local_SecretStatus_FullMethodName     = "/gatesync.v1.Local/SecretStatus"
-	Local_SetSecret_FullMethodName        = "/gatesync.v1.Local/SetSecret"
-	Local_RevokeSecret_FullMethodName     = "/gatesync.v1.Local/RevokeSecret"
-	Local_Resync_FullMethodName           = "/gatesync.v1.Local/Resync"
-	Local_Verify_FullMethodName           = "/gatesync.v1.Local/Verify"
-	Local_Log_FullMethodName              = "/gatesync.v1.Local/Log"
-	Local_Conflicts_FullMethodName        = "/gatesync.v1.Local/Conflicts"
-	Local_Held_FullMethodName             = "/gatesync.v1.Local/Held"
-	Local_Resolve_FullMethodName          = "/gatesync.v1.Local/Resolve"
-	Local_RemoveNode_FullMethodName       = "/gatesync.v1.Local/RemoveNode"
-	Local_Content_FullMethodName          = "/gatesync.v1.Local/Content"
-	Local_NodeRole_FullMethodName         = "/gatesync.v1.Local/NodeRole"
-	Local_TransferLeader_FullMethodName   = "/gatesync.v1.Local/TransferLeader"
-	Local_RotateCA_FullMethodName         = "/gatesync.v1.Local/RotateCA"
-	Local_Backup_FullMethodName           = "/gatesync.v1.Local/Backup"
-	Local_ProposeChangeset_FullMethodName = "/gatesync.v1.Local/ProposeChangeset"
-	Local_ReadTree_FullMethodName         = "/gatesync.v1.Local/ReadTree"
-	Local_Materialize_FullMethodName      = "/gatesync.v1.Local/Materialize"
-	Local_AddTarget_FullMethodName        = "/gatesync.v1.Local/AddTarget"
-	Local_RemoveTarget_FullMethodName     = "/gatesync.v1.Local/RemoveTarget"
-	Local_Why_FullMethodName              = "/gatesync.v1.Local/Why"
-	Local_Doctor_FullMethodName           = "/gatesync.v1.Local/Doctor"
-	Local_Actions_FullMethodName          = "/gatesync.v1.Local/Actions"
-	Local_HoldTree_FullMethodName         = "/gatesync.v1.Local/HoldTree"
-	Local_MoveTree_FullMethodName         = "/gatesync.v1.Local/MoveTree"
-	Local_Drain_FullMethodName            = "/gatesync.v1.Local/Drain"
-	Local_Leave_FullMethodName            = "/gatesync.v1.Local/Leave"
-	Local_Locate_FullMethodName           = "/gatesync.v1.Local/Locate"
-	Local_FetchContent_FullMethodName     = "/gatesync.v1.Local/FetchContent"
-	Local_Settings_FullMethodName         = "/gatesync.v1.Local/Settings"
-	Local_Rules_FullMethodName            = "/gatesync.v1.Local/Rules"
-	Local_SetRules_FullMethodName         = "/gatesync.v1.Local/SetRules"
-	Local_SteerRollout_FullMethodName     = "/gatesync.v1.Local/SteerRollout"
-	Local_BeginDeployment_FullMethodName  = "/gatesync.v1.Local/BeginDeployment"
-	Local_CommitDeployment_FullMethodName = "/gatesync.v1.Local/CommitDeployment"
-	Local_AbortDeployment_FullMethodName  = "/gatesync.v1.Local/AbortDeployment"
+	Local_Status_FullMethodName                  = "/gatesync.v1.Local/Status"
+	Local_Wait_FullMethodName                    = "/gatesync.v1.Local/Wait"
+	Local_Token_FullMethodName                   = "/gatesync.v1.Local/Token"
+	Local_Tokens_FullMethodName                  = "/gatesync.v1.Local/Tokens"
+	Local_RevokeToken_FullMethodName             = "/gatesync.v1.Local/RevokeToken"
+	Local_RenewFileToken_FullMethodName          = "/gatesync.v1.Local/RenewFileToken"
+	Local_SecretStatus_FullMethodName            = "/gatesync.v1.Local/SecretStatus"
+	Local_SetSecret_FullMethodName               = "/gatesync.v1.Local/SetSecret"
+	Local_RevokeSecret_FullMethodName            = "/gatesync.v1.Local/RevokeSecret"
+	Local_Resync_FullMethodName                  = "/gatesync.v1.Local/Resync"
+	Local_Verify_FullMethodName                  = "/gatesync.v1.Local/Verify"
+	Local_Log_FullMethodName                     = "/gatesync.v1.Local/Log"
+	Local_Conflicts_FullMethodName               = "/gatesync.v1.Local/Conflicts"
+	Local_Held_FullMethodName                    = "/gatesync.v1.Local/Held"
+	Local_Resolve_FullMethodName                 = "/gatesync.v1.Local/Resolve"
+	Local_RemoveNode_FullMethodName              = "/gatesync.v1.Local/RemoveNode"
+	Local_Content_FullMethodName                 = "/gatesync.v1.Local/Content"
+	Local_NodeRole_FullMethodName                = "/gatesync.v1.Local/NodeRole"
+	Local_TransferLeader_FullMethodName          = "/gatesync.v1.Local/TransferLeader"
+	Local_RotateCA_FullMethodName                = "/gatesync.v1.Local/RotateCA"
+	Local_Backup_FullMethodName                  = "/gatesync.v1.Local/Backup"
+	Local_ProposeChangeset_FullMethodName        = "/gatesync.v1.Local/ProposeChangeset"
+	Local_ReadTree_FullMethodName                = "/gatesync.v1.Local/ReadTree"
+	Local_Materialize_FullMethodName             = "/gatesync.v1.Local/Materialize"
+	Local_AddTarget_FullMethodName               = "/gatesync.v1.Local/AddTarget"
+	Local_RemoveTarget_FullMethodName            = "/gatesync.v1.Local/RemoveTarget"
+	Local_Why_FullMethodName                     = "/gatesync.v1.Local/Why"
+	Local_Doctor_FullMethodName                  = "/gatesync.v1.Local/Doctor"
+	Local_Actions_FullMethodName                 = "/gatesync.v1.Local/Actions"
+	Local_HoldTree_FullMethodName                = "/gatesync.v1.Local/HoldTree"
+	Local_MoveTree_FullMethodName                = "/gatesync.v1.Local/MoveTree"
+	Local_Drain_FullMethodName                   = "/gatesync.v1.Local/Drain"
+	Local_Leave_FullMethodName                   = "/gatesync.v1.Local/Leave"
+	Local_Locate_FullMethodName                  = "/gatesync.v1.Local/Locate"
+	Local_FetchContent_FullMethodName            = "/gatesync.v1.Local/FetchContent"
+	Local_Settings_FullMethodName                = "/gatesync.v1.Local/Settings"
+	Local_Rules_FullMethodName                   = "/gatesync.v1.Local/Rules"
+	Local_SetRules_FullMethodName                = "/gatesync.v1.Local/SetRules"
+	Local_SteerRollout_FullMethodName            = "/gatesync.v1.Local/SteerRollout"
+	Local_BeginDeployment_FullMethodName         = "/gatesync.v1.Local/BeginDeployment"
+	Local_CommitDeployment_FullMethodName        = "/gatesync.v1.Local/CommitDeployment"
+	Local_CommitGuardedDeployment_FullMethodName = "/gatesync.v1.Local/CommitGuardedDeployment"
+	Local_AbortDeployment_FullMethodName         = "/gatesync.v1.Local/AbortDeployment"
 )
 
 // LocalClient is the client API for Local service.
@@ -137,6 +138,8 @@ type LocalClient interface {
 	BeginDeployment(ctx context.Context, in *BeginDeploymentRequest, opts ...grpc.CallOption) (*BeginDeploymentResponse, error)
 	// CommitDeployment puts the tree back if it fails.
 	CommitDeployment(ctx context.Context, in *CommitDeploymentRequest, opts ...grpc.CallOption) (*CommitDeploymentResponse, error)
+	// CommitGuardedDeployment also applies the deletion guard. It is a call of its own, because an older daemon would ignore a field.
+	CommitGuardedDeployment(ctx context.Context, in *CommitDeploymentRequest, opts ...grpc.CallOption) (*CommitDeploymentResponse, error)
 	AbortDeployment(ctx context.Context, in *AbortDeploymentRequest, opts ...grpc.CallOption) (*AbortDeploymentResponse, error)
 }
 
@@ -624,6 +627,16 @@ func (c *localClient) CommitDeployment(ctx context.Context, in *CommitDeployment
 	return out, nil
 }
 
+func (c *localClient) CommitGuardedDeployment(ctx context.Context, in *CommitDeploymentRequest, opts ...grpc.CallOption) (*CommitDeploymentResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CommitDeploymentResponse)
+	err := c.cc.Invoke(ctx, Local_CommitGuardedDeployment_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *localClient) AbortDeployment(ctx context.Context, in *AbortDeploymentRequest, opts ...grpc.CallOption) (*AbortDeploymentResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AbortDeploymentResponse)
@@ -708,6 +721,8 @@ type LocalServer interface {
 	BeginDeployment(context.Context, *BeginDeploymentRequest) (*BeginDeploymentResponse, error)
 	// CommitDeployment puts the tree back if it fails.
 	CommitDeployment(context.Context, *CommitDeploymentRequest) (*CommitDeploymentResponse, error)
+	// CommitGuardedDeployment also applies the deletion guard. It is a call of its own, because an older daemon would ignore a field.
+	CommitGuardedDeployment(context.Context, *CommitDeploymentRequest) (*CommitDeploymentResponse, error)
 	AbortDeployment(context.Context, *AbortDeploymentRequest) (*AbortDeploymentResponse, error)
 	mustEmbedUnimplementedLocalServer()
 }
@@ -841,6 +856,9 @@ func (UnimplementedLocalServer) BeginDeployment(context.Context, *BeginDeploymen
 }
 func (UnimplementedLocalServer) CommitDeployment(context.Context, *CommitDeploymentRequest) (*CommitDeploymentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CommitDeployment not implemented")
+}
+func (UnimplementedLocalServer) CommitGuardedDeployment(context.Context, *CommitDeploymentRequest) (*CommitDeploymentResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CommitGuardedDeployment not implemented")
 }
 func (UnimplementedLocalServer) AbortDeployment(context.Context, *AbortDeploymentRequest) (*AbortDeploymentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AbortDeployment not implemented")
@@ -1544,6 +1562,24 @@ func _Local_CommitDeployment_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Local_CommitGuardedDeployment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CommitDeploymentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).CommitGuardedDeployment(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_CommitGuardedDeployment_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).CommitGuardedDeployment(ctx, req.(*CommitDeploymentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Local_AbortDeployment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AbortDeploymentRequest)
 	if err := dec(in); err != nil {
@@ -1700,6 +1736,10 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CommitDeployment",
 			Handler:    _Local_CommitDeployment_Handler,
+		},
+		{
+			MethodName: "CommitGuardedDeployment",
+			Handler:    _Local_CommitGuardedDeployment_Handler,
 		},
 		{
 			MethodName: "AbortDeployment",

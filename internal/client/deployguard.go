@@ -1,0 +1,35 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+var errNoGuard = errors.New("the daemon is too old for --guard: restart it with this version, or omit the flag")
+
+// requestCommit asks the daemon to commit a deployment. It warns first if that empties the tree.
+func (c Client) requestCommit(ctx context.Context, o DeployOptions) (*pb.CommitDeploymentResponse, error) {
+	commit, hint := c.CommitDeployment, "; --guard refuses mass deletions"
+	if o.Guard {
+		commit, hint = c.CommitGuardedDeployment, ""
+	}
+	large := grpc.MaxCallRecvMsgSize(math.MaxInt32)
+	answer, err := commit(ctx, &pb.CommitDeploymentRequest{Header: o.header(), Id: o.ID, StopIfEmpty: true}, large)
+	if o.Guard && status.Code(err) == codes.Unimplemented {
+		return nil, cluster.NotCommitted(errNoGuard)
+	}
+	if !answer.GetStoppedEmpty() {
+		return answer, err
+	}
+	c.Notice(fmt.Sprintf("warning: this deployment leaves tree %s empty on all nodes (`gatesync revert` undoes it)%s", o.Tree, hint))
+	return commit(ctx, &pb.CommitDeploymentRequest{Header: o.header(), Id: o.ID}, large)
+}
