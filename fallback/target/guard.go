@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/loss"
@@ -12,19 +13,25 @@ import (
 // judgeDeletions asks the deletion guard about the entries that may be deleted. It returns them, or
 // holds all of them.
 func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surveyed {
-	if d.policy != DeleteHeld && !d.alwaysGuard || d.committedDeletes || !slices.ContainsFunc(leaving, isFile) {
+	displaced := d.displacedFiles()
+	lost := slices.Concat(leaving, displaced)
+	if d.policy != DeleteHeld && !d.alwaysGuard || d.committedDeletes || !slices.ContainsFunc(lost, isFile) {
 		return leaving
 	}
-	change := d.netChange(leaving)
+	change := d.netChange(lost)
 	verdict := loss.Judge(d.limit, change)
 	if !verdict.Hold {
-		d.plan.excused = len(change.Missing) - (verdict.Lost - d.recent)
+		d.plan.excused = max(0, len(change.Missing)-len(displaced)-(verdict.Lost-d.recent))
 		return leaving
 	}
 	for _, f := range change.New {
 		d.plan.addedInHold = append(d.plan.addedInHold, []byte(f.Path))
 	}
-	for _, v := range leaving {
+	d.heldFiles = map[manifest.Path]bool{}
+	for _, v := range displaced {
+		d.heldFiles[v.Path] = true
+	}
+	for _, v := range lost {
 		if v.Entry.IsDir() {
 			d.keepParents(v.Path)
 		} else {
@@ -32,6 +39,19 @@ func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surve
 		}
 	}
 	return nil
+}
+
+// displacedFiles returns the files in whose place the push puts a directory.
+func (d *planner) displacedFiles() (files []*worktree.Surveyed) {
+	for _, w := range d.wants {
+		if !w.entry.IsDir() || w.unfit != "" {
+			continue
+		}
+		if v := surveyedAt(d.disk, w.path); v != nil && isFile(v) {
+			files = append(files, v)
+		}
+	}
+	return files
 }
 
 // netChange describes this push together with the held ones before it. The files that those have added
@@ -47,19 +67,26 @@ func (d *planner) netChange(leaving []*worktree.Surveyed) loss.Change {
 			c.Missing = append(c.Missing, loss.Missing{File: fileOf(v.Path, v.Entry)})
 		}
 	}
-	var kept []loss.File
-	for i := range d.disk {
-		switch v := &d.disk[i]; {
-		case !isFile(v) || d.gone[v.Path]: // a file that only the target has does not show that the source is complete
-		case added[v.Path]:
-			c.New = append(c.New, loss.New{File: fileOf(v.Path, v.Entry)})
-		default:
-			kept = append(kept, fileOf(v.Path, v.Entry))
+	pushed := map[manifest.Path]manifest.Entry{} // in place of a file of the target
+	for _, w := range d.wants {
+		switch v := surveyedAt(d.disk, w.path); {
+		case w.unfit != "":
+		case v != nil && isFile(v):
+			pushed[w.path] = w.entry
+		case !w.entry.IsDir():
+			c.New = append(c.New, loss.New{File: fileOf(w.path, w.entry)})
 		}
 	}
-	for _, w := range d.wants {
-		if v := surveyedAt(d.disk, w.path); !w.entry.IsDir() && w.unfit == "" && (v == nil || !isFile(v)) {
-			c.New = append(c.New, loss.New{File: fileOf(w.path, w.entry)})
+	var kept []loss.File
+	for i := range d.disk {
+		v := &d.disk[i]
+		switch after := fileOf(v.Path, cmp.Or(pushed[v.Path], v.Entry)); {
+		case !isFile(v) || d.gone[v.Path]: // a file that only the target has does not show that the source is complete
+		case pushed[v.Path].IsDir():
+		case added[v.Path]:
+			c.New = append(c.New, loss.New{File: after})
+		default:
+			kept = append(kept, after)
 		}
 	}
 	c.Kept, c.Present = len(kept), slices.Values(kept)

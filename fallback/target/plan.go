@@ -108,9 +108,10 @@ func decide(s planInput) plan {
 // planner makes one plan.
 type planner struct {
 	planInput
-	plan     plan
-	keptDirs map[manifest.Path]bool   // directories that keep an entry, and so cannot be deleted
-	blocked  map[manifest.Path]string // directories in which nothing can be changed, with the reason
+	plan      plan
+	keptDirs  map[manifest.Path]bool   // directories that keep an entry, and so cannot be deleted
+	blocked   map[manifest.Path]string // directories in which nothing can be changed, with the reason
+	heldFiles map[manifest.Path]bool   // files that the guard keeps from becoming directories
 }
 
 // keepParents notes that an entry stays, and with it all directories above it.
@@ -193,6 +194,7 @@ func (d *planner) place(i int, w want) {
 	why := reasonAbove(w.path, d.blocked)
 	switch {
 	case w.met:
+	case len(d.heldFiles) > 0 && (d.heldFiles[w.path] || manifest.UnderAny(w.path, d.heldFiles)):
 	case why != "":
 		not(WhatFailed, why)
 	case w.unfit != "":

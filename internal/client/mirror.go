@@ -64,10 +64,10 @@ func (p *publisher) guardDeletions(is, want *manifest.Manifest) error {
 	}
 	for _, f := range p.files {
 		e := want.Entry(f.path)
-		if !e.IsLeaf() || is.Entry(f.path).IsLeaf() {
+		if !e.IsLeaf() || is.Entry(f.path).IsLeaf() && e.Size > 0 {
 			continue
 		}
-		e, err := f.entry(e) // with its digest, so that a moved file is no loss
+		e, err := f.entry(e) // with its digest, so that a moved file is no loss, and an emptied one is no original
 		if err != nil {
 			return err
 		}
