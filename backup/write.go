@@ -53,7 +53,7 @@ func (e *LackError) Error() string {
 	return fmt.Sprintf("the content of %d paths is not here (the first: %s of tree %s)", e.Count, e.Path, e.Tree)
 }
 
-// Write writes a state and its content. by holds the node, version and time for the header.
+// Write writes a state and its content. by holds the node, version, time and rules for the header.
 func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *machine.Frozen, blobs Blobs) (s Summary, err error) {
 	m := frozen.Machine()
 	present, past, err := wanted(m, blobs)
@@ -63,7 +63,7 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 	id, _, _ := m.Cluster()
 	h := &pb.BackupHeader{
 		Format: Format, ClusterId: id, Revision: uint64(frozen.Revision()), Incarnation: uint64(m.Incarnation()),
-		TimeNs: by.GetTimeNs(), Node: by.GetNode(), Version: by.GetVersion(),
+		TimeNs: by.GetTimeNs(), Node: by.GetNode(), Version: by.GetVersion(), Rules: by.GetRules(),
 	}
 	w := writer{records.NewWriter(out, 1<<18)}
 	w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Header{Header: h}})

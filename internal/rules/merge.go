@@ -112,3 +112,11 @@ func ForJoiner(common *pb.TreeRules, cluster, own Set, history []*pb.RuleChange)
 	logged := slices.Concat(cluster[Ignore], without(was[Ignore], own[Ignore]))
 	return &pb.TreeRules{Tree: common.GetTree(), Preset: cmp.Or(cluster.Value(Preset), preset), Ignore: without(common.GetIgnore(), logged)}
 }
+
+// ForBackup returns the presets and patterns that the settings of a node have.
+func ForBackup(cfg config.Config) (all []*pb.TreeRules) {
+	for _, t := range cfg.Trees {
+		all = append(all, &pb.TreeRules{Tree: t.Name, Preset: t.Preset, Ignore: t.Ignore})
+	}
+	return all
+}

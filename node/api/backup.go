@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/backup"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/export"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -51,13 +53,29 @@ func (s *localService) Backup(_ *pb.BackupRequest, stream grpc.ServerStreamingSe
 		}
 		return stream.Send(c)
 	}
-	by := &pb.BackupHeader{Node: s.cfg.Name, Version: s.cfg.Version, TimeNs: time.Now().UnixNano()}
+	by := &pb.BackupHeader{Node: s.cfg.Name, Version: s.cfg.Version, TimeNs: time.Now().UnixNano(), Rules: s.backupRules()}
 	_, err := backup.Write(ctx, export.Chunks(send), by, s.cfg.Log.Freeze(), s.cfg.Blobs)
 	var lack *backup.LackError
 	if errors.As(err, &lack) {
 		return status.Errorf(codes.FailedPrecondition, "%v: this node has not fetched it yet, or its store was damaged. Try again in a moment, or make the backup on another member", lack)
 	}
 	return err
+}
+
+// backupRules returns the presets and patterns of this node, and those of other members for the trees that it lacks.
+func (s *localService) backupRules() []*pb.TreeRules {
+	if s.cfg.Rules == nil || s.cfg.Settings == nil {
+		return nil
+	}
+	all := rules.ForBackup(s.cfg.Rules.Settings())
+	settings, _ := s.cfg.Settings(false) // restore-cluster names the trees whose rules are missing
+	for _, t := range settings.ClusterTrees {
+		known := t.Preset != "" || len(t.Ignore) > 0
+		if known && !slices.ContainsFunc(all, func(r *pb.TreeRules) bool { return r.GetTree() == t.Name }) {
+			all = append(all, &pb.TreeRules{Tree: t.Name, Preset: t.Preset, Ignore: t.Ignore})
+		}
+	}
+	return all
 }
 
 // materializeFetchTimeout is how long other members have to send content that this node lacks.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -46,7 +47,7 @@ func Backup(ctx context.Context, cfg config.Config, version string, out io.Write
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, blobs.Close()) }()
-	by := &pb.BackupHeader{Node: f.Name, Version: version, TimeNs: time.Now().UnixNano()}
+	by := &pb.BackupHeader{Node: f.Name, Version: version, TimeNs: time.Now().UnixNano(), Rules: rules.ForBackup(cfg)}
 	_, err = backup.Write(ctx, out, by, r.Machine.Freeze(), blobs)
 	return r.End - r.Last, err
 }

@@ -61,6 +61,7 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	if err != nil {
 		return made, sum, err
 	}
+	saved, in := backup.PeekRules(in)
 	state, sum, err := fill(blobs, in)
 	store := blobs.ID()
 	if err = errors.Join(err, blobs.Close()); err != nil {
@@ -70,6 +71,7 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 		return made, sum, err
 	}
 	made = Made{Cluster: sum.Cluster, Node: cluster.NewNodeID(), Address: addr, Guessed: guessed, Created: missing}
+	cfg, made.Rules = restoredSettings(cfg, saved)
 	if err := foundIdentity(cfg, made, state.Machine); err != nil {
 		return made, sum, err
 	}
@@ -97,6 +99,18 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.Name, ID: t.ID, Generation: t.Generation})
 	}
 	return made, sum, finish(d, cfg, missing, file)
+}
+
+// restoredSettings gives the trees the rules of a backup. A preset of cfg wins, and its patterns are added.
+func restoredSettings(cfg config.Config, saved []*pb.TreeRules) (config.Config, []TreeRules) {
+	for _, r := range saved {
+		for _, t := range cfg.Trees {
+			if t.Name == r.GetTree() && t.Preset != "" {
+				r.Preset = t.Preset
+			}
+		}
+	}
+	return takeRules(cfg, saved)
 }
 
 // fill puts a backup's content into the store, durably.

@@ -73,10 +73,12 @@ func (s *state) found(b *pb.BeginIncarnation, now int64) *pb.Outcome {
 // Begin applies the first command of a new incarnation to a state from a log or a
 // backup. self becomes its only voter.
 func (m *Machine) Begin(b *pb.BeginIncarnation, self string, now int64) error {
+	before := m.Members()
 	out := m.Apply(&pb.Command{Format: m.Format(), TimeNs: now, Do: &pb.Command_BeginIncarnation{BeginIncarnation: b}})
 	if err := OutcomeErr(out); err != nil {
 		return err
 	}
+	m.nameAuthors(before)
 	m.SetVoters([]string{self})
 	m.promoted(self)
 	return nil

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -194,6 +196,9 @@ The old members do not belong to the restored cluster, and old tokens are
 invalid. Stop all old nodes first, or they will keep running as a separate
 cluster.
 
+Each tree gets the preset and the ignore patterns of the backup. A preset in --tree
+wins, and patterns in --tree are added.
+
 Files that are in the tree directories but not in the backup are held for your
 decision (see ` + "`gatesync held`" + `).`,
 		Example: `  gatesync restore-cluster /backup/gatesync-2026-01-31 --data-dir /var/lib/gatesync \
@@ -231,6 +236,7 @@ decision (see ` + "`gatesync held`" + `).`,
 		fmt.Fprintf(a.Stdout, "restored cluster %s at revision %d, with its first node %s (%s)\n",
 			made.Cluster, sum.Revision, cfg.Name, made.Node)
 		a.printAddress(made)
+		a.printRestoredRules(cfg.Trees, made.Rules)
 		fmt.Fprintf(a.Stdout, `
 next:
   %s     # start the daemon; it fills the trees
@@ -241,4 +247,17 @@ on a machine that still has a data directory of the old cluster, add --again to 
 		return nil
 	}
 	return a.jsonFlag(cmd)
+}
+
+func (a *app) printRestoredRules(trees []config.Tree, restored []offline.TreeRules) {
+	for _, t := range trees {
+		i := slices.IndexFunc(restored, func(r offline.TreeRules) bool { return r.Tree == t.Name })
+		if i < 0 {
+			fmt.Fprintf(a.Stderr, "the backup has no settings of tree %s: check its preset and ignore patterns in %s\n",
+				t.Name, config.Path(a.dataDir))
+			continue
+		}
+		fmt.Fprintf(a.Stdout, "tree %s has preset %s\n",
+			t.Name, strings.Join(append([]string{restored[i].Preset}, restored[i].Ignore...), ", ignore "))
+	}
 }

@@ -156,7 +156,7 @@ func (l *logPrinter) show(ctx context.Context, c client.Client, e client.LogEntr
 }
 
 func (a *app) showCommit(c manifest.Commit, names map[string]string, paths bool, renames ...history.Rename) {
-	author := nameOr(names, c.ID.Node)
+	_, author := authorNode(c, names)
 	fmt.Fprintf(a.Stdout, "%-8s %s  %-12s %-10s %s",
 		text.Count(uint64(c.Revision)), stamp(c.Time), author, c.Tree, summarize(c.Changes, paths))
 	for _, r := range renames {
@@ -217,6 +217,14 @@ func sign(c manifest.Committed) string {
 	return "~"
 }
 
+// authorNode returns the node that has made a commit. Commits from before restore-cluster have it as "NAME (ID)".
+func authorNode(c manifest.Commit, names map[string]string) (id, name string) {
+	if name, id, ok := strings.Cut(c.ID.Node, " ("); ok {
+		return strings.TrimSuffix(id, ")"), name
+	}
+	return c.ID.Node, nameOr(names, c.ID.Node)
+}
+
 func nameOr(names map[string]string, id string) string {
 	if n := names[id]; n != "" {
 		return n
@@ -268,8 +276,9 @@ type jsonChange struct {
 }
 
 func newJSONCommit(c manifest.Commit, names map[string]string) jsonCommit {
+	id, name := authorNode(c, names)
 	j := jsonCommit{
-		Revision: uint64(c.Revision), Time: time.Unix(0, c.Time).UTC(), Node: c.ID.Node, Name: nameOr(names, c.ID.Node),
+		Revision: uint64(c.Revision), Time: time.Unix(0, c.Time).UTC(), Node: id, Name: name,
 		Tree: c.Tree, Origin: c.Origin.Kind.String(), Message: c.Message,
 		Author: c.Origin.Person(), NoCheck: c.Unchecked, Changes: []jsonChange{},
 	}

@@ -162,6 +162,7 @@ type BackupHeader struct {
 	TimeNs        int64                  `protobuf:"varint,5,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`
 	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`       // name of the node that has written it
 	Version       string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"` // version of that node's program
+	Rules         []*TreeRules           `protobuf:"bytes,8,rep,name=rules,proto3" json:"rules,omitempty"`     // from the settings; the cluster's rules are in the snapshot
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -245,6 +246,13 @@ func (x *BackupHeader) GetVersion() string {
 	return ""
 }
 
+func (x *BackupHeader) GetRules() []*TreeRules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
 type BackupTrailer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"` // number of records before the trailer
@@ -325,14 +333,14 @@ var File_gatesync_v1_backup_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_backup_proto_rawDesc = "" +
 	"\n" +
-	"\x18gatesync/v1/backup.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\"\xe2\x01\n" +
+	"\x18gatesync/v1/backup.proto\x12\vgatesync.v1\x1a\x19gatesync/v1/content.proto\x1a\x16gatesync/v1/peer.proto\"\xe2\x01\n" +
 	"\fBackupRecord\x123\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.gatesync.v1.BackupHeaderH\x00R\x06header\x12\x1c\n" +
 	"\bsnapshot\x18\x02 \x01(\fH\x00R\bsnapshot\x12+\n" +
 	"\x04blob\x18\x03 \x01(\v2\x15.gatesync.v1.BlobInfoH\x00R\x04blob\x12\x14\n" +
 	"\x04data\x18\x04 \x01(\fH\x00R\x04data\x126\n" +
 	"\atrailer\x18\x05 \x01(\v2\x1a.gatesync.v1.BackupTrailerH\x00R\atrailerB\x04\n" +
-	"\x02of\"\xca\x01\n" +
+	"\x02of\"\xf8\x01\n" +
 	"\fBackupHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -341,7 +349,8 @@ const file_gatesync_v1_backup_proto_rawDesc = "" +
 	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\x12\x17\n" +
 	"\atime_ns\x18\x05 \x01(\x03R\x06timeNs\x12\x12\n" +
 	"\x04node\x18\x06 \x01(\tR\x04node\x12\x18\n" +
-	"\aversion\x18\a \x01(\tR\aversion\"\x9e\x01\n" +
+	"\aversion\x18\a \x01(\tR\aversion\x12,\n" +
+	"\x05rules\x18\b \x03(\v2\x16.gatesync.v1.TreeRulesR\x05rules\"\x9e\x01\n" +
 	"\rBackupTrailer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12\x14\n" +
@@ -367,17 +376,19 @@ var file_gatesync_v1_backup_proto_goTypes = []any{
 	(*BackupHeader)(nil),  // 1: gatesync.v1.BackupHeader
 	(*BackupTrailer)(nil), // 2: gatesync.v1.BackupTrailer
 	(*BlobInfo)(nil),      // 3: gatesync.v1.BlobInfo
+	(*TreeRules)(nil),     // 4: gatesync.v1.TreeRules
 }
 var file_gatesync_v1_backup_proto_depIdxs = []int32{
 	1, // 0: gatesync.v1.BackupRecord.header:type_name -> gatesync.v1.BackupHeader
 	3, // 1: gatesync.v1.BackupRecord.blob:type_name -> gatesync.v1.BlobInfo
 	2, // 2: gatesync.v1.BackupRecord.trailer:type_name -> gatesync.v1.BackupTrailer
-	3, // 3: gatesync.v1.BackupTrailer.lacking:type_name -> gatesync.v1.BlobInfo
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	4, // 3: gatesync.v1.BackupHeader.rules:type_name -> gatesync.v1.TreeRules
+	3, // 4: gatesync.v1.BackupTrailer.lacking:type_name -> gatesync.v1.BlobInfo
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_backup_proto_init() }
@@ -386,6 +397,7 @@ func file_gatesync_v1_backup_proto_init() {
 		return
 	}
 	file_gatesync_v1_content_proto_init()
+	file_gatesync_v1_peer_proto_init()
 	file_gatesync_v1_backup_proto_msgTypes[0].OneofWrappers = []any{
 		(*BackupRecord_Header)(nil),
 		(*BackupRecord_Snapshot)(nil),
