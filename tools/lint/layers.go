@@ -22,6 +22,7 @@ var level = map[string]int{
 	"xmlmeaning":          0,
 	"internal/backoff":    0,
 	"internal/atomicfile": 0,
+	"internal/fullpath":   0,
 	"internal/tempname":   0,
 	"internal/reserve":    0,
 	"internal/session":    0,

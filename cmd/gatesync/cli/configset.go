@@ -67,6 +67,9 @@ path is filled there as on a new node, and its old directory is left as it is.`,
 				return err
 			}
 		}
+		if isTreeKey(key, ".ignore") {
+			value = a.typedPatternList(key, value)
+		}
 		return a.changeKey(cmd.Context(), key, func() error { return config.Set(a.dataDir, key, value) })
 	}
 	return a.jsonFlag(cmd)

@@ -87,7 +87,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		return cfg, treeMissing(cmd)
 	}
 	for _, s := range f.trees {
-		t, err := config.ParseTree(s)
+		t, err := a.parseTree(s)
 		if err != nil {
 			return cfg, usage(cmd, err)
 		}

@@ -55,7 +55,7 @@ func (a *app) routesTo(targets []string, f *pushFlags) (pushes []*targetPush, er
 // routeTo returns the options that say how to reach a target.
 func (a *app) routeTo(to string, f *pushFlags) (o push.Options, err error) {
 	o = push.Options{
-		From: f.from, Preset: f.preset, Ignore: f.ignore, DataDir: f.remoteDataDir, Reserve: f.remoteReserve,
+		From: f.from, Preset: f.preset, Ignore: a.targetPatterns(to, f), DataDir: f.remoteDataDir, Reserve: f.remoteReserve,
 		RemoteBinary: f.remoteBinary, BringProgram: f.bringProgram, Configure: a.configureReceiver, After: f.after,
 	}
 	if o.To, err = push.ParseAddress(to); err != nil {

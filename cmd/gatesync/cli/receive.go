@@ -91,8 +91,12 @@ func (a *app) receiveTrees(cfg *target.ReceiverConfig, trees []string, dataDirSe
 	}
 	check := config.Default()
 	check.Name = "target"
+	parse := a.parseTree
+	if stdio { // the sender has written the patterns
+		parse = config.ParseTree
+	}
 	for _, s := range trees {
-		t, err := config.ParseTree(s)
+		t, err := parse(s)
 		if err != nil {
 			return err
 		}

@@ -25,7 +25,8 @@ deleted. A node's own settings still win.
 The keys are those of the settings: preset, ignore, guard.max_delete.count,
 guard.max_delete.percent, rollout.canary, rollout.step, rollout.health_for and
 rollout.on_failure. ignore+=PATTERN adds a pattern and ignore-=PATTERN removes one.
-ignore=PATTERN, which can be repeated, replaces all patterns of the cluster.`,
+ignore=PATTERN, which can be repeated, replaces all patterns of the cluster. A pattern
+that begins with the tree's directory on this node is stored without it.`,
 		Example: `  gatesync rules set 'ignore+=*.tmp' --dry-run
   gatesync rules set --tree server guard.max_delete.count=200 rollout.canary=1`,
 	})
@@ -141,6 +142,10 @@ func (a *app) rulesEditCmd(edit func(rules.Set, []string) (rules.Set, error), cm
 				return err
 			}
 			old := rules.Find(res.GetRules().GetTrees(), f.tree)
+			args, err := a.typedRules(ctx, c, f.tree, rules.FromProto(old.GetRules()), args)
+			if err != nil {
+				return err
+			}
 			after, err := edit(rules.FromProto(old.GetRules()), args)
 			switch {
 			case err != nil:

@@ -69,6 +69,7 @@ that they can take over.`,
 	a.remoteFlags(cmd, f)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		f.to = args[1]
+		f.ignore = a.targetPatterns(f.to, f)
 		t, err := f.target(args[0])
 		if err != nil {
 			return usage(cmd, err)

@@ -95,7 +95,7 @@ joins: a file that differs is saved as a conflict, and an additional one is held
 		},
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t, err := config.ParseTree(strings.Join(args, "="))
+		t, err := a.parseTree(strings.Join(args, "="))
 		if err != nil {
 			return usage(cmd, errors.New(strings.TrimPrefix(err.Error(), "--tree ")))
 		}

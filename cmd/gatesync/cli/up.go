@@ -228,7 +228,7 @@ func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
 	var trees []config.Tree
 	var lines []string
 	for _, s := range typed {
-		if t, err := config.ParseTree(s); err != nil {
+		if t, err := a.parseTree(s); err != nil {
 			lines = append(lines, err.Error())
 		} else {
 			trees = append(trees, t)
