@@ -89,9 +89,9 @@ func (c *Config) setDefaults() {
 		c.ScanInterval = time.Minute
 	}
 	if c.Loop.Settle == 0 {
-		adopt, order, limit := c.Loop.Adopt, c.Loop.Order, c.Loop.MaxDelete
+		adopt, whole, order, limit := c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.MaxDelete
 		c.Loop = loop.DefaultConfig(c.Self, c.Tree)
-		c.Loop.Adopt, c.Loop.Order = adopt, order
+		c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order = adopt, whole, order
 		if limit != (manifest.DeleteLimit{}) {
 			c.Loop.MaxDelete = limit
 		}

@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -105,7 +106,7 @@ func (w *world) checkTree(n *node, st loop.Status) {
 }
 
 // checkRefusals checks that no edit stays refused on a node whose tree passes the check. If another
-// guard holds a file, the check sees other files than the disk has, and nothing is promised.
+// guard or a restore holds a file, the check sees other files than the disk has, and nothing is promised.
 func (w *world) checkRefusals(n *node, st loop.Status) {
 	refused := st.Noted[loop.GuardCheck]
 	if len(refused) == 0 {
@@ -113,7 +114,7 @@ func (w *world) checkRefusals(n *node, st loop.Status) {
 	}
 	for p, note := range st.Notes {
 		withContent := note.Guard == loop.GuardLeft || note.Guard == loop.GuardMassDelete && n.committed(p).IsDir()
-		if note.Guard != loop.GuardCheck && !withContent {
+		if note.Guard != loop.GuardCheck && !withContent || repair.ParseReason(note.Why).Left {
 			return
 		}
 	}

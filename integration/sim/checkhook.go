@@ -42,6 +42,7 @@ func (w *world) passesCheck(tree checkedTree) bool {
 // the edits that were refused before, or else the batch alone.
 func (n *node) check(e loop.Propose) {
 	n.rules.offer(n, e)
+	n.checkNoneLeft(e.Changes)
 	if !n.w.opt.Checks {
 		n.offer(e)
 		return
@@ -50,6 +51,7 @@ func (n *node) check(e loop.Propose) {
 		refused := slices.DeleteFunc(n.loop.Unchecked(), func(r manifest.Change) bool {
 			return slices.ContainsFunc(e.Changes, func(c manifest.Change) bool { return c.Path == r.Path })
 		})
+		n.checkNoneLeft(refused)
 		for _, e.Changes = range [][]manifest.Change{append(refused, e.Changes...), e.Changes} {
 			if n.hasContent(e.Changes) && n.w.passesCheck(n.treeWith(e.Changes)) {
 				n.later(50*time.Millisecond, func() { n.offer(e) })

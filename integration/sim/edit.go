@@ -89,6 +89,7 @@ func (n *node) reportInodeChange(i *inode) (there bool) {
 // reportChange records that a gateway has changed paths. Unless the event is lost, it tells the
 // daemon to look at them, at their parents, and at everything below them.
 func (n *node) reportChange(paths ...manifest.Path) {
+	n.rewritten(paths...)
 	var hints []manifest.Path
 	for _, p := range paths {
 		n.w.trace("node %d gateway leaves %q as %s", n.index, p, n.disk.at[p])

@@ -65,6 +65,8 @@ type node struct {
 	steers  leaderState
 
 	pausedLife int // the run of the daemon whose loop is paused for a deployment, or 0
+
+	left map[manifest.Path]leftChange // by restores
 }
 
 // savedState is the part of the executor's state that survives a restart.
@@ -160,6 +162,7 @@ func (n *node) openTree() {
 	cfg.BatchChanges = cmp.Or(w.opt.Batch, cfg.BatchChanges)
 	cfg.JoinPortion = 1
 	n.edits = n.settings()
+	cfg.WholeImport = w.opt.restores > 0
 	cfg.MaxDelete, cfg.Adopt, cfg.Edits = w.opt.Limit, n.adopt, n.edits
 	n.saved.closed = n.saved.closed || n.edits != manifest.EditsOffered
 	cfg.Placing = n.on != nil || n.standby != nil

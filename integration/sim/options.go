@@ -27,6 +27,7 @@ type Options struct {
 	Trims    int     // of the history
 	Rulings  int     // commands of operators about held paths
 	Refusals float64 // probability that a gateway refuses a file that its daemon has placed
+	restores int     // of single held paths
 	Sweeps   int     // deletions, moves or replacements of a large part of a tree
 	Pauses   int     // of a loop, as during `gatesync deploy`
 	Stagings int     // deployments that write files under temporary names and rename them

@@ -144,6 +144,9 @@ func (w *world) scheduleFaults() {
 	for range w.opt.Chmods {
 		w.during(w.raceModeAndContent)
 	}
+	for range w.opt.restores {
+		w.during(func() { w.someNode().restoreOne() })
+	}
 	w.steer()
 }
 

@@ -45,6 +45,9 @@ func TestPromise_Gateway_SimulatedRollouts(t *testing.T) { simulate(t, RolloutOp
 // refused on a node whose tree passes it.
 func TestPromise_Gateway_SimulatedChecks(t *testing.T) { simulate(t, CheckOptions, 100) }
 
+// TestPromise_NoSurpriseDelete_SimulatedRestores simulates partial restores during holds and refusals. None causes a commit.
+func TestPromise_NoSurpriseDelete_SimulatedRestores(t *testing.T) { simulate(t, restoreOptions, 100) }
+
 // TestPromise_Truth_SimulatedHooks simulates gateways with slow and failing hooks. A record never
 // claims more than its gateway has loaded, and in the end each gateway has loaded its tree.
 func TestPromise_Truth_SimulatedHooks(t *testing.T) { simulate(t, HookOptions, 100) }

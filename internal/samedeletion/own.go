@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -48,7 +49,9 @@ func (o *ownDeletions) observe(now time.Time, st loop.Status, committed *manifes
 	if o.set != nil || o.judged == st.Revision || !finished(now, o.changed, st) {
 		return
 	}
-	if emptied(st.Notes, committed, o.before) {
+	// What a restore has left is not this node's decision, even if it equals the deletions of others.
+	left := slices.ContainsFunc(noted, func(p manifest.Path) bool { return repair.ParseReason(st.Notes[p].Why).Left })
+	if left || emptied(st.Notes, committed, o.before) {
 		o.judged = st.Revision
 		return
 	}

@@ -193,9 +193,9 @@ func (bb *batchBuilder) holdWithContent(w *work, d manifest.Entry, why string, b
 	held, refused, pending := false, "", false
 	bb.l.view.Manifest.Under(w.path, func(p manifest.Path, _ manifest.Node) bool {
 		switch n := bb.l.notes.at(p); {
-		case n.Guard == GuardCheck && n.Entry.Absent():
+		case n.isRechecked() && n.Entry.Absent():
 			refused = n.Why
-		case n.Guard.mayHoldDeletion() && n.Guard != GuardCheck:
+		case n.Guard.mayHoldDeletion() && n.Guard != GuardCheck, n.leftByRestore() && n.Entry.Absent():
 			held = true
 		case !b.in.has(p):
 			pending = true

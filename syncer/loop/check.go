@@ -25,7 +25,7 @@ const (
 
 // refusals are the edits that the check has refused, and the state of their next check.
 type refusals struct {
-	// seen has each path with a note of GuardCheck. The value is its last look, or nil.
+	// seen has each path whose note isRechecked. The value is its last look, or nil.
 	seen    map[manifest.Path]*Observation
 	due     bool      // what the check would see may have changed since it ran
 	looking bool      // the paths are looked at, so that no outdated edit is checked
@@ -45,7 +45,7 @@ func newRefusals(saved map[manifest.Path]Note) refusals {
 	r := refusals{seen: map[manifest.Path]*Observation{}, unconfirmed: pathSet{}}
 	for p, n := range saved {
 		r.noted(p, n)
-		if n.Guard == GuardCheck && n.Entry.Absent() {
+		if n.isRechecked() && n.Entry.Absent() {
 			r.unconfirmed.add(p)
 		}
 	}
@@ -56,9 +56,9 @@ func newRefusals(saved map[manifest.Path]Note) refusals {
 func (r *refusals) noted(p manifest.Path, n Note) {
 	_, was := r.seen[p]
 	switch {
-	case n.Guard == GuardCheck && !was:
+	case n.isRechecked() && !was:
 		r.seen[p] = nil
-	case n.Guard != GuardCheck && was:
+	case !n.isRechecked() && was:
 		delete(r.seen, p)
 		delete(r.approved, p)
 		delete(r.unconfirmed, p)
@@ -106,7 +106,7 @@ func (r *refusals) needsApproval(p manifest.Path, tree *readOnlyEdits) bool {
 // refusedByCheck holds a path whose proposal the check has refused.
 func (l *Loop) refusedByCheck(w *work, why string) {
 	c, _ := l.view.Manifest.Get(w.path)
-	l.note(w.path, Note{Guard: GuardCheck, Why: why, Entry: *w.proposal.entry, Base: c.Revision})
+	l.note(w.path, Note{Guard: GuardCheck, Why: l.refusalReason(w, why), Entry: *w.proposal.entry, Base: c.Revision})
 	l.refusals.looked(w.obs)
 	l.refusals.keepApproval(w.path, l.rulings)
 	w.trouble.tries, w.trouble.why, w.proposal.failed, w.dirToPropose = 0, "", false, false

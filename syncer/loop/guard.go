@@ -37,6 +37,7 @@ func firstHold(stage guardStage, f pathFacts) (Note, bool) {
 
 		{onHeldEdit, isRejectedByGateway, rejectedNote},
 		{onHeldEdit, awaitsOperator, renewedNote},
+		{onHeldEdit, isLeftByRestore, renewedNote},
 		{onHeldEdit, cameBackEmpty, renewedNote},
 		{onHeldEdit, wasReplacedByUnfit, replacedNote},
 		{onHeldEdit, isUnchangedSinceHeld, sameNote},

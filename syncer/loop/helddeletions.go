@@ -119,8 +119,10 @@ func (l *Loop) reviewHolds() {
 		l.timers.add(h.releaseAt, "")
 	}
 	for _, p := range h.releasable(j, !j.Hold && complete, l.rulings) {
-		l.forget(p)
-		l.hint(p)
+		if !l.notes.at(p).leftByRestore() {
+			l.forget(p)
+			l.hint(p)
+		}
 	}
 	if !j.Hold && complete {
 		for _, dir := range l.notes.emptyHeldDirs(l.view.Manifest) {

@@ -82,6 +82,9 @@ func (l *Loop) forget(p manifest.Path) {
 	l.refusals.noted(p, Note{})
 	l.emit(Remember{Path: p})
 	l.dropCover(p)
+	if l.restoredElsewhere(p, n) {
+		l.holdRest()
+	}
 	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
 		switch l.notes.at(dir).Guard { // the directory may have been held or left behind only because of p
 		case GuardMassDelete:

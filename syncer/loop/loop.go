@@ -30,6 +30,8 @@ type Config struct {
 	JoinPortion int
 	// Adopt proposes the files in the tree of a joiner instead of holding them.
 	Adopt bool
+	// WholeImport makes one revision of the files that an empty tree gets from this directory at its first start.
+	WholeImport bool
 	// ClusterWins makes the disk give up what differs from the log at the start of this run.
 	// It does not apply to a first import, or to a directory that other nodes share.
 	ClusterWins bool
@@ -93,6 +95,8 @@ type Loop struct {
 	steps     stepQueue
 	groups    groupWaits
 
+	firstImport firstImport
+
 	// The state of the guards.
 	notes     *noteMap
 	rulings   map[manifest.Path]Verb
@@ -115,7 +119,7 @@ func New(cfg Config, st State) *Loop {
 		looks: newLookQueue(), proposals: newProposalQueue(cfg.Order), fetches: newFetchQueue(),
 		steps: newStepQueue(works, cfg.BigFile), groups: newGroupWaits(cfg.Settle, timers),
 		notes: newNoteMap(st.Notes), rulings: map[manifest.Path]Verb{}, deletions: newDeletionGuard(),
-		refusals: newRefusals(st.Notes), repairs: newRepairs(),
+		refusals: newRefusals(st.Notes), repairs: newRepairs(), firstImport: newFirstImport(cfg, st),
 		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed}, earlier: earlierRules{all: st.EarlierRules},
 	}
 	if l.anc == nil {

@@ -144,6 +144,9 @@ func (l *Loop) wantDir(dir manifest.Path) bool {
 // batch is proposed at a time. A big file has a batch of its own. The old name of a file
 // goes in the batch that has the new one.
 func (l *Loop) offerBatches() {
+	if l.offerImport() {
+		return
+	}
 	small := l.proposals.laneFree(l.view.Revision) && l.proposals.hasSmall()
 	if !small && len(l.proposals.big) == 0 || l.awaitsDeletions() {
 		return
@@ -180,6 +183,7 @@ func (l *Loop) proposed(ev Proposed) {
 		return
 	}
 	l.checkAnswered(ev, paths)
+	l.firstImport.answered(ev, paths)
 	refused := map[manifest.Path]manifest.Refusal{}
 	for _, r := range ev.Result.Refused {
 		refused[r.Path] = r

@@ -15,6 +15,12 @@ func (l *Loop) rule(ev Ruling) {
 		}
 		l.rulePath(p, ev.Verb)
 	}
+	if ev.Verb == Restore && len(ruled) > 0 {
+		l.holdRest()
+	}
+	if ev.Verb != Restore {
+		l.firstImport.resume()
+	}
 	if ev.Verb == Retry {
 		l.works.each(func(w *work) bool {
 			if w.trouble.tries > 0 && (w.state == lookDue || w.state == waiting) {
@@ -33,7 +39,7 @@ func (l *Loop) ruledPaths(ev Ruling) []manifest.Path {
 	out := pathSet{}
 	if ev.OnlyDeletions {
 		for _, p := range ev.Paths {
-			if l.notes.at(p).IsHeldDeletion() && l.rulings[p] == 0 && !l.root.lost() {
+			if n := l.notes.at(p); n.IsHeldDeletion() && !n.leftByRestore() && l.rulings[p] == 0 && !l.root.lost() {
 				out.add(p)
 			}
 		}
@@ -81,7 +87,7 @@ func (l *Loop) rulingApplies(p manifest.Path, n Note, verb Verb) bool {
 		return verb == Approve
 	case verb == Retry:
 		// The others must be approved or restored.
-		return n.Guard != GuardMassDelete && n.Guard != GuardHidden &&
+		return n.Guard != GuardMassDelete && n.Guard != GuardHidden && !n.leftByRestore() &&
 			(!n.Guard.needsOperator() || n.Guard.IsEdit() && l.cfg.Edits == manifest.EditsRepaired)
 	case n.Guard == GuardUnfit:
 		committed := !l.view.Manifest.Entry(p).Absent()

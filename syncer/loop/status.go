@@ -37,6 +37,8 @@ type Status struct {
 	EditedAll int                       // the number of all of them
 	Repaired  uint64                    // edits that were undone in this run
 
+	MaxDelete manifest.DeleteLimit // of the deletion guard
+
 	// LocalLinks has the links out of the tree that hide no committed entry. They are not in Notes.
 	LocalLinks map[manifest.Path]bool
 
@@ -91,7 +93,7 @@ func (l *Loop) Status() Status {
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
 	s.Starting, s.LocalLinks = l.root.start != started, sum.localLinks
 	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
-	s.HoldsChanged = l.deletions.holds.touched
+	s.HoldsChanged, s.MaxDelete = l.deletions.holds.touched, l.cfg.MaxDelete
 	if len(sum.byGuard[GuardMassDelete]) > 0 {
 		s.committed, s.Reviewing = l.view.Manifest, l.deletions.holds.underReview()
 	}

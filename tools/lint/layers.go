@@ -26,6 +26,7 @@ var level = map[string]int{
 	"internal/tempname":   0,
 	"internal/reserve":    0,
 	"internal/session":    0,
+	"internal/repair":     1,
 	"internal/loss":       1,
 	"internal/periodic":   1,
 	"proto":               1,

@@ -64,7 +64,7 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		Config: cfg, Self: string(n.File.Node), Log: released,
 		Carrier: n.Carrier, Inline: n.Carrier.Inline.Pack, PutAndSend: n.Carrier.PutAndSend,
 		MakeRoot: func() error { return makeRoot(at.Root) },
-		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
+		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
 		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(),
 	}

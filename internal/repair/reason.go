@@ -1,0 +1,39 @@
+package repair
+
+import (
+	"strings"
+)
+
+// Preview precedes the action of a dry run. An older daemon refuses an unknown action, but would ignore a new field.
+const Preview = "preview-"
+
+// These prefixes are stored in data directories, so they must not change.
+const (
+	leftPrefix   = "left by a restore, so it waits for approve or restore; before that: "
+	importPrefix = "first import: "
+)
+
+// Reason says why a path is held. It is stored and sent as text, which older versions show as it is.
+type Reason struct {
+	Left   bool   // a restore has left the change, so only an operator releases it
+	Import bool   // the path belongs to the tree's first import
+	Text   string // of the guard or the check
+}
+
+// ParseReason reads the result of String.
+func ParseReason(why string) (r Reason) {
+	why, r.Left = strings.CutPrefix(why, leftPrefix)
+	r.Text, r.Import = strings.CutPrefix(why, importPrefix)
+	return r
+}
+
+func (r Reason) String() string {
+	why := r.Text
+	if r.Import {
+		why = importPrefix + why
+	}
+	if r.Left {
+		why = leftPrefix + why
+	}
+	return why
+}

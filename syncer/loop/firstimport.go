@@ -1,0 +1,142 @@
+package loop
+
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// maxImportChanges and maxImportBytes bound an import that is one revision. A larger one is proposed in
+// batches while it is read, because a changeset must fit into memory and be committed within one timeout.
+const (
+	maxImportChanges = 20_000
+	maxImportBytes   = 4 << 20
+)
+
+// firstImport collects the files that a tree has at its first start, so that they are checked together and
+// become one revision (Config.WholeImport).
+type firstImport struct {
+	open   bool            // the import may still be proposed as one batch
+	paths  pathSet         // of the import, until it is committed; nil before the first scan
+	unread []manifest.Path // the batch waits for the looks at these
+}
+
+func newFirstImport(cfg Config, st State) firstImport {
+	im := firstImport{open: cfg.WholeImport && st.importing(cfg.Adopt)}
+	for p, n := range st.Notes {
+		if repair.ParseReason(n.Why).Import {
+			if im.paths == nil {
+				im.paths = pathSet{}
+			}
+			im.paths.add(p)
+		}
+	}
+	im.resume()
+	return im
+}
+
+// resume collects the import again, if some of it is not committed.
+func (im *firstImport) resume() {
+	if len(im.paths) > 0 {
+		im.open, im.unread = true, im.paths.sorted()
+	}
+}
+
+// begin takes the paths of the first scan as the import, unless they are too many.
+func (im *firstImport) begin(works *workMap) {
+	if im.open = false; works.len() > maxImportChanges {
+		return
+	}
+	paths, size := pathSet{}, 0
+	works.each(func(w *work) bool {
+		paths.add(w.path)
+		size += changeOverhead + len(w.path)
+		return true
+	})
+	if size <= maxImportBytes {
+		im.paths = paths
+		im.resume()
+	}
+}
+
+// allRead reports whether each path of the import was looked at, or is kept busy by a program.
+func (im *firstImport) allRead(works *workMap) bool {
+	for ; len(im.unread) > 0; im.unread = im.unread[1:] {
+		w := works.get(im.unread[0])
+		if w != nil && (w.state == looking || w.state == lookDue) && !w.stuck() {
+			return false
+		}
+	}
+	return true
+}
+
+// offerImport proposes the import once it is read. It reports whether other batches must wait.
+func (l *Loop) offerImport() bool {
+	im, q := &l.firstImport, &l.proposals
+	if im.open && im.paths == nil {
+		if im.open = l.view.Manifest.Len() == 0; im.open {
+			im.begin(l.works)
+		}
+	}
+	if !im.open && l.view.Manifest.Len() == 0 && len(l.refusals.seen) > 0 && (q.hasSmall() || len(q.big) > 0) {
+		im.resume() // a corrected file must not be committed without the rest
+	}
+	if !im.open {
+		if l.works.len() == 0 && len(l.notes.byPath) == 0 {
+			*im = firstImport{}
+		}
+		return false
+	}
+	if !q.laneFree(l.view.Revision) || !im.allRead(l.works) {
+		return true
+	}
+	im.open = false
+	if b := l.importBatch(); len(b.changes) > 0 {
+		q.lane.batch, q.lane.full = l.send(b), true
+		l.refusals.batch = q.lane.batch
+	}
+	return false
+}
+
+// importBatch returns the new paths that are queued. While the tree is empty, it adds those that the check has refused.
+func (l *Loop) importBatch() (b batch) {
+	q, bb, empty := &l.proposals, batchBuilder{l: l}, l.view.Manifest.Len() == 0
+	paths := slices.Concat(slices.Collect(q.small.all()), slices.Collect(q.links.all()), q.big.sorted())
+	if len(paths) == 0 {
+		return b
+	}
+	for p, obs := range l.refusals.seen {
+		if empty && obs != nil && l.works.get(p) == nil && obs.Entry.Same(l.notes.at(p).Entry) && !l.refusals.needsApproval(p, &l.readOnly) {
+			paths = append(paths, p)
+		}
+	}
+	slices.SortFunc(paths, manifest.Compare)
+	for _, p := range paths {
+		if !l.view.Manifest.Entry(p).Absent() || !bb.parentExists(p, &b) {
+			continue
+		}
+		if empty {
+			l.firstImport.paths.add(p)
+		}
+		if l.works.get(p) != nil {
+			bb.add(p, &b)
+			continue
+		}
+		l.recheckWork(p).obs = l.refusals.seen[p]
+		b.add(manifest.Change{Path: p, New: l.notes.at(p).Entry})
+	}
+	return b
+}
+
+// answered takes the answer to a batch. After a failure the import is collected again.
+func (im *firstImport) answered(ev Proposed, paths []manifest.Path) {
+	switch {
+	case ev.Err != nil && slices.ContainsFunc(paths, im.paths.has):
+		im.resume()
+	case ev.Err == nil && ev.Unchecked == "":
+		for _, p := range paths {
+			delete(im.paths, p)
+		}
+	}
+}

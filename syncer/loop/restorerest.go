@@ -1,0 +1,71 @@
+package loop
+
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// A restore causes no commit. The changes that it leaves may pass the check or the deletion guard without
+// the restored ones, so their notes get a mark. A marked change stays held until an operator decides
+// about it, or until its path is written again.
+
+// leftByRestore reports whether the note has that mark.
+func (n Note) leftByRestore() bool { return repair.ParseReason(n.Why).Left }
+
+// isRechecked reports whether the note is about a refused edit that is proposed once the check passes.
+func (n Note) isRechecked() bool { return n.Guard == GuardCheck && !n.leftByRestore() }
+
+// isLeftByRestore reports whether the disk still has a change that a restore has left.
+func isLeftByRestore(f pathFacts) bool {
+	return f.note.leftByRestore() && f.note.Entry.Same(f.disk) && !f.dirToPropose && !f.repairsEdits()
+}
+
+// holdRest marks the held changes that could otherwise pass by themselves.
+func (l *Loop) holdRest() {
+	for _, p := range slices.Collect(l.proposals.removals.all()) {
+		// The old name of a moved file has no note while it waits for a new name that the check refuses.
+		if to, moved := l.deletions.moves.to[p]; moved && l.notes.at(to.path).Guard == GuardCheck && l.rulings[p] == 0 {
+			l.holdBack(l.works.get(p), GuardCheck, l.notes.at(to.path).Why, manifest.Entry{})
+		}
+	}
+	for _, p := range slices.Collect(l.notes.paths.all()) {
+		n := l.notes.at(p)
+		// A directory with held deletions follows them.
+		deletion := n.holdsDeletion() && l.rulings[p] == 0 && !l.notes.hasHeldDeletion(p, l.view.Manifest)
+		if reason := repair.ParseReason(n.Why); !reason.Left && (deletion || n.Guard == GuardCheck) {
+			reason.Left = true
+			n.Why = reason.String()
+			l.note(p, n)
+		}
+	}
+	l.deletions.holds.went = nil
+}
+
+// restoredElsewhere reports whether another machine of a mount has undone a refused edit, which may be a restore there.
+func (l *Loop) restoredElsewhere(p manifest.Path, n Note) bool {
+	if !l.location.shared() || !n.isRechecked() {
+		return false
+	}
+	w := l.works.get(p)
+	c, _ := l.view.Manifest.Get(p)
+	return w != nil && w.seen() && !w.evidence.here && c.Revision == n.Base && w.obs.Entry.Same(c.Entry)
+}
+
+// refusalReason returns the reason for the note of a refused proposal. It keeps the marks of the earlier note.
+func (l *Loop) refusalReason(w *work, output string) string {
+	n := l.notes.at(w.path)
+	was := repair.ParseReason(n.Why)
+	return repair.Reason{
+		Left:   was.Left && n.Entry.Same(*w.proposal.entry) && l.rulings[w.path] != Approve,
+		Import: (was.Import || l.firstImport.paths.has(w.path)) && l.view.Manifest.Entry(w.path).Absent(),
+		Text:   output,
+	}.String()
+}
+
+// Affected lists the paths of Notes on which a decision would have an effect, in path order.
+func (s Status) Affected(r Ruling, committed *manifest.Manifest) []manifest.Path {
+	l := Loop{cfg: Config{Edits: s.Edits}, view: manifest.View{Manifest: committed}, notes: newNoteMap(s.Notes)}
+	return l.ruledPaths(r)
+}
