@@ -93,6 +93,11 @@ func (c pageCluster) ConflictContent(ctx context.Context, node, id string) ([]by
 	return c.read(ctx, node, &pb.ContentRequest{Conflict: id})
 }
 
+// HeldContent implements browse.Source.
+func (c pageCluster) HeldContent(ctx context.Context, node string, e manifest.Entry) ([]byte, error) {
+	return c.read(ctx, node, &pb.ContentRequest{Digest: e.Digest[:], Held: true})
+}
+
 func (c pageCluster) read(ctx context.Context, node string, req *pb.ContentRequest) (content []byte, err error) {
 	client, err := c.node.router.Client(node)
 	if err != nil {

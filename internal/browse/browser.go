@@ -26,6 +26,8 @@ type Source interface {
 	Held(ctx context.Context, node string) ([]*pb.HeldItem, error)
 	Conflicts(ctx context.Context, node string) ([]*pb.Conflict, error)
 	ConflictContent(ctx context.Context, node, id string) ([]byte, error)
+	// HeldContent returns the content of an edit that a node holds.
+	HeldContent(ctx context.Context, node string, e manifest.Entry) ([]byte, error)
 }
 
 // Member is a node with the last report about its trees.

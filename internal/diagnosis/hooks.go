@@ -11,14 +11,8 @@ import (
 
 // hooks judges the results of check, apply and health, and a hold.
 func hooks(t status.TreeStatus) (out []Finding) {
-	if n := len(t.CheckRefuses); n > 0 {
-		out = append(out, Finding{
-			Code: EditsRefused, Severity: Problem,
-			Title:   fmt.Sprintf("the check refuses %s, which %s on this node", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay")),
-			Detail:  lines(listPaths(t.CheckRefuses, n, false), indented(t.CheckRefuses[0].Why)),
-			Command: runRetry,
-			Advice:  "This command runs the check again. Correct the files, or put the cluster's files back with `gatesync restore`.",
-		})
+	if len(t.CheckRefuses) > 0 {
+		out = append(out, refusedEdits(t.CheckRefuses))
 	}
 	r := t.Release
 	if r == nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/internal/text"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -22,7 +23,10 @@ func conflictsAction(r *pb.ConflictsRequest) []string {
 }
 
 func resolveAction(r *pb.ResolveRequest) []string {
-	return []string{r.GetAction(), option("--tree", r.GetTree()), listed(r.GetPaths())}
+	if strings.HasPrefix(r.GetAction(), repair.Preview) {
+		return nil
+	}
+	return []string{r.GetAction(), when(r.GetForce(), "--force"), option("--tree", r.GetTree()), listed(r.GetPaths())}
 }
 
 func holdTreeAction(r *pb.HoldTreeRequest) []string {

@@ -97,7 +97,7 @@ func named(command string) func(proto.Message) []string {
 }
 
 func contentRefusal(r *pb.ContentRequest) string {
-	return when(r.GetConflict() == "", "another member can read only the content of a conflict")
+	return when(r.GetConflict() == "" && !r.GetHeld(), "another member can read only the content of a conflict or of a held edit")
 }
 
 func whyRefusal(r *pb.WhyRequest) string {

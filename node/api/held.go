@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/proto"
@@ -35,31 +36,30 @@ func (s *localService) Held(ctx context.Context, req *pb.HeldRequest) (*pb.HeldR
 		}
 	}
 	for _, t := range open {
-		statusOf := t.Syncer.Status
-		if s.cfg.Idle {
-			statusOf = t.Syncer.IdleStatus
-		}
-		st, err := statusOf(ctx)
+		h, err := s.heldIn(ctx, t)
 		if err != nil {
 			return nil, err
 		}
-		if _, noted := st.Loop.Notes[""]; st.Loop.RootLost != "" && !noted {
-			res.Items = append(res.Items, &pb.HeldItem{Tree: t.Config.Name, Guard: string(loop.GuardRoot), Why: st.Loop.RootLost})
+		if _, noted := h.Notes[""]; h.RootLost != "" && !noted {
+			res.Items = append(res.Items, heldItem(h.name, "", loop.Note{Guard: loop.GuardRoot, Why: h.RootLost}))
 		}
-		notes := st.Loop.CurrentNotes()
+		notes := h.CurrentNotes()
 		for _, p := range sortedPaths(notes) {
-			n := notes[p]
-			item := &pb.HeldItem{Tree: t.Config.Name, Path: []byte(p), Guard: string(n.Guard), Why: n.Why, TimeNs: n.Time}
-			if p != "" {
-				item.Change, item.Entry = heldChange(n), proto.FromEntry(n.Entry)
-			}
-			res.Items = append(res.Items, item)
+			res.Items = append(res.Items, heldItem(h.name, p, notes[p]))
 		}
 	}
 	if len(res.Items) == 0 && unknown != nil {
 		return nil, status.Error(codes.FailedPrecondition, unknown.Error())
 	}
 	return res, nil
+}
+
+func heldItem(tree string, p manifest.Path, n loop.Note) *pb.HeldItem {
+	item := &pb.HeldItem{Tree: tree, Path: []byte(p), Guard: string(n.Guard), Why: n.Why, TimeNs: n.Time}
+	if p != "" {
+		item.Change, item.Entry = heldChange(n), proto.FromEntry(n.Entry)
+	}
+	return item
 }
 
 // heldChange returns what an approval of a note would do to the cluster's tree.
@@ -88,17 +88,14 @@ func sortedPaths(notes map[manifest.Path]loop.Note) []manifest.Path {
 
 // Resolve carries out an operator's decision on held changes.
 func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb.ResolveResponse, error) {
-	verb, ok := map[string]loop.Verb{"approve": loop.Approve, "restore": loop.Restore, "retry": loop.Retry}[req.GetAction()]
+	action, dryRun := strings.CutPrefix(req.GetAction(), repair.Preview)
+	verb, ok := map[string]loop.Verb{"approve": loop.Approve, "restore": loop.Restore, "retry": loop.Retry}[action]
 	if !ok {
 		return nil, status.Errorf(codes.InvalidArgument, "unknown word %q", req.GetAction())
 	}
-	var paths []manifest.Path
-	for _, b := range req.GetPaths() {
-		p, err := manifest.ParsePath(string(b))
-		if err != nil {
-			return nil, status.Error(codes.InvalidArgument, err.Error())
-		}
-		paths = append(paths, p)
+	paths, err := parsePaths(req.GetPaths())
+	if err != nil {
+		return nil, err
 	}
 	var names []string
 	if req.GetTree() != "" {
@@ -108,6 +105,19 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	if len(trees) == 0 && missing != nil {
 		return nil, missing
 	}
+	d := decision{verb: verb, paths: paths, force: req.GetForce()}
+	if dryRun {
+		return s.preview(ctx, trees, req.GetTree(), d)
+	}
+	return s.decide(ctx, trees, req.GetTree(), d, missing)
+}
+
+// decide carries out a decision in the open trees. missing says why others are not open.
+func (s *localService) decide(
+	ctx context.Context, trees []*trees.Tree, tree string, d decision, missing error,
+) (*pb.ResolveResponse, error) {
+	verb, paths := d.verb, d.paths
+	hints := s.pathHints(ctx, trees, paths)
 	retryAll := verb == loop.Retry && len(paths) == 0
 	var again []string
 	for _, t := range trees {
@@ -118,11 +128,12 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 			again = append(again, fmt.Sprintf("tree %s: %s", t.Config.Name, strings.Join(hooks, ", ")))
 		}
 	}
-	r := rule(ctx, trees, verb, paths)
+	r := s.rule(ctx, trees, d)
 	if r.ruled == 0 && !retryAll {
 		// The operator may see more on the disk than the trees have noticed.
 		late := notice(ctx, trees)
-		if r = rule(ctx, trees, verb, paths); late != nil && r.ruled == 0 {
+		hints = s.pathHints(ctx, trees, paths)
+		if r = s.rule(ctx, trees, d); late != nil && r.ruled == 0 {
 			r.failed = append(r.failed, late.Error())
 		}
 	}
@@ -132,19 +143,22 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	if verb == loop.Restore && r.ruled > 0 && len(r.failed) == 0 {
 		awaitRestored(ctx, trees)
 	}
+	if retryAll || verb == loop.Restore && len(paths) > 0 {
+		hints = append(hints, s.restHints(ctx, trees, paths)...)
+	}
 	if missing != nil {
 		r.failed = append(r.failed, missing.Error())
 	}
 	switch {
 	case r.ruled > 0 || retryAll:
-		return &pb.ResolveResponse{Resolved: uint64(r.ruled), Failed: r.failed, Again: again}, nil
+		return &pb.ResolveResponse{Resolved: uint64(r.ruled), Failed: r.failed, Again: again, Hints: hints}, nil
 	case len(r.failed) > 0:
 		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done: %s", strings.Join(r.failed, "; "))
 	}
 	if why := decisionObstacle(ctx, trees, verb, paths); why != "" {
 		return nil, status.Errorf(codes.FailedPrecondition, "nothing was done, because %s", why)
 	}
-	return &pb.ResolveResponse{Again: again, Note: s.nothingHeld(req.GetTree(), paths)}, nil
+	return &pb.ResolveResponse{Again: again, Note: s.nothingHeld(tree, paths), Hints: hints}, nil
 }
 
 // decisionResult is the result of an operator's decision.
@@ -153,9 +167,9 @@ type decisionResult struct {
 	failed []string // trees in which nothing could be decided, and why
 }
 
-func rule(ctx context.Context, trees []*trees.Tree, verb loop.Verb, paths []manifest.Path) (r decisionResult) {
+func (s *localService) rule(ctx context.Context, trees []*trees.Tree, d decision) (r decisionResult) {
 	for _, t := range trees {
-		n, err := t.Syncer.Rule(ctx, verb, paths...)
+		n, err := s.ruleTree(ctx, t, d)
 		if err != nil {
 			r.failed = append(r.failed, fmt.Sprintf("tree %s: %v", t.Config.Name, err))
 		}
@@ -221,7 +235,7 @@ func (r *decisionResult) dropRefused(ctx context.Context, list []*trees.Tree, pa
 		})
 		if len(refused) > 0 {
 			r.ruled = max(0, r.ruled-len(refused))
-			r.failed = append(r.failed, fmt.Sprintf("tree %s: the check refuses %q (%s): correct it, or run `gatesync restore`",
+			r.failed = append(r.failed, fmt.Sprintf("tree %s: the check refuses %q (%s): correct it, or run `gatesync restore PATH`",
 				t.Config.Name, refused[0], st.Loop.Notes[refused[0]].Why))
 		}
 	}
@@ -305,6 +319,11 @@ func (s *localService) openContent(ctx context.Context, req *pb.ContentRequest) 
 		d, err := manifest.DigestFromBytes(req.GetDigest())
 		if err != nil {
 			return nil, status.Error(codes.InvalidArgument, err.Error())
+		}
+		if req.GetHeld() {
+			if err := s.checkHeldContent(ctx, d); err != nil {
+				return nil, err
+			}
 		}
 		return s.cfg.Blobs.Open(d)
 	}

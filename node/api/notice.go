@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -84,6 +85,8 @@ func decisionObstacle(ctx context.Context, list []*trees.Tree, verb loop.Verb, p
 // names the remedy.
 func obstacle(p manifest.Path, n loop.Note, verb loop.Verb) string {
 	switch {
+	case verb == loop.Retry && n.Guard == loop.GuardCheck && repair.ParseReason(n.Why).Left:
+		return fmt.Sprintf("a restore has left %q: restore it, too, or approve it", p)
 	case verb == loop.Restore && (n.Guard == loop.GuardVolume || n.Guard == loop.GuardUnfit && n.Entry.Kind == manifest.Symlink):
 		return fmt.Sprintf("%q is in the way (%s): restore that path, with everything below it", p, n.Why)
 	case verb == loop.Restore && n.Guard == loop.GuardUnfit:

@@ -44,6 +44,8 @@ type Tree struct {
 	Missing int
 	// Starting is set while the tree may have differences from before the daemon's start that it must give up.
 	Starting bool
+	// ImportHeldOn names another node that holds the first import of the tree, or is "".
+	ImportHeldOn string
 	// Lacks is set if the cluster has a revision that the tree does not have.
 	Lacks bool
 	// Stays is set if the tree keeps its files on purpose, because the settings refuse newer
@@ -136,6 +138,8 @@ func (t Tree) reason(told, limit time.Duration) string {
 		return "cannot be used: " + t.Lost
 	case t.Starting:
 		return "may still have files that differ from the cluster's, and replaces them once a leader is known (cluster_wins)"
+	case t.ImportHeldOn != "":
+		return fmt.Sprintf("lacks its first import, which is held on %[1]s: see `gatesync held --node %[1]s`", t.ImportHeldOn)
 	case t.Missing > 0:
 		return fmt.Sprintf("lacks %d files or directories of the cluster, whose deletion is held: see `gatesync held`", t.Missing)
 	case t.Lacks && t.Stays:

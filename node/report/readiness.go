@@ -118,7 +118,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 			continue
 		}
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
-		rt.Starting = is.Starting
+		rt.Starting, rt.ImportHeldOn = is.Starting, r.importHolder(name)
 		if s, _ := r.standby(name); s.Stalled && rt.Lost == "" { // an idle tree notices it later than the probe
 			rt.Lost = s.Why
 		}

@@ -13,6 +13,7 @@ import (
 	gproto "google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -110,6 +111,7 @@ func (s *Set) Refresh(ctx context.Context) {
 		state := &pb.TreeState{
 			Name: t.Config.Name, Applied: uint64(disk.Revision), Held: uint64(held), HeldWhat: what, Gateway: gatewayState(disk),
 		}
+		state.HeldImport = heldImport(st.Loop)
 		if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
 			state.Conflicts = uint64(conflicts)
 		}
@@ -161,6 +163,16 @@ func Waiting(st loop.Status) (paths int, what string) {
 		}
 	}
 	return paths, strings.Join(texts, "; ")
+}
+
+// heldImport counts the held files of the tree's first import.
+func heldImport(st loop.Status) (files uint64) {
+	for _, p := range st.Noted[loop.GuardCheck] {
+		if n := st.Notes[p]; n.Entry.IsLeaf() && repair.ParseReason(n.Why).Import {
+			files++
+		}
+	}
+	return files
 }
 
 // belowRoot returns sorted paths without the root.

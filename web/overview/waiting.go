@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -100,7 +101,12 @@ func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
 	if len(c.status.Trees) > 1 {
 		words = append(words, "--tree", Quote(w.Tree))
 	}
-	switch {
+	switch reason := repair.ParseReason(w.Why); {
+	case reason.Import && !reason.Left:
+		return []Way{
+			{c.line("status"), "names the files at fault; correct them, or move them out of the tree"},
+			{c.line("retry", words...), "checks the import again"},
+		}
 	case guard == "root":
 		return []Way{{c.line("doctor"), "shows what is wrong with the directory"}}
 	case len(HeldActions(guard)) == 0:

@@ -152,6 +152,10 @@ func (c *fakeCluster) Conflicts(_ context.Context, node string) ([]*pb.Conflict,
 	return c.conflicts[node], nil
 }
 
+func (c *fakeCluster) HeldContent(context.Context, string, manifest.Entry) ([]byte, error) {
+	return []byte("a held line\n"), nil
+}
+
 func (c *fakeCluster) ConflictContent(context.Context, string, string) ([]byte, error) {
 	return []byte(c.saved), nil
 }

@@ -178,6 +178,25 @@ func (v *visit) conflict(ctx context.Context) (string, any, error) {
 	return "Conflict", d, nil
 }
 
+type heldEditView struct {
+	*visit
+	Edit browse.HeldEdit
+	Diff *browse.Diff // only for an operator
+}
+
+func (v *visit) heldEdit(ctx context.Context) (string, any, error) {
+	h, err := v.browser.HeldEdit(ctx, v.query.Get("node"), v.query.Get("tree"), v.query.Get("path"))
+	if err != nil {
+		return "", nil, err
+	}
+	d := heldEditView{visit: v, Edit: h}
+	if v.Operator {
+		diff := v.browser.HeldDiff(ctx, h)
+		d.Diff = &diff
+	}
+	return "Held change", d, nil
+}
+
 // decision has the actions that apply to all held paths of a tree.
 type decision struct {
 	Tree    string

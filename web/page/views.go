@@ -38,7 +38,7 @@ func (p *Page) Views(mux *http.ServeMux) {
 		{"files", "/files", (*visit).files}, {"file", "/files", (*visit).file},
 		{"history", "/history", (*visit).history}, {"revision", "/history", (*visit).revision},
 		{"conflicts", "/conflicts", (*visit).conflicts}, {"conflict", "/conflicts", (*visit).conflict},
-		{"held", "/held", (*visit).held},
+		{"held", "/held", (*visit).held}, {"held-edit", "/held", (*visit).heldEdit},
 	} {
 		mux.HandleFunc("GET /"+v.name, func(w http.ResponseWriter, r *http.Request) { p.serve(w, r, t, v) })
 	}

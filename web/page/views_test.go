@@ -68,6 +68,7 @@ func TestViewsAnswerQuestions(t *testing.T) {
 		"/revision?n=4":                        {`4 <throttle limit="10"/> 4 <throttle limit="50"/>`, "/act/revert?revision=4"},
 		"/conflicts":                           {"lost to revision 4", "/act/conflict-drop?node=gw3&id=a1", "are down: gw4"},
 		"/conflict?node=gw3&id=a1":             {`4 <throttle limit="50"/> 4 <throttle limit="75"/>`},
+		"/held-edit?node=gw3&tree=server&path=synapse-configs/default/api/api01.xml": {"In the cluster", "/act/restore?node=gw3"},
 		"/held": {
 			"32 paths in tree server", "/act/approve?node=gw3&tree=server ", "All 32 paths", "/act/retry?node=gw1",
 		},
@@ -88,7 +89,7 @@ func TestViewsExplainWrongLinks(t *testing.T) {
 	for link, want := range map[string]int{
 		"/files?tree=x": 404, "/files?dir=x": 404, "/files?dir=../x": 400, "/files?page=-9": 200, "/file": 400, "/file?path=/etc/x": 400,
 		"/file?path=api.txt&revision=2": 404, "/revision": 404, "/revision?n=5": 404, "/revision?n=x": 400, "/held?node=x": 404,
-		"/conflict?node=gw3&id=x": 404, "/conflict": 404,
+		"/conflict?node=gw3&id=x": 404, "/conflict": 404, "/held-edit?node=gw3&path=x": 404,
 	} {
 		if code, body := getView(h, link); code != want {
 			t.Errorf("%s: %d, want %d: %s", link, code, want, viewWords(body))

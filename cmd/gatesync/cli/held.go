@@ -31,6 +31,7 @@ change is neither replicated nor undone. Guards hold:
   - files that cannot be replicated (shown as "unfit")
 
 Use ` + "`gatesync approve`" + ` to replicate held changes, or ` + "`gatesync restore`" + ` to undo them.
+` + "`gatesync diff --held`" + ` compares them with the cluster's files.
 Long lists are grouped by directory. --json lists every path. --all lists every
 path of every node that answers, or with --node of that node. --all-nodes fails
 if a node does not answer.
@@ -92,7 +93,9 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 	if len(groups) < len(items) {
 		fmt.Fprintf(a.Stderr, "\n%s in all; --all lists each one\n", text.Plural(len(items), "path"))
 	}
-	if others {
+	if advice := importAdvice(items); advice != "" {
+		fmt.Fprint(a.Stderr, a.advise(advice))
+	} else if others {
 		where := "here"
 		if a.otherNode != "" {
 			where = "on " + text.Name(a.otherNode)

@@ -68,6 +68,11 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	soon(exitDone, "other nodes have some: `gatesync held --all", "held")
 	s.want(s.command("held", "--all"), exitDone, "gw1: nothing is held")
 	soon(exitDone, "repeat the command with --node edge", "approve")
+	s.want(s.command("approve", "--dry-run", "--node", "edge"), exitDone, "approve would change 61 paths on all nodes")
+	s.want(s.command("restore", "--dry-run", "--node", "edge", "api/1.xml"), exitDone, "recreate")
+	if r := s.command("diff", "--held", "--node", "edge", "api/7.xml"); !strings.Contains(r.out, "-api 7") {
+		t.Errorf("diff --held: %+v", r)
+	}
 	s.want(s.command("retry", "--node", "edge"), exitDone, "no path can be retried")
 	if r := s.command("restore", "none.xml", "--all"); !strings.Contains(r.out, "gw1: nothing to do") || strings.Contains(r.out, "repeat") {
 		t.Errorf("--all must not point to other nodes: %+v", r)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node"
@@ -28,7 +29,10 @@ func (a *app) restoreCmd() *cobra.Command {
 	return a.resolveCmd("restore", "Undo held changes on a node",
 		"Undo the held changes (see `gatesync held`) at and below the given paths, by\n"+
 			"restoring the cluster's files. Without PATH, undo all of them. The local content\n"+
-			"is saved as a conflict (see `gatesync conflicts`).\n\nTo restore an older version of a file, use `gatesync rollback`.", "restored")
+			"is saved as a conflict (see `gatesync conflicts`).\n\n"+
+			"A restore commits nothing. The changes that it leaves stay held until you restore\n"+
+			"or approve them. Without PATH, it refuses to remove a tree's first import.\n\n"+
+			"To restore an older version of a file, use `gatesync rollback`.", "restored")
 }
 
 func (a *app) retryCmd() *cobra.Command {
@@ -51,6 +55,13 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "only in this tree")
 	on.flags(cmd)
+	var dryRun, force bool
+	if verb != "retry" {
+		cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list what would change, and change nothing")
+	}
+	if verb == "restore" {
+		cmd.Flags().BoolVar(&force, "force", false, "also remove the files of a first import that is held")
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var unresolved error // reported after the mistakes that need no daemon to be seen
 		if slices.ContainsFunc(args, client.StartsWithDot) {
@@ -62,7 +73,7 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 				return err
 			})
 		}
-		req := &pb.ResolveRequest{Action: verb, Tree: tree}
+		req := &pb.ResolveRequest{Action: verb, Tree: tree, Force: force}
 		located := false // by the daemon, which knows the directories of the trees
 		for _, arg := range args {
 			arg = filepath.Clean(arg)
@@ -92,13 +103,21 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 		if req.GetTree() != "" {
 			on.trees = []string{req.GetTree()}
 		}
-		return a.onNodes(cmd.Context(), on, a.changeNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+		here := a.changeNode
+		if dryRun {
+			here, req.Action = a.readCurrentNode, repair.Preview+verb
+		}
+		return a.onNodes(cmd.Context(), on, here, func(ctx context.Context, a *app, c pb.LocalClient) error {
 			if err := locate(ctx, c); err != nil {
 				return err
 			}
 			res, err := c.Resolve(ctx, req)
 			if err != nil {
-				return err
+				return explainOldDaemon(err)
+			}
+			defer a.showHints(res.GetHints())
+			if dryRun {
+				return a.showPreview(res, verb)
 			}
 			if on.all { // the second line points to the other nodes, which get the command too
 				res.Note, _, _ = strings.Cut(res.GetNote(), "\n")

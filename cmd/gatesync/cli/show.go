@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -96,11 +97,16 @@ func (a *app) showRevision(ctx context.Context, c client.Client, at history.Poin
 
 func (a *app) diffCmd() *cobra.Command {
 	var tree string
+	var held bool
+	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "diff REV[..REV] [PATH…]",
 		Short: "Compare two revisions of a tree, or one with the newest",
 		Long: `Compare two revisions of a tree, or one revision with the newest. REV is a number
 from ` + "`gatesync log`" + `, or a time.
+
+With --held there is no REV. The cluster's files are then compared with the changes
+that a node holds.
 
 ` + pathHelp + `
 
@@ -109,11 +115,25 @@ Text files are compared line by line, in a format that ` + "`patch -p1`" + ` acc
 are shown. The exit code is 3 if anything differs.`,
 		Example: `  gatesync diff --data-dir /var/lib/gatesync 1200
   gatesync diff --data-dir /var/lib/gatesync 1200..1234 conf/routes.xml
-  gatesync diff --data-dir /var/lib/gatesync '1 hour ago' conf`,
-		Args: someArgs("REV[..REV]"),
+  gatesync diff --data-dir /var/lib/gatesync '1 hour ago' conf
+  gatesync diff --held --node gw2 conf/routes.xml`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if held {
+				return nil
+			}
+			if on.node != "" {
+				return usage(cmd, errors.New("--node needs --held, because all nodes have the same revisions"))
+			}
+			return someArgs("REV[..REV]")(cmd, args)
+		},
 	}
+	cmd.Flags().BoolVar(&held, "held", false, "compare the cluster's files with the held changes")
+	on.nodeFlag(cmd)
 	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if held {
+			return a.diffHeld(cmd.Context(), on, tree, args)
+		}
 		from, to, err := parseRange(args[0])
 		if err != nil {
 			return usage(cmd, err)
@@ -142,14 +162,18 @@ func (a *app) diff(ctx context.Context, c client.Client, tree string, from, to h
 	if err != nil {
 		return err
 	}
-	changes := history.Changes(was, is)
+	return a.printDiff(ctx, c, struct {
+		Tree    string       `json:"tree"`
+		From    uint64       `json:"from"`
+		To      uint64       `json:"to"`
+		Changes []jsonChange `json:"changes"`
+	}{begin.Tree, uint64(begin.Revision), uint64(end.Revision), []jsonChange{}}, history.Changes(was, is))
+}
+
+// printDiff prints changes, and returns errDifferences if there are any. head has the other fields for --json.
+func (a *app) printDiff(ctx context.Context, c client.Client, head any, changes []manifest.Committed) (err error) {
 	if a.json {
-		err = a.printCompared(ctx, c, struct {
-			Tree    string       `json:"tree"`
-			From    uint64       `json:"from"`
-			To      uint64       `json:"to"`
-			Changes []jsonChange `json:"changes"`
-		}{begin.Tree, uint64(begin.Revision), uint64(end.Revision), []jsonChange{}}, changes)
+		err = a.printCompared(ctx, c, head, changes)
 	} else {
 		err = c.Compare(ctx, changes, a.diffPrinter().show)
 	}

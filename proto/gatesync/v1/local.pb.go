@@ -2291,9 +2291,10 @@ func (x *HeldResponse) GetItems() []*HeldItem {
 
 type ResolveRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"` // approve, restore, retry
+	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"` // approve, restore, retry; preview-approve and preview-restore change nothing, and older versions refuse them
 	Tree          string                 `protobuf:"bytes,2,opt,name=tree,proto3" json:"tree,omitempty"`     // empty: all
 	Paths         [][]byte               `protobuf:"bytes,3,rep,name=paths,proto3" json:"paths,omitempty"`
+	Force         bool                   `protobuf:"varint,4,opt,name=force,proto3" json:"force,omitempty"` // restore also removes a tree's first import
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2349,12 +2350,21 @@ func (x *ResolveRequest) GetPaths() [][]byte {
 	return nil
 }
 
+func (x *ResolveRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 type ResolveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Resolved      uint64                 `protobuf:"varint,1,opt,name=resolved,proto3" json:"resolved,omitempty"`
-	Failed        []string               `protobuf:"bytes,2,rep,name=failed,proto3" json:"failed,omitempty"` // trees in which nothing could be decided, and why: for people
-	Again         []string               `protobuf:"bytes,3,rep,name=again,proto3" json:"again,omitempty"`   // the hooks that retry has started, for people
-	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`     // why there was nothing to do, for people
+	Failed        []string               `protobuf:"bytes,2,rep,name=failed,proto3" json:"failed,omitempty"`     // trees in which nothing could be decided, and why: for people
+	Again         []string               `protobuf:"bytes,3,rep,name=again,proto3" json:"again,omitempty"`       // the hooks that retry has started, for people
+	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`         // why there was nothing to do, for people
+	Affected      []*HeldItem            `protobuf:"bytes,5,rep,name=affected,proto3" json:"affected,omitempty"` // of a preview
+	Hints         []string               `protobuf:"bytes,6,rep,name=hints,proto3" json:"hints,omitempty"`       // about paths that name nothing, and changes that stay held: for people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2415,6 +2425,20 @@ func (x *ResolveResponse) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *ResolveResponse) GetAffected() []*HeldItem {
+	if x != nil {
+		return x.Affected
+	}
+	return nil
+}
+
+func (x *ResolveResponse) GetHints() []string {
+	if x != nil {
+		return x.Hints
+	}
+	return nil
 }
 
 type RemoveNodeRequest struct {
@@ -2543,6 +2567,7 @@ type ContentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`     // a digest …
 	Conflict      string                 `protobuf:"bytes,2,opt,name=conflict,proto3" json:"conflict,omitempty"` // … or the id of a conflict
+	Held          bool                   `protobuf:"varint,3,opt,name=held,proto3" json:"held,omitempty"`        // the digest must be that of a held edit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2589,6 +2614,13 @@ func (x *ContentRequest) GetConflict() string {
 		return x.Conflict
 	}
 	return ""
+}
+
+func (x *ContentRequest) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
 }
 
 type ContentChunk struct {
@@ -5250,16 +5282,19 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\vHeldRequest\x12\x12\n" +
 	"\x04look\x18\x01 \x01(\bR\x04look\";\n" +
 	"\fHeldResponse\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.gatesync.v1.HeldItemR\x05items\"R\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.gatesync.v1.HeldItemR\x05items\"h\n" +
 	"\x0eResolveRequest\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x14\n" +
-	"\x05paths\x18\x03 \x03(\fR\x05paths\"o\n" +
+	"\x05paths\x18\x03 \x03(\fR\x05paths\x12\x14\n" +
+	"\x05force\x18\x04 \x01(\bR\x05force\"\xb8\x01\n" +
 	"\x0fResolveResponse\x12\x1a\n" +
 	"\bresolved\x18\x01 \x01(\x04R\bresolved\x12\x16\n" +
 	"\x06failed\x18\x02 \x03(\tR\x06failed\x12\x14\n" +
 	"\x05again\x18\x03 \x03(\tR\x05again\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\tR\x04note\"\\\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\x121\n" +
+	"\baffected\x18\x05 \x03(\v2\x15.gatesync.v1.HeldItemR\baffected\x12\x14\n" +
+	"\x05hints\x18\x06 \x03(\tR\x05hints\"\\\n" +
 	"\x11RemoveNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1d\n" +
@@ -5268,10 +5303,11 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x0esecret_revoked\x18\xe6\x01 \x01(\bR\rsecretRevoked\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1f\n" +
 	"\vopen_tokens\x18\x02 \x01(\rR\n" +
-	"openTokens\"D\n" +
+	"openTokens\"X\n" +
 	"\x0eContentRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x1a\n" +
-	"\bconflict\x18\x02 \x01(\tR\bconflict\"\"\n" +
+	"\bconflict\x18\x02 \x01(\tR\bconflict\x12\x12\n" +
+	"\x04held\x18\x03 \x01(\bR\x04held\"\"\n" +
 	"\fContentChunk\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"O\n" +
 	"\x0fNodeRoleRequest\x12\x12\n" +
@@ -5614,114 +5650,115 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	28,  // 15: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
 	84,  // 16: gatesync.v1.HeldItem.entry:type_name -> gatesync.v1.Entry
 	31,  // 17: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
-	19,  // 18: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
-	49,  // 19: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
-	52,  // 20: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
-	53,  // 21: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	85,  // 22: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	86,  // 23: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	87,  // 24: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
-	57,  // 25: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	88,  // 26: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
-	60,  // 27: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
-	61,  // 28: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
-	57,  // 29: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	84,  // 30: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	89,  // 31: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
-	49,  // 32: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	49,  // 33: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	86,  // 34: gatesync.v1.CommitDeploymentResponse.content:type_name -> gatesync.v1.Change
-	2,   // 35: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
-	4,   // 36: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
-	9,   // 37: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
-	11,  // 38: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
-	14,  // 39: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	90,  // 40: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
-	91,  // 41: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
-	92,  // 42: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
-	93,  // 43: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
-	16,  // 44: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
-	21,  // 45: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
-	23,  // 46: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
-	29,  // 47: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
-	32,  // 48: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
-	34,  // 49: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
-	36,  // 50: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	38,  // 51: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	40,  // 52: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	42,  // 53: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	44,  // 54: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	46,  // 55: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	48,  // 56: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	55,  // 57: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	58,  // 58: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	62,  // 59: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	64,  // 60: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	94,  // 61: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	95,  // 62: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
-	96,  // 63: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
-	68,  // 64: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	80,  // 65: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
-	76,  // 66: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	78,  // 67: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
-	24,  // 68: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	26,  // 69: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	66,  // 70: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	97,  // 71: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
-	98,  // 72: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
-	50,  // 73: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	70,  // 74: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	72,  // 75: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	72,  // 76: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	74,  // 77: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	3,   // 78: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	5,   // 79: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	10,  // 80: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	12,  // 81: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	15,  // 82: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	99,  // 83: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	100, // 84: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	100, // 85: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	100, // 86: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	17,  // 87: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	22,  // 88: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	101, // 89: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	30,  // 90: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	33,  // 91: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	35,  // 92: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	37,  // 93: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	39,  // 94: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	41,  // 95: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	43,  // 96: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	45,  // 97: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	47,  // 98: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	54,  // 99: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	56,  // 100: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	59,  // 101: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	63,  // 102: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	65,  // 103: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	102, // 104: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	103, // 105: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
-	104, // 106: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
-	69,  // 107: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	81,  // 108: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	77,  // 109: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	79,  // 110: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	25,  // 111: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	27,  // 112: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	67,  // 113: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	105, // 114: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	106, // 115: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	51,  // 116: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	71,  // 117: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	73,  // 118: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	73,  // 119: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	75,  // 120: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	78,  // [78:121] is the sub-list for method output_type
-	35,  // [35:78] is the sub-list for method input_type
-	35,  // [35:35] is the sub-list for extension type_name
-	35,  // [35:35] is the sub-list for extension extendee
-	0,   // [0:35] is the sub-list for field type_name
+	31,  // 18: gatesync.v1.ResolveResponse.affected:type_name -> gatesync.v1.HeldItem
+	19,  // 19: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
+	49,  // 20: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
+	52,  // 21: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
+	53,  // 22: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
+	85,  // 23: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	86,  // 24: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	87,  // 25: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	57,  // 26: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
+	88,  // 27: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	60,  // 28: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
+	61,  // 29: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
+	57,  // 30: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
+	84,  // 31: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	89,  // 32: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	49,  // 33: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	49,  // 34: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	86,  // 35: gatesync.v1.CommitDeploymentResponse.content:type_name -> gatesync.v1.Change
+	2,   // 36: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
+	4,   // 37: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
+	9,   // 38: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
+	11,  // 39: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
+	14,  // 40: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
+	90,  // 41: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	91,  // 42: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	92,  // 43: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	93,  // 44: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	16,  // 45: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
+	21,  // 46: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
+	23,  // 47: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
+	29,  // 48: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
+	32,  // 49: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
+	34,  // 50: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
+	36,  // 51: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	38,  // 52: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	40,  // 53: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	42,  // 54: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	44,  // 55: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	46,  // 56: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	48,  // 57: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	55,  // 58: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	58,  // 59: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	62,  // 60: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	64,  // 61: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	94,  // 62: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	95,  // 63: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
+	96,  // 64: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
+	68,  // 65: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	80,  // 66: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
+	76,  // 67: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	78,  // 68: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	24,  // 69: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	26,  // 70: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	66,  // 71: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	97,  // 72: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
+	98,  // 73: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
+	50,  // 74: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	70,  // 75: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	72,  // 76: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	72,  // 77: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	74,  // 78: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	3,   // 79: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	5,   // 80: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	10,  // 81: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	12,  // 82: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	15,  // 83: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	99,  // 84: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	100, // 85: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	100, // 86: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	100, // 87: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	17,  // 88: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	22,  // 89: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	101, // 90: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	30,  // 91: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	33,  // 92: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	35,  // 93: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	37,  // 94: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	39,  // 95: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	41,  // 96: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	43,  // 97: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	45,  // 98: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	47,  // 99: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	54,  // 100: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	56,  // 101: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	59,  // 102: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	63,  // 103: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	65,  // 104: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	102, // 105: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	103, // 106: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	104, // 107: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	69,  // 108: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	81,  // 109: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	77,  // 110: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	79,  // 111: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	25,  // 112: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	27,  // 113: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	67,  // 114: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	105, // 115: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	106, // 116: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	51,  // 117: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	71,  // 118: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	73,  // 119: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	73,  // 120: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	75,  // 121: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	79,  // [79:122] is the sub-list for method output_type
+	36,  // [36:79] is the sub-list for method input_type
+	36,  // [36:36] is the sub-list for extension type_name
+	36,  // [36:36] is the sub-list for extension extendee
+	0,   // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_local_proto_init() }

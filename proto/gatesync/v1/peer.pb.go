@@ -799,6 +799,7 @@ type TreeState struct {
 	// The digest of the held deletions that count as this node's own decision. It is empty if there
 	// are none, and in older versions.
 	Deletions     []byte `protobuf:"bytes,160,opt,name=deletions,proto3" json:"deletions,omitempty"`
+	HeldImport    uint64 `protobuf:"varint,170,opt,name=held_import,json=heldImport,proto3" json:"held_import,omitempty"` // the number of files of the first import that this node holds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -929,6 +930,13 @@ func (x *TreeState) GetDeletions() []byte {
 		return x.Deletions
 	}
 	return nil
+}
+
+func (x *TreeState) GetHeldImport() uint64 {
+	if x != nil {
+		return x.HeldImport
+	}
+	return 0
 }
 
 type HeldDeletionsRequest struct {
@@ -3507,7 +3515,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x10items_per_second\x18\b \x01(\x01R\x0eitemsPerSecond\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12!\n" +
 	"\fseconds_left\x18\n" +
-	" \x01(\x01R\vsecondsLeft\"\xc9\x03\n" +
+	" \x01(\x01R\vsecondsLeft\"\xeb\x03\n" +
 	"\tTreeState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x12\n" +
@@ -3522,7 +3530,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\thooks_due\x18o \x01(\x04R\bhooksDue\x12/\n" +
 	"\x06health\x18x \x01(\v2\x17.gatesync.v1.TreeHealthR\x06health\x124\n" +
 	"\agateway\x18\x82\x01 \x01(\v2\x19.gatesync.v1.GatewayStateR\agateway\x12\x1d\n" +
-	"\tdeletions\x18\xa0\x01 \x01(\fR\tdeletions\"B\n" +
+	"\tdeletions\x18\xa0\x01 \x01(\fR\tdeletions\x12 \n" +
+	"\vheld_import\x18\xaa\x01 \x01(\x04R\n" +
+	"heldImport\"B\n" +
 	"\x14HeldDeletionsRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +

@@ -9,6 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -47,6 +51,16 @@ func (p Planner) held(ctx context.Context, r Request) (Plan, error) {
 	}
 	if len(named) == 0 {
 		plan.Button, plan.Effects = "", []string{fmt.Sprintf("There is nothing to %s on %s.", r.Verb, text.Name(node))}
+	}
+	if r.Verb == "restore" && len(scope) == 0 && slices.ContainsFunc(items, func(it *pb.HeldItem) bool { return it.GetChange() == "add" }) {
+		// The plan names each path, so the daemon would not take it for a restore of everything.
+		res, err := daemon.Resolve(ctx, &pb.ResolveRequest{Action: repair.Preview + r.Verb, Tree: tree})
+		if err != nil && status.Code(err) != codes.InvalidArgument { // an older version has no dry run
+			return Plan{}, err
+		}
+		if len(res.GetFailed()) > 0 {
+			plan.Button, plan.Effects, named = "", res.GetFailed(), nil
+		}
 	}
 	plan.run = func(ctx context.Context) (Result, error) { return resolve(ctx, daemon, r.Verb, node, named) }
 	return plan, nil

@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// explainOldDaemon replaces the error with which an older version refuses a dry run.
+func explainOldDaemon(err error) error {
+	if strings.Contains(err.Error(), `unknown word "`+repair.Preview) {
+		return errors.New("nothing was done, because the daemon's version has no --dry-run: `gatesync held` lists the held changes")
+	}
+	return err
+}
+
+// readCurrentNode is readNode with the cluster's newest state, if the cluster can be reached.
+func (a *app) readCurrentNode(ctx context.Context, fn nodeFunc) error {
+	return a.readNode(ctx, node.ClusterPreferred, fn)
+}
+
+func (a *app) showHints(hints []string) {
+	for _, hint := range hints {
+		fmt.Fprintln(a.Stderr, a.advise(hint))
+	}
+}
+
+// showPreview prints what approve or restore would do. It fails if a tree would refuse the command.
+func (a *app) showPreview(res *pb.ResolveResponse, verb string) (failed error) {
+	if len(res.GetFailed()) > 0 {
+		failed = fmt.Errorf("%s would fail: %s", verb, strings.Join(res.GetFailed(), "; "))
+	}
+	type change struct {
+		Tree string `json:"tree"`
+		jsonPath
+		Effect string `json:"effect"`
+	}
+	changes, rows := []change{}, [][]string{{"TREE", "WOULD", "PATH"}}
+	for _, x := range res.GetAffected() {
+		effect := cmp.Or(x.GetChange(), "replace")
+		if verb == "restore" {
+			effect = cmp.Or(map[string]string{"add": "remove", "delete": "recreate"}[effect], "replace")
+		}
+		changes = append(changes, change{x.GetTree(), newJSONPath(x.GetPath()), effect})
+		rows = append(rows, []string{x.GetTree(), effect, heldGroup{first: x}.path()})
+	}
+	switch {
+	case a.json:
+		return errors.Join(failed, a.printJSON(struct {
+			Resolved uint64   `json:"resolved"`
+			DryRun   bool     `json:"dry_run"`
+			Changes  []change `json:"changes"`
+		}{0, true, changes}))
+	case len(changes) > 0:
+		where := "on all nodes, unless a check refuses that"
+		if verb == "restore" {
+			where = "on " + cmp.Or(a.otherNode, "this node") + " only"
+		}
+		table(a.Stdout, rows)
+		fmt.Fprintf(a.Stdout, "dry run: %s would change %s %s\n", verb, text.Plural(len(changes), "path"), where)
+	case failed == nil:
+		fmt.Fprintln(a.Stdout, "nothing to do:", a.fromOtherNode(res.GetNote()))
+	}
+	return failed
+}
+
+// importAdvice says how a refused first import goes on. It returns "" if the items have none.
+func importAdvice(items []*pb.HeldItem) string {
+	var paths []string
+	outputs := map[string]string{}
+	for _, x := range items {
+		if r := repair.ParseReason(x.GetWhy()); r.Import && !r.Left {
+			paths, outputs[x.GetTree()] = append(paths, string(x.GetPath())), r.Text
+		}
+	}
+	if len(paths) == 0 {
+		return ""
+	}
+	lines := []string{"\nThe check refuses the first import. Correct the files at fault, or move them out of the tree."}
+	for _, p := range repair.AtFault(paths, strings.Join(slices.Collect(maps.Values(outputs)), "\n")) {
+		lines = append(lines, "  "+text.Path(p))
+	}
+	return strings.Join(lines, "\n") + "\nThe import then goes on by itself, or at once with `gatesync retry`.\n"
+}
+
+// onlyHeldTree returns the tree that has all held changes of a node, or "".
+func onlyHeldTree(ctx context.Context, holder pb.LocalClient) string {
+	res, _ := holder.Held(ctx, &pb.HeldRequest{}) // the next call reports an error
+	if items := res.GetItems(); len(items) > 0 && items[0].GetTree() == items[len(items)-1].GetTree() {
+		return items[0].GetTree()
+	}
+	return ""
+}
+
+// diffHeld compares the cluster's files with the changes that a node holds.
+func (a *app) diffHeld(ctx context.Context, on nodeChoice, tree string, paths []string) error {
+	show := func(ctx context.Context, own, holder pb.LocalClient) error {
+		if tree == "" && len(paths) == 0 {
+			tree = onlyHeldTree(ctx, holder)
+		}
+		at, err := a.client(own).FindTree(ctx, tree, paths, history.Point{})
+		if err != nil {
+			return err
+		}
+		c, changes, err := a.client(own).HeldChanges(ctx, holder, at)
+		if err != nil {
+			return err
+		}
+		return a.printDiff(ctx, c, struct {
+			Tree    string       `json:"tree"`
+			From    uint64       `json:"from"`
+			Held    bool         `json:"held"`
+			Changes []jsonChange `json:"changes"`
+		}{at.Tree, uint64(at.Revision), true, []jsonChange{}}, changes)
+	}
+	if a.isHere(on) {
+		return a.readCurrentNode(ctx, func(ctx context.Context, c pb.LocalClient) error { return show(ctx, c, c) })
+	}
+	return a.withDaemon(ctx, func(daemon grpc.ClientConnInterface) error {
+		return show(ctx, pb.NewLocalClient(daemon), remote.Node(daemon, on.node))
+	})
+}

@@ -1,0 +1,49 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// refusedEdits describes the local edits that the check has refused.
+func refusedEdits(edits []status.TroubleStatus) Finding {
+	n := len(edits)
+	rechecked := slices.DeleteFunc(slices.Clone(edits), func(e status.TroubleStatus) bool { return repair.ParseReason(e.Why).Left })
+	f := Finding{Code: EditsRefused, Severity: Problem, Command: runRetry}
+	switch i := slices.IndexFunc(rechecked, func(e status.TroubleStatus) bool { return repair.ParseReason(e.Why).Import }); {
+	case len(rechecked) == 0:
+		f.Title = "a restore has left " + text.Plural(n, "local edit") + " that the check had refused"
+		f.Detail, f.Command = listPaths(edits, n, false), "gatesync diff --held"
+		f.Advice = "Then `gatesync restore PATH` undoes an edit, or `gatesync approve` checks and replicates them."
+	case i >= 0:
+		output := repair.ParseReason(rechecked[i].Why).Text
+		f.Title = "the check refuses the first import, so only this node has its " + text.Plural(n, "path")
+		f.Detail = lines(filesAtFault(rechecked, output), "The check says:", indented(output))
+		f.Advice = "Correct the files at fault, or move them out of the tree. The import then goes on by itself, or at once with this command."
+	default:
+		f.Title = fmt.Sprintf("the check refuses %s, which %s on this node", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay"))
+		f.Detail = lines(listPaths(edits, n, false), indented(rechecked[0].Why))
+		f.Advice = "This command runs the check again. Correct the files, or put the cluster's files back with `gatesync restore`."
+	}
+	return f
+}
+
+// filesAtFault lists the refused files that the output of the check names.
+func filesAtFault(edits []status.TroubleStatus, output string) string {
+	var paths []string
+	for _, e := range edits {
+		paths = append(paths, e.Path)
+	}
+	var named []status.TroubleStatus
+	for _, p := range repair.AtFault(paths, output) {
+		named = append(named, status.TroubleStatus{Path: p})
+	}
+	if len(named) == 0 {
+		return "The output of the check names none of the files."
+	}
+	return lines("The files at fault:", listPaths(named, len(named), false))
+}

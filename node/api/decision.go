@@ -1,0 +1,211 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// decision is an operator's command about held changes.
+type decision struct {
+	verb  loop.Verb
+	paths []manifest.Path // none: all
+	force bool
+}
+
+// heldTree has the held changes of a tree at one moment.
+type heldTree struct {
+	loop.Status
+	name      string
+	committed *manifest.Manifest
+}
+
+func (s *localService) heldIn(ctx context.Context, t *trees.Tree) (heldTree, error) {
+	statusOf := t.Syncer.Status
+	if s.cfg.Idle {
+		statusOf = t.Syncer.IdleStatus
+	}
+	st, err := statusOf(ctx)
+	view, _ := s.cfg.Log.View(t.Config.Name)
+	return heldTree{st.Loop, t.Config.Name, cmp.Or(view.Manifest, manifest.New())}, err
+}
+
+// affected lists the changes of a tree on which a decision has an effect. It fails if the decision is refused.
+func (s *localService) affected(ctx context.Context, t *trees.Tree, d decision) (items []*pb.HeldItem, err error) {
+	h, err := s.heldIn(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	if h.RootLost != "" {
+		if len(d.paths) > 0 {
+			return nil, fmt.Errorf("the whole tree is held, so name no path: %s", h.RootLost)
+		}
+		items = append(items, heldItem(h.name, "", loop.Note{Guard: loop.GuardRoot, Why: h.RootLost}))
+	}
+	paths, notes := h.Affected(loop.Ruling{Verb: d.verb, Paths: d.paths}, h.committed), h.CurrentNotes()
+	if d.guardsImport() {
+		if r := h.removal(paths, s.importIsHeld(h)); r.NeedsForce(h.MaxDelete) {
+			return nil, fmt.Errorf("this would remove %s from the gateway, because the tree's first import is not committed: "+
+				"`gatesync status` says what holds it; to remove files, name them or use --force", text.Plural(r.Files(), "file"))
+		}
+	}
+	for _, p := range paths {
+		items = append(items, heldItem(h.name, p, notes[p]))
+	}
+	return items, nil
+}
+
+// guardsImport reports whether the decision is a restore that must leave a first import on the disk.
+func (d decision) guardsImport() bool { return d.verb == loop.Restore && len(d.paths) == 0 && !d.force }
+
+// importIsHeld reports whether a member holds the first import of a tree.
+func (s *localService) importIsHeld(h heldTree) bool {
+	for _, m := range s.cfg.Log.Members() {
+		for _, t := range s.treesOf(m.ID) {
+			if t.GetName() == h.name && repair.LacksImport(h.committed, t.GetHeldImport()) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// removal counts the files that a restore of paths removes. While the import is held, a joiner's files count as its copy.
+func (h heldTree) removal(paths []manifest.Path, importHeld bool) repair.Removal {
+	r := repair.Removal{Committed: repair.Files(h.committed)}
+	for _, p := range paths {
+		switch n := h.Notes[p]; {
+		case !n.Entry.IsLeaf() || !h.committed.Entry(p).Absent():
+		case importHeld || repair.ParseReason(n.Why).Import:
+			r.Imported++
+		case n.Guard == loop.GuardCheck:
+			r.Refused++
+		default:
+			r.Other++
+		}
+	}
+	return r
+}
+
+// ruleTree carries out a decision in one tree, and returns on how many paths it has an effect.
+func (s *localService) ruleTree(ctx context.Context, t *trees.Tree, d decision) (int, error) {
+	if d.guardsImport() {
+		items, err := s.affected(ctx, t, d)
+		if lost, _ := t.Syncer.Worktree().Root().State(); err != nil || len(items) == 0 && lost == "" {
+			return 0, err
+		}
+	}
+	if d.verb == loop.Restore && len(d.paths) > 0 {
+		s.showToSteward(ctx, t.Config.Name)
+	}
+	return t.Syncer.Rule(ctx, d.verb, d.paths...)
+}
+
+// showToSteward makes the steward of a shared directory scan it before a part is restored. Otherwise its next
+// scan would find only the rest of the damage, which may pass.
+func (s *localService) showToSteward(ctx context.Context, tree string) {
+	log, ok := s.cfg.Log.(interface{ Shares(string) cluster.Shares }) // a released type has localLog, so that cannot grow
+	if !ok {
+		return
+	}
+	mount, shared := log.Shares(tree).MountOf(s.cfg.Self)
+	if !shared || mount.Steward == "" || mount.Steward == s.cfg.Self || s.cfg.Router == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, rescanTimeout)
+	defer cancel()
+	if steward, err := s.cfg.Router.Client(string(mount.Steward)); err == nil {
+		_, _ = steward.Held(ctx, &pb.HeldRequest{Look: true}) // a steward that is down must not prevent a repair
+	}
+}
+
+// preview answers a dry run.
+func (s *localService) preview(ctx context.Context, list []*trees.Tree, tree string, d decision) (*pb.ResolveResponse, error) {
+	if !s.cfg.Idle {
+		if err := notice(ctx, list); err != nil {
+			return nil, status.Error(codes.FailedPrecondition, err.Error())
+		}
+	}
+	res := &pb.ResolveResponse{Hints: s.pathHints(ctx, list, d.paths)}
+	for _, t := range list {
+		items, err := s.affected(ctx, t, d)
+		if err != nil {
+			res.Failed = append(res.Failed, fmt.Sprintf("tree %s: %v", t.Config.Name, err))
+		}
+		res.Affected = append(res.Affected, items...)
+	}
+	if len(res.Affected) == 0 {
+		res.Note = cmp.Or(decisionObstacle(ctx, list, d.verb, d.paths), s.nothingHeld(tree, d.paths))
+	}
+	return res, nil
+}
+
+// maxHints bounds the paths that get a hint, because each is compared with all held paths.
+const maxHints = 10
+
+// pathHints has a sentence for each path that names nothing held and nothing committed.
+func (s *localService) pathHints(ctx context.Context, list []*trees.Tree, paths []manifest.Path) (hints []string) {
+	if len(paths) == 0 {
+		return nil
+	}
+	var held []string
+	unknown := slices.Clone(paths)
+	for _, t := range list {
+		h, err := s.heldIn(ctx, t)
+		if err != nil {
+			return nil
+		}
+		unknown = slices.DeleteFunc(unknown, func(p manifest.Path) bool { return h.Notes[p].Guard != "" || !h.committed.Entry(p).Absent() })
+		for _, p := range sortedPaths(h.Notes) {
+			held = append(held, string(p))
+		}
+	}
+	for _, p := range unknown[:min(len(unknown), maxHints)] {
+		hints = append(hints, repair.Hint(string(p), held))
+	}
+	return hints
+}
+
+// restHints has a sentence for each tree in which changes outside the restored paths wait for an operator.
+func (s *localService) restHints(ctx context.Context, list []*trees.Tree, restored []manifest.Path) (hints []string) {
+	for _, t := range list {
+		h, _ := s.heldIn(ctx, t) // a tree that does not answer gets no hint
+		for p, n := range h.Notes {
+			if repair.ParseReason(n.Why).Left && (len(restored) == 0 || !history.Within(p, restored)) {
+				hints = append(hints, "tree "+h.name+": the changes that a restore has left stay held until you restore or approve them: "+
+					"see `gatesync held`")
+				break
+			}
+		}
+	}
+	return hints
+}
+
+// checkHeldContent fails unless a held edit has this content.
+func (s *localService) checkHeldContent(ctx context.Context, d manifest.Digest) error {
+	for _, t := range s.cfg.Trees.All() {
+		st, err := t.Syncer.Status(ctx)
+		if err != nil {
+			return err
+		}
+		for _, n := range st.Loop.Notes {
+			if n.Entry.HasContent() && n.Entry.Digest == d {
+				return nil
+			}
+		}
+	}
+	return status.Error(codes.NotFound, "the node has not read this edit yet, or does not hold it any more")
+}
