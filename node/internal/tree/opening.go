@@ -70,6 +70,9 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	}
 	if released.Checks() { // a tree without one proposes at once
 		settings.Check = released.Check
+		if n.DryRun { // no check runs, so the gate would never release a revision
+			settings.Log = released.Log
+		}
 	}
 	if at.Away && t.Storage == syncer.StorageDirect { // the setting describes the directory that the tree has left
 		settings.Storage = syncer.StorageAuto
