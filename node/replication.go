@@ -46,7 +46,7 @@ func (n *replication) open() {
 	n.supervisors = tree.NewGroup(tree.Node{
 		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: bootID(), DryRun: n.opts.DryRun,
 		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
-		Launcher: n.opts.Launcher, Logger: n.logger,
+		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings,
 		Peer: func(id cluster.NodeID) ([]*pb.TreeState, bool) {
 			h, _ := n.peers.Last(id)
 			return h.State.GetTrees(), n.peers.Alive(id)
@@ -69,6 +69,7 @@ func (n *replication) start(s *stages) error {
 	}
 	s.run("states of the trees", time.Second, n.trees.Observe)
 	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
+	s.run("ignored paths", time.Second, n.untrackIgnored)
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("keeper", time.Second, n.keeper.Run).flushes()

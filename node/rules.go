@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/node/api"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -39,6 +40,15 @@ func (n *storage) takeRules(logRead bool) {
 		n.logger.Info("the cluster's rules have changed", "version", logged.GetVersion())
 		return logged
 	})
+}
+
+// newestSettings returns the effective settings and the cluster's rules, also if takeRules has yet to find those in the log.
+func (n *storage) newestSettings() (config.Config, *pb.ClusterRules) {
+	now := n.settings.now.Load()
+	if logged := n.log.Rules(); logged.GetVersion() > now.rules.GetVersion() {
+		return rules.Effective(now.own, logged), logged
+	}
+	return now.effective, now.rules
 }
 
 // applyRules waits until the trees run with the rules of the log, and returns those. Safe for concurrent use.

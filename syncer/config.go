@@ -58,7 +58,7 @@ type Config struct {
 	// may be nil.
 	Placed func()
 
-	// Loop tunes the decisions. Open fills in Self, Tree, Edits and ClusterWins. The zero
+	// Loop tunes the decisions. Open fills in Self, Tree, Edits, Ignore and ClusterWins. The zero
 	// value means loop.DefaultConfig.
 	Loop loop.Config
 
@@ -89,14 +89,14 @@ func (c *Config) setDefaults() {
 		c.ScanInterval = time.Minute
 	}
 	if c.Loop.Settle == 0 {
-		adopt, whole, order, limit := c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.MaxDelete
+		adopt, whole, order, limit, common := c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.MaxDelete, c.Loop.ClusterIgnore
 		c.Loop = loop.DefaultConfig(c.Self, c.Tree)
-		c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order = adopt, whole, order
+		c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.ClusterIgnore = adopt, whole, order, common
 		if limit != (manifest.DeleteLimit{}) {
 			c.Loop.MaxDelete = limit
 		}
 	}
-	c.Loop.Self, c.Loop.Tree, c.Loop.Edits, c.Loop.ClusterWins = c.Self, c.Tree, c.Edits, c.ClusterWins
+	c.Loop.Self, c.Loop.Tree, c.Loop.Edits, c.Loop.ClusterWins, c.Loop.Ignore = c.Self, c.Tree, c.Edits, c.ClusterWins, c.Ignore
 	if c.Check != nil {
 		c.Loop.BatchChanges, c.Loop.BatchBytes = checkedChanges, checkedBytes
 	}

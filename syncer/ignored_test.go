@@ -92,3 +92,38 @@ func TestUnpackedApplicationsStayOnTheirNode(t *testing.T) {
 		}
 	}
 }
+
+func TestPromise_NoSurpriseDelete_IgnoredPathsBelongToTheirNode(t *testing.T) {
+	t.Parallel()
+	h := newHub()
+	a, b := newBox(t, h, "a"), newBox(t, h, "b")
+	a.start()
+	b.start()
+	for _, p := range []string{"changed.log", "removed.log", "shop/api", "shop/x.log"} {
+		a.write(p, p)
+	}
+	a.settle()
+	b.settle()
+	b.halt()
+	ignore, err := manifest.NewIgnore("", []string{"*.log"})
+	must(t, err)
+	b.change = func(c *Config) { c.Ignore = ignore }
+	b.start()
+
+	a.write("changed.log", "new")
+	a.write("new.log", "new")
+	a.remove("removed.log")
+	a.settle()
+	must(t, os.Rename(b.path("shop"), b.path("store")))
+	h.committed(t, "store/api", "shop/api")
+	b.settle()
+	a.settle()
+	a.has("shop/x.log", "shop/x.log")
+	b.has("changed.log", "changed.log")
+	b.has("removed.log", "removed.log")
+	for _, p := range []string{"new.log", "shop/x.log"} {
+		if _, err := os.Lstat(b.path(p)); err == nil {
+			t.Errorf("%s was written", p)
+		}
+	}
+}

@@ -117,6 +117,9 @@ func (s *Syncer) begin(known loop.State) {
 	s.mounts.holdsUnknown = s.loop.UnknownHeld() || s.firstRoot != nil && s.firstRoot.Fresh
 }
 
+// Starting reports whether a start with ClusterWins has yet to end. It also answers after Close.
+func (s *Syncer) Starting() bool { return s.starting.Load() }
+
 // Worktree returns the directory that the Syncer works in.
 func (s *Syncer) Worktree() *worktree.Tree { return s.tree }
 

@@ -324,6 +324,9 @@ func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 		Tree: p.header.GetTree(), Mode: manifest.PerPath, Origin: manifest.Origin{Kind: manifest.FromAPI, ID: cluster.PlainText(p.header.GetAuthor(), maxAuthor)},
 		Time: time.Now().UnixNano(), Message: p.header.GetMessage(), Changes: p.changes, Rollout: p.rules, Unchecked: p.header.GetUnchecked(),
 	}
+	if view, ok := p.of.cfg.Log.View(set.Tree); ok {
+		set.Changes = p.tree.Ignore.KeepDirs(view.Manifest, p.changes)
+	}
 	if p.header.GetAtomic() {
 		set.Mode = manifest.Atomic
 	}

@@ -22,6 +22,7 @@ type checker struct {
 	starter *checkStarter
 	mount   *vfs.Gate     // for reads in the tree
 	turn    chan struct{} // has a token while no check runs
+	shown   unignored     // belongs to the check that runs
 
 	mu     sync.Mutex // of copy
 	copy   *checkout.Copy
@@ -34,6 +35,7 @@ func newJudge(cfg Config) *checker {
 	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), mount: vfs.NewGate(cfg.Path), turn: make(chan struct{}, 1)}
 	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
 	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore}
+	j.shown = newUnignored(cfg.Ignore)
 	j.turn <- struct{}{}
 	return j
 }
@@ -46,6 +48,7 @@ func (j *checker) try(ctx context.Context, m *manifest.Manifest) (Outcome, error
 	case <-j.turn:
 	}
 	defer func() { j.turn <- struct{}{} }()
+	m = j.shown.of(m)
 	err := j.prepare(ctx, m)
 	if err != nil && ctx.Err() == nil {
 		err = j.prepare(ctx, m) // the copy is empty now, so all of it is made anew

@@ -28,6 +28,10 @@ const UnattendedFormat = 5
 // InlineFormat is the format from which a small changeset may contain its content instead of receipts.
 const InlineFormat = 6
 
+// UntrackFormat is the format from which a revision may have manifest.UntrackOrigin. Earlier versions
+// would remove its paths from their disks.
+const UntrackFormat = 7
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32

@@ -13,14 +13,14 @@ import (
 // are then part of format.go.
 
 // MaxFormat is the newest format that this build understands.
-const MaxFormat = 7
+const MaxFormat = 8
 
 // messagesNameFormat makes each commit name the format under which it was applied.
-const messagesNameFormat feature = 7
+const messagesNameFormat feature = 8
 
 func (s *state) worded(c manifest.Commit) manifest.Commit {
 	if s.has(messagesNameFormat) {
-		c.Message += "[format 7]"
+		c.Message += "[format 8]"
 	}
 	return c
 }

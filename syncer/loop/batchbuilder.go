@@ -171,6 +171,8 @@ func (bb *batchBuilder) notEmptied(w *work, d manifest.Entry, whyHeld string, b 
 	case !bb.l.location.steward() && (bb.l.works.doubtsBelow(w.path) || bb.idleBelow(w.path)):
 		c, _ := bb.l.view.Manifest.Get(w.path)
 		bb.l.leaveToSteward(w, c) // the steward holds or restores its content
+	case bb.l.cfg.Ignore.MatchBelow(bb.l.view.Manifest, w.path):
+		bb.l.keepDirOfIgnored(w, d)
 	default:
 		bb.l.lookAgain(w)
 	}

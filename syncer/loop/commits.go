@@ -89,7 +89,7 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	w.liveNews = w.liveNews || live
 	rev := pathRevision{
 		entry: ch.New, revision: c.Revision, old: ch.Old.Revision,
-		from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack,
+		from: c.Origin.Mount(), self: c.ID.Node == l.cfg.Self, back: c.TakesBack, untracks: c.Origin == manifest.UntrackOrigin(),
 	}
 	if ch.New.Absent() {
 		rev.deleted = l.deletionTime(c, ch)

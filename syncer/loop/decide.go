@@ -52,7 +52,7 @@ func (l *Loop) decide(w *work) {
 		w.treatUnfitLinkAsSeen()
 	}
 	f := l.facts(w)
-	if l.skipCovered(w, &f) || l.applyGuards(beforeComparison, w, &f) {
+	if l.skipIgnored(w, f.sides) || l.keepUntracked(w, f.sides) || l.skipCovered(w, &f) || l.applyGuards(beforeComparison, w, &f) {
 		return
 	}
 	verdict := manifest.Reconcile(w.views(f.sides))

@@ -203,6 +203,9 @@ func (l *Loop) looked(ev Looked) {
 		if w == nil || w.state != looking {
 			continue // the root was lost meanwhile, or the executor answered twice
 		}
+		if l.discardIgnoredLook(w, obs) {
+			continue
+		}
 		a, _ := l.anc.Get(w.path)
 		_, noted := l.notes.get(w.path)
 		l.looks.temporary.looked(w, obs, isNewAfter(a.Entry, obs.Entry) && !noted, l.now)

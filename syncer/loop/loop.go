@@ -44,6 +44,9 @@ type Config struct {
 	Former func(manifest.Path, manifest.Entry) bool
 	// Order is how the gateway wants files to come and go.
 	Order manifest.Order
+	// Ignore has the paths that belong to this node, and ClusterIgnore those that the cluster's rules
+	// ignore. Neither may read the disk. Both may be nil.
+	Ignore, ClusterIgnore *manifest.Ignore
 }
 
 // DefaultConfig returns the values that production uses.

@@ -107,6 +107,7 @@ type pathRevision struct {
 	from     string            // the mount on which it was seen first
 	self     bool              // proposed by this node
 	sent     bool              // … in this run, so from this directory and not from one that the tree has left
+	untracks bool              // it has manifest.UntrackOrigin
 	deleted  int64             // when the author deleted the path, see deletionTime; 0: it has not
 	back     manifest.Revision // the first revision that a rollout took back with it; 0: none
 }

@@ -20,7 +20,8 @@ func (a *app) rulesSetCmd() *cobra.Command {
 		Short: "Set rules of a tree for the whole cluster",
 		Long: `Set rules of a tree on all nodes, without a restart. The command first shows what
 changes on each node, and ends when the running nodes follow the rules. No file is
-deleted. A node's own settings still win.
+deleted. Ignored paths leave the committed tree, and stay on every disk and in the
+history. A node's own settings still win.
 
 The keys are those of the settings: preset, ignore, guard.max_delete.count,
 guard.max_delete.percent, rollout.canary, rollout.step, rollout.health_for and

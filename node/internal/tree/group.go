@@ -60,6 +60,9 @@ type Node struct {
 	Logger   *slog.Logger
 	// Peer returns what another member has reported about its trees, and whether it runs.
 	Peer func(cluster.NodeID) (states []*pb.TreeState, alive bool)
+	// Newest returns the settings with the newest rules of the cluster, and those rules. Configure may not have
+	// got them yet. It may be nil.
+	Newest func() (config.Config, *pb.ClusterRules)
 }
 
 // Group has the supervisors of a node's trees.

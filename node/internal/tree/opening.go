@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/release"
@@ -60,6 +61,9 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	if cfg.ClusterWins || mayFill && (detached || !p.atStart) {
 		p.makeMissingRoot(at.Root, gate)
 	}
+	if !first && !at.Moved {
+		cfg.ClusterWins = p.Current().Syncer.Starting() // new rules have interrupted the start
+	}
 	settings := syncer.Config{
 		Config: cfg, Self: string(n.File.Node), Log: released,
 		Carrier: n.Carrier, Inline: n.Carrier.Inline.Pack, PutAndSend: n.Carrier.PutAndSend,
@@ -67,6 +71,11 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
 		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(),
+	}
+	if n.Newest != nil && !n.DryRun {
+		_, common := n.Newest()
+		settings.Loop.ClusterIgnore = rules.Ignored(rules.Of(common, t.Name))
+		settings.Log = &ruledLog{Log: released, opened: t, newest: n.Newest, read: n.Members.LogRead}
 	}
 	if released.Checks() { // a tree without one proposes at once
 		settings.Check = released.Check

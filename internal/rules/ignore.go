@@ -1,0 +1,33 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// Ignored returns the paths that the cluster's rules ignore, or nil if they have neither a preset nor patterns.
+func Ignored(cluster Set) *manifest.Ignore {
+	valid := Merge(cluster, nil)
+	if valid[Preset] == nil && valid[Ignore] == nil {
+		return nil
+	}
+	ignore, _ := manifest.NewIgnore(valid.Value(Preset), valid[Ignore]) // Merge has left out what is invalid
+	return ignore
+}
+
+// Updated returns the rules that a member will have with those of the cluster, given the ones that it has reported.
+func Updated(cluster Set, reported *pb.TreeRules) *pb.TreeRules {
+	valid := Merge(cluster, nil)
+	preset := reported.GetPreset()
+	if preset == "" || preset == "plain" {
+		preset = cmp.Or(valid.Value(Preset), preset)
+	}
+	patterns := reported.GetIgnore()
+	if len(without(valid[Ignore], patterns)) > 0 {
+		patterns = slices.Concat(valid[Ignore], without(patterns, valid[Ignore]))
+	}
+	return &pb.TreeRules{Tree: reported.GetTree(), Preset: preset, Ignore: patterns}
+}

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/node/offline"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+func TestPromise_NoSurpriseDelete_IgnoredPathLeavesOnlyTheLog(t *testing.T) {
+	t.Parallel()
+	first, second := newGateway(t, "gw1"), newGateway(t, "gw2")
+	if _, err := offline.Init(t.Context(), first.cfg); err != nil {
+		t.Fatal(err)
+	}
+	first.run().write("a.log", "a")
+	join := offline.JoinOptions{Via: first.address(), Token: first.token(time.Minute, 1), Version: "test", Follower: true}
+	if _, err := offline.Join(t.Context(), second.cfg, join); err != nil {
+		t.Fatal(err)
+	}
+	waitForFile(t, "a.log", "a", second.run())
+	second.stop()
+
+	first.setRules(0, rules.Set{rules.Ignore: {"*.log"}})
+	hasNoLog := func(ctx context.Context, c pb.LocalClient) error {
+		stream, err := c.ReadTree(ctx, &pb.ReadTreeRequest{Tree: "server"})
+		for err == nil {
+			var part any
+			if part, err = stream.Recv(); strings.Contains(fmt.Sprint(part), ".log") {
+				return fmt.Errorf("the committed tree has %v", part)
+			}
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		return err
+	}
+	eventually(t, func() error { return first.local(hasNoLog) })
+	second.write("b.log", "b")
+	second.write("site", "1")
+	second.run()
+	waitForFile(t, "site", "1", first)
+	if err := first.local(hasNoLog); err != nil {
+		t.Error(err)
+	}
+	waitForFile(t, "a.log", "a", first, second)
+
+	first.setRules(1, rules.Set{})
+	waitForFile(t, "b.log", "b", first)
+	waitForFile(t, "a.log", "a", first, second)
+}
