@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -113,6 +114,7 @@ func (n *node) step(s loop.Step) loop.StepOutcome {
 	i := d.at[s.Path]
 	n.rules.step(n, s)
 	n.checkReleased(s)
+	n.checkIgnored(s)
 	if !d.isDir(s.Path.Dir()) {
 		if s.Op == loop.Remove {
 			return loop.StepDone
@@ -160,6 +162,9 @@ func (n *node) expected(s loop.Step, i *inode) loop.StepOutcome {
 		return loop.StepSurprise
 	case i.kind == manifest.Dir:
 		if in := n.disk.below(s.Path); len(in) > 0 {
+			if in = slices.DeleteFunc(in, n.ignores); len(in) == 0 {
+				return loop.StepLeft
+			}
 			n.later(time.Millisecond, func() { n.post(loop.Hinted{Paths: in}) })
 			return loop.StepSurprise
 		}

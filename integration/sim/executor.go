@@ -111,6 +111,7 @@ func (n *node) scan() {
 		}
 		return true
 	})
+	hints = slices.DeleteFunc(hints, n.ignores)
 	hints = append(hints, slices.SortedFunc(slices.Values(expected.Noted), manifest.Compare)...)
 	n.later(30*time.Millisecond, func() {
 		if !n.hasRoot() {

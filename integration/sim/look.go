@@ -24,6 +24,9 @@ func (n *node) look(at loop.LookAt) {
 	obs := n.observe(at)
 	n.w.trace("node %d looks at %q: %d %s", n.index, at.Path, obs.Result, obs.Entry)
 	n.rules.looked(n, obs)
+	if at.Was.Entry.Absent() && n.w.untracked(at.Path, n.reader.at) {
+		n.takeAsOwn(at.Path)
+	}
 	n.dropEndedExcuses(at.Path)
 	// The observation may be outdated when the loop gets it. Later changes have their own
 	// events, or the next scan finds them.
@@ -46,7 +49,7 @@ func (n *node) observe(at loop.LookAt) loop.Observation {
 	if n.on != nil && i != nil && i.restored && n.w.oracle.view().Manifest.Entry(at.Path).Absent() {
 		n.excuses.grant(at.Path, restoredAndApproved)
 	}
-	obs := loop.Observation{Path: at.Path, Result: loop.Gone, Refusal: n.refusal(at, i)}
+	obs := loop.Observation{Path: at.Path, Result: loop.Gone, Refusal: n.refusal(at, i), Ignored: n.ignores(at.Path)}
 	switch {
 	case !n.hasRoot(), !n.w.faultsEnded && n.w.chance(0.02):
 		obs.Result = loop.Busy

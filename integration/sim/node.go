@@ -32,6 +32,7 @@ type node struct {
 	// State on the machine's disks.
 	disk    *disk
 	volume  volume
+	ignore  nodeRules
 	store   *store
 	saved   savedState
 	refused map[manifest.Path]rejection // the versions that its gateway has rejected
@@ -146,6 +147,7 @@ func (n *node) openTree() {
 	w := n.w
 	n.life++
 	n.wake, n.jobs, n.rest = time.Time{}, nil, map[manifest.Path]quietFile{}
+	n.openRules()
 	st := loop.State{
 		Ancestors: loop.NewAncestorMap(), Notes: map[manifest.Path]loop.Note{},
 		Joiner: !n.saved.joined, Begun: n.saved.begun, Closed: n.saved.closed, SameBoot: n.boot, Followed: n.saved.followed, Reached: n.saved.reached,
@@ -160,7 +162,7 @@ func (n *node) openTree() {
 	n.reader.began.Ancestors = st.Ancestors.Clone()
 	cfg := loop.DefaultConfig(n.id, treeName)
 	cfg.BatchChanges = cmp.Or(w.opt.Batch, cfg.BatchChanges)
-	cfg.JoinPortion = 1
+	cfg.JoinPortion, cfg.Ignore = 1, n.ignore.inForce
 	n.edits = n.settings()
 	cfg.WholeImport = w.opt.restores > 0
 	cfg.MaxDelete, cfg.Adopt, cfg.Edits = w.opt.Limit, n.adopt, n.edits

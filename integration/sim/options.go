@@ -33,7 +33,8 @@ type Options struct {
 	Stagings int     // deployments that write files under temporary names and rename them
 	Chmods   int     // of a file that another node edits at the same time
 
-	shortages int // of room in a tree; each comes with writers that meet deletions
+	ruleChanges int // of the ignore patterns
+	shortages   int // of room in a tree; each comes with writers that meet deletions
 
 	ReadOnly float64 // share of nodes whose trees accept no edits, at least for some time
 

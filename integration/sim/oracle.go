@@ -92,7 +92,9 @@ func (o *oracle) take(w *world, r record) *pb.Outcome {
 }
 
 func (o *oracle) commit(w *world, c manifest.Commit) {
-	o.deletions.take(w, c)
+	if c.Origin != manifest.UntrackOrigin() { // checkIgnored checks that it deletes nothing
+		o.deletions.take(w, c)
+	}
 	o.checkTemporary(w, c)
 	for _, ch := range c.Changes {
 		w.trace("revision %d by %s: %q is now %s", c.Revision, c.ID, ch.Path, ch.New)

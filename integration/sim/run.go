@@ -22,6 +22,7 @@ func Run(opt Options) error {
 	w.scheduleFaults()
 	w.runFor(opt.Chaos)
 	w.endFaults()
+	w.endRules()
 	w.correctSome()
 	w.returnByCommand()
 	w.settle(settleTimeout)
@@ -141,6 +142,7 @@ func (w *world) scheduleFaults() {
 		w.during(func() { w.someNode().deployStaged() })
 	}
 	w.scheduleShortages()
+	w.scheduleRuleChanges()
 	for range w.opt.Chmods {
 		w.during(w.raceModeAndContent)
 	}

@@ -36,6 +36,10 @@ func TestPromise_Converge_SimulatedSupervisor(t *testing.T) { simulate(t, superv
 // TestPromise_NoSurpriseDelete_SimulatedVolumes simulates full and small volumes, and writers that meet deletions.
 func TestPromise_NoSurpriseDelete_SimulatedVolumes(t *testing.T) { simulate(t, keepOptions, 100) }
 
+// TestPromise_NoSurpriseDelete_SimulatedIgnoreRules simulates ignore rules that change. No daemon
+// changes a path that it ignores, and no rule removes a file from a disk.
+func TestPromise_NoSurpriseDelete_SimulatedIgnoreRules(t *testing.T) { simulate(t, ignoreOptions, 100) }
+
 // TestPromise_Gateway_SimulatedRollouts simulates clusters that release each change step by step.
 // No node ever places a change that was not released to it, a bad change stays in the step in which
 // it failed, and a change that has passed is not reverted because of a later one.

@@ -31,6 +31,7 @@ type world struct {
 	ledger      ledger
 	trials      rolloutOracle
 	term        term
+	ignore      clusterRules
 	texts       int // number of contents so far, which makes each new one unique
 	faultsEnded bool
 	fault       error
