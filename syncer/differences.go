@@ -84,6 +84,11 @@ func (v surveyedPath) isLocalLink() bool {
 	return v.obs.Result == loop.Unfit && v.obs.Entry.IsLinkOut(v.path) && v.node.Entry.Absent()
 }
 
+// isLeftBehind reports whether the path is a deleted directory that stays because of the ignored or held files in it.
+func (v surveyedPath) isLeftBehind(st loop.Status) bool {
+	return v.obs.Result == loop.Seen && v.obs.Entry.IsDir() && v.node.Entry.Absent() && st.Notes[v.path].Guard == loop.GuardLeft
+}
+
 func (v surveyedPath) difference(st loop.Status) (d Difference, differs bool) {
 	disk := v.obs.Entry
 	if v.obs.Result == loop.Gone {

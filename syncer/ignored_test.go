@@ -1,6 +1,7 @@
 package syncer
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -99,7 +100,7 @@ func TestPromise_NoSurpriseDelete_IgnoredPathsBelongToTheirNode(t *testing.T) {
 	a, b := newBox(t, h, "a"), newBox(t, h, "b")
 	a.start()
 	b.start()
-	for _, p := range []string{"changed.log", "removed.log", "shop/api", "shop/x.log"} {
+	for _, p := range []string{"changed.log", "removed.log", "shop/api", "shop/x.log", "old/x.log"} {
 		a.write(p, p)
 	}
 	a.settle()
@@ -113,12 +114,16 @@ func TestPromise_NoSurpriseDelete_IgnoredPathsBelongToTheirNode(t *testing.T) {
 	a.write("changed.log", "new")
 	a.write("new.log", "new")
 	a.remove("removed.log")
+	must(t, os.RemoveAll(a.path("old")))
 	a.settle()
 	must(t, os.Rename(b.path("shop"), b.path("store")))
 	h.committed(t, "store/api", "shop/api")
 	b.settle()
 	a.settle()
 	a.has("shop/x.log", "shop/x.log")
+	b.has("old/x.log", "old/x.log")
+	_, err = b.s.Verify(t.Context(), func(d Drift) error { return fmt.Errorf("drift: %+v", d) })
+	must(t, err)
 	b.has("changed.log", "changed.log")
 	b.has("removed.log", "removed.log")
 	for _, p := range []string{"new.log", "shop/x.log"} {

@@ -49,7 +49,7 @@ func (s *Syncer) Verify(ctx context.Context, fn func(Drift) error) (Verified, er
 		done.Bytes += v.obs.Entry.Size
 		work.Did(ctx, work.Amount{Items: 1, Bytes: uint64(v.obs.Entry.Size)})
 		what := v.drift()
-		if what == "" || v.isLocalLink() {
+		if what == "" || v.isLocalLink() || v.isLeftBehind(status) {
 			return nil
 		}
 		done.Drifts++
