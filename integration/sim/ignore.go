@@ -112,6 +112,11 @@ func (n *node) takeAsOwn(p manifest.Path) {
 	if i := n.disk.at[p]; i != nil {
 		note(n.rules.by, p, entryKeyOf(i.entry()))
 		note(n.rules.lately, p, entryKeyOf(i.entry()))
+		for at := p; at != ""; at = at.Dir() { // its directories come with it
+			if n.disk.isDir(at) {
+				delete(n.rules.readOnly, at)
+			}
+		}
 	}
 }
 
