@@ -15,6 +15,7 @@ const (
 	lostWithDisk         exception = "guarantees.md#noloss: an edit or a conflict is lost with its only disk"
 	lostWithPower        exception = "guarantees.md#noloss: a power cut damages a file that was not flushed"
 	damagedAsNew         exception = "guarantees.md#noloss: a damaged file is new after the history was trimmed"
+	damagedAndIgnored    exception = "guarantees.md#noloss: a damaged file is new after it was ignored"
 
 	approvedPath        exception = "guarantees.md#nosurprisedelete: an operator approves a held path"
 	approvedRoot        exception = "guarantees.md#nosurprisedelete: an operator approves a replaced directory"

@@ -112,6 +112,13 @@ func (n *node) takeAsOwn(p manifest.Path) {
 	if i := n.disk.at[p]; i != nil {
 		note(n.rules.by, p, entryKeyOf(i.entry()))
 		note(n.rules.lately, p, entryKeyOf(i.entry()))
+		if n.w.oracle.hasHeld(p, i.entry()) { // the log has accepted this content before
+			delete(n.rules.before, p)
+			delete(n.rules.readOnly, p)
+		}
+		if i.torn {
+			n.excuses.grant(p, damagedAndIgnored)
+		}
 		for at := p; at != ""; at = at.Dir() { // its directories come with it
 			if n.disk.isDir(at) {
 				delete(n.rules.readOnly, at)

@@ -157,7 +157,7 @@ func (o *offer) submit() {
 	w.oracle.deletions.proposals[o.cs.ID] = o.batch
 	for _, c := range o.cs.Changes {
 		w.oracle.deletions.approved[changeID{o.cs.ID, c.Path}] = n.excuseFor(c.Path, approvedPath, approvedRoot)
-		if c.New.Kind == manifest.File && c.New.Size == 0 && n.excused(c.Path, damagedAsNew, approvedPath) {
+		if c.New.Kind == manifest.File && c.New.Size == 0 && n.excused(c.Path, damagedAsNew, damagedAndIgnored, approvedPath) {
 			w.ledger.emptied[changeID{o.cs.ID, c.Path}] = true
 		}
 	}
