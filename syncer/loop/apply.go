@@ -95,7 +95,7 @@ func (l *Loop) stageRemovals() {
 		blocked := false
 		l.works.under(p, func(below *work) bool {
 			going := below.state == staged || below.state == applying
-			blocked = !going || below.step.Op != Remove || w.step.Op == Remove && l.steps.waits(below.path)
+			blocked = !going || below.step.Op != Remove
 			return !blocked
 		})
 		if blocked {
@@ -121,6 +121,7 @@ func (l *Loop) applySteps() {
 	if l.steps.running > 0 {
 		return
 	}
+	l.steps.arrangeWaits(l.view.Manifest)
 	if len(l.steps.small) == 0 || l.groups.awaitsContent(l.view.Revision, len(l.steps.small), l.now) {
 		return
 	}
@@ -177,6 +178,7 @@ func (l *Loop) stepEnded(w *work, r StepResult) {
 		}
 		l.changedDirs.changes++ // also if the ancestor stays, as after a restore
 		l.setAncestor(w, r.Ancestor)
+		delete(l.rewrites, w.path)
 		if c, _ := l.view.Manifest.Get(w.path); c.Entry.Same(w.step.New.Entry) {
 			w.news.pending = 0
 		} else if r.Ancestor != nil && len(w.news.chain) > 0 && w.news.chain[0].old == r.Ancestor.Revision {

@@ -21,7 +21,6 @@ func (l *Loop) decideReady() {
 			}
 		}
 	}
-	l.steps.arrangeWaits(l.view.Manifest)
 	l.stageRemovals()
 	l.judgeDeletes()
 	l.offerBatches()

@@ -115,7 +115,7 @@ func (r *replacements) takeJump(view manifest.View, anc *AncestorMap) {
 
 func (r *replacements) add(p manifest.Path, was manifest.Entry, in *change) {
 	r.drop(p)
-	if w := r.works.byPath[p]; w != nil && w.obs.Result != Gone {
+	if w := r.works.byPath[p]; w != nil && (w.state != proposed || !w.proposal.entry.Absent()) {
 		r.removals[p] = &removal{content: loss.ContentOf(was), change: in}
 	}
 }
@@ -200,9 +200,16 @@ func (q *stepQueue) keepOldFiles(committed *manifest.Manifest) {
 	for p, rm := range r.removals {
 		waits := q.lacks(rm.successor, committed) || incomplete[rm.change] && !r.newNames.has(rm.successor)
 		if waits && q.small.has(p) && !q.works.byPath[p].step.Ordered {
-			q.small.drop(p)
-			q.kept.add(p)
+			q.keep(p)
 		}
+	}
+}
+
+// keep takes a removal out of the next Apply, together with those of the directories above it.
+func (q *stepQueue) keep(p manifest.Path) {
+	for ; q.small.has(p) && q.works.byPath[p].step.Op == Remove; p = p.Dir() {
+		q.small.drop(p)
+		q.kept.add(p)
 	}
 }
 
@@ -229,9 +236,10 @@ const whyKept = "it was deleted, and stays here until the files that replace it 
 // whyFailing returns why the committed version of a path cannot be written, and what that means for old files.
 func (q *stepQueue) whyFailing() func(*work) string {
 	var first manifest.Path
+	files := 0
 	for p := range q.kept {
-		if first == "" || p < first {
-			first = p
+		if q.replacements.removals[p] != nil {
+			first, files = min(cmp.Or(first, p), p), files+1
 		}
 	}
 	return func(w *work) string {
@@ -239,6 +247,6 @@ func (q *stepQueue) whyFailing() func(*work) string {
 			return w.trouble.failing
 		}
 		return fmt.Sprintf("%s; the old files stay until then (%d, such as %q): if old and new do not fit side by side, "+
-			"enlarge the volume or delete the old files on this node", w.trouble.failing, len(q.kept), first)
+			"enlarge the volume or delete the old files on this node", w.trouble.failing, files, first)
 	}
 }

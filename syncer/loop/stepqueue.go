@@ -106,11 +106,8 @@ func (q *stepQueue) isBig(w *work) bool {
 	return w.step.Op == PutFile && !w.step.moved && w.step.New.Entry.Size >= q.bigFile
 }
 
-// arrangeWaits decides which staged steps wait for others, unless no Apply can begin anyway.
+// arrangeWaits decides which staged steps wait for others.
 func (q *stepQueue) arrangeWaits(committed *manifest.Manifest) {
-	if q.running > 0 {
-		return
-	}
 	for p := range q.kept {
 		q.small.add(p)
 	}
@@ -118,9 +115,6 @@ func (q *stepQueue) arrangeWaits(committed *manifest.Manifest) {
 	q.releaseDeferred(committed)
 	q.keepOldFiles(committed)
 }
-
-// waits reports whether the staged step of p is left out of the next Apply.
-func (q *stepQueue) waits(p manifest.Path) bool { return q.kept.has(p) || q.deferred.has(p) }
 
 // releaseDeferred makes the deferred steps ready that need not wait any longer. It also defers the
 // removal of the old targets of links that still wait.
