@@ -35,6 +35,7 @@ type diskHistory struct {
 	removed []removedFile // committed in the last minute
 	added   []newFile     // committed
 	offers  []newFile     // offered; they count as present
+	edits   []newFile     // offered for paths that had a file
 	made    []newFile     // by the gateway
 
 	born   map[manifest.Path]time.Time // when each new file was first offered
@@ -158,7 +159,9 @@ func (b *deletionOracle) offered(n *node, id string, changes []manifest.Change) 
 		switch {
 		case !c.New.IsLeaf():
 			h.copies[c.Path] = was.IsLeaf() && isCopy(v.Manifest, c.Path, contentOf(was), !h.born[c.Path].IsZero())
-		case !was.IsLeaf():
+		case was.IsLeaf():
+			h.edits = append(h.edits, newFile{n.w.now, c.Path, contentOf(c.New)})
+		default:
 			h.offers = append(h.offers, newFile{n.w.now, c.Path, contentOf(c.New)})
 			if h.born[c.Path].IsZero() {
 				h.born[c.Path] = n.w.now
@@ -190,6 +193,7 @@ func (b *deletionOracle) take(w *world, c manifest.Commit) {
 	h := b.disk(n.id)
 	for _, ch := range c.Changes {
 		was, is := ch.Old.Entry.IsLeaf(), ch.New.IsLeaf()
+		b.movedByOthers(ch)
 		switch {
 		case is && !was:
 			after++
@@ -223,6 +227,16 @@ func (b *deletionOracle) take(w *world, c manifest.Commit) {
 		b.disk(o.id).compare(o)
 	}
 	h.active = w.now
+}
+
+// movedByOthers marks the removed new files whose name and content a commit has at another path.
+func (b *deletionOracle) movedByOthers(ch manifest.Committed) {
+	for _, h := range b.disks {
+		for k, r := range h.removed {
+			same := r.path != ch.Path && r.path.Base() == ch.Path.Base() && r.what == contentOf(ch.New)
+			h.removed[k].copy = r.copy || same && !r.born.IsZero()
+		}
+	}
 }
 
 // restarted marks the deletions that a node cannot count after a restart, because their commits were
@@ -290,7 +304,7 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 // withLaterContents notes for each new file what the gateway has put at its path since, because a move may end there.
 func (h *diskHistory) withLaterContents(added []newFile) (files []addedFile) {
 	for _, f := range added {
-		later := slices.DeleteFunc(slices.Clone(h.made), func(m newFile) bool { return m.path != f.path || m.at.Before(f.at) })
+		later := slices.DeleteFunc(slices.Concat(h.made, h.edits), func(m newFile) bool { return m.path != f.path || m.at.Before(f.at) })
 		files = append(files, addedFile{f, later})
 	}
 	return files

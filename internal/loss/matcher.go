@@ -149,7 +149,8 @@ func (m *matcher) replacements(remaining int) (pairs map[int]int, unrelated int)
 		}
 		return n
 	}
-	fits := func(f Missing, to New) bool { return m.belongsTo(f, to, latest) }
+	// A deletion waits for an unsure replacement, unless it is replicated already.
+	fits := func(f Missing, to New) bool { return m.belongsTo(f, to, latest) && (!to.Unsure || f.Stage != Done) }
 	pairs = m.replace(fits, nameKey)
 	// A wrong folder may have files with the same extension. So if no file shows that the trees are related,
 	// one pair must at least begin with the same word.
