@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -110,6 +111,7 @@ func (n *node) stage(steps []loop.Step) map[manifest.Path]loop.StepOutcome {
 		case s.Op != loop.Remove, i+1 < len(steps) && loop.Renames(s, steps[i+1]):
 		case len(ended) > 0:
 			ended[s.Path] = loop.StepKept
+		case slices.ContainsFunc(steps, func(to loop.Step) bool { return to.New.Entry.SameContent(s.Expect.Entry) }): // a moved link
 		case s.Expect.Entry.IsLeaf():
 			n.checkRemoval(s)
 		}

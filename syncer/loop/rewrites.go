@@ -17,13 +17,14 @@ type rewrites map[manifest.Path]int64
 
 // writtenAgain returns when a program has written the file that the last look found, or 0 if it is still that of the
 // ancestor. Without a file event only a new mtime counts, because a restored backup has new inodes, too.
+// On a mount both are needed, because the steward may have replaced what the event was about.
 func writtenAgain(w *work, s sides, shared bool) int64 {
 	was, is := s.ancestor.Stamp, s.stamp
 	switch {
 	case !s.disk.IsLeaf(), was.CTime == 0, is.Ino == was.Ino && is.MTime == was.MTime:
-	case w.evidence.here:
+	case w.evidence.here && !shared:
 		return is.CTime
-	case !shared && is.MTime != was.MTime:
+	case (w.evidence.here || !shared) && s.disk.Kind == manifest.File && is.MTime != was.MTime:
 		return min(is.MTime, is.CTime)
 	}
 	return 0
