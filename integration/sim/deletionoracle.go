@@ -134,8 +134,15 @@ func (h *diskHistory) compare(n *node) {
 func (b *deletionOracle) wrote(n *node, p manifest.Path, e manifest.Entry) {
 	h := b.disk(n.id)
 	h.compare(n)
-	if e.IsLeaf() {
-		h.made = append(h.made, newFile{n.w.now, p, contentOf(e)})
+	if !e.IsLeaf() {
+		return
+	}
+	f := newFile{n.w.now, p, contentOf(e)}
+	h.made = append(h.made, f)
+	// Another node may have committed the same new file first.
+	c, _ := n.w.oracle.view().Manifest.Get(p)
+	if _, had := n.saved.ancestors[p]; !had && c.Author != n.id && contentOf(c.Entry) == f.what {
+		h.added = append(h.added, f)
 	}
 }
 
@@ -304,7 +311,7 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 // withLaterContents notes for each new file what the gateway has put at its path since, because a move may end there.
 func (h *diskHistory) withLaterContents(added []newFile) (files []addedFile) {
 	for _, f := range added {
-		later := slices.DeleteFunc(slices.Concat(h.made, h.edits), func(m newFile) bool { return m.path != f.path || m.at.Before(f.at) })
+		later := slices.DeleteFunc(slices.Concat(h.made, h.edits, h.offers), func(m newFile) bool { return m.path != f.path || m.at.Before(f.at) })
 		files = append(files, addedFile{f, later})
 	}
 	return files
