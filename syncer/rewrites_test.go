@@ -35,9 +35,9 @@ func TestAWriteOfTheSameBytesMeetsADeletion(t *testing.T) {
 			must(b.t, os.Rename(b.path("../new"), b.path("f")))
 			b.settle()
 		}, -time.Hour, true},
-		"before a restart": {func(b *box) { inPlace(b); b.halt(); b.start().settle() }, -time.Hour, true},
-		"no write":         {func(*box) {}, -time.Hour, false},
-		"a chmod":          {func(b *box) { must(b.t, os.Chmod(b.path("f"), 0o644)); b.settle() }, -time.Hour, false},
+		"while stopped": {func(b *box) { b.halt(); b.write("f", "x"); b.start().settle() }, -time.Hour, true},
+		"no write":      {func(*box) {}, -time.Hour, false},
+		"a chmod":       {func(b *box) { must(b.t, os.Chmod(b.path("f"), 0o644)); b.settle() }, -time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

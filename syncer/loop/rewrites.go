@@ -54,11 +54,6 @@ func (l *Loop) outlivesDeletion(w *work, f *pathFacts) bool {
 	if len(w.news.chain) == 1 || w.evidence.here { // otherwise a step may have written it just before a crash
 		written = max(written, writtenAgain(w, f.sides, l.location.shared()))
 	}
-	// Only a write in place leaves these times, so it is still known after a restart, unless the tree took no edits then.
-	inPlace := f.disk.Kind == manifest.File && f.stamp.MTime == f.stamp.CTime && f.stamp.MTime != f.ancestor.Entry.MTime
-	if inPlace && !l.location.shared() && !l.readOnly.marked {
-		written = max(written, f.stamp.MTime)
-	}
 	return last.deleted > 0 && !last.own && last.back == 0 && written > last.deleted
 }
 
