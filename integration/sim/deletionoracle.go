@@ -36,6 +36,7 @@ type diskHistory struct {
 	added   []newFile     // committed
 	offers  []newFile     // offered; they count as present
 	edits   []newFile     // offered for paths that had a file
+	beaten  []newFile     // offered together with deletions, and another node was first
 	made    []newFile     // by the gateway
 
 	born   map[manifest.Path]time.Time // when each new file was first offered
@@ -291,6 +292,11 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 		before = max(most, after+lost) + len(offered)
 		return lost, before, lost > w.opt.Limit.Count && lost*100 > before*w.opt.Limit.Percent
 	}
+	h.beaten = append(h.beaten, beatenFiles(w, b.proposals[c.ID].Propose)...)
+	if _, _, exceeded := tooMany(h.removed); exceeded && len(h.beaten) > 0 {
+		added = append(added, h.withLaterContents(h.beaten)...)
+		w.use(beatenReplacement)
+	}
 	if _, _, exceeded := tooMany(h.removed); exceeded {
 		remembered := slices.DeleteFunc(slices.Clone(h.removed), func(f removedFile) bool { return f.forgotten })
 		if lost, before, exceeded := tooMany(remembered); exceeded {
@@ -306,6 +312,16 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 	default:
 		w.fail("NoSurpriseDelete: node %d leaves the tree empty", n.index)
 	}
+}
+
+// beatenFiles returns the new files of a proposal that have lost against a revision which the proposer did not know.
+func beatenFiles(w *world, e loop.Propose) (files []newFile) {
+	for _, ch := range e.Changes {
+		if c, _ := w.oracle.view().Manifest.Get(ch.Path); ch.Expect == 0 && ch.New.IsLeaf() && c.Revision > e.AsOf && !c.Entry.Same(ch.New) {
+			files = append(files, newFile{w.now, ch.Path, contentOf(ch.New)})
+		}
+	}
+	return files
 }
 
 // withLaterContents notes for each new file what the gateway has put at its path since, because a move may end there.

@@ -21,6 +21,7 @@ const (
 	approvedRoot        exception = "guarantees.md#nosurprisedelete: an operator approves a replaced directory"
 	restoredAndApproved exception = "guarantees.md#nosurprisedelete: a deletion on a mount is restored and approved at once"
 	concurrentDeletions exception = "guarantees.md#how-deletions-are-counted: two nodes empty a tree together"
+	beatenReplacement   exception = "guarantees.md#how-deletions-are-counted: a replacement loses a conflict"
 	windowReset         exception = "guarantees.md#how-deletions-are-counted: a restart resets the one-minute window"
 	writtenToNewRoot    exception = "guarantees.md#restored-directories-and-crashes: a write to a replaced root is a conflict"
 	unrecordedWrite     exception = "guarantees.md#restored-directories-and-crashes: an unrecorded write counts as an edit"

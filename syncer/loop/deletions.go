@@ -151,15 +151,16 @@ func (l *Loop) countCommit(c manifest.Commit) {
 		delete(g.holds.went, ch.Path)
 	}
 	if len(g.recent) > before {
-		g.findLateMoves(maps.Keys(g.arrivals), l.view.Manifest)
+		g.findLateMoves(maps.Keys(g.arrivals), l.view.Manifest, c.Revision)
 	} else { // earlier arrivals have been compared with these deletions
-		g.findLateMoves(slices.Values(came), l.view.Manifest)
+		g.findLateMoves(slices.Values(came), l.view.Manifest, c.Revision)
 	}
 }
 
 // findLateMoves takes back recent deletions whose content is committed at one of these paths. They
-// were moves: by another node, or with a new path that was committed later.
-func (g *deletionGuard) findLateMoves(among iter.Seq[manifest.Path], committed *manifest.Manifest) {
+// were moves: by another node, or with a new path that was committed later. Content after the
+// revision upTo may come from another disk.
+func (g *deletionGuard) findLateMoves(among iter.Seq[manifest.Path], committed *manifest.Manifest, upTo manifest.Revision) {
 	if len(g.recent) == 0 || len(g.arrivals) == 0 {
 		return
 	}
@@ -170,7 +171,8 @@ func (g *deletionGuard) findLateMoves(among iter.Seq[manifest.Path], committed *
 	}
 	var arrived []loss.New
 	for p, a := range g.unused(among) {
-		if what := loss.ContentOf(committed.Entry(p)); missed[what] {
+		n, _ := committed.Get(p)
+		if what := loss.ContentOf(n.Entry); missed[what] && n.Revision <= upTo && !a.accepted.IsZero() {
 			arrived = append(arrived, loss.New{File: loss.File{Path: p, Content: what, Since: a.since}})
 		}
 	}
