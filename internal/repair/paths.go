@@ -3,13 +3,15 @@ package repair
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
 // AtFault returns the paths that the output of a check names, without the directories of other paths.
-// Base names count only if the output has no whole path.
+// Base names count only if the output has no whole path. Paths with a line number count alone, because
+// nginx also names its main file after each error.
 func AtFault(paths []string, output string) []string {
 	dirs := map[string]bool{}
 	for _, p := range paths {
@@ -26,9 +28,21 @@ func AtFault(paths []string, output string) []string {
 		}
 	}
 	if len(whole) > 0 {
-		return whole
+		return withLineNumbers(whole, output)
 	}
 	return byName
+}
+
+// withLineNumbers returns the paths that the output has with a line number, or all of them if it has none that way.
+func withLineNumbers(paths []string, output string) []string {
+	located := slices.DeleteFunc(slices.Clone(paths), func(p string) bool {
+		_, rest, _ := strings.Cut(output, p+":")
+		return rest == "" || rest[0] < '0' || rest[0] > '9'
+	})
+	if len(located) == 0 {
+		return paths
+	}
+	return located
 }
 
 // mentions reports whether output has name, and not only as a part of a longer name.

@@ -36,3 +36,10 @@ func TestSimilar(t *testing.T) {
 		}
 	}
 }
+
+func TestTheMainFileOfNginxIsNotAtFault(t *testing.T) {
+	output := "unknown directive in /etc/nginx/sites/bad.conf:1\nconfiguration file /etc/nginx/nginx.conf test failed"
+	if got := AtFault([]string{"nginx.conf", "sites/bad.conf"}, output); !slices.Equal(got, []string{"sites/bad.conf"}) {
+		t.Errorf("at fault: %q", got)
+	}
+}
