@@ -142,3 +142,15 @@ func TestBackupStem(t *testing.T) {
 		}
 	}
 }
+
+func TestALinkReplacesOnlyALink(t *testing.T) {
+	for kind, hold := range map[manifest.Kind]bool{manifest.File: true, manifest.Symlink: false} {
+		gone, links := files(30, "conf/%d.xml", "%d", time.Time{}), files(30, "conf/n%d.xml", "to %d", at(1))
+		for i := range links {
+			gone[i].Content.Kind, links[i].Content.Kind = kind, manifest.Symlink
+		}
+		if v := Judge(manifest.DefaultDeleteLimit(), change(Pending, gone, links, files(1, "r%d", "r %d", time.Time{}))); v.Hold != hold {
+			t.Errorf("in the place of a %v: hold is %v", kind, v.Hold)
+		}
+	}
+}

@@ -67,24 +67,32 @@ func firstWordKey(f File) string {
 }
 
 // pair gives each open file the first free file with the same key, if that fits. A file with a temporary
-// name succeeds no other, and an empty file succeeds only an empty one.
+// name succeeds no other, and an empty file or a link succeeds only its like.
 func pair[K comparable](m *matcher, key func(File) K, fits func(Missing, New) bool) map[int]int {
 	type kind struct {
-		key   K
-		empty bool
+		key     K
+		without manifest.Kind // of a link or an empty file, which have no content of their own
 	}
 	nothing, free := manifest.DigestOf(nil), map[kind][]int{}
+	kindOf := func(f File) kind {
+		if f.Content.Kind == manifest.Symlink || f.Content.Digest == nothing {
+			return kind{key(f), f.Content.Kind}
+		}
+		return kind{key: key(f)}
+	}
 	for _, i := range m.free {
 		if f := m.arrived[i].File; !tempname.Is(f.Path) {
-			k := kind{key(f), f.Content.Digest == nothing}
+			k := kindOf(f)
 			free[k] = append(free[k], i)
 		}
 	}
 	pairs := map[int]int{}
 	for _, i := range m.open {
 		f := m.missing[i]
-		k := kind{key(f.File), f.Content.Digest == nothing}
-		k.empty = k.empty && len(free[k]) > 0
+		k := kindOf(f.File)
+		if len(free[k]) == 0 {
+			k.without = 0
+		}
 		if to := free[k]; len(to) > 0 && fits(f, m.arrived[to[0]]) {
 			pairs[i], free[k] = to[0], to[1:]
 		}
