@@ -24,6 +24,7 @@ type inbox struct {
 	mu       sync.Mutex
 	hints    map[manifest.Path]bool      // true: this machine's file events reported the path
 	hinted   []manifest.Path             // the same paths as they came, which is mostly in path order
+	written  map[manifest.Path]bool      // the hints of write events
 	sweepAt  time.Time                   // of newDirs
 	newDirs  map[manifest.Path]time.Time // directories that have just appeared: what a scan finds in them appeared, too
 	location loop.LocationChanged
@@ -82,6 +83,16 @@ func (b *inbox) hintWitnessed(paths, dirs []manifest.Path) {
 	}
 	b.mu.Unlock()
 	b.signal()
+}
+
+// markWritten notes a write event for the next hint of its path. A copy that keeps the mtime leaves no other trace of its write.
+func (b *inbox) markWritten(p manifest.Path) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.written == nil {
+		b.written = map[manifest.Path]bool{}
+	}
+	b.written[p] = true
 }
 
 // forgetNewDirs forgets the directories that appeared in an earlier root.
@@ -163,6 +174,10 @@ func (b *inbox) take() ([]loop.Event, []func(*loop.Loop)) {
 				to = &seen
 			}
 			to.Paths = append(to.Paths, p)
+			if b.written[p] {
+				to.Written = append(to.Written, p)
+				delete(b.written, p)
+			}
 		}
 		for _, h := range []loop.Hinted{seen, others} {
 			if len(h.Paths) > 0 {
@@ -172,6 +187,9 @@ func (b *inbox) take() ([]loop.Event, []func(*loop.Loop)) {
 	}
 	if len(b.hinted) > 0 { // a map keeps its memory when it becomes empty
 		b.hints, b.hinted = map[manifest.Path]bool{}, nil
+	}
+	if len(b.written) == 0 {
+		b.written = nil
 	}
 	out = append(out, b.events...)
 	calls := b.calls

@@ -62,7 +62,7 @@ func TestPromise_NoSurpriseDelete_ARemovalWaitsForItsReplacement(t *testing.T) {
 		"in two revisions":  {map[int]files{10: {"n.xml": "n"}, 11: {"a.xml": ""}}, "a.xml b.war", "b.war n.xml"},
 		"replaced twice":    {map[int]files{10: {"a.xml": "", "n.json": "n"}, 90: {"n.json": "", "o.js": "o"}}, "a.xml b.war", "b.war o.js"},
 		"moved":             {map[int]files{10: {"a.xml": "", "m": "a", "b.war": "", "c.war": big}}, "c.war m", "c.war m"},
-		"moved beside new":  {map[int]files{10: {"a.xml": "", "m": "a", "b.war": "", "n.json": "n"}}, "b.war m", "m n.json"},
+		"moved beside new":  {map[int]files{10: {"a.xml": "", "m": "a", "b.war": "", "n.json": "n"}}, "a.xml b.war", "m n.json"},
 		"only deleted":      {map[int]files{10: {"a.xml": ""}}, "b.war", "b.war"},
 		"deleted later":     {map[int]files{10: {"n.xml": "n"}, 20: {"a.xml": ""}}, "b.war", "b.war n.xml"},
 		"an unrelated file": {map[int]files{10: {"n.log": "n"}, 11: {"a.xml": ""}}, "b.war", "b.war n.log"},

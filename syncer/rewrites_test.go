@@ -1,6 +1,7 @@
 package syncer
 
 import (
+	"errors"
 	"os"
 	"testing"
 	"time"
@@ -33,6 +34,20 @@ func TestAWriteOfTheSameBytesMeetsADeletion(t *testing.T) {
 		"by a rename": {func(b *box) {
 			b.write("../new", "x")
 			must(b.t, os.Rename(b.path("../new"), b.path("f")))
+			b.settle()
+		}, -time.Hour, true},
+		"with its old mtime": {func(b *box) {
+			was, err := os.Stat(b.path("f"))
+			must(b.t, err)
+			f, err := os.Create(b.path("f"))
+			must(b.t, err)
+			b.until("the write is noticed", func() bool {
+				_, err := f.WriteAt([]byte("x"), 0)
+				must(b.t, err)
+				st, err := b.s.Status(ctxOf(b.t))
+				return err == nil && len(st.Loop.Busy) > 0
+			})
+			must(b.t, errors.Join(os.Chtimes(f.Name(), was.ModTime(), was.ModTime()), f.Close()))
 			b.settle()
 		}, -time.Hour, true},
 		"while stopped": {func(b *box) { b.halt(); b.write("f", "x"); b.start().settle() }, -time.Hour, true},

@@ -212,6 +212,9 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 			w.s.scanner.request(ev.path)
 			dirs = append(dirs, ev.path)
 		}
+		if ev.op.Has(fsnotify.Write) {
+			w.s.inbox.markWritten(ev.path)
+		}
 		paths = append(paths, ev.path)
 	}
 	if len(paths) > 0 {

@@ -108,6 +108,8 @@ func (n *node) stage(steps []loop.Step) map[manifest.Path]loop.StepOutcome {
 	}
 	for i, s := range steps {
 		switch {
+		case len(ended) > 0 && i > 0 && loop.Renames(steps[i-1], s):
+			ended[steps[i-1].Path], ended[s.Path] = loop.StepKept, loop.StepKept
 		case s.Op != loop.Remove, i+1 < len(steps) && loop.Renames(s, steps[i+1]):
 		case len(ended) > 0:
 			ended[s.Path] = loop.StepKept

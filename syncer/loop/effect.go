@@ -98,6 +98,8 @@ type Hinted struct {
 	Paths []manifest.Path
 	// Witnessed is true if file events say that a process of this machine changed them.
 	Witnessed bool
+	// Written has those of the paths into which that process has written.
+	Written []manifest.Path
 }
 
 // Looked answers a Look. It may come in several parts.
@@ -454,7 +456,8 @@ const (
 	StepNoRoom
 	// StepFailed means a missing permission or an I/O error, as Err says. Try again later.
 	StepFailed
-	// StepKept means that a removal was not tried, because a file of the same Apply could not be written.
+	// StepKept means that a removal, a move or the switch of a link was not tried, because a file
+	// of the same Apply could not be written.
 	StepKept
 )
 

@@ -39,6 +39,9 @@ func (l *Loop) hinted(ev Hinted) {
 		w.evidence.missed = w.evidence.missed || l.root.scan == scanOutdated
 		w.inGap = !ev.Witnessed && (w.inGap || l.gap.open)
 	}
+	for _, p := range ev.Written {
+		l.works.ensure(p).written = true
+	}
 }
 
 // hint records that a path may differ. It is looked at now, or when its proposal, step

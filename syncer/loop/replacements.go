@@ -12,8 +12,8 @@ import (
 )
 
 // This file keeps a file on the disk until its replacement can be written. A committed removal waits for
-// the files of its own revision, and for one related new file of another revision. A moved file waits only
-// for its new name, because the two steps are then one rename.
+// the files of its own revision, and for one related new file of another revision. A move and a switched link wait
+// as well, because the old files may need them. The two names of a moved file go into one Apply, as one rename.
 
 // maxChangePause is how long before the commit of a removal its replacement may have been committed. A later
 // removal is a change of its own, which may be meant to make room.
@@ -198,9 +198,18 @@ func (q *stepQueue) keepOldFiles(committed *manifest.Manifest) {
 		}
 	}
 	for p, rm := range r.removals {
-		waits := q.lacks(rm.successor, committed) || incomplete[rm.change] && !r.newNames.has(rm.successor)
+		waits := q.lacks(rm.successor, committed) || incomplete[rm.change]
 		if waits && q.small.has(p) && !q.works.byPath[p].step.Ordered {
-			q.keep(p)
+			if q.keep(p); r.newNames.has(rm.successor) {
+				q.keepStep(rm.successor)
+			}
+		}
+	}
+	for c, waits := range incomplete {
+		for p := range c.writes {
+			if waits && q.small.has(p) && q.works.byPath[p].step.Op == PutSymlink && !q.works.byPath[p].step.Expect.Entry.Absent() {
+				q.keepStep(p)
+			}
 		}
 	}
 }
@@ -208,6 +217,12 @@ func (q *stepQueue) keepOldFiles(committed *manifest.Manifest) {
 // keep takes a removal out of the next Apply, together with those of the directories above it.
 func (q *stepQueue) keep(p manifest.Path) {
 	for ; q.small.has(p) && q.works.byPath[p].step.Op == Remove; p = p.Dir() {
+		q.keepStep(p)
+	}
+}
+
+func (q *stepQueue) keepStep(p manifest.Path) {
+	if q.small.has(p) {
 		q.small.drop(p)
 		q.kept.add(p)
 	}
@@ -231,7 +246,7 @@ func (q *stepQueue) lacks(p manifest.Path, committed *manifest.Manifest) bool {
 }
 
 // whyKept is the reason that Explain gives for a removal that waits.
-const whyKept = "it was deleted, and stays here until the files that replace it can be written"
+const whyKept = "it stays as it is until the other files of its change can be written"
 
 // whyFailing returns why the committed version of a path cannot be written, and what that means for old files.
 func (q *stepQueue) whyFailing() func(*work) string {
@@ -247,6 +262,7 @@ func (q *stepQueue) whyFailing() func(*work) string {
 			return w.trouble.failing
 		}
 		return fmt.Sprintf("%s; the old files stay until then (%d, such as %q): if old and new do not fit side by side, "+
-			"enlarge the volume or delete the old files on this node", w.trouble.failing, files, first)
+			"enlarge the volume, or delete the old files on this node if that makes room for the new ones and the reserve",
+			w.trouble.failing, files, first)
 	}
 }

@@ -21,7 +21,7 @@ type rewrites map[manifest.Path]int64
 func writtenAgain(w *work, s sides, shared bool) int64 {
 	was, is := s.ancestor.Stamp, s.stamp
 	switch {
-	case !s.disk.IsLeaf(), was.CTime == 0, is.Ino == was.Ino && is.MTime == was.MTime:
+	case !s.disk.IsLeaf(), was.CTime == 0, is.Ino == was.Ino && is.MTime == was.MTime && (!w.written || is.CTime == was.CTime):
 	case w.evidence.here && !shared:
 		return is.CTime
 	case (w.evidence.here || !shared) && s.disk.Kind == manifest.File && is.MTime != was.MTime:

@@ -12,7 +12,7 @@ type stepQueue struct {
 	running  int             // steps in the running Apply of small steps
 	big      pathSet         // staged, each for an Apply of its own, so that small steps do not wait
 	deferred pathSet         // staged links whose targets are still to come, and the removals of their old targets
-	kept     pathSet         // staged removals that wait for their replacements
+	kept     pathSet         // staged removals, moves and links that wait for the other files of their change
 	leaving  pathSet         // directories to be deleted or replaced once they are empty
 
 	replacements replacements

@@ -48,6 +48,8 @@ type work struct {
 	touched bool  // it may have changed since
 	dropped bool
 
+	written bool // a file event has reported a write into the file (rewrites.go)
+
 	// Of temporary names (temporary.go).
 	delayed bool // waiting: it has such a name
 	urgent  bool // a command waits for it, so its name does not delay it

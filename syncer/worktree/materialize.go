@@ -150,7 +150,7 @@ func (j *stepJob) unwritten() bool {
 	return j.step.Op != loop.Remove && j.step.Op != loop.SetMode && (j.outcome == loop.StepNoRoom || j.outcome == loop.StepFailed)
 }
 
-var errKept = errors.New("stays until the files that replace it can be written")
+var errKept = errors.New("stays as it is until the other files of the change can be written")
 
 // fit is the last check of an entry from another node before the disk gets it.
 // The machine and the loop refuse the same entries.
@@ -163,7 +163,7 @@ func fit(st loop.Step) error {
 
 // step carries out one job in the tree.
 func (a *applier) step(j *stepJob) {
-	if j.step.Op == loop.Remove && a.keepOld {
+	if a.keepOld && (j.step.Op == loop.Remove || j.step.Op == loop.PutSymlink && !j.step.Expect.Entry.Absent()) {
 		j.end(loop.StepKept, errKept)
 		return
 	}

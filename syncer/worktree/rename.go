@@ -38,7 +38,10 @@ func (a *applier) hasRoomForAll() bool {
 // moveFile carries out the two jobs of a moved file. If it cannot be renamed, the new name gets a copy
 // before the old one is removed.
 func (a *applier) moveFile(old, next *stepJob) {
-	if !a.mounted(old) {
+	if a.keepOld {
+		old.end(loop.StepKept, errKept)
+	}
+	if a.keepOld || !a.mounted(old) {
 		next.end(old.outcome, old.err)
 		return
 	}
