@@ -104,6 +104,31 @@ func TestPromise_NoSurpriseDelete_ARemovalWaitsForItsReplacement(t *testing.T) {
 	}
 }
 
+func TestRemovalWaitsForTheReplacementOfItsSuccessor(t *testing.T) {
+	t.Parallel()
+	var full atomic.Bool
+	h := newHub()
+	b := newBox(t, h, "a")
+	b.change = func(c *Config) {
+		c.OpenRoot = func() (vfs.FS, error) {
+			r, err := vfs.OpenRoot(b.root, vfs.Options{})
+			return fullDisk{r, &full}, err
+		}
+	}
+	h.release(t, 1, map[string]string{"a.xml": "a", "keep": "k", "last": "l"})
+	b.start().has("last", "l")
+	b.settle()
+	full.Store(true)
+	h.release(t, 10, map[string]string{"n.xml": "n"})
+	h.release(t, 11, map[string]string{"a.xml": ""})
+	b.awaitNoRoom(true)
+	h.release(t, 90, map[string]string{"n.xml": "", "o.json": "o"})
+	h.release(t, 1000, map[string]string{"last": ""})
+	b.awaitNames("a.xml keep")
+	full.Store(false)
+	b.awaitNames("keep o.json")
+}
+
 func (b *box) awaitNoRoom(oldFilesStay bool) {
 	b.t.Helper()
 	b.until("the status names the full disk", func() bool {

@@ -88,6 +88,7 @@ func (r *replacements) takeCommit(c manifest.Commit, anc *AncestorMap) {
 	if len(next.writes) == 0 {
 		return
 	}
+	r.awaitSuccessors(skipped)
 	for _, earlier := range r.changes {
 		if earlier.onDisk && slices.ContainsFunc(skipped, earlier.writes.has) { // so it waits for the replacement of its replacement
 			maps.Copy(earlier.writes, next.writes)
@@ -95,6 +96,27 @@ func (r *replacements) takeCommit(c manifest.Commit, anc *AncestorMap) {
 		}
 	}
 	r.changes = append(r.changes, next)
+}
+
+// awaitSuccessors adds the successors among some removed paths to the changes of their removals, so that
+// a successor from another revision passes the wait on to its own replacement.
+func (r *replacements) awaitSuccessors(removed []manifest.Path) {
+	if len(removed) == 0 {
+		return
+	}
+	gone := pathSet{}
+	for _, p := range removed {
+		gone.add(p)
+	}
+	for _, rm := range r.removals {
+		if !gone.has(rm.successor) {
+			continue
+		}
+		if len(rm.change.writes) == 0 && !slices.Contains(r.changes, rm.change) {
+			r.changes = append(r.changes, rm.change)
+		}
+		rm.change.writes.add(rm.successor)
+	}
 }
 
 // takeJump treats all differences as one change, because their revisions are unknown.
