@@ -155,6 +155,7 @@ func (l *Loop) applied(ev Applied) {
 		if !l.steps.isBig(w) {
 			l.steps.running--
 		}
+		l.steps.upset = l.steps.upset || r.Outcome != StepDone
 		l.stepEnded(w, r)
 	}
 }

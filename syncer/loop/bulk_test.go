@@ -64,7 +64,11 @@ func (b *bulk) answer(e Effect) {
 		ev := Applied{}
 		for _, s := range e.Steps {
 			b.applied = append(b.applied, s.Path)
-			ev.Results = append(ev.Results, StepResult{Path: s.Path, Outcome: StepDone, Ancestor: &Ancestor{Entry: s.New.Entry, Revision: s.New.Revision}})
+			done := StepResult{Path: s.Path, Outcome: StepDone}
+			if s.Op != Remove {
+				done.Ancestor = new(s.Ancestor(Stamp{}))
+			}
+			ev.Results = append(ev.Results, done)
 		}
 		b.todo = append(b.todo, ev)
 	case Propose:

@@ -9,6 +9,7 @@ type stepQueue struct {
 
 	small    pathSet         // staged for the next Apply
 	inOrder  []manifest.Path // small in the order of its steps, when it was sorted last
+	upset    bool            // a step was cancelled or has failed since then
 	running  int             // steps in the running Apply of small steps
 	big      pathSet         // staged, each for an Apply of its own, so that small steps do not wait
 	deferred pathSet         // staged links whose targets are still to come, and the removals of their old targets
@@ -39,6 +40,7 @@ func (q *stepQueue) add(w *work) {
 
 // drop cancels the step of p.
 func (q *stepQueue) drop(p manifest.Path) {
+	q.upset = q.upset || q.small.has(p)
 	q.leaving.drop(p)
 	q.small.drop(p)
 	q.deferred.drop(p)
@@ -63,7 +65,7 @@ func (q *stepQueue) next(order manifest.Order) []Step {
 	next := make([]Step, 0, min(len(q.small), ApplyMost))
 	for len(next) == 0 { // small is not empty
 		if len(q.inOrder) == 0 {
-			q.inOrder = q.sort(order)
+			q.inOrder, q.upset = q.sort(order), false
 		}
 		n := min(len(q.inOrder), ApplyMost)
 		if 1 < n && n < len(q.inOrder) && Renames(q.stepAt(q.inOrder[n-1]), q.stepAt(q.inOrder[n])) {
@@ -106,8 +108,12 @@ func (q *stepQueue) isBig(w *work) bool {
 	return w.step.Op == PutFile && !w.step.moved && w.step.New.Entry.Size >= q.bigFile
 }
 
-// arrangeWaits decides which staged steps wait for others.
+// arrangeWaits decides which staged steps wait for others. That takes time for each removal, so a
+// sorted series goes on without it while all of its steps succeed.
 func (q *stepQueue) arrangeWaits(committed *manifest.Manifest) {
+	if len(q.inOrder) > 0 && !q.upset {
+		return
+	}
 	for p := range q.kept {
 		q.small.add(p)
 	}
