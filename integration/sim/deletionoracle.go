@@ -17,7 +17,7 @@ import (
 //
 //   - It has a temporary name.
 //   - It is a copy of a file that remains.
-//   - A new file has its content, and is at most a minute older than the deletions.
+//   - A new or edited file has its content, and is at most a minute older than the deletions.
 //   - A new file has its name, or its directory and extension.
 //     That file is not older than the removed one, and no pause lies between it and the deletions.
 //
@@ -35,7 +35,7 @@ type diskHistory struct {
 	removed []removedFile // committed in the last minute
 	added   []newFile     // committed
 	offers  []newFile     // offered; they count as present
-	edits   []newFile     // offered for paths that had a file
+	written []newFile     // edits, and the files of other nodes; a move may end there
 	beaten  []newFile     // offered together with deletions, and another node was first
 	made    []newFile     // by the gateway
 
@@ -78,7 +78,7 @@ type newFile struct {
 
 type addedFile struct {
 	newFile
-	later []newFile
+	onlyMoves bool
 }
 
 const (
@@ -168,7 +168,7 @@ func (b *deletionOracle) offered(n *node, id string, changes []manifest.Change) 
 		case !c.New.IsLeaf():
 			h.copies[c.Path] = was.IsLeaf() && isCopy(v.Manifest, c.Path, contentOf(was), !h.born[c.Path].IsZero())
 		case was.IsLeaf():
-			h.edits = append(h.edits, newFile{n.w.now, c.Path, contentOf(c.New)})
+			h.written = append(h.written, newFile{n.w.now, c.Path, contentOf(c.New)})
 		default:
 			h.offers = append(h.offers, newFile{n.w.now, c.Path, contentOf(c.New)})
 			if h.born[c.Path].IsZero() {
@@ -201,7 +201,11 @@ func (b *deletionOracle) take(w *world, c manifest.Commit) {
 	h := b.disk(n.id)
 	for _, ch := range c.Changes {
 		was, is := ch.Old.Entry.IsLeaf(), ch.New.IsLeaf()
-		b.movedByOthers(ch)
+		for id, other := range b.disks {
+			if is && (was || id != n.id) {
+				other.written = append(other.written, newFile{w.now, ch.Path, contentOf(ch.New)})
+			}
+		}
 		switch {
 		case is && !was:
 			after++
@@ -237,16 +241,6 @@ func (b *deletionOracle) take(w *world, c manifest.Commit) {
 	h.active = w.now
 }
 
-// movedByOthers marks the removed new files whose name and content a commit has at another path.
-func (b *deletionOracle) movedByOthers(ch manifest.Committed) {
-	for _, h := range b.disks {
-		for k, r := range h.removed {
-			same := r.path != ch.Path && r.path.Base() == ch.Path.Base() && r.what == contentOf(ch.New)
-			h.removed[k].copy = r.copy || same && !r.born.IsZero()
-		}
-	}
-}
-
 // restarted marks the deletions that a node cannot count after a restart, because their commits were
 // trimmed or its clock has moved out of their minute. All its other deletions still count.
 func (b *deletionOracle) restarted(n *node) {
@@ -279,7 +273,7 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 	b.sizes = slices.DeleteFunc(b.sizes, func(s treeSize) bool { return w.now.Sub(s.at) > 2*deletionWindow })
 	h.removed = slices.DeleteFunc(h.removed, func(f removedFile) bool { return w.now.Sub(f.at) >= deletionWindow })
 	offered := h.uncommitted(n)
-	added := h.withLaterContents(slices.Concat(h.added, offered))
+	added := append(asAdded(slices.Concat(h.added, offered), false), asAdded(h.written, true)...)
 	if h.onlyMoves(c, added) {
 		return
 	}
@@ -294,7 +288,7 @@ func (b *deletionOracle) check(n *node, c manifest.Commit, deleted, after int) {
 	}
 	h.beaten = append(h.beaten, beatenFiles(w, b.proposals[c.ID].Propose)...)
 	if _, _, exceeded := tooMany(h.removed); exceeded && len(h.beaten) > 0 {
-		added = append(added, h.withLaterContents(h.beaten)...)
+		added = append(added, asAdded(h.beaten, false)...)
 		w.use(beatenReplacement)
 	}
 	if _, _, exceeded := tooMany(h.removed); exceeded {
@@ -324,13 +318,14 @@ func beatenFiles(w *world, e loop.Propose) (files []newFile) {
 	return files
 }
 
-// withLaterContents notes for each new file what the gateway has put at its path since, because a move may end there.
-func (h *diskHistory) withLaterContents(added []newFile) (files []addedFile) {
-	for _, f := range added {
-		later := slices.DeleteFunc(slices.Concat(h.made, h.edits, h.offers), func(m newFile) bool { return m.path != f.path || m.at.Before(f.at) })
-		files = append(files, addedFile{f, later})
+func asAdded(files []newFile, onlyMoves bool) (added []addedFile) {
+	for _, f := range files {
+		twice := onlyMoves && slices.ContainsFunc(added, func(a addedFile) bool { return a.path == f.path && a.what == f.what })
+		if !twice {
+			added = append(added, addedFile{f, onlyMoves})
+		}
 	}
-	return files
+	return added
 }
 
 // uncommitted returns the new files that a node has offered in the last minute, and that the log does not count yet.
@@ -362,14 +357,13 @@ func (r removedFile) mayPrecede(f addedFile) bool {
 }
 
 func (r removedFile) movedTo(f addedFile) bool {
-	has := f.what == r.what || slices.ContainsFunc(f.later, func(m newFile) bool { return m.what == r.what })
-	return r.mayPrecede(f) && has && r.lastWhole.Sub(f.at) <= deletionWindow
+	return r.mayPrecede(f) && f.what == r.what && r.lastWhole.Sub(f.at) <= deletionWindow
 }
 
 func (r removedFile) replacedBy(f addedFile) bool {
 	ext := path.Ext(r.path.Base())
 	related := f.path.Base() == r.path.Base() || f.path.Dir() == r.path.Dir() && ext != "" && path.Ext(f.path.Base()) == ext
-	return related && r.mayPrecede(f) && !f.at.Before(r.runStart) && !f.at.Before(r.born)
+	return related && !f.onlyMoves && r.mayPrecede(f) && !f.at.Before(r.runStart) && !f.at.Before(r.born)
 }
 
 // countLost counts the removed files that are a loss.

@@ -238,7 +238,7 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 	lost := s.Aside.Lost
 	edited := r.by[s.Path][entryKeyOf(lost)] && (n.on == nil || r.saw[s.Path] || r.sawOld[s.Path])
 	ownCommit := s.New.Author == n.id && n.life == 1 && !s.New.Entry.Absent() && n.committed(s.Path).Same(s.New.Entry)
-	outdated := r.sawOld[s.Path] || strings.Contains(s.Aside.Why, "on the file server after an outage")
+	outdated := r.sawOld[s.Path] || strings.Contains(s.Aside.Why, "no node saw who wrote it")
 	switch {
 	case !edited && outdated && n.former(s.Path, lost): // saveConflict leaves it to the history
 	case !edited && r.sawLate[s.Path].Same(lost) && n.w.oracle.hasHeld(s.Path, lost):

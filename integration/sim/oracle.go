@@ -99,7 +99,9 @@ func (o *oracle) commit(w *world, c manifest.Commit) {
 	for _, ch := range c.Changes {
 		w.trace("revision %d by %s: %q is now %s", c.Revision, c.ID, ch.Path, ch.New)
 		for _, n := range w.nodes {
-			n.excuses.end(ch.Path)
+			if n.excuses.end(ch.Path); ch.New.Absent() && n.id != c.ID.Node {
+				n.deletedElsewhere(ch.Path)
+			}
 		}
 		if ch.Old.Entry.HasContent() {
 			o.left[ch.Old.Entry.Digest] = c.Revision

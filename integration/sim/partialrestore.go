@@ -60,12 +60,19 @@ func (n *node) rewritten(paths ...manifest.Path) {
 	}
 }
 
+// deletedElsewhere forgets the directories above a path that another node has deleted. That commit may empty them, and not the restore.
+func (n *node) deletedElsewhere(q manifest.Path) {
+	maps.DeleteFunc(n.left, func(p manifest.Path, _ leftChange) bool { return q.Under(p) })
+}
+
 // checkNoneLeft checks that a restore causes no commit. It ends when the operators begin to approve.
 func (n *node) checkNoneLeft(changes []manifest.Change) {
+	maps.DeleteFunc(n.left, func(_ manifest.Path, left leftChange) bool { // a crash came before any effect
+		return left.life != n.life && !n.disk.at[left.restored].entry().Same(n.committed(left.restored))
+	})
 	for _, c := range changes {
 		left, ok := n.left[c.Path]
-		lost := left.life != n.life && !n.disk.at[left.restored].entry().Same(n.committed(left.restored)) // a crash came before any effect
-		if ok && !lost && !n.w.lenient && left.Base == c.Expect && left.Entry.Same(c.New) {
+		if ok && !n.w.lenient && left.Base == c.Expect && left.Entry.Same(c.New) {
 			n.w.fail("NoSurpriseDelete: node %d proposes %q, which the restore of %q has left", n.index, c.Path, left.restored)
 		}
 	}

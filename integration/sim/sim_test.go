@@ -153,6 +153,8 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a late node restores over a commit":              MountedOptions(2009),
 		"a file waits for the directory that it replaces": keepOptions(2994),
 		"a restored file counts as written again":         keepOptions(2327),
+		"a refused edit is gone after a power cut":        restoreOptions(5964),
+		"an unrecorded restore outlives a deletion":       restoreOptions(5632),
 		"a join ends too early":                           SwitchOptions(371),
 		"a file from a backup counts as an edit":          SwitchOptions(752),
 		"a write comes before its path is restored":       SwitchOptions(1166),

@@ -237,7 +237,7 @@ func (l *Loop) releaseMisfits(fitting []manifest.Change) {
 // while the disk or the log has a newer state of its path that is not decided yet.
 func (l *Loop) Unchecked() []manifest.Change {
 	current := slices.DeleteFunc(l.fittingRefusals(), func(c manifest.Change) bool {
-		if l.refusals.unconfirmed.has(c.Path) || l.refusals.needsApproval(c.Path, &l.readOnly) {
+		if l.refusals.seen[c.Path] == nil || l.refusals.unconfirmed.has(c.Path) || l.refusals.needsApproval(c.Path, &l.readOnly) {
 			return true
 		}
 		w := l.works.get(c.Path)

@@ -104,7 +104,7 @@ func (l *Loop) decideUnchanged(w *work, s sides) {
 	case !w.seen():
 	case !s.disk.Absent() && s.stamp != s.ancestor.Stamp:
 		// The file was written again, perhaps with the same content, which may not be flushed.
-		if at := writtenAgain(w, s, l.location.shared()); at != 0 && !w.whileClosed {
+		if at := writtenAgain(w, s, l.location.shared()); at != 0 && !w.whileClosed && (!noted || w.evidence.here) {
 			l.rewrites[w.path] = at
 		}
 		s.ancestor.Stamp = s.stamp

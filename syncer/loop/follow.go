@@ -69,7 +69,8 @@ func (l *Loop) dirWillExist(dir manifest.Path) bool {
 	w := l.works.get(dir)
 	n := l.notes.at(dir)
 	hidden := n.Guard == GuardHidden || n.Guard.covers()
-	missing := n.Guard == GuardMassDelete || n.Guard == GuardCheck && n.Entry.Absent() || n.Guard.IsEdit() && !n.Entry.IsDir()
+	missing := n.Guard == GuardMassDelete || n.Guard == GuardCheck && n.Entry.Absent() ||
+		(n.Guard.IsEdit() || n.Guard == GuardRefused) && !n.Entry.IsDir()
 	if (hidden || missing) && (w == nil || w.state != staged && w.state != applying) {
 		return false // it is missing or hidden, and held
 	}

@@ -12,6 +12,7 @@ import (
 func (b *bulk) refuse(p manifest.Path, e manifest.Entry) {
 	c, _ := b.view.Manifest.Get(p)
 	b.loop.note(p, Note{Guard: GuardCheck, Why: "wrong", Entry: e, Base: c.Revision})
+	b.loop.refusals.looked(&Observation{Path: p, Entry: e})
 }
 
 func (b *bulk) wantUnchecked(t *testing.T, when string, want int) {
