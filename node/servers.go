@@ -92,6 +92,7 @@ func (n *servers) fillReport() {
 		Seen: n.seen, History: n.history, Role: &n.ownRole, Feeder: n.feeding, Receiver: n.following,
 		Trees: n.trees, Proposals: n.counted.Totals, Blobs: n.blobs, Keeper: n.keeper, Repair: n.repair, Scrubber: n.scrubber,
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
+		IsSet:    n.settings.isSet,
 		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
 		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
 		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.supervisors.Standby, Movers: n.movers(),

@@ -45,6 +45,11 @@ func newSettings(own config.Config, load func() (config.Config, []config.Setting
 // current returns the node's own settings.
 func (s *settings) current() config.Config { return s.now.Load().own }
 
+// isSet reports whether the value of a key comes from an operator.
+func (s *settings) isSet(key string) bool {
+	return slices.ContainsFunc(s.now.Load().list, func(v config.Setting) bool { return v.Key == key && v.From != config.FromDefault })
+}
+
 // follow calls fn with the effective settings, now and after each change. fn must not block.
 func (s *settings) follow(fn func(config.Config)) {
 	s.mu.Lock()

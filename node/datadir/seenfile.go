@@ -16,6 +16,8 @@ type SeenFile struct {
 	Node     cluster.NodeID                `json:"node"`    // the node and the incarnation to which the file belongs
 	Life     cluster.Incarnation           `json:"life"`    // … which incarnation
 	Members  map[cluster.NodeID]SeenMember `json:"members"`
+	// NoMajority is set if the node saw for itself that no majority of the voters was left.
+	NoMajority bool `json:"no_majority,omitempty"`
 }
 
 type SeenMember struct {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 	"unicode"
 
@@ -100,6 +101,9 @@ type Heard struct {
 	calling bool
 	stream  *helloStream // belongs to the open call, if there is one
 
+	// RefusesSince is since when each call was refused because no daemon listens. It is zero if the last one was not.
+	RefusesSince time.Time
+
 	subscribed time.Time // when it last asked for all states
 }
 
@@ -180,6 +184,12 @@ func (p *Heartbeats) hello(ctx context.Context, id cluster.NodeID, stream *hello
 	defer p.mu.Unlock()
 	h := p.of(id)
 	h.calling, h.Err = false, err
+	switch {
+	case !errors.Is(err, syscall.ECONNREFUSED):
+		h.RefusesSince = time.Time{}
+	case h.RefusesSince.IsZero():
+		h.RefusesSince = p.cfg.Now()
+	}
 	p.news.Send()
 	if err == nil {
 		h.Reached = p.cfg.Now()

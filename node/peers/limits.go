@@ -9,6 +9,7 @@ import (
 const (
 	maxVersion    = 64 // bytes
 	maxDigest     = 64 // bytes
+	maxVoters     = 16
 	maxLacks      = 5
 	maxLackText   = 512 // bytes of each
 	maxTreeStates = 256
@@ -37,6 +38,10 @@ func clean(s *pb.NodeState) {
 		t.Deletions = t.GetDeletions()[:min(len(t.GetDeletions()), maxDigest)]
 		cleanRules(t.GetRules())
 		cleanHooks(t)
+	}
+	s.Voters = s.GetVoters()[:min(len(s.GetVoters()), maxVoters)]
+	for i, id := range s.GetVoters() {
+		s.Voters[i] = cluster.PlainText(id, maxDigest)
 	}
 	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
 	s.Drained = s.GetDrained() || s.GetUnready() == olderDrained

@@ -76,6 +76,7 @@ func brief(s *pb.NodeState, age time.Duration) *pb.NodeState {
 		Leader: s.GetLeader(), NoQuorum: s.GetNoQuorum(), Stuck: s.GetStuck(), Check: s.GetCheck(), Unready: s.GetUnready(),
 		Shortfall: s.GetShortfall(), Visit: s.GetVisit(), Stopping: s.GetStopping(), Zone: s.GetZone(), Departing: s.GetDeparting(),
 		Raft: s.GetRaft(), Trees: s.GetTrees(), Targets: s.GetTargets(), AgeMs: uint64(max(0, age.Milliseconds())), Drained: s.GetDrained(),
+		Voters: s.GetVoters(), VotersIndex: s.GetVotersIndex(),
 	}
 }
 
@@ -105,6 +106,9 @@ func (p *Heartbeats) passOn(meant func(about, via cluster.NodeID) bool) (out []*
 			return
 		}
 		b := brief(s, now.Sub(at))
+		if !s.GetNoQuorum() { // the voters only qualify that claim
+			b.Voters, b.VotersIndex = nil, 0
+		}
 		if size > maxRelayedBytes/2 {
 			b.Trees = withoutOutput(b.GetTrees())
 		}

@@ -24,7 +24,8 @@ type Other struct {
 }
 
 // Judge classifies the states of the other nodes. voters counts all voters of the cluster,
-// including this node if it votes.
+// including this node if it votes. It takes NoneLeft and Off on trust. The daemon does not call it, because
+// it also checks the age of that evidence and the voters to which it refers.
 func Judge(voters int, others []Other) Others {
 	silent, none := 0, false
 	for _, o := range others {

@@ -29,6 +29,9 @@ type Facts struct {
 	Silence time.Duration
 	Told    bool
 	Others  Others
+	// AloneInPair is set if the cluster has two members, the other one does not answer, and the settings let
+	// this one serve. It cannot tell a dead machine from a cut link, and may be the last gateway.
+	AloneInPair bool
 
 	Trees []Tree
 }
@@ -93,6 +96,9 @@ func (f Facts) Reasons() (why []string) {
 		say("%s", alone)
 	}
 	for _, t := range f.Trees {
+		if f.AloneInPair && (t.Reached || !f.Told) {
+			t.Lacks = false // no node is left that could send the rest
+		}
 		if reason := t.reason(f.limit(), f.Limit); reason != "" {
 			say("tree %s %s", t.Name, reason)
 		}
@@ -106,6 +112,9 @@ func (f Facts) limit() time.Duration { return max(f.Limit, maxReportAge) }
 // alone says why a node without a leader should not serve. It returns "" if it should,
 // or if there is a leader.
 func (f Facts) alone() string {
+	if f.AloneInPair && f.Silence > maxReportAge {
+		return ""
+	}
 	if f.Silence <= f.limit() {
 		if f.Told {
 			return ""
@@ -128,7 +137,7 @@ func (f Facts) alone() string {
 
 // mayBeCutOff reports whether this node hears so few others that it cannot tell which gateways are ready.
 func (f Facts) mayBeCutOff() bool {
-	return f.Others == MajorityPossible && f.Policy != config.WithoutQuorumAlways
+	return f.Others == MajorityPossible && !f.AloneInPair && f.Policy != config.WithoutQuorumAlways
 }
 
 // reason says why a tree should not be served from. It returns "" if it should.

@@ -56,6 +56,15 @@ func TestReasons(t *testing.T) {
 			silent(f, ready.NoMajority, "serve")
 			t.Lacks, t.Behind = true, time.Minute
 		}, "behind"},
+		"survivor of a pair": {func(f *ready.Facts, t *ready.Tree) {
+			silent(f, ready.MajorityPossible, "serve")
+			f.AloneInPair, t.Lacks, t.Behind = true, true, time.Minute
+		}, ""},
+		"survivor, restarted": {func(f *ready.Facts, _ *ready.Tree) { f.AloneInPair, f.Told, f.Silence = true, false, 4*time.Second }, ""},
+		"pair, just started":  {func(f *ready.Facts, _ *ready.Tree) { f.AloneInPair, f.Told = true, false }, "no leader has reported"},
+		"survivor that never had the files": {func(f *ready.Facts, t *ready.Tree) {
+			f.AloneInPair, t.Lacks, t.Reached = true, true, false
+		}, "still lacks"},
 		"no majority, drain":    {func(f *ready.Facts, _ *ready.Tree) { silent(f, ready.NoMajority, "drain") }, "ready.without_quorum is drain"},
 		"cut off, serve always": {func(f *ready.Facts, _ *ready.Tree) { silent(f, ready.LeaderElsewhere, "always") }, ""},
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/node/ready"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
 )
@@ -48,6 +49,8 @@ func (r *Report) AnnounceReadiness(ctx context.Context) error {
 // its gateway lacked then.
 func (r *Report) lastReadiness() (unready string, lacks *pb.Shortfall) {
 	switch v := r.announced.last.Load(); {
+	case v != nil && len(v.unready) == 0 && r.Drained(): // the next drain must not count on this node
+		return firstReason(ready.Facts{Drained: true}.Reasons()), nil
 	case v != nil:
 		return firstReason(v.unready), &pb.Shortfall{Entries: uint64(v.lacks), AgeMs: uint64(time.Since(v.at).Milliseconds())}
 	case r.Visit: // it has no /readyz

@@ -21,6 +21,7 @@ type verdict struct {
 type lastResort struct {
 	mu    sync.Mutex
 	state ready.LastResort
+	votes voteWait
 }
 
 // judge decides whether the gateway should get traffic.
@@ -34,8 +35,14 @@ func (r *Report) judge(answers []treeAnswer) verdict {
 	r.lastResort.mu.Lock()
 	defer r.lastResort.mu.Unlock()
 	v.at = time.Now()
+	if w := &r.lastResort.votes; len(v.unready) == 0 && !w.over {
+		if *w = w.next(v.at, r.expectsVotes()); !w.over {
+			v.unready = []string{"this node has the files, and waits up to a minute for the leader to move votes"}
+		}
+	}
 	if r.lastResort.state = r.lastResort.state.Next(v.at, f, gateways); r.lastResort.state.Keeps() {
 		v.unready, v.despite = nil, v.unready
+		r.lastResort.votes.over = true
 	}
 	return v
 }

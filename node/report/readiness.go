@@ -2,14 +2,11 @@ package report
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
-	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
@@ -92,7 +89,8 @@ func (r *Report) askTrees(ctx context.Context) []treeAnswer {
 func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 	r.recordLeaderRevision()
 	now := time.Now()
-	others, newest := r.othersFacts(now)
+	seen, newest := r.evidence(now)
+	others, _ := seen.judge()
 	limits := r.Settings().Ready
 	f := ready.Facts{
 		Limit: limits.MaxLag.Std(), Policy: limits.WithoutQuorum,
@@ -101,6 +99,9 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 	}
 	f.AwaitsVote = leader.AwaitsVote(r.Log.Members(), r.File.Node, now)
 	f.Silence, f.Told = r.History.Silence(now)
+	// A joiner that has never had the files is no survivor.
+	hasFiles := f.Told || slices.ContainsFunc(answers, func(a treeAnswer) bool { return a.status.Loop.Applied > 0 })
+	f.AloneInPair = hasFiles && r.servesInPair(limits.WithoutQuorum) && r.aloneInPair()
 	for _, stuck := range r.Loops.Stuck(now) {
 		if strings.HasPrefix(stuck.Name, TreePart) { // without the other loops the files still come
 			f.Stuck = append(f.Stuck, stuck.String())
@@ -142,40 +143,4 @@ func (r *Report) Stuck() (names []string) {
 		names = append(names, l.String())
 	}
 	return names
-}
-
-// noMajority reports whether this node hears no leader and knows that no majority is left.
-func (r *Report) noMajority() bool {
-	if r.Log.Quorum() {
-		return false
-	}
-	others, _ := r.othersFacts(time.Now())
-	return others == ready.NoMajority
-}
-
-// othersFacts says whether a majority may be working without this node, and which is the
-// newest revision that any node has told of.
-func (r *Report) othersFacts(now time.Time) (ready.Others, manifest.Revision) {
-	silence, _ := r.History.Silence(now)
-	noticed := now.Add(leaderLossDelay - silence)
-	voters, newest := 0, r.Log.Revision()
-	var others []ready.Other
-	for _, m := range r.Members.All() {
-		votes := m.Role == cluster.Voter
-		if votes {
-			voters++
-		}
-		if m.ID == r.File.Node {
-			continue
-		}
-		h, alive := r.Peers.Last(m.ID)
-		if alive {
-			newest = max(newest, manifest.Revision(h.State.GetRevision()))
-		}
-		others = append(others, ready.Other{
-			Votes: votes, Answers: alive, Leads: alive && h.At.After(noticed) && h.State.GetLeader() != "", NoneLeft: h.State.GetNoQuorum(),
-			Off: errors.Is(h.Err, syscall.ECONNREFUSED),
-		})
-	}
-	return ready.Judge(voters, others), newest
 }

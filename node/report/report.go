@@ -35,7 +35,8 @@ type Report struct {
 	DryRun   bool // the trees are open and do not work, so they do not answer
 	Config   config.Config
 	Work     *work.Board
-	Settings func() config.Config // as they are now; a few keys can change
+	Settings func() config.Config  // as they are now; a few keys can change
+	IsSet    func(key string) bool // reports whether an operator has set a key; may be nil
 	File     datadir.NodeFile
 	Record   *datadir.Record
 	Presence *datadir.Presence

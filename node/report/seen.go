@@ -15,6 +15,7 @@ func (r *Report) SeenNow() (datadir.SeenFile, map[cluster.NodeID]bool) {
 		Time: time.Now(), Revision: uint64(r.Log.Revision()), Applied: applied, Members: map[cluster.NodeID]datadir.SeenMember{},
 		Node: r.File.Node, Life: r.File.CurrentIncarnation(),
 	}.AtLeast(r.Seen.Last)
+	f.NoMajority = r.noMajority()
 	alive := map[cluster.NodeID]bool{}
 	runs := r.Instances.Export()
 	for _, m := range r.Members.Others() {

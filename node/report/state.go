@@ -22,7 +22,9 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 	issuer, _ := r.Identity.Issuer()
 	term, through, last := r.Log.Extent()
 	unready, shortfall := r.lastReadiness()
+	known := r.membership()
 	return &pb.NodeState{
+		Voters: known.voters, VotersIndex: known.index,
 		LogTerm: term, LogApplied: through, LogLast: last, Trusts: r.Identity.Trusted(), Issuer: issuer,
 		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: machine.MaxFormat,
 		Store: r.Blobs.ID(), Revision: uint64(r.Log.Revision()), Applied: uint64(applied), ClockNs: time.Now().UnixNano(),

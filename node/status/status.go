@@ -125,6 +125,8 @@ type MemberStatus struct {
 	Proxy    string     `json:"proxy,omitempty"` // HTTP proxy through which the daemon reaches it
 	Votes    bool       `json:"votes"`           // a voter or a witness
 	Zone     string     `json:"zone,omitempty"`  // as it last reported
+	// Witness is set if it has no tree, whether it votes or not.
+	Witness bool `json:"witness,omitempty"`
 	// Standby is set for an observer that takes part in Raft as soon as a seat is free.
 	Standby bool `json:"standby,omitempty"`
 	// Held and Conflicts count the paths, in all its trees, that wait for a decision on

@@ -236,7 +236,9 @@ type NodeState struct {
 	AgeMs         uint64                 `protobuf:"varint,60,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`                                                                                     // age of this state, if another node passes it on
 	Lacks         []string               `protobuf:"bytes,70,rep,name=lacks,proto3" json:"lacks,omitempty"`                                                                                                   // the first blobs that it lacks and no member that answers has, for people
 	Targets       []*TargetState         `protobuf:"bytes,80,rep,name=targets,proto3" json:"targets,omitempty"`                                                                                               // targets to which it pushes
-	NoQuorum      bool                   `protobuf:"varint,90,opt,name=no_quorum,json=noQuorum,proto3" json:"no_quorum,omitempty"`                                                                            // it hears too few voters for a majority
+	NoQuorum      bool                   `protobuf:"varint,90,opt,name=no_quorum,json=noQuorum,proto3" json:"no_quorum,omitempty"`                                                                            // it has seen for itself that no majority of the voters is left
+	Voters        []string               `protobuf:"bytes,720,rep,name=voters,proto3" json:"voters,omitempty"`                                                                                                // their sorted ids, as it knows them
+	VotersIndex   uint64                 `protobuf:"varint,721,opt,name=voters_index,json=votersIndex,proto3" json:"voters_index,omitempty"`                                                                  // the index of the log at which it knows them
 	Stuck         []string               `protobuf:"bytes,91,rep,name=stuck,proto3" json:"stuck,omitempty"`                                                                                                   // loops of the daemon that stand still, for people
 	Upstream      string                 `protobuf:"bytes,100,opt,name=upstream,proto3" json:"upstream,omitempty"`                                                                                            // the parent of an observer
 	Work          []*LongWork            `protobuf:"bytes,101,rep,name=work,proto3" json:"work,omitempty"`                                                                                                    // for people
@@ -455,6 +457,20 @@ func (x *NodeState) GetNoQuorum() bool {
 		return x.NoQuorum
 	}
 	return false
+}
+
+func (x *NodeState) GetVoters() []string {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
+func (x *NodeState) GetVotersIndex() uint64 {
+	if x != nil {
+		return x.VotersIndex
+	}
+	return 0
 }
 
 func (x *NodeState) GetStuck() []string {
@@ -3443,7 +3459,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\x81\t\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xbe\t\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -3473,7 +3489,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x06age_ms\x18< \x01(\x04R\x05ageMs\x12\x14\n" +
 	"\x05lacks\x18F \x03(\tR\x05lacks\x122\n" +
 	"\atargets\x18P \x03(\v2\x18.gatesync.v1.TargetStateR\atargets\x12\x1b\n" +
-	"\tno_quorum\x18Z \x01(\bR\bnoQuorum\x12\x14\n" +
+	"\tno_quorum\x18Z \x01(\bR\bnoQuorum\x12\x17\n" +
+	"\x06voters\x18\xd0\x05 \x03(\tR\x06voters\x12\"\n" +
+	"\fvoters_index\x18\xd1\x05 \x01(\x04R\vvotersIndex\x12\x14\n" +
 	"\x05stuck\x18[ \x03(\tR\x05stuck\x12\x1a\n" +
 	"\bupstream\x18d \x01(\tR\bupstream\x12)\n" +
 	"\x04work\x18e \x03(\v2\x15.gatesync.v1.LongWorkR\x04work\x12\x19\n" +

@@ -1,0 +1,119 @@
+package report
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/peers"
+)
+
+const (
+	// maxStopGap is how soon after a member's last hello its port must refuse, so that this node has observed the stop.
+	maxStopGap = 5 * time.Second
+	// maxReboot is how long a node may be off and still rely on having seen that no majority was left.
+	maxReboot = 10 * time.Minute
+)
+
+// membership returns the voters as this node knows them.
+func (r *Report) membership() membership {
+	_, applied, _ := r.Log.Extent()
+	m := membership{index: applied}
+	servers, err := r.Log.Servers()
+	if err != nil { // the log is closing
+		return m
+	}
+	for _, s := range servers {
+		if s.Role == cluster.Voter {
+			m.voters = append(m.voters, string(s.ID))
+		}
+	}
+	slices.Sort(m.voters)
+	return m
+}
+
+// noMajority reports whether this node hears no leader and has seen for itself that no majority is left.
+func (r *Report) noMajority() bool {
+	if r.Log.Quorum() {
+		return false
+	}
+	e, _ := r.evidence(time.Now())
+	_, firstHand := e.judge()
+	return firstHand
+}
+
+// evidence returns what this node knows about the others, and the newest revision that any of them reports.
+func (r *Report) evidence(now time.Time) (evidence, manifest.Revision) {
+	silence, _ := r.History.Silence(now)
+	noticed := now.Add(leaderLossDelay - silence)
+	e := evidence{self: string(r.File.Node), membership: r.membership(), others: map[string]sighting{}}
+	newest := r.Log.Revision()
+	for _, m := range r.Members.Others() {
+		h, alive := r.Peers.Last(m.ID)
+		s := sighting{
+			membership: membership{h.State.GetVotersIndex(), h.State.GetVoters()}, noMajority: h.State.GetNoQuorum(), age: now.Sub(h.At),
+		}
+		if alive {
+			newest = max(newest, manifest.Revision(h.State.GetRevision()))
+		}
+		// Older versions name no voters. An observer believes them, because it calls no voter itself.
+		if r.Role.Observes() && m.Role != cluster.Follower && len(s.membership.voters) == 0 {
+			s.membership = e.membership
+		}
+		switch {
+		case alive && h.At.After(noticed) && h.State.GetLeader() != "":
+			s.contact = contactLed
+		case alive:
+			s.contact = contactLeaderless
+		case errors.Is(h.Err, syscall.ECONNREFUSED):
+			s.contact = r.refusal(m.ID, h)
+		case m.Role == cluster.Follower: // most observers are never heard
+			continue
+		}
+		e.others[string(m.ID)] = s
+	}
+	return e, newest
+}
+
+// refusal says how much a refused connection proves. After a long time without contact it proves nothing,
+// because machines that this node has never heard of may have replaced the member.
+func (r *Report) refusal(id cluster.NodeID, h peers.Heard) contact {
+	gap, before := h.RefusesSince.Sub(r.lastSeen(id, h)), r.Seen.Last
+	_, told := r.History.Silence(h.RefusesSince)
+	switch {
+	case !h.At.IsZero() && gap <= maxStopGap, r.refusedUnderLeader(h):
+		return contactStopped
+	case !told && before.NoMajority && h.RefusesSince.Sub(before.Time) <= maxReboot:
+		return contactStopped
+	case gap <= max(r.Settings().Ready.MaxLag.Std(), maxStopGap):
+		return contactRefuses
+	}
+	return contactSilent
+}
+
+// refusedUnderLeader reports whether a member had already stopped when this node last heard a leader.
+func (r *Report) refusedUnderLeader(h peers.Heard) bool {
+	now := time.Now()
+	silence, told := r.History.Silence(now)
+	return told && h.RefusesSince.Before(now.Add(-silence))
+}
+
+// aloneInPair reports whether the cluster has two members, and the other one does not answer.
+func (r *Report) aloneInPair() bool {
+	others := r.Members.Others()
+	if r.Members.Uncertain() { // the address book is newer than a log that is not read to its end
+		others = slices.DeleteFunc(r.Book.Members(), func(m cluster.Member) bool { return m.ID == r.File.Node })
+	}
+	return len(others) == 1 && !r.Peers.Alive(others[0].ID)
+}
+
+// servesInPair reports whether the settings let this node serve without the other member of a pair. An
+// operator who has written "serve" has asked for 503 while another node may commit.
+func (r *Report) servesInPair(policy string) bool {
+	explicit := r.IsSet != nil && r.IsSet("ready.without_quorum")
+	return policy == config.WithoutQuorumAlways || policy == config.WithoutQuorumServe && !explicit
+}

@@ -1,0 +1,97 @@
+package report
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/node/ready"
+)
+
+// claimTTL is how long another node's conclusion that no majority is left stays valid. It covers the way to an observer.
+const claimTTL = 8 * time.Second
+
+// contact is what this node has seen of another member.
+type contact int
+
+const (
+	contactSilent     contact = iota // it may be running, and may have a leader
+	contactRefuses                   // no daemon listens, but it may have passed its vote on before it stopped
+	contactStopped                   // no daemon listens, and this node heard it until it stopped
+	contactLeaderless                // it answers, and has no leader
+	contactLed                       // it answers, and has a leader
+)
+
+// membership is the voters as one node knew them at an index of the log.
+type membership struct {
+	index  uint64
+	voters []string // sorted; empty if they are not known
+}
+
+// sighting is the evidence about one other member.
+type sighting struct {
+	contact    contact
+	membership membership    // from its last hello
+	noMajority bool          // it has seen for itself that no majority of that membership is left
+	age        time.Duration // of its last hello
+}
+
+// evidence is all that a node knows about the majority of its cluster.
+type evidence struct {
+	self       string
+	membership membership
+	others     map[string]sighting
+}
+
+// judge says whether a majority may be committing without this node. firstHand reports whether this
+// node has seen for itself that none is left. Only that may be passed on, because nodes would otherwise
+// confirm each other for ever.
+func (e evidence) judge() (others ready.Others, firstHand bool) {
+	newest := []membership{e.membership}
+	for _, s := range e.others {
+		switch {
+		case s.contact == contactLed:
+			return ready.LeaderElsewhere, false
+		case len(s.membership.voters) == 0:
+		case s.membership.index > newest[0].index:
+			newest = []membership{s.membership}
+		case s.membership.index == newest[0].index: // a change may be uncommitted, so both count
+			newest = append(newest, s.membership)
+		}
+	}
+	firstHand = true
+	for _, m := range newest {
+		seen := e.excludesMajority(m)
+		if !seen && !e.claimed(m) {
+			return ready.MajorityPossible, false
+		}
+		firstHand = firstHand && seen
+	}
+	return ready.NoMajority, firstHand
+}
+
+// excludesMajority reports whether too few of the voters can be running with a leader.
+func (e evidence) excludesMajority(m membership) bool {
+	anySilent := slices.ContainsFunc(m.voters, func(id string) bool { return id != e.self && e.others[id].contact == contactSilent })
+	for _, s := range e.others {
+		anySilent = anySilent || s.contact == contactSilent
+	}
+	possible := 0
+	for _, id := range m.voters {
+		// A silent member may have got the vote of one that stopped unobserved.
+		if c := e.others[id].contact; id != e.self && (c == contactSilent || c == contactRefuses && anySilent) {
+			possible++
+		}
+	}
+	return len(m.voters) > 0 && possible <= len(m.voters)/2
+}
+
+// claimed reports whether another node has just seen that no majority of these voters is left.
+func (e evidence) claimed(m membership) bool {
+	for _, s := range e.others {
+		if s.contact == contactLeaderless && s.noMajority && s.age <= claimTTL &&
+			len(m.voters) > 0 && slices.Equal(s.membership.voters, m.voters) {
+			return true
+		}
+	}
+	return false
+}

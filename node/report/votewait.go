@@ -1,0 +1,75 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/node/leader"
+)
+
+const (
+	// maxVoteWait bounds how long a node that has all files stays unready because votes are about to move.
+	maxVoteWait = time.Minute
+	// reapHorizon is how soon a silent voter must lose its vote, so that waiting for it is of use.
+	reapHorizon = 45 * time.Second
+	// maxJoinToStart is how long after its join the daemon of a new node starts at the latest.
+	maxJoinToStart = time.Minute
+)
+
+// voteWait delays the first readiness of a daemon until the votes have moved, because an orchestrator
+// then stops the next machine. It never makes a node unready that was ready.
+type voteWait struct {
+	since time.Time // when the node first had no other reason to be unready
+	over  bool
+}
+
+// next returns the state of a node that has no other reason to be unready.
+func (w voteWait) next(now time.Time, due bool) voteWait {
+	if w.since.IsZero() {
+		w.since = now
+	}
+	w.over = w.over || !due || now.Sub(w.since) >= maxVoteWait
+	return w
+}
+
+// votesDue reports whether the leader will soon change the voters in a way that a starting node waits for.
+// A new node waits for any change. Another node waits for its own vote, and for the second step of a move.
+func votesDue(members []leader.Standing, p leader.Policy, self cluster.NodeID, started time.Time) bool {
+	i := slices.IndexFunc(members, func(m leader.Standing) bool { return m.ID == self })
+	if i < 0 || members[i].Role == cluster.Follower || members[i].Wish == cluster.NonVoter {
+		return false
+	}
+	voters := 0
+	for _, m := range members {
+		if m.Role == cluster.Voter {
+			voters++
+		}
+	}
+	step, due := leader.NextStep(members, p)
+	return due && (step.ID == self || voters%2 == 0 || started.Sub(time.Unix(0, members[i].Joined)) < maxJoinToStart)
+}
+
+// expectsVotes applies votesDue to the members as the leader will see them if none starts or stops.
+func (r *Report) expectsVotes() bool {
+	if r.Visit {
+		return false
+	}
+	leads, _ := r.Log.Leader()
+	var members []leader.Standing
+	for _, m := range r.Log.Members() {
+		h, alive := r.Peers.Last(m.ID)
+		m.Role = cmp.Or(m.Role, cluster.NonVoter)
+		s := leader.Standing{
+			Member: m, Alive: alive, Ready: alive && !h.State.GetVisit(), Leads: m.ID == leads, Zone: r.Peers.Zone(m.ID),
+			Stopping: h.State.GetStopping(), Leaving: alive && h.State.GetDeparting(),
+		}
+		if !alive {
+			s.Dead = r.Silences.Silence(m) + reapHorizon
+		}
+		members = append(members, s)
+	}
+	settings := r.Settings()
+	return votesDue(members, leader.Policy{Wanted: settings.Voters, Reap: settings.ReapAfter.Std()}, r.File.Node, r.Started)
+}
