@@ -97,6 +97,7 @@ func unreachable(s *checkBuilder, c Cluster, m Member) {
 		return
 	}
 	down := diagnosis.Down{Name: m.Name, Address: m.Address, Why: m.Err, Successor: m.Successor, Quorum: c.Quorum, Isolated: c.isolated()}
+	down.Briefly = m.BrieflySilent
 	s.found(m.Name, down.Finding())
 }
 

@@ -133,6 +133,8 @@ type Member struct {
 	Sights   []Sight       `json:"sights,omitempty"`
 	// Successor names another member that answers at its address, as the daemon has found.
 	Successor string `json:"successor,omitempty"`
+	// BrieflySilent is set if the daemon has heard it too recently to advise its removal.
+	BrieflySilent bool `json:"briefly_silent,omitempty"`
 }
 
 // Sight says whether a member sees, through its own tree, a file that this node

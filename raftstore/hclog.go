@@ -2,10 +2,12 @@ package raftstore
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLog passes Raft's messages to the logger. Raft's informational messages
@@ -25,7 +27,9 @@ func (l raftLog) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
 	switch level {
 	case hclog.Warn:
-		to = slog.LevelWarn
+		if !routine(msg, args) {
+			to = slog.LevelWarn
+		}
 	case hclog.Error:
 		to = slog.LevelError
 		if aboutPeer(msg, args) {
@@ -33,6 +37,28 @@ func (l raftLog) Accept(_ string, level hclog.Level, msg string, args ...any) {
 		}
 	}
 	l.to.Log(context.Background(), to, "raft: "+msg, args...)
+}
+
+// routine reports whether a warning of Raft is part of every start or join: the first election, and the
+// leader's search for the end of a shorter log.
+func routine(msg string, args []any) bool {
+	has := func(key, value string) bool {
+		for i := 0; i+1 < len(args); i += 2 {
+			if args[i] == key {
+				return fmt.Sprint(args[i+1]) == value
+			}
+		}
+		return false
+	}
+	switch msg {
+	case "appendEntries rejected, sending older logs", "no known peers, aborting election":
+		return true
+	case "failed to get previous log":
+		return has("error", raft.ErrLogNotFound.Error())
+	case "heartbeat timeout reached, starting election":
+		return has("last-leader-id", "")
+	}
+	return false
 }
 
 // aboutPeer reports whether a message is about another member or the connection to it.

@@ -144,6 +144,7 @@ func compareWithStatus(ctx context.Context, dataDir string, c *doctor.Cluster) *
 		for _, m := range s.Members {
 			if m.Name == c.Members[i].Name && m.Address == c.Members[i].Address {
 				c.Members[i].Heard, c.Members[i].Successor = m.Alive, diagnosis.Successor(s, m)
+				c.Members[i].BrieflySilent = diagnosis.BrieflySilent(m, time.Now())
 			}
 		}
 	}

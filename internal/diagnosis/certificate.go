@@ -1,10 +1,13 @@
 package diagnosis
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+
+	"github.com/gatesync/gatesync/node/status"
 )
 
 // caWarningPeriod is how long before a CA expires its replacement is advised.
@@ -71,10 +74,16 @@ func (d *diagnoser) certificates() {
 		f := Finding{
 			Code: CARotationWaits, Severity: Warning, Title: "the replacement of the CA waits for " + strings.Join(r.Dead, ", "),
 			Command: StartDaemon, On: r.Dead[0],
-			Advice: lines(withoutService, "Only if a node is gone for good, run `gatesync remove` for it."),
+			Advice: withoutService,
+		}
+		gone := func(m status.MemberStatus) bool { return slices.Contains(r.Dead, m.Name) && !BrieflySilent(m, d.now) }
+		if d.status.Quorum && slices.ContainsFunc(d.status.Members, gone) {
+			f.Advice = lines(f.Advice, "Only if a node is gone for good, run `gatesync remove` for it.")
 		}
 		if r.Step == "renew" {
 			f.Detail = "The old CA stays trusted until every node has a certificate of the new one."
+		}
+		if r.Step == "renew" && d.status.Quorum {
 			f.Advice += " `gatesync rotate-ca --finish` stops waiting. The node must then come back with `gatesync join … --again`."
 		}
 		d.add(f)

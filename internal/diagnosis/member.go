@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +21,11 @@ func (d *diagnoser) members() {
 	var clocks Clocks
 	for _, m := range s.Members {
 		if !m.Alive {
-			d.add(d.down(m).Finding())
+			f := d.down(m).Finding()
+			if len(s.Members) == 2 && !m.Witness && s.Node.Role != "witness" {
+				f.Detail = lines(f.Detail, "If only the link is cut, both gateways serve, and their files may differ until it is back.")
+			}
+			d.add(f)
 			continue
 		}
 		d.missingContent(m)
@@ -98,11 +103,19 @@ func (d *diagnoser) missingContent(m status.MemberStatus) {
 
 func (d *diagnoser) down(m status.MemberStatus) Down {
 	down := Down{Name: m.Name, Address: m.Address, Why: m.Error, Quorum: d.status.Quorum, Successor: Successor(d.status, m)}
+	down.Briefly = BrieflySilent(m, d.now)
 	down.Seen = "It has not been seen since this daemon started."
 	if m.LastSeen != nil {
 		down.Seen = "It was last seen " + text.Span(d.now.Sub(*m.LastSeen)) + " ago."
 	}
 	return down
+}
+
+// BrieflySilent reports whether a member has been silent for less than a minute. It may only be frozen or
+// restarting, so no finding advises its removal.
+func BrieflySilent(m status.MemberStatus, now time.Time) bool {
+	since := cmp.Or(m.LastSeen, m.DeadSince)
+	return since != nil && now.Sub(*since) < time.Minute
 }
 
 // Successor names the member that answers at the address of a silent one, or returns "". The
@@ -126,6 +139,7 @@ type Down struct {
 	Why           string // the error of the last attempt
 	Successor     string // the member that answers at its address
 	Quorum        bool   // without one, no member can be removed
+	Briefly       bool   // see BrieflySilent
 	Isolated      bool   // none of several other members answers
 }
 
@@ -146,7 +160,7 @@ func (m Down) Finding() Finding {
 	switch {
 	case m.Isolated:
 		f.Advice = "No other member answers, so check the network of this machine, too. " + newAddresses
-	case m.Quorum:
+	case m.Quorum && !m.Briefly:
 		f.Advice += " Only if the node is gone for good, run " + remove + "."
 	}
 	f.Advice = lines(withoutService, f.Advice)

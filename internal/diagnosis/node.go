@@ -151,7 +151,7 @@ func (d *diagnoser) cluster() {
 		return m.Role == string(cluster.NonVoter) && m.Chosen == "" // the leader gives it a vote by itself
 	})
 	if s.Node.Role != RoleRemoved && (len(s.Members) == 2 || s.Voters == 2 && !joining) {
-		d.add(twoVoters())
+		d.add(twoVoters(s.Quorum))
 	}
 	for _, c := range s.Carriers {
 		d.share(c)

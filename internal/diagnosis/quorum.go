@@ -99,6 +99,9 @@ func (v Voters) noQuorum() Finding {
 		Code: NoQuorum, Severity: Problem, Title: "no quorum: nothing can be committed",
 		Detail: fmt.Sprintf("%s, and %d are needed. %s", v.count(), v.needed(), stillServing), Command: RunDoctor,
 	}
+	if v.Total == 1 {
+		f.Detail = "The only voter does not answer. " + stillServing
+	}
 	if len(v.Down) > 0 {
 		f.Command, f.On = StartDaemon, v.Down[0]
 		f.Advice = lines(withoutService, "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+".")
@@ -133,7 +136,7 @@ func (v Voters) unblock() string {
 func (v Voters) Redundancy() (Finding, bool) {
 	switch {
 	case v.Total == 2:
-		return twoVoters(), true
+		return twoVoters(v.Majority()), true
 	case !v.Majority() && v.Blocked && len(v.Down) > 0:
 		return v.unreachable(), true
 	case !v.Majority():
@@ -162,12 +165,16 @@ func Alone() Finding {
 	}
 }
 
-func twoVoters() Finding {
-	return Finding{
+func twoVoters(quorum bool) Finding {
+	f := Finding{
 		Code: TwoVoters, Severity: Warning, Title: "two nodes tolerate no failure",
 		Detail:  "A cluster needs three voters to keep committing when one fails.",
 		Command: "gatesync token", Advice: "Add a third gateway, or a witness with `gatesync join … --witness`.",
 	}
+	if !quorum { // no node can join
+		f.Command, f.Advice = "", "Add a third gateway or a witness when the cluster commits again."
+	}
+	return f
 }
 
 // port returns the port of an address.

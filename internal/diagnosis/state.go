@@ -126,3 +126,10 @@ func TreeState(s status.Status, findings []Finding, t status.TreeStatus) State {
 	}
 	return State{Label: Current}
 }
+
+// LastReadyGateway reports whether this node is a ready gateway, and knows no other one.
+func LastReadyGateway(s status.Status) bool {
+	return s.Ready && len(s.Trees) > 0 && !slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool {
+		return m.ID != s.Node.ID && m.Alive && m.Unready == "" && !m.Witness && m.Role != "witness"
+	})
+}

@@ -61,7 +61,7 @@ func newCallTable() callTable {
 		pb.Local_RotateCA_FullMethodName:                {action: typed(rotateCAAction)},
 		pb.Local_Token_FullMethodName:                   {action: named("token")},
 		pb.Local_RevokeToken_FullMethodName:             {action: named("token revoke")},
-		pb.Local_SetSecret_FullMethodName:               {action: named("secret rotate")},
+		pb.Local_SetSecret_FullMethodName:               {action: typed(setSecretAction)},
 		pb.Local_RevokeSecret_FullMethodName:            {action: named("secret revoke")},
 		pb.Local_AddTarget_FullMethodName:               {action: typed(addTargetAction)},
 		pb.Local_RemoveTarget_FullMethodName:            {action: typed(removeTargetAction)},
@@ -94,6 +94,11 @@ func typed[R proto.Message, T string | []string](fn func(R) T) func(proto.Messag
 // named describes all requests of a call with the same words.
 func named(command string) func(proto.Message) []string {
 	return func(proto.Message) []string { return []string{command} }
+}
+
+// setSecretAction leaves out the offer that `up` makes at each start, because that never replaces a secret.
+func setSecretAction(r *pb.PutSecret) []string {
+	return []string{when(!r.GetOnlyFirst(), "secret rotate")}
 }
 
 func contentRefusal(r *pb.ContentRequest) string {

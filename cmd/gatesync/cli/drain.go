@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
@@ -24,7 +26,7 @@ func (a *app) drainCmd() *cobra.Command {
 		Short: "Take a gateway out of the load balancer, then stop the daemon",
 		Long: `Make /readyz return 503, so that load balancers send no new requests to this
 gateway. After the time given by --for, the daemon stops as on SIGTERM. The command
-returns when the daemon has stopped.
+returns when the daemon has stopped. It warns first if no other gateway is ready.
 
 With --stay the daemon keeps running and replicating, for example while you replace
 the gateway. Use --undo or restart the daemon to end the drain. Interrupting the
@@ -53,11 +55,31 @@ needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
 			return usage(cmd, errors.New("--all needs --stay or --undo, because it would stop every daemon; stop one at a time with --node"))
 		}
 		req := &pb.DrainRequest{ForNs: int64(delay), Stay: stay, Undo: undo}
+		if on.all && stay {
+			fmt.Fprintln(a.Stderr, "warning: this drains the last ready gateway, too. "+noneReady)
+		}
 		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			if !undo && !on.all {
+				a.warnOfLastGateway(ctx, c)
+			}
 			return a.drain(ctx, c, req)
 		})
 	}
 	return cmd
+}
+
+const noneReady = "A load balancer without a fallback then has no gateway."
+
+// drainStatusTimeout bounds the look at the other gateways, so that a node in trouble can still be drained.
+const drainStatusTimeout = 5 * time.Second
+
+// warnOfLastGateway warns if no gateway is ready after the drain of this one.
+func (a *app) warnOfLastGateway(ctx context.Context, c pb.LocalClient) {
+	ctx, cancel := context.WithTimeout(ctx, drainStatusTimeout)
+	defer cancel()
+	if s, err := client.Status(ctx, c); err == nil && diagnosis.LastReadyGateway(s) { // the drain itself reports an unreachable node
+		fmt.Fprintf(a.Stderr, "warning: %s is the last ready gateway. %s\n", s.Node.Name, noneReady)
+	}
 }
 
 // drain begins or ends the drain of one node, and prints the result.
