@@ -2,8 +2,11 @@ package integration
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,15 +58,17 @@ func TestPromise_Unattended_Churn(t *testing.T) {
 	for _, n := range slices.Backward(first) {
 		f.up(n)
 	}
-	f.settle()
+	for _, n := range first {
+		f.awaitReadyz(n)
+	}
 
 	stopWriter := f.startWriter()
 	rng := rand.New(rand.NewPCG(1, 2))
 	successors := []successor{emptyDisk, newMachine, keptDisk}
 	for round := range size(10, 100) {
 		f.replace(rng.IntN(3), round%2 == 1, successors[round%3])
-		f.settle()
 	}
+	f.settle()
 	acknowledged := stopWriter()
 	if len(acknowledged) < 10 {
 		t.Fatalf("only %d writes were acknowledged", len(acknowledged))
@@ -89,7 +94,7 @@ func (f *churnFleet) up(n *node) {
 	n.daemon = daemontest.Start(f.T, n.command(append(args, f.c.joinFlags(n)...)...), n.logFile())
 }
 
-// replace ends one machine and starts its successor.
+// replace ends one machine and starts its successor. It waits only for /readyz.
 func (f *churnFleet) replace(index int, killed bool, next successor) {
 	living := slices.Clone(*f.living.Load())
 	n := living[index]
@@ -111,6 +116,31 @@ func (f *churnFleet) replace(index int, killed bool, next successor) {
 		f.living.Store(&living)
 	}
 	f.up(living[index])
+	f.awaitReadyz(living[index])
+}
+
+// awaitReadyz waits for a machine as an orchestrator does.
+func (f *churnFleet) awaitReadyz(n *node) {
+	f.Helper()
+	client := http.Client{Timeout: 10 * time.Second}
+	eventually(f.T, churnTimeout, n.name+" answers 200", func() error {
+		if state := n.daemon.State(); state != nil {
+			f.Fatalf("%s has ended: %v", n.name, state)
+		}
+		res, err := client.Get("http://" + n.http + "/readyz")
+		if err != nil {
+			return err
+		}
+		defer res.Body.Close()
+		why, err := io.ReadAll(res.Body)
+		if err == nil && res.StatusCode != http.StatusOK {
+			err = errors.New(string(why))
+		}
+		return err
+	})
+	if err := f.checkMember(n); err != nil {
+		f.Logf("the next machine ends although %v", err)
+	}
 }
 
 // settle waits until all three machines are ready and vote, and the cluster survives the next failure.

@@ -59,7 +59,12 @@ func TestDrain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
-	n.must("drain", "--stay")
+	if err := n.ready(c.read(n), c); err != nil {
+		t.Error(err)
+	}
+	if out := n.ask("drain", "--stay"); out.code != 0 || !strings.Contains(out.stderr, "last ready gateway") {
+		t.Errorf("%+v", out)
+	}
 	n.unready("drained")
 	n.must("drain", "--undo")
 	if err := n.ready(c.read(n), c); err != nil {

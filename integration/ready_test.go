@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -187,4 +188,77 @@ func TestPromise_Truth_WaitNamesWhatIsHeld(t *testing.T) {
 	remove(t, first.tree, "late.xml")
 	c.waitTree(time.Minute, want)
 	first.waits()
+}
+
+// The non-voter of a pair serves without the voter, unless an operator has chosen otherwise.
+func TestSurvivorOfAPairIsReady(t *testing.T) {
+	t.Parallel()
+	h := newHosts(t)
+	c := emptyCluster(t)
+	c.undo = append(c.undo, h.close)
+	c.place = func(n *node) { h.add(n); n.vars = append(n.vars, "GATESYNC_READY_MAX_LAG=5s") }
+	c.boot(1)
+	voter, survivor := c.nodes[0], c.join("--cluster-wins")
+	write(t, voter.tree, "a.xml", "a")
+	want := c.waitEqual(time.Minute)
+	serves := func() {
+		t.Helper()
+		if err := survivor.ready(want, c); err != nil {
+			t.Error(err)
+		}
+	}
+	serves()
+	h.cut(c.host(voter))
+	survivor.staysReady(8 * time.Second)
+	for _, n := range c.nodes {
+		if out := n.ask("status").stdout; !strings.Contains(out, "may differ") || strings.Contains(out, "gatesync remove") {
+			t.Errorf("%s says:\n%s", n.name, out)
+		}
+	}
+	survivor.kill()
+	survivor.launch()
+	serves()
+	for policy, reason := range map[string]string{"serve": "a majority may be working", "drain": "ready.without_quorum is drain"} {
+		survivor.must("config", "set", "ready.without_quorum", policy)
+		survivor.kill()
+		survivor.launch()
+		survivor.unready(reason)
+	}
+}
+
+// A node that saw the majority stop is ready after its own restart. A node that was away cannot know who votes now.
+func TestReadyNeedsToKnowTheVoters(t *testing.T) {
+	t.Parallel()
+	c := emptyCluster(t)
+	c.place = func(n *node) { n.vars = append(n.vars, shortLag) }
+	c.boot(3)
+	away, last := c.nodes[0], c.nodes[2]
+	write(t, away.tree, "a.xml", "a")
+	want := c.waitEqual(time.Minute)
+	if err := last.ready(want, c); err != nil {
+		t.Error(err)
+	}
+	away.kill()
+	c.nodes[1].kill()
+	last.staysReady(8 * time.Second)
+	last.term()
+	last.launch()
+	if err := last.ready(want, c); err != nil {
+		t.Error(err)
+	}
+	last.kill()
+	away.launch()
+	away.unready("a majority may be working")
+}
+
+func TestHealthyJoinsLogNoWarnings(t *testing.T) {
+	t.Parallel()
+	for _, n := range newCluster(t, 3).nodes {
+		for line := range strings.Lines(n.logTail(1000)) {
+			// A busy machine may cause other warnings.
+			if strings.Contains(line, "level=WARN") && regexp.MustCompile(`older logs|previous log|last-leader-id=""`).MatchString(line) {
+				t.Errorf("%s: %s", n.name, line)
+			}
+		}
+	}
 }

@@ -97,7 +97,7 @@ func (f Facts) Reasons() (why []string) {
 	}
 	for _, t := range f.Trees {
 		if f.AloneInPair && (t.Reached || !f.Told) {
-			t.Lacks = false // no node is left that could send the rest
+			t.Lacks, t.Starting = false, false // both would last until the other node returns
 		}
 		if reason := t.reason(f.limit(), f.Limit); reason != "" {
 			say("tree %s %s", t.Name, reason)
