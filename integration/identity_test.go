@@ -39,7 +39,7 @@ func (n *node) wantRefused(words string, args ...string) {
 }
 
 // A copy of a data directory is started while the original runs, and after it has ended. An
-// old copy also replaces the original. The cluster must accept none of them.
+// old copy is refused at any other address than the original's.
 func TestPromise_Order_CopiedDataDirectory(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -84,7 +84,7 @@ func TestPromise_Order_CopiedDataDirectory(t *testing.T) {
 	}
 	write(t, a.tree, "c.xml", "meanwhile\n")
 	eventually(t, 30*time.Second, "the others go on", func() error { return checkFile(c.nodes[2].tree, "c.xml", "meanwhile\n") })
-	b.wantRefused("older state")
+	b.wantRefused("older state", flags...)
 
 	// The remedy in the error works.
 	a.must("remove", b.name)

@@ -51,6 +51,7 @@ func (n *membership) start(s *stages) {
 	s.run("silences", time.Second, n.silences.Run)
 	s.run("return", time.Second, n.returner().Run).flushes()
 	s.run("divergence", time.Second, n.divergence.Run).flushes()
+	s.run("lineage", time.Second, n.guardLineage).flushes()
 	s.run("following", time.Second, n.following.Run).flushes()
 	s.run("seen", time.Second, func(ctx context.Context) error { return n.seen.Run(ctx, n.report.SeenNow) }).flushes() // it writes a last file
 	if len(n.cfg.Seeds) > 0 {
@@ -70,6 +71,9 @@ func (n *membership) start(s *stages) {
 	if n.opts.Credential != nil {
 		s.run("rejoin", time.Second, n.rejoin).flushes()
 	}
+	s.run("list", time.Second, func(ctx context.Context) error {
+		return n.listCheck.Run(ctx, peers.OutsiderSearch{Addresses: n.listedSeeds(), Dial: n.server, Peers: n.peers})
+	})
 	s.run("other clusters", time.Second, (&peers.OutsiderSearch{
 		Addresses: slices.Concat(n.cfg.Seeds, n.file.FormerAddresses), Dial: n.server, Peers: n.peers,
 	}).Run)

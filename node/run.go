@@ -75,6 +75,9 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 		if !rejoins(err) || ctx.Err() != nil {
 			return err
 		}
+		if err := keepIntactHistory(ctx, cfg, err); err != nil {
+			loggerOf(o).Warn("cannot continue with the intact history yet", "err", err)
+		}
 		completeRejoin(ctx, cfg, o, err)
 		if o.Settings != nil { // they may have changed meanwhile
 			if now, _, err := o.Settings(); err == nil {
@@ -86,6 +89,9 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 
 // rejoins reports whether the node has stopped to give up its log and get the cluster's.
 func rejoins(err error) bool {
+	if wentBack(err) {
+		return true
+	}
 	var yield *halt.YieldError
 	var rebuild *halt.RebuildError
 	var admitted *admittedError

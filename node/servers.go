@@ -94,7 +94,7 @@ func (n *servers) fillReport() {
 		Push: n.push, Share: n.share, Upkeep: n.upkeep, MemoryTrouble: n.memory.Trouble, Drained: n.drain.Drained,
 		IsSet:    n.settings.isSet,
 		Gateways: n.gateways(), Divergence: n.divergence, Deletions: n.deletions,
-		OtherClusters: &n.otherClusters, RejoinRefusal: &n.rejoinRefusal,
+		OtherClusters: &n.otherClusters, ListCheck: &n.listCheck, RejoinRefusal: &n.rejoinRefusal,
 		Silences: n.silences, Departing: n.leaving.Departing, Standby: n.supervisors.Standby, Movers: n.movers(),
 	}
 }

@@ -47,6 +47,8 @@ type storage struct {
 	seen          *peers.Seen
 	members       *members.Members
 	otherClusters peers.OtherClusters
+	listCheck     peers.ListCheck
+	lineage       lateLineage
 	instances     *transport.Instances
 	server        *transport.Server
 	began         raftstore.Peeked // what the log on disk said at the start
@@ -103,6 +105,7 @@ func (n *storage) open() (err error) {
 	if err := n.announceAddress(); err != nil {
 		return err
 	}
+	n.openLineage(instance)
 	if n.presence, err = n.dir.Watch(n.lock, n.cfg.Name); err != nil {
 		return err
 	}
@@ -214,11 +217,11 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 	n.instances = transport.NewInstances(n.file.Node, instance, n.seen.Runs(), n.seen.SaveSoon)
 	n.server, err = transport.Listen(transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
-		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.members.Is, Lookup: n.members.Lookup, Log: n.logger,
+		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: machine.MaxFormat, Active: n.format.Active, Outdated: n.format.Outdated},
-		Instance: instance, Instances: n.instances, Refused: n.life.Refused, Proof: n.life.Proof, Outsider: n.otherClusters.Met,
-		MemoryBudget: n.memory.budget.budget,
-		Arrived:      func() { n.log.Redial() }, // the log is open before the server runs
+		Instance: instance, Instances: n.instances, Refused: n.refused, Proof: n.life.Proof, Outsider: n.otherClusters.Met,
+		MemoryBudget: n.memory.budget.budget, History: &n.lineage,
+		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	})
 	if err != nil {
 		return err
@@ -246,7 +249,8 @@ func (n *storage) openLog() (err error) {
 	n.log, err = raftstore.Open(raftstore.Config{
 		Dir: n.dir.Raft(), ID: n.file.Node, Stream: n.server.Raft(), Log: n.logger,
 		Forward: n.forward, Tuning: n.opts.Tuning, Reserve: logReserve(n.cfg), Loops: &n.loops,
-		FirstSequence: n.file.CurrentIncarnation().Number() << 40, KnownRevision: n.treesRevision,
+		// Each start has its own range, because a restored log has forgotten which sequences were used.
+		FirstSequence: n.file.CurrentIncarnation().Number()<<40 + n.file.Starts<<32, KnownRevision: n.treesRevision,
 		KeepContent: func(files [][]byte) error { return n.blobs.PutDurable(files) }, // no changeset arrives before Run
 	})
 	if err != nil {

@@ -23,6 +23,8 @@ type divergenceReason struct {
 	Why string `json:"why"`
 	// Shared bounds the entries that the leader can have in common with this log; 0: unknown.
 	Shared uint64 `json:"shared,omitempty"`
+	// Floor replaces the end of this log as the vote floor, because the log has another history.
+	Floor *position `json:"floor,omitempty"`
 }
 
 // divergence records whether the state of a Store differs from the cluster's. Safe for concurrent

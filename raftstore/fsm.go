@@ -31,6 +31,9 @@ type fsm struct {
 	// replaced is called when a snapshot contradicts the state that it replaces. It may be nil.
 	replaced func(snapshot uint64, revision manifest.Revision)
 
+	voters        []string      // of the last configuration since the start
+	votersChanged atomic.Uint64 // index of the newest entry that is known to have changed them
+
 	checkpoints checkpoints
 	lastMembers atomic.Pointer[memberList]
 }
@@ -90,6 +93,10 @@ func (f *fsm) configure(index uint64, c raft.Configuration) {
 			voters = append(voters, string(s.ID))
 		}
 	}
+	if f.voters != nil && !slices.Equal(f.voters, voters) {
+		f.votersChanged.Store(index)
+	}
+	f.voters = slices.Clone(voters)
 	f.machine.SetVoters(voters)
 	f.reached(index, false)
 }

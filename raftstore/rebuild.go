@@ -145,6 +145,9 @@ func voteFloorAfter(old *disk, dir string) (position, error) {
 		floor = *earlier
 	}
 	v, err := readValue[divergenceReason](old, divergedKey)
+	if v != nil && v.Floor != nil {
+		return *v.Floor, err
+	}
 	if v != nil && v.Shared > 0 {
 		floor.Index = min(floor.Index, v.Shared)
 	}

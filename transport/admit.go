@@ -21,6 +21,8 @@ type incomingConn struct {
 	protocol string
 	is       Instance
 	proof    string
+	note     string // the caller's, see History
+	answer   string // this node's note
 }
 
 // admit does the handshake of one connection and passes the connection to its
@@ -65,7 +67,13 @@ func (s *Server) admit(raw net.Conn) {
 // shake does the handshake.
 func (s *Server) shake(ctx context.Context, raw net.Conn) (*incomingConn, error) {
 	in := &incomingConn{raw: raw}
-	c := tls.Server(raw, serverConfig(s.cfg.Identity.now.Load(), &in.is, &in.proof))
+	conf := serverConfig(s.cfg.Identity.now.Load(), &in.is, &in.proof)
+	choose := conf.GetConfigForClient
+	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		in.note = parseNote(hello.SupportedProtos)
+		return choose(hello)
+	}
+	c := tls.Server(raw, conf)
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
@@ -94,10 +102,19 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	// as it likes.
 	m := s.cfg.Identity.now.Load()
 	if v, err = s.judge(in.peerConn, in.raw.RemoteAddr().String(), m, in.presented); v != verdictOK {
+		if v == verdictNotMember && in.peer != "" { // this node's log may have lost the caller's admission
+			if err := s.sameHistory(in); err != nil {
+				return verdictHistory, "", err
+			}
+			in.answer = ""
+		}
 		if v == verdictNotMember && in.is.Start > 0 { // commands that run once name no start
 			s.dialer().noteOutsider(in.peer, hostOf(in.raw), in.is)
 		}
 		return v, "", err
+	}
+	if err := s.sameHistory(in); err != nil {
+		return verdictHistory, "", err
 	}
 	v, other = s.judgeRun(in.peerConn, in.is, in.raw, slices.Concat(in.chain[1:], m.roots), in.proof)
 	return v, other, nil
@@ -107,6 +124,7 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 // continues.
 func (s *Server) greet(in *incomingConn, v verdict, other string, why error) bool {
 	g := greeting{Verdict: v, Clock: s.cfg.Now().UnixNano(), Cluster: s.cfg.ClusterID, Node: s.cfg.Self, Instance: s.cfg.Instance, Other: other, Proof: s.cfg.Proof()}
+	g.Note = in.answer
 	s.cfg.Formats.tell(&g)
 	err := writeGreeting(in.Conn, g)
 	if err == nil && v == verdictOK {

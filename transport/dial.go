@@ -37,6 +37,7 @@ type dialer struct {
 	instances *Instances                                        // may be nil
 	refused   func(error)                                       // told what a member says of this very node; may be nil
 	outsider  func(cluster.NodeID, string, cluster.Incarnation) // see Config.Outsider
+	history   History                                           // may be nil
 }
 
 // dial connects to an address and identifies the node there. If want is set, any
@@ -47,7 +48,7 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	var peer cluster.NodeID
 	var chain []*x509.Certificate
 	conf := clientConfig(proto)
-	conf.NextProtos = introduction(proto, d.self, d.proof)
+	conf.NextProtos = append(introduction(proto, d.self, d.proof), d.noteFor(want)...)
 	conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.cert, nil }
 	conf.VerifyConnection = func(cs tls.ConnectionState) (err error) {
 		if cs.NegotiatedProtocol != proto {
@@ -69,6 +70,10 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 		}
 		_ = c.Close()
 		return nil, g, err
+	}
+	if want == "" && g.Note != "" && d.noteFor(peer) != nil { // the note depends on the member, which is known only now
+		_ = c.Close()
+		return d.dial(ctx, addr, proto, peer)
 	}
 	if peer == "" {
 		peer = g.Node // own PKI without a lookup: the name is believed
@@ -126,6 +131,9 @@ func (d dialer) judge(addr string, m *keyMaterial, chain []*x509.Certificate, g 
 // sameLife checks that both ends belong to one incarnation of the cluster, and
 // that each is the only run of its node. cas may have signed another incarnation.
 func (d dialer) sameLife(addr string, peer cluster.NodeID, g greeting, cas []*x509.Certificate) error {
+	if err := d.sameHistory(peer, g); err != nil {
+		return err
+	}
 	var err error
 	ours, theirs := d.self.incarnation(), g.Instance.incarnation()
 	switch {
@@ -164,6 +172,8 @@ func verdictError(addr string, g greeting) error {
 	switch g.Verdict {
 	case verdictOK:
 		return nil
+	case verdictHistory:
+		return fmt.Errorf("%s was restored from an older state, and rejoins by itself", addr)
 	case verdictBusy:
 		return &BusyError{Addr: addr}
 	}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -24,6 +25,7 @@ const (
 	verdictTwin         verdict = "twin"          // another run of the caller's data directory is alive
 	verdictPast         verdict = "past"          // another run of it was here afterwards
 	verdictWentBack     verdict = "went-back"     // the caller's log is shorter than it once reported
+	verdictHistory      verdict = "history"       // the log of one end went back
 	verdictWait         verdict = "wait"          // the server still checks whether another run is alive
 )
 
@@ -44,6 +46,8 @@ type greeting struct {
 	Other    string   `json:"other,omitempty"`
 	// Proof that the server's incarnation exists, see incarnation.go.
 	Proof string `json:"proof,omitempty"`
+	// Note is about the server's log, see History.
+	Note string `json:"note,omitempty"`
 }
 
 const maxGreeting = 1024
@@ -78,3 +82,13 @@ func readGreeting(r io.Reader) (greeting, error) {
 }
 
 func (g greeting) clock() time.Time { return time.Unix(0, g.Clock) }
+
+// ClusterAt returns the id of the cluster that the member at an address names. Nothing proves it.
+func ClusterAt(ctx context.Context, addr string) (string, error) {
+	c, g, err := shake(ctx, standbyTimeout, addr, "", clientConfig(protoJoin))
+	if err != nil {
+		return "", err
+	}
+	_ = c.Close() // the answer is complete
+	return g.Cluster, nil
+}

@@ -59,7 +59,9 @@ type Config struct {
 	// Outsider is called after a handshake, in either direction, in which a node with this cluster's
 	// id and another incarnation was refused as no member. It may be nil and must not block.
 	Outsider func(id cluster.NodeID, addr string, in cluster.Incarnation)
-	Log      *slog.Logger // nil: silent
+	// History compares the logs of both ends in each handshake. It may be nil.
+	History History
+	Log     *slog.Logger // nil: silent
 	// Now is the clock that certificates are judged by; nil: the system's.
 	Now func() time.Time
 	// MemoryBudget is how many bytes this process may use; 0: any amount. It sizes the windows of members.

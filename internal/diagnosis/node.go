@@ -26,6 +26,9 @@ func (d *diagnoser) node() {
 	if len(s.OtherClusters) > 0 {
 		d.add(twoClusters(s.OtherClusters))
 	}
+	if len(s.ForeignClusters) > 0 {
+		d.add(splitList(s.ForeignClusters))
+	}
 	d.divergence("", s.Diverged)
 	if s.DoubtedLife != "" {
 		d.add(Finding{

@@ -154,6 +154,9 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 			members = append(members, s.address)
 		}
 	}
+	if members, waitsFor = m.ofOneCluster(ctx, seats, members); waitsFor != "" {
+		return res, waitsFor, nil
+	}
 	o := m.Join
 	o.Token = token
 	switch canJoin := token != "" || !o.Secret.IsZero(); {

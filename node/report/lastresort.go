@@ -44,6 +44,9 @@ func (r *Report) judge(answers []treeAnswer) verdict {
 		v.unready, v.despite = nil, v.unready
 		r.lastResort.votes.over = true
 	}
+	if r.emptyBesideAnother() {
+		v.unready = append(v.unready, "this cluster has no files, and its list of addresses also leads to another cluster")
+	}
 	return v
 }
 

@@ -2,6 +2,7 @@ package report
 
 import (
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -30,4 +31,24 @@ func (r *Report) rejoinRefusal() string {
 		return cluster.PlainText(*why, maxRefusalText)
 	}
 	return ""
+}
+
+// emptyBesideAnother reports whether this cluster has no files while its list also leads to another cluster.
+func (r *Report) emptyBesideAnother() bool {
+	if len(r.ListCheck.Foreign()) == 0 {
+		return false
+	}
+	for _, t := range r.Log.Trees() {
+		empty := true
+		if view, known := r.Log.View(t.Name); known {
+			view.Manifest.All(func(_ manifest.Path, n manifest.Node) bool {
+				empty = !n.Entry.HasContent()
+				return empty
+			})
+		}
+		if !empty {
+			return false
+		}
+	}
+	return true
 }

@@ -56,6 +56,7 @@ type Report struct {
 	Feeder     *observer.Feeder
 	Receiver   *observer.Receiver
 
+	ListCheck     *peers.ListCheck        // may be nil
 	OtherClusters *peers.OtherClusters    // may be nil
 	RejoinRefusal *atomic.Pointer[string] // may be nil
 

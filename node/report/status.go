@@ -53,6 +53,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 		Carriers: r.carriers(), DoubtedLife: r.Life.Doubted(), HTTP: r.HTTP,
 	}
 	s.MemoryTrouble = r.MemoryTrouble()
+	s.ForeignClusters = r.ListCheck.Foreign()
 	s.OtherClusters, s.RejoinRefusal = r.otherClusters(), r.rejoinRefusal()
 	s.Blobs.Dropped, s.Blobs.DroppedBytes = r.Blobs.Dropped.Count()
 	answers := r.askTrees(ctx)

@@ -24,6 +24,8 @@ type Status struct {
 	CaughtUp    bool   `json:"caught_up"`
 	// OtherClusters has the nodes of other clusters with the same id that this node has met recently.
 	OtherClusters []Outsider `json:"other_clusters,omitempty"`
+	// ForeignClusters has the ids of other clusters that answer at this node's seeds, by address.
+	ForeignClusters map[string]string `json:"foreign_clusters,omitempty"`
 	// RejoinRefusal says why a removed node could not join again with its token or secret.
 	RejoinRefusal string `json:"rejoin_refusal,omitempty"`
 	// Ready reports whether the gateway should get traffic, as /readyz does. Unready has

@@ -71,6 +71,7 @@ var level = map[string]int{
 	"node/status":         7,
 	"internal/diagnosis":  8,
 	"internal/browse":     8,
+	"internal/lineage":    8,
 	"node/halt":           8,
 	"node/offline":        10,
 	"node/api":            11,

@@ -32,7 +32,8 @@ Without HOST:PORT this creates a new cluster. With HOST:PORT and a token it join
 that member's cluster. It waits for members and DNS names that are not there yet, and
 answers /healthz meanwhile. Once the node exists, the settings count: the command
 names the setup flags that differ from them, and uses HOST:PORT only to find members.
-So you can always start the node with the same command.
+So you can always start the node with the same command. If both the list and the
+secret are new to its cluster, the node is taken for a clone and does not start.
 
 With --gateway it sets up an installed WSO2 API Manager, nginx, HAProxy or Tomcat. It
 finds the trees, their preset and owner, and the hooks, prints them, and writes them
@@ -98,6 +99,9 @@ the file. The others wait for that file, and all keep its token valid.`,
 		case errors.As(err, &lost) && !f.service:
 			err = nil // the daemon joins again if it can, and otherwise reports the loss
 		case err == nil:
+			if err := a.resume(cmd.Context(), &f); err != nil {
+				return err
+			}
 			a.printDifferences(cmd, &f)
 			if badSecret != nil {
 				a.warnOfSecret(badSecret)
@@ -166,6 +170,15 @@ func (f *upFlags) credential() (node.Credential, error) {
 	}
 	c.Token = token
 	return c, nil
+}
+
+// resume compares the list and the secret with those of the existing node.
+func (a *app) resume(ctx context.Context, f *upFlags) error {
+	cfg, err := a.load(nil)
+	if err != nil {
+		return nil // the start of the daemon reports bad settings
+	}
+	return up.Resume(ctx, up.Options{Config: cfg, Members: f.members, Join: offline.JoinOptions{Secret: f.secret}, Progress: a.Stderr})
 }
 
 // makeNode creates the node of an empty data directory.

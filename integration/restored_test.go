@@ -1,0 +1,86 @@
+package integration
+
+import (
+	"testing"
+	"time"
+)
+
+// One machine is restored from a disk snapshot and gets an edit. No person acts.
+func TestPromise_NoLoss_RestoredMachine(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		nodes    int
+		witness  bool
+		early    bool                        // the snapshot is older than the other member
+		follower bool                        // the restored node did not lead
+		stop     func(restored, other *node) // nil: the others keep running
+	}{
+		"voter of two":       {nodes: 2},
+		"non-voter of two":   {nodes: 2, follower: true},
+		"both crashed":       {nodes: 2, stop: func(restored, other *node) { other.kill(); restored.kill() }},
+		"voter stops first":  {nodes: 2, stop: func(restored, other *node) { restored.term(); other.term() }},
+		"two with a witness": {nodes: 2, witness: true},
+		"before the join":    {nodes: 2, early: true},
+		"three":              {nodes: 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 1)
+			var disks diskSnapshot
+			if tc.early {
+				c.nodes[0].waitNewestFormat()
+				c.nodes[0].waits()
+				disks = c.nodes[0].snapshotDisks()
+			}
+			for range tc.nodes - 1 {
+				c.join()
+			}
+			restored, other := c.nodes[0], c.nodes[1]
+			if tc.follower {
+				restored, other = other, restored
+			}
+			if tc.witness {
+				witness := c.add()
+				witness.tree = ""
+				c.admit(witness)
+			}
+			if len(c.nodes) == 3 {
+				c.waitVoters(3)
+			}
+			write(t, restored.tree, "orders.xml", "monday")
+			c.waitEqual(time.Minute)
+			if !tc.early {
+				disks = restored.snapshotDisks()
+			}
+			if tc.nodes == 3 || tc.follower { // the snapshot also lacks a start, with its proposal numbers
+				restored.kill()
+				restored.start()
+			}
+			write(t, restored.tree, "orders.xml", "tuesday")
+			c.waitEqual(time.Minute)
+			restored.waits()
+			if tc.stop != nil {
+				tc.stop(restored, other)
+			}
+			disks.restore()
+			write(t, restored.tree, "own.xml", "own")
+			restored.launch()
+			if tc.stop != nil { // its counters pass those of the intact log
+				restored.answers()
+				for range 8 {
+					restored.mustWithLeader("token")
+				}
+				restored.kill()
+				restored.start()
+				other.launch()
+			}
+			eventually(t, time.Minute, "the intact history wins", func() error { return checkFile(restored.tree, "orders.xml", "tuesday") })
+			c.waitEqual(time.Minute)
+			if checkFile(other.tree, "own.xml", "own") != nil {
+				eventually(t, time.Minute, "the edit is a conflict", func() error { return restored.keeps("own.xml", "own") })
+			}
+			write(t, restored.tree, "orders.xml", "wednesday")
+			eventually(t, time.Minute, "commits continue", func() error { return checkFile(other.tree, "orders.xml", "wednesday") })
+		})
+	}
+}

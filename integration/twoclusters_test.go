@@ -1,0 +1,33 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Both clusters report the other one, and only the one with files gets traffic.
+func TestPromise_Truth_TwoClustersBehindOneList(t *testing.T) {
+	t.Parallel()
+	full, empty := newCluster(t, 1).nodes[0], newCluster(t, 1).nodes[0]
+	write(t, full.tree, "a.xml", "one")
+	full.waits()
+	for _, n := range []*node{full, empty} {
+		n.term()
+		n.must("config", "set", "seeds", full.addr+","+empty.addr)
+		n.start()
+	}
+	for _, n := range []*node{full, empty} {
+		eventually(t, time.Minute, "doctor fails", func() error {
+			if got := n.ask("doctor"); got.code != 1 || !strings.Contains(got.stdout, "leads to another cluster") {
+				return fmt.Errorf("%+v", got)
+			}
+			return nil
+		})
+	}
+	empty.unready("this cluster has no files")
+	if got := full.ask("status"); strings.Contains(got.stdout, "NO (/readyz)") {
+		t.Errorf("the cluster with files is not ready:\n%s", got.stdout)
+	}
+}
