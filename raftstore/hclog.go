@@ -2,9 +2,11 @@ package raftstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -27,19 +29,20 @@ func (l raftLog) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
 	switch level {
 	case hclog.Warn:
-		if !routine(msg, args) {
-			to = slog.LevelWarn
-		}
+		to = slog.LevelWarn
 	case hclog.Error:
 		to = slog.LevelError
 		if aboutPeer(msg, args) {
 			to = slog.LevelWarn
 		}
 	}
+	if routine(msg, args) {
+		to = slog.LevelDebug
+	}
 	l.to.Log(context.Background(), to, "raft: "+msg, args...)
 }
 
-// routine reports whether a warning of Raft is part of every start or join: the first election, and the
+// routine reports whether a warning of Raft is part of every start or join, such as the first election and the
 // leader's search for the end of a shorter log.
 func routine(msg string, args []any) bool {
 	has := func(key, value string) bool {
@@ -53,6 +56,11 @@ func routine(msg string, args []any) bool {
 	switch msg {
 	case "appendEntries rejected, sending older logs", "no known peers, aborting election":
 		return true
+	case "failed to heartbeat to": // a joiner does not listen yet; the finding member-down warns if that lasts
+		return slices.ContainsFunc(args, func(arg any) bool {
+			err, ok := arg.(error)
+			return ok && errors.As(err, new(dialError))
+		})
 	case "failed to get previous log":
 		return has("error", raft.ErrLogNotFound.Error())
 	case "heartbeat timeout reached, starting election":
