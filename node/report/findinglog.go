@@ -10,7 +10,6 @@ import (
 	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // diagnoseInterval is how often the daemon diagnoses itself for its log.
@@ -20,7 +19,12 @@ const diagnoseInterval = 10 * time.Second
 // runs until ctx ends.
 func (r *Report) LogFindings(ctx context.Context, logger *slog.Logger) error {
 	log := findingLog{logger: logger}
-	_ = wait.For(ctx, diagnoseInterval) // the node is still starting; Every notices the end of ctx
+	// Begin at a tick of the shared clock, so that the first two diagnoses are a whole interval apart.
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-periodic.Next(diagnoseInterval):
+	}
 	periodic.Every(ctx, diagnoseInterval, func() {
 		if s := r.Diagnosed(ctx); ctx.Err() == nil {
 			log.update(ctx, certainFindings(s))
