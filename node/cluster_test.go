@@ -395,7 +395,7 @@ func TestRemovedNodeIsOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	waitVoters(t, g[:2], 2) // both know of the removal
+	waitVoters(t, g[:2], 1) // both know of the removal
 	g[1].write("without-gw3.xml", "x\n")
 	waitForFile(t, "without-gw3.xml", "x\n", g[:2]...)
 	remove := func(n *gateway) error {

@@ -36,6 +36,9 @@ func TestPromise_NoLoss_ARemovedNodeThatRecoveredTakesNobodyAlong(t *testing.T) 
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, n := range g[:2] { // so that neither has a quorum alone
+		eventually(t, func() error { return n.role(n.cfg.Name, string(cluster.Voter), false) })
+	}
 	waitVoters(t, g[:2], 2)
 	g[0].write("after.xml", "by the majority\n")
 	waitForFile(t, "after.xml", "by the majority\n", g[:2]...)

@@ -71,7 +71,7 @@ func (s *VoterControl) ownView() []Standing {
 	for i := range view {
 		m := &view[i]
 		h, _ := s.Peers.Last(m.ID)
-		m.Dead = 0
+		m.Dead, m.lacksContent = 0, false // content may arrive while this node waits
 		if m.ID == s.Self {
 			m.Stopping = true
 			continue
@@ -96,8 +96,9 @@ func (s *VoterControl) votersHold(view []Standing, revision manifest.Revision) b
 
 // keepsVote reports whether a stopping voter should not announce its stop. With an even number of voters,
 // the leader would take its vote as if a replacement had been promoted, and a restart would cost it the vote.
+// In a pair that is wanted, because the other member then commits alone.
 func keepsVote(members []Standing, self cluster.NodeID) bool {
-	return count(members).all%2 == 0 && !slices.ContainsFunc(members, func(m Standing) bool {
+	return count(members).all%2 == 0 && !isPair(members) && !slices.ContainsFunc(members, func(m Standing) bool {
 		return m.ID != self && (m.Role == cluster.Voter && !m.stays() || mayGetVote(m))
 	})
 }

@@ -37,6 +37,8 @@ type Standing struct {
 	AwaitsVote bool
 	// Unreachable is set for an observer to which the leader could not connect a moment ago.
 	Unreachable bool
+
+	lacksContent bool // the member must not become the only voter yet, see contentMark
 }
 
 // stays reports whether a member answers and has not announced a stop.
@@ -83,6 +85,7 @@ type Step struct {
 //     three voters with one dead, all three stay.
 //   - Votes move from the zone that has most to a zone that has at least two fewer.
 //   - The number of voters grows, in pairs, up to the wanted one.
+//   - Of two members one votes. The last vote moves only to a member that has all content.
 //
 // A demoted node stays a member and can be promoted again.
 func NextStep(members []Standing, p Policy) (Step, bool) {
@@ -119,7 +122,7 @@ func newElectorate(members []Standing, p Policy) electorate {
 	for _, m := range pick(members, func(m Standing) bool { return m.Role == cluster.Voter || m.Role == cluster.NonVoter }) {
 		switch {
 		case m.Role == cluster.NonVoter:
-			if m.Wish == "" && m.Ready && m.stays() {
+			if m.Wish == "" && m.Ready && m.stays() && (e.count.all > 1 || !m.lacksContent) {
 				e.spare = append(e.spare, m)
 			}
 		case m.Leaving || m.Wish != cluster.Voter && p.gone(m):
@@ -182,6 +185,8 @@ func (e electorate) makeOdd() (Step, bool) {
 	chosen := slices.ContainsFunc(e.kept, func(m Standing) bool { return m.Wish == cluster.Voter })
 	switch {
 	case !ok || !e.calm():
+	case isPair(e.members) && !chosen:
+		return Step{m.ID, cluster.NonVoter, "two voters would stop with the failure of either"}, true
 	case inZone(e.kept, m) > 1 && inZone(e.kept, m) < len(e.kept):
 		return Step{m.ID, cluster.NonVoter, "its zone has the most votes"}, true
 	case e.count.all > e.policy.voters() && !chosen:
@@ -233,7 +238,7 @@ func (e electorate) dispensable(voters []Standing) (found Standing, ok bool) {
 				ready++
 			}
 		}
-		if ready >= machine.Majority(e.count.all-1) && (!ok || !m.Leads) {
+		if ready >= machine.Majority(e.count.all-1) && !strandsContent(e.members, m) && (!ok || !m.Leads) {
 			found, ok = m, true
 		}
 	}
@@ -246,7 +251,7 @@ func wished(members []Standing, v voterCount) (Step, bool) {
 		switch {
 		case m.Wish == cluster.Voter && m.Role == cluster.NonVoter && m.Ready && m.stays() && v.all < MaxVoters:
 			return Step{m.ID, cluster.Voter, "an operator promoted it"}, true
-		case m.Wish == cluster.NonVoter && m.Role == cluster.Voter && v.without(m).safe():
+		case m.Wish == cluster.NonVoter && m.Role == cluster.Voter && v.without(m).safe() && !strandsContent(members, m):
 			return Step{m.ID, cluster.NonVoter, "an operator demoted it"}, true
 		}
 	}

@@ -60,7 +60,7 @@ func TestAStopWaitsOnlyIfThatHelps(t *testing.T) {
 
 func TestARestartCostsNoVoteOfAnEvenNumber(t *testing.T) {
 	for members, want := range map[string]bool{
-		"X1 V2":       true,
+		"X1 V2":       false, // a pair needs only one vote
 		"X1 V2 V3 V4": true,
 		"X1 V2 r3":    false,
 		"X1 V2 V3 S4": false,

@@ -70,6 +70,7 @@ type VoterControl struct {
 	first map[cluster.NodeID]manifest.Revision
 	// unreached says when this leader last failed to connect to an observer.
 	unreached map[cluster.NodeID]time.Time
+	mark      contentMark
 }
 
 // maxCompleteLag is how many revisions a member may lack and still count as complete. Under load, the
@@ -97,6 +98,7 @@ func (s *VoterControl) setTerm(since time.Time) {
 	case since.IsZero():
 		s.first = nil
 	case !since.Equal(s.since):
+		s.mark = contentMark{}
 		s.first, s.unreached = map[cluster.NodeID]manifest.Revision{}, map[cluster.NodeID]time.Time{}
 	}
 	s.since = since
@@ -241,6 +243,7 @@ func (s *VoterControl) standings(after time.Time) []Standing {
 		out[i] = st
 	}
 	keepLast(out, s.Seeds)
+	s.markLacking(out, revision)
 	return out
 }
 
