@@ -54,6 +54,8 @@ type Config struct {
 	PutAndSend func(r io.Reader, size int64) (manifest.BlobRef, error)
 	// Check judges changes before they are proposed. nil: all pass.
 	Check Check
+	// Alone reports whether edits cannot be committed now, and the gateway should load them anyway. It may be nil.
+	Alone func() bool
 	// Placed is called after steps have changed files of the tree. It must not block. It
 	// may be nil.
 	Placed func()

@@ -24,6 +24,10 @@ const (
 // and posts the answer. Each batch has a goroutine. Large batches have tokens of
 // their own, so that small ones do not wait for them.
 func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
+	if s.cfg.Alone != nil && s.cfg.Alone() {
+		s.checkAlone(ctx, e)
+		return
+	}
 	if !s.check(ctx, &e) {
 		return
 	}

@@ -87,7 +87,8 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 		t.changedAt, t.dueSince = now, now // the tree gets its time to rest
 	}
 	commands := t.hooks.Apply + "\n" + t.hooks.Health
-	changed := disk.Checksum != r.Checksum || disk.Changes != t.disk.Changes || skipsHeldChange(r.Placed, disk)
+	changed := disk.Checksum != r.Checksum || disk.Changes != t.disk.Changes || disk.Uncommitted != t.disk.Uncommitted ||
+		skipsHeldChange(r.Placed, disk)
 	switch {
 	case disk.Refused != "":
 		r.Dirty = true // `apply` may have run before the check refused it
@@ -178,7 +179,7 @@ func (t *Tracker) applyAt() (at time.Time, due bool) {
 		return time.Time{}, false
 	case r.Apply.Failed() && r.Apply.Files.Generation == r.Placed.Generation:
 		return t.retryAt(), true
-	case t.disk.Changing || t.changedAt.Add(quietPeriod).After(t.dueSince.Add(maxDelay)):
+	case t.disk.Changing && !t.disk.OnlyUncommitted || t.changedAt.Add(quietPeriod).After(t.dueSince.Add(maxDelay)):
 		return t.dueSince.Add(maxDelay), true
 	}
 	return t.changedAt.Add(quietPeriod), true

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"errors"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/backoff"
@@ -200,6 +201,9 @@ func (l *Loop) proposed(ev Proposed) {
 		if ev.Err != nil {
 			w.trouble.why = ev.Err.Error()
 			w.proposal.failed = true
+			if errors.Is(ev.Err, ErrAlone) {
+				w.proposal.alone = w.proposal.entry
+			}
 			l.proposals.unanswered.add(p)
 			l.lookLater(w, backoff.Delay(failDelay, maxUnsentDelay, max(0, int(w.proposal.fails)-quickProposalRetries)))
 			w.proposal.fails = min(w.proposal.fails+1, 100)
@@ -207,7 +211,7 @@ func (l *Loop) proposed(ev Proposed) {
 			continue
 		}
 		r := refused[p]
-		w.proposal.answered, w.proposal.failed, w.proposal.fails = true, false, 0
+		w.proposal.answered, w.proposal.failed, w.proposal.fails, w.proposal.alone = true, false, 0, nil
 		w.proposal.awaits = max(ev.Result.Revision, r.Current, ev.Result.AsOf)
 		w.proposal.revision, w.proposal.refused = ev.Result.Revision, r.Reason
 		l.proposals.answered.add(p)

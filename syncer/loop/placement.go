@@ -24,6 +24,10 @@ type Placement struct {
 	Changes uint64
 	// Changing is true while edits are on their way to the log, or commits to the disk.
 	Changing bool
+	// Uncommitted identifies the edits that the gateway loads before their commit (see ErrAlone), and is 0 if
+	// there are none. OnlyUncommitted is true if nothing else is changing.
+	Uncommitted     uint64
+	OnlyUncommitted bool
 	// Temporary is true while new paths wait because of their temporary names. TemporaryLate is true if no
 	// file event has reported one of them, so that it is unknown since when it exists.
 	Temporary, TemporaryLate bool
@@ -50,6 +54,7 @@ func (l *Loop) Placement() Placement {
 		HeldPaths: len(l.notes.byPath) + t.stuck - t.delayed - l.looks.temporary.stuck(l.works),
 	}
 	p.Temporary, p.TemporaryLate = t.delayed > 0, t.delayed > 0 && l.looks.temporary.late
+	p.Uncommitted, p.OnlyUncommitted = l.sumUncommitted()
 	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
 		p.Refused = refused[0]
 	}

@@ -62,6 +62,7 @@ var unseen Observation
 // proposal is the last change that was proposed for a path.
 type proposal struct {
 	entry    *manifest.Entry   // nil: nothing was proposed
+	alone    *manifest.Entry   // the last one that was answered with ErrAlone; counts while failed is set
 	answered bool              // its result is known; the view has yet to reach awaits
 	failed   bool              // there was no quorum, or not enough receipts
 	fails    uint8             // how often in a row, at most 100

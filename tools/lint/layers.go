@@ -27,6 +27,7 @@ var level = map[string]int{
 	"internal/reserve":    0,
 	"internal/session":    0,
 	"internal/repair":     1,
+	"internal/pair":       1,
 	"internal/loss":       1,
 	"internal/periodic":   1,
 	"proto":               1,

@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/manifest"
@@ -76,6 +77,15 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		_, common := n.Newest()
 		settings.Loop.ClusterIgnore = rules.Ignored(rules.Of(common, t.Name))
 		settings.Log = &ruledLog{Log: released, opened: t, newest: n.Newest, read: n.Members.LogRead}
+	}
+	if released.HasHooks() {
+		settings.Alone = func() bool {
+			if n.Log.Quorum() {
+				return false
+			}
+			_, isPair := pair.Other(n.Log.Members(), n.File.Node)
+			return isPair && released.Stays() == ""
+		}
 	}
 	if released.Checks() { // a tree without one proposes at once
 		settings.Check = released.Check
