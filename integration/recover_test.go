@@ -21,7 +21,7 @@ func TestPromise_NoLoss_RecoverAfterALostMajority(t *testing.T) {
 	write(t, b.tree, "both.xml", "before\n")
 	c.waitEqual(30 * time.Second)
 
-	if got := a.ask("recover", "--yes"); got.code != 1 || !strings.Contains(got.stderr, "another gatesync") {
+	if got := a.ask("recover", "--yes"); got.code != 1 || !strings.Contains(got.stderr, "the majority is not lost") {
 		t.Errorf("recover beside its daemon: %+v", got)
 	}
 	a.term()

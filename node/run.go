@@ -33,6 +33,8 @@ func (n *Node) Run(ctx context.Context) error {
 		n.logger.Info("stopping, because this node was drained")
 	case <-n.leaving.Stop():
 		n.logger.Info("stopping, because this node has left the cluster")
+	case failed = <-n.recoveries:
+		n.logger.Warn("stopping to recover the cluster from this node", "reason", failed)
 	case failed = <-s.failed:
 		if rejoins(failed) {
 			n.logger.Warn("stopping to rejoin", "reason", failed)
@@ -75,6 +77,7 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 		if !rejoins(err) || ctx.Err() != nil {
 			return err
 		}
+		completeRecovery(cfg, o, err)
 		if err := keepIntactHistory(ctx, cfg, err); err != nil {
 			loggerOf(o).Warn("cannot continue with the intact history yet", "err", err)
 		}
@@ -87,7 +90,7 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 	}
 }
 
-// rejoins reports whether the node has stopped to give up its log and get the cluster's.
+// rejoins reports whether the node has stopped to give up its log and get the cluster's, or to recover.
 func rejoins(err error) bool {
 	if wentBack(err) {
 		return true
@@ -95,7 +98,9 @@ func rejoins(err error) bool {
 	var yield *halt.YieldError
 	var rebuild *halt.RebuildError
 	var admitted *admittedError
-	return errors.As(err, &admitted) || errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned)
+	var recovery *recoveryError
+	return errors.As(err, &admitted) || errors.As(err, &recovery) ||
+		errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned)
 }
 
 // start starts all parts. Run stops them in the reverse order. Parts that write to the data

@@ -35,10 +35,13 @@ type servers struct {
 	web      *web.Server  // the same
 	local    net.Listener // nil on a visit
 	localSrv *grpc.Server
+
+	recoveries chan *recoveryError // stops Run
 }
 
 func (n *servers) open() error {
 	n.drain, n.history = api.NewDrain(), ready.NewHistory(n.started)
+	n.recoveries = make(chan *recoveryError, 1)
 	n.fillReport()
 	n.report.AddPart(n.supervisors.AddStatus)
 	n.registerCluster()
@@ -119,6 +122,7 @@ func (n *servers) openDoors() (err error) {
 	n.localSrv = n.router.SocketServer(service)
 	n.notifier.ServeCommands(n.localSrv)
 	links.register(n.localSrv)
+	pb.RegisterRecoveryServer(n.localSrv, recoveryService{node: n})
 	return nil
 }
 
@@ -156,12 +160,14 @@ func (n *servers) registerCluster() {
 		Rules: n.joinerRules, ClusterRules: n.log.Rules,
 		HoldsSeat: n.voterControl.HoldsSeat, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
 	}
-	pb.RegisterJoinServer(n.server.JoinGRPC(), api.NewJoin(join))
 	n.registerDepartures(join)
-	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), api.NewJoinSecret(n.log, n.identity, n.server.Refusals()))
-	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), api.NewJoinInfo(api.JoinInfoConfig{
+	joins := &survivor{node: n, JoinServer: api.NewJoin(join), JoinSecretServer: api.NewJoinSecret(n.log, n.identity, n.server.Refusals())}
+	joins.JoinInfoServer = api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, CurrentTrees: n.trees.Wanted, Refusals: n.server.Refusals(),
-	}))
+	})
+	pb.RegisterJoinServer(n.server.JoinGRPC(), joins)
+	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), joins)
+	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), joins)
 }
 
 // localService answers this machine's commands and the status page.

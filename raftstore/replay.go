@@ -61,6 +61,16 @@ func Replay(dir string, upTo, mark uint64, tail func(Tailing)) (r Replayed, err 
 		return r, err
 	}
 	defer func() { err = errors.Join(err, disk.Close()) }()
+	return replayDisk(dir, disk, upTo, mark, tail)
+}
+
+// Replay applies all entries of the open log to a new machine, like the function of that name. It can fail
+// if the log is trimmed meanwhile.
+func (s *Store) Replay(mark uint64, tail func(Tailing)) (Replayed, error) {
+	return replayDisk(s.cfg.Dir, s.disk, 0, mark, tail)
+}
+
+func replayDisk(dir string, disk *disk, upTo, mark uint64, tail func(Tailing)) (r Replayed, err error) {
 	r.Machine = machine.NewMachine()
 	newer := uint32(0)
 	f := &fsm{machine: r.Machine, moved: func(bool) {}, ahead: func(n uint32) { newer = n }}

@@ -46,6 +46,8 @@ type StandbyConfig struct {
 	Key    []byte                       // both ends prove that they have it; it may be empty
 	Answer func(question []byte) []byte // is called only for callers with the key
 	Called func(host string)            // is called when a member of some cluster tries to connect
+	// AddressKey is a second key, whose holder only learns that this node has the address. It may be empty.
+	AddressKey string
 }
 
 // Standby is the port of a node that belongs to no cluster yet. To members and joiners it looks
@@ -125,14 +127,21 @@ func (s *Standby) serve(ctx context.Context, raw net.Conn) error {
 	if err := c.HandshakeContext(ctx); err != nil {
 		return err
 	}
-	question, err := readProven(c, s.cfg.Key, "question")
+	m, err := readStandbyMessage(c)
+	if err != nil {
+		return err
+	}
+	if key := []byte(s.cfg.AddressKey); len(key) > 0 && m.verify(c, key, "question") == nil {
+		return writeProven(c, key, "answer", nil)
+	}
+	err = m.verify(c, s.cfg.Key, "question")
 	if errors.Is(err, ErrOtherSecret) {
 		return json.NewEncoder(c).Encode(provenMessage{})
 	}
 	if err != nil {
 		return err
 	}
-	return writeProven(c, s.cfg.Key, "answer", s.cfg.Answer(question))
+	return writeProven(c, s.cfg.Key, "answer", s.cfg.Answer(m.Body))
 }
 
 // AskStandby finds out what runs at an address. A member of any cluster and version sets member. A
@@ -193,16 +202,25 @@ func writeProven(c *tls.Conn, key []byte, direction string, body []byte) error {
 }
 
 func readProven(c *tls.Conn, key []byte, direction string) ([]byte, error) {
-	var m provenMessage
-	if err := json.NewDecoder(io.LimitReader(c, maxStandbyMessage)).Decode(&m); err != nil {
-		return nil, err
-	}
-	want, err := standbyMAC(c, key, direction, m.Body)
+	m, err := readStandbyMessage(c)
 	if err != nil {
 		return nil, err
 	}
-	if !hmac.Equal(m.MAC, want) {
-		return nil, ErrOtherSecret
+	if err := m.verify(c, key, direction); err != nil {
+		return nil, err
 	}
 	return m.Body, nil
+}
+
+func readStandbyMessage(c *tls.Conn) (m provenMessage, err error) {
+	err = json.NewDecoder(io.LimitReader(c, maxStandbyMessage)).Decode(&m)
+	return m, err
+}
+
+func (m provenMessage) verify(c *tls.Conn, key []byte, direction string) error {
+	want, err := standbyMAC(c, key, direction, m.Body)
+	if err == nil && !hmac.Equal(m.MAC, want) {
+		return ErrOtherSecret
+	}
+	return err
 }

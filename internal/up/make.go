@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport"
@@ -161,6 +162,9 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 	o.Token = token
 	switch canJoin := token != "" || !o.Secret.IsZero(); {
 	case canJoin && len(members) > 0:
+		if len(members) == 1 { // with more, a member that believes in a pair has an outdated log
+			ctx = pair.WithKey(ctx, m.standby.addressKey)
+		}
 		made, retry, err := joinAny(ctx, m.settings(seats), o, members)
 		if retry || err != nil && m.tokenRenewed(ctx, token) {
 			return res, "a member to admit this node: " + err.Error(), nil

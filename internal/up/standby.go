@@ -2,6 +2,7 @@ package up
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ type standby struct {
 	dir datadir.Dir
 	key []byte
 	run string
+	// addressKey lets the survivor of a pair find out that this node has the voter's address.
+	addressKey string
 
 	mu       sync.Mutex
 	rule     founding
@@ -36,7 +39,7 @@ type standby struct {
 
 // newStandby reads the memory that an earlier run has left.
 func newStandby(dir datadir.Dir, key []byte, run string) (*standby, error) {
-	s := &standby{dir: dir, key: key, run: run, waitsFor: "a cluster"}
+	s := &standby{dir: dir, key: key, run: run, addressKey: rand.Text(), waitsFor: "a cluster"}
 	if err := datadir.ReadJSON(dir.Path(memoryFile), &s.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: remove %s", err, dir.Path(memoryFile))
 	}
@@ -64,7 +67,9 @@ func (s *standby) serve(ctx context.Context, cfg config.Config) (stop func(), er
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	stop = func() { cancel(); wg.Wait() }
-	port, err := transport.ListenStandby(transport.StandbyConfig{Listen: cfg.Listen, Key: s.key, Answer: s.answer, Called: s.called})
+	port, err := transport.ListenStandby(transport.StandbyConfig{
+		Listen: cfg.Listen, Key: s.key, AddressKey: s.addressKey, Answer: s.answer, Called: s.called,
+	})
 	if err != nil {
 		stop()
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -52,6 +53,14 @@ type JoinOptions struct {
 
 // Join makes a new node in cfg.DataDir a member of an existing cluster.
 func Join(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err error) {
+	made, err = joinOnce(ctx, cfg, o)
+	if errors.Is(err, cluster.ErrNoQuorum) && !raftstore.Exists(datadir.Dir(cfg.DataDir).Raft()) {
+		return joinSurvivor(ctx, cfg, o, err)
+	}
+	return made, err
+}
+
+func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made, err error) {
 	d := datadir.Dir(cfg.DataDir)
 	tok, err := joinToken(ctx, o)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -30,6 +31,9 @@ type Recovery struct {
 	lock *os.File
 	file datadir.NodeFile
 	log  raftstore.Replayed
+	seen datadir.SeenFile
+
+	running *RunningNode // nil if the node is stopped
 
 	ask   func() error // asks the members again whether they are alive
 	asked time.Time    // last
@@ -55,7 +59,21 @@ func OpenRecovery(ctx context.Context, cfg config.Config) (_ *Recovery, err erro
 // Close unlocks the data directory.
 func (r *Recovery) Close() error { return r.lock.Close() }
 
-func (r *Recovery) open(ctx context.Context, cfg config.Config) (err error) {
+func (r *Recovery) open(ctx context.Context, cfg config.Config) error {
+	if err := r.readLog(); err != nil {
+		return err
+	}
+	r.ask = func() error {
+		r.Facts.Members, r.asked = []RecoveryMember{}, r.Now()
+		return r.members(ctx, cfg, r.seen)
+	}
+	if err := r.ask(); err != nil {
+		return err
+	}
+	return r.content(cfg)
+}
+
+func (r *Recovery) readLog() (err error) {
 	if r.file, err = r.dir.ReadNode(); err != nil {
 		return err
 	}
@@ -73,7 +91,12 @@ func (r *Recovery) open(ctx context.Context, cfg config.Config) (err error) {
 		Members: []RecoveryMember{}, Trees: []RecoveryTree{}, Uncertain: []UncertainRevision{}, Missing: []MissingContent{}, // [] in JSON, not null
 		Cluster: r.file.Cluster, Node: string(r.file.Node), Name: r.file.Name, Incarnation: r.file.CurrentIncarnation().Number(), KnownCommitted: seen.Applied,
 	}
-	r.log, err = raftstore.Replay(r.dir.Raft(), 0, seen.Applied, func(t raftstore.Tailing) { r.Facts.uncertain(t) })
+	r.seen = seen
+	if r.running != nil {
+		r.log, err = r.running.Log.Replay(seen.Applied, r.Facts.uncertain)
+	} else {
+		r.log, err = raftstore.Replay(r.dir.Raft(), 0, seen.Applied, r.Facts.uncertain)
+	}
 	if err != nil {
 		return err
 	}
@@ -86,14 +109,7 @@ func (r *Recovery) open(ctx context.Context, cfg config.Config) (err error) {
 			"To come back, "+cluster.JoinAgain+": %w", cluster.ErrNotMember)
 	}
 	r.Facts.Revision, r.Facts.LastIndex, r.Facts.LastTerm = uint64(m.Revision()), r.log.End, r.log.LastTerm
-	r.ask = func() error {
-		r.Facts.Members, r.asked = []RecoveryMember{}, r.Now()
-		return r.members(ctx, cfg, seen)
-	}
-	if err := r.ask(); err != nil {
-		return err
-	}
-	return r.content(cfg)
+	return nil
 }
 
 // maxAnswerAge is the greatest age of the members' answers when Do begins. A person may have
@@ -102,24 +118,31 @@ const maxAnswerAge = 10 * time.Second
 
 // content finds committed content that is not in this node's blob store.
 func (r *Recovery) content(cfg config.Config) (err error) {
+	if r.running != nil {
+		r.listTrees(r.running.Has)
+		return nil
+	}
 	blobs, err := content.OpenBlobs(r.dir, cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, blobs.Close()) }()
+	r.listTrees(blobs.Has)
+	return blobs.Close()
+}
+
+func (r *Recovery) listTrees(has func(manifest.Digest) bool) {
 	for _, t := range r.log.Machine.Trees() {
 		view, _ := r.log.Machine.View(t.Name)
 		tree := RecoveryTree{Name: t.Name, RootDigest: view.Manifest.RootDigest().String()}
 		view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
 			tree.Entries++
-			if n.Entry.HasContent() && !blobs.Has(n.Entry.Digest) {
+			if n.Entry.HasContent() && !has(n.Entry.Digest) {
 				r.Facts.Missing = append(r.Facts.Missing, MissingContent{Tree: t.Name, Path: string(p), Digest: n.Entry.Digest.String(), Size: n.Entry.Size})
 			}
 			return true
 		})
 		r.Facts.Trees = append(r.Facts.Trees, tree)
 	}
-	return nil
 }
 
 // AliveError says that a majority of the voters answers, or would be there with this node.
@@ -129,7 +152,7 @@ type AliveError struct {
 }
 
 func (e *AliveError) Error() string {
-	return fmt.Sprintf("the majority is not lost: %s answer, with this node that is %d of %d voters. Recovering here would throw away what they commit: start this node's daemon instead. (If those daemons are to be given up all the same, stop them first)",
+	return fmt.Sprintf("the majority is not lost: %s answer, with this node that is %d of %d voters. Recovering here would throw away what they commit: let this node's daemon run instead. (If those daemons are to be given up all the same, stop them first)",
 		strings.Join(e.Names, ", "), e.Alive, e.Voters)
 }
 
@@ -154,10 +177,21 @@ func (r *Recovery) Do() (Recovered, error) {
 	if err := r.Facts.Needless(); err != nil {
 		return Recovered{}, err
 	}
+	return r.begin(nil)
+}
+
+// begin writes the log of the next incarnation, in which only the token keep is valid. keep may be nil.
+func (r *Recovery) begin(keep *pb.PutToken) (Recovered, error) {
 	next := max(r.file.CurrentIncarnation(), r.log.Machine.Incarnation()).Next()
 	begin := &pb.BeginIncarnation{Incarnation: uint64(next)}
 	if err := r.log.Machine.Begin(begin, string(r.file.Node), time.Now().UnixNano()); err != nil {
 		return Recovered{}, err
+	}
+	if m := r.log.Machine; keep != nil {
+		put := &pb.Command{Format: m.Format(), TimeNs: time.Now().UnixNano(), Do: &pb.Command_PutToken{PutToken: keep}}
+		if err := machine.OutcomeErr(m.Apply(put)); err != nil {
+			return Recovered{}, err
+		}
 	}
 	fresh := r.dir.NewRaft()
 	if err := os.RemoveAll(fresh); err != nil { // of an interrupted attempt

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -99,7 +101,7 @@ func (f *RecoveryFacts) uncertain(t raftstore.Tailing) {
 // Needless returns why the cluster needs no recovery, and nil if it needs one.
 func (f *RecoveryFacts) Needless() error {
 	if f.Voter && !slices.ContainsFunc(f.Members, func(m RecoveryMember) bool { return m.Voter }) {
-		return errors.New("this node is already the only voter and needs no other member: start its daemon")
+		return errors.New("this node is already the only voter and needs no other member: let its daemon run")
 	}
 	return f.quorum()
 }
@@ -188,7 +190,7 @@ func (r *Recovery) members(ctx context.Context, cfg config.Config, seen datadir.
 func (r *Recovery) hello(ctx context.Context, identity *transport.Identity, m *RecoveryMember) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	conn, at, err := transport.DialAs(ctx, m.Address, identity, r.file.Cluster, transport.Instance{Incarnation: r.file.CurrentIncarnation()})
+	conn, at, err := r.dial(ctx, identity, m.Address)
 	var newer *transport.IncarnationError
 	switch {
 	case errors.As(err, &newer) && newer.Yield():
@@ -205,9 +207,7 @@ func (r *Recovery) hello(ctx context.Context, identity *transport.Identity, m *R
 	if string(at) != m.ID {
 		return nil
 	}
-	res, err := pb.NewClusterClient(conn).Hello(ctx, &pb.HelloRequest{State: &pb.NodeState{
-		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat,
-	}})
+	res, err := pb.NewClusterClient(conn).Hello(ctx, &pb.HelloRequest{State: r.state(ctx)})
 	if err != nil {
 		m.Alive = true // a node of the cluster answers, although with an error
 		return nil
@@ -215,6 +215,23 @@ func (r *Recovery) hello(ctx context.Context, identity *transport.Identity, m *R
 	s := res.GetState()
 	m.Alive, m.Leader, m.Revision, m.Last = true, s.GetLeader() != "", s.GetRevision(), s.GetLogLast()
 	return nil
+}
+
+func (r *Recovery) dial(ctx context.Context, identity *transport.Identity, address string) (*grpc.ClientConn, cluster.NodeID, error) {
+	if r.running != nil {
+		return r.running.Dial(ctx, address)
+	}
+	return transport.DialAs(ctx, address, identity, r.file.Cluster, transport.Instance{Incarnation: r.file.CurrentIncarnation()})
+}
+
+// state returns what this node says about itself in a hello.
+func (r *Recovery) state(ctx context.Context) *pb.NodeState {
+	if r.running != nil {
+		return r.running.State(ctx)
+	}
+	return &pb.NodeState{
+		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat,
+	}
 }
 
 // isGone reports whether a member could not be reached because it is not there. Then no

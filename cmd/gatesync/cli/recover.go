@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/offline"
 )
@@ -23,7 +22,8 @@ func (a *app) recoverCmd() *cobra.Command {
 		Use:   "recover",
 		Short: "Restart the cluster from this node after a permanent loss of quorum",
 		Long: `Use this when a majority of the voters is permanently lost. This node becomes the
-only voter, and the cluster continues from this node's data. Stop its daemon first.
+only voter, and the cluster continues from this node's data. Its daemon may be running.
+A pair needs no recover if an empty machine joins at the lost voter's address.
 
 The command shows what may be lost and asks for confirmation. Everything in this
 node's log then counts as committed. Changes that only the lost nodes had are no
@@ -48,29 +48,29 @@ would keep running as the old cluster until they reach it.`,
 		if err != nil {
 			return err
 		}
-		r, err := offline.OpenRecovery(cmd.Context(), cfg)
+		r, err := a.openRecovery(cmd.Context(), cfg)
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, r.Close()) }()
+		defer func() { err = errors.Join(err, r.close()) }()
 		switch {
 		case a.json && dry:
-			return a.printJSON(r.Facts)
+			return a.printJSON(r.facts)
 		case !a.json:
-			a.showRecovery(r.Facts)
+			a.showRecovery(r.facts)
 		}
 		if dry {
 			return nil
 		}
-		if err := r.Facts.Needless(); err != nil {
+		if err := r.facts.Needless(); err != nil {
 			return err
 		}
 		if !yes {
-			if err := a.confirm(r.Facts.Name); err != nil {
+			if err := a.confirm(r.facts.Name); err != nil {
 				return err
 			}
 		}
-		done, err := r.Do()
+		done, err := r.do()
 		if err != nil {
 			return err
 		}
@@ -81,12 +81,11 @@ would keep running as the old cluster until they reach it.`,
 %s is the only voter of incarnation %d of cluster %s, at revision %d.
 its former log is kept in %s
 
-next:
-  %s     # start the daemon
+%s
 the other members rejoin automatically when they reach this node;
 `+"`gatesync remove NAME`"+` removes one that never comes back.
 do not start lost nodes where they reach each other but not this one.
-`, r.Facts.Name, done.Incarnation, done.Cluster, done.Revision, done.OldLog, config.StartCommand(a.dataDir))
+`, r.facts.Name, done.Incarnation, done.Cluster, done.Revision, done.OldLog, r.next)
 		return nil
 	}
 	return a.jsonFlag(cmd)
@@ -147,7 +146,7 @@ func (a *app) showRecovery(f offline.RecoveryFacts) {
 	}
 	fmt.Fprintln(a.Stdout, "\nMAY BE LOST: revisions that the other voters committed and this node's log does not hold.\nThis node cannot know whether there are any.")
 	if newer := f.Newer(); len(newer) > 0 {
-		fmt.Fprintf(a.Stdout, "\nUSE ANOTHER NODE: the log of %s is longer than this node's. Stop its daemon and recover there.\n",
+		fmt.Fprintf(a.Stdout, "\nUSE ANOTHER NODE: the log of %s is longer than this node's. Recover there.\n",
 			strings.Join(newer, ", "))
 	}
 	if err := f.Needless(); err != nil {

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/offline"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// daemonRecoveryTimeout bounds the wait for a daemon that recovers its node.
+	daemonRecoveryTimeout  = 5 * time.Minute
+	daemonRecoveryInterval = 100 * time.Millisecond
+)
+
+// recovery is a recovery that this command or the daemon carries out.
+type recovery struct {
+	facts offline.RecoveryFacts
+	do    func() (offline.Recovered, error)
+	close func() error
+	next  string // what the operator does afterwards
+}
+
+// openRecovery collects the facts from the data directory, or from the daemon that uses it.
+func (a *app) openRecovery(ctx context.Context, cfg config.Config) (recovery, error) {
+	stopped, openErr := offline.OpenRecovery(ctx, cfg)
+	if openErr == nil {
+		next := "next:\n  " + config.StartCommand(a.dataDir) + "     # start the daemon"
+		return recovery{facts: stopped.Facts, do: stopped.Do, close: stopped.Close, next: next}, nil
+	}
+	if running := (*datadir.RunningError)(nil); !errors.As(openErr, &running) || local.Absent(ctx, cfg.DataDir) {
+		return recovery{}, openErr
+	}
+	res, err := askRecovery(ctx, cfg.DataDir, &pb.RecoverRequest{Inspect: true})
+	if status.Code(err) == codes.Unimplemented { // an older daemon must be stopped
+		err = openErr
+	}
+	if err != nil {
+		return recovery{}, err
+	}
+	r := recovery{
+		do:    func() (offline.Recovered, error) { return recoverInDaemon(ctx, cfg.DataDir, res) },
+		close: func() error { return nil },
+		next:  "the daemon keeps running, and commits the edits that have waited.",
+	}
+	err = json.Unmarshal(res.GetFacts(), &r.facts)
+	return r, err
+}
+
+func askRecovery(ctx context.Context, dataDir string, req *pb.RecoverRequest) (*pb.RecoverResponse, error) {
+	conn, err := local.Dial(ctx, dataDir)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return pb.NewRecoveryClient(conn).Recover(ctx, req)
+}
+
+// recoverInDaemon has the daemon recover its node, and waits until it has opened that again.
+func recoverInDaemon(ctx context.Context, dataDir string, before *pb.RecoverResponse) (done offline.Recovered, err error) {
+	ctx, cancel := context.WithTimeout(ctx, daemonRecoveryTimeout)
+	defer cancel()
+	_, err = askRecovery(ctx, dataDir, &pb.RecoverRequest{Inspect: true, Begin: true})
+	if status.Code(err) == codes.FailedPrecondition { // otherwise the daemon may have closed its socket before the answer was sent
+		return done, err
+	}
+	var facts offline.RecoveryFacts
+	if err := json.Unmarshal(before.GetFacts(), &facts); err != nil {
+		return done, err
+	}
+	for res := before; err != nil || res.GetOpenedNs() == before.GetOpenedNs(); res, err = askRecovery(ctx, dataDir, &pb.RecoverRequest{}) {
+		if err := wait.For(ctx, daemonRecoveryInterval); err != nil {
+			return done, fmt.Errorf("the daemon has not finished the recovery; see its log: %w", err)
+		}
+	}
+	file, err := datadir.Dir(dataDir).ReadNode()
+	if err != nil {
+		return done, err
+	}
+	now := file.CurrentIncarnation()
+	if now.Number() <= facts.Incarnation {
+		return done, errors.New("the daemon could not recover the cluster, and runs as before: see its log")
+	}
+	return offline.Recovered{
+		Cluster: facts.Cluster, Node: facts.Node, Incarnation: now.Number(), Revision: facts.Revision, OldLog: datadir.Dir(dataDir).OldRaft(now),
+	}, nil
+}

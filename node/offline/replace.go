@@ -1,0 +1,58 @@
+package offline
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/pair"
+	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// survivorTimeout is how long a joiner waits for the survivor of a pair to recover.
+	survivorTimeout = time.Minute
+	// survivorInterval is the pause between two attempts in that time.
+	survivorInterval = 500 * time.Millisecond
+)
+
+// joinSurvivor repeats a join that has found no quorum, and answers on the node's port meanwhile. If that
+// is the address of a pair's voter, the other member calls it and recovers.
+func joinSurvivor(ctx context.Context, cfg config.Config, o JoinOptions, noQuorum error) (Made, error) {
+	var called atomic.Bool
+	key := rand.Text()
+	port, err := transport.ListenStandby(transport.StandbyConfig{
+		Listen: cfg.Listen, Key: []byte(key), Called: func(string) {},
+		Answer: func([]byte) []byte { called.Store(true); return nil },
+	})
+	if err != nil {
+		return Made{}, noQuorum // `up` or another node has the port
+	}
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	ctx, cancel := context.WithTimeout(pair.WithKey(ctx, key), survivorTimeout)
+	defer cancel()
+	serving.Go(func() { port.Run(ctx) })
+	for {
+		made, err := joinOnce(ctx, cfg, o)
+		if !called.Load() || !mayBeRecovering(err) || wait.For(ctx, survivorInterval) != nil {
+			return made, err
+		}
+	}
+}
+
+// mayBeRecovering reports whether a member that is opening its node again can cause an error.
+func mayBeRecovering(err error) bool {
+	var unreachable *transport.UnreachableError
+	return errors.As(err, &unreachable) || errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrNotCommitted) ||
+		status.Code(err) == codes.Unavailable || status.Code(err) == codes.Canceled
+}
