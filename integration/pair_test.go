@@ -66,6 +66,7 @@ func TestPromise_NoSinglePoint_EmptyMachineReplacesTheVoter(t *testing.T) {
 	voter.kill()
 	other.start()
 	write(t, other.tree, "waiting.xml", "waiting")
+	want := c.read(other)
 
 	elsewhere, rebuilt := c.add(), c.add()
 	rebuilt.addr = voter.addr
@@ -77,11 +78,12 @@ func TestPromise_NoSinglePoint_EmptyMachineReplacesTheVoter(t *testing.T) {
 	requireAnswer(t, other.ask("recover", "--dry-run"), 0, "incarnation 1\n")
 	requireAnswer(t, join(rebuilt, other, token), 0, "")
 	rebuilt.start()
-	c.waitTree(30*time.Second, c.read(other), rebuilt)
+	c.waitTree(30*time.Second, want, rebuilt)
 
 	rebuilt.kill()
 	voter.start()
-	eventually(t, 30*time.Second, "the old voter finds the recovered cluster", func() error {
+	c.waitTree(30*time.Second, want, voter)
+	eventually(t, 30*time.Second, "the old voter saves its file", func() error {
 		if kept := voter.conflicts(); kept["only.xml"] == "" {
 			return fmt.Errorf("its conflicts are %v", kept)
 		}
