@@ -2,8 +2,10 @@ package integration
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 )
@@ -84,7 +86,7 @@ func TestPromise_NoSinglePoint_EmptyMachineReplacesTheVoter(t *testing.T) {
 	voter.start()
 	c.waitTree(30*time.Second, want, voter)
 	eventually(t, 30*time.Second, "the old voter saves its file", func() error {
-		if kept := voter.conflicts(); kept["only.xml"] == "" {
+		if kept := voter.conflicts(); !slices.Contains(slices.Collect(maps.Values(kept)), "only.xml") {
 			return fmt.Errorf("its conflicts are %v", kept)
 		}
 		return nil
