@@ -40,7 +40,7 @@ FIRST       := ThreeEmptyNodes|WritersOnAllNodes|SameFileOnTwoNodes|KilledAtRand
 # `make test-core` runs these tests of ./integration, ./integration/nfs and $(ALSO). `make test-rest` skips them.
 CORE        := UpgradeFromTheRelease$$|^TestTreeDriver$$
 CORE_NFS    := StandbyWhenTheServerIsLost$$
-CORE_ALSO   := ^TestNginx$$
+CORE_ALSO   := ^TestNginx$$|TheVoterOfTwoIsRebuilt$$
 # The tests of the command line that add, change and remove trees.
 CLI_TREES   := WithoutARestart|OnlyTreeOfTheNode|AnotherPathDeletesNothing
 # WITHOUT=regexp leaves scenarios out of `make test-rest`.
@@ -108,7 +108,7 @@ test-core: ## the race detector on the packages that coordinate, the upgrade fro
 
 test-rest: ## the race detector on the other packages, the other scenarios and NFS guests, faults that need root
 	@{ $(call START_GUESTS,-skip '$(CORE_NFS)') \
-	   $(if $(ALSO),$(GOTEST) -timeout 20m -skip '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
+	   $(if $(ALSO),$(GOTEST) -timeout 30m -skip '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
 	   $(RACETEST) -parallel $(WAITING) -timeout 30m $(TESTFLAGS) $(CONCURRENT); \
 	   $(GOTEST) -tags gatesync_nextformat $(TESTFLAGS) -run '$(NEXT)' ./raftstore/...; \
 	   $(GOTEST) -timeout 90m -parallel $(WAITING) -skip '$(FIRST)|$(CORE)$(if $(WITHOUT),|$(WITHOUT))' $(TESTFLAGS) ./integration; \

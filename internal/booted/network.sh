@@ -15,7 +15,9 @@ for i in $(seq "$count"); do
 address add 10.0.0.$i/24 dev eth0
 link set eth0 up"
 
-  mkdir "$disk" "$disk"/{root,upper,work}
+  mkdir "$disk"
+  mount -t tmpfs -o mode=755 "$name" "$disk"
+  mkdir "$disk"/{root,upper,work}
   mount -t overlay -o "lowerdir=/,upperdir=$disk/upper,workdir=$disk/work" overlay "$disk/root"
   chroot "$disk/root" bash -eu -s "$name" "$count" <<'PREPARE'
 rm -rf /etc/systemd/system/* /etc/fstab /usr/sbin/policy-rc.d /.dockerenv /var/log/journal /var/lib/gatesync /usr/local/bin/gatesync
