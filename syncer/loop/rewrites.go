@@ -1,16 +1,11 @@
 package loop
 
 import (
-	"time"
-
 	"github.com/gatesync/gatesync/manifest"
 )
 
 // This file keeps a file that was written here after another node had deleted it, and before that deletion
 // arrived. A write of the same bytes makes no revision, so only its time shows which came last.
-
-// noticeDelay is how long a node may take to find a deleted file missing.
-const noticeDelay = 50 * time.Millisecond
 
 // rewrites has the times at which files were written again with the content of their ancestors, in Unix nanoseconds.
 type rewrites map[manifest.Path]int64
@@ -34,9 +29,9 @@ func writtenAgain(w *work, s sides, shared bool) int64 {
 func (l *Loop) deletionTime(c manifest.Commit, ch manifest.Committed) int64 {
 	at := c.Time
 	if ch.MissingSince != 0 {
-		at = ch.MissingSince - int64(noticeDelay)
+		at = ch.MissingSince
 	} else if c.Origin.Kind != manifest.FromAPI {
-		at -= int64(l.cfg.Settle + noticeDelay)
+		at -= int64(l.cfg.Settle)
 	}
 	return at - max(0, c.Time-l.now.UnixNano()) // the author's clock is ahead by at least that
 }
