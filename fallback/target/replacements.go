@@ -12,7 +12,10 @@ import (
 
 // keepReplaced leaves out the removals of files whose replacements the source has not delivered, or the tree cannot take.
 func (x *treeReceiver) keepReplaced(steps []loop.Step) []loop.Step {
-	lacking := slices.Sorted(maps.Keys(x.skip))
+	var lacking []manifest.Path
+	if x.hello.GetCopy() == nil { // a copy also skips what its options leave out, such as links
+		lacking = slices.Sorted(maps.Keys(x.skip))
+	}
 	for _, l := range x.lines {
 		if l.What == WhatFailed && l.Why != whyVanished {
 			lacking = append(lacking, l.Path)
