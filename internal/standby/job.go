@@ -70,6 +70,9 @@ func (g *Guard) reapJob() {
 	if operation.GaveWay(j.err) && j.kind != switchJob {
 		return
 	}
+	if j.kind == switchJob && j.err != nil { // a move that has waited for it begins in this pause
+		g.state.retryAt = time.Now().Add(switchRetryInterval)
+	}
 	if j.ended != nil {
 		j.ended(j.took, j.err)
 	}
