@@ -155,6 +155,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a restored file counts as written again":         keepOptions(2327),
 		"a refused edit is gone after a power cut":        restoreOptions(5964),
 		"an unrecorded restore outlives a deletion":       restoreOptions(5632),
+		"a move ends at a file that is written again":     keepOptions(6821),
 		"a join ends too early":                           SwitchOptions(371),
 		"a file from a backup counts as an edit":          SwitchOptions(752),
 		"a write comes before its path is restored":       SwitchOptions(1166),

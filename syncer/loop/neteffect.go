@@ -166,7 +166,7 @@ func (e netEffect) addNew(c *loss.Change, lastMissing time.Time) {
 	c.Kept += len(incoming)
 	for p, a := range g.unused(maps.Keys(g.arrivals)) {
 		what, there := e.contentAtLastLook(p)
-		if w := l.works.get(p); !there || w != nil && w.again {
+		if w := l.works.get(p); !there || w != nil && (w.again || w.trouble.tries > 0 && !w.proposal.failed) { // it is being written
 			continue
 		}
 		if _, agreed := l.anc.Get(p); l.location.shared() && !agreed && (a.at.Before(lastMissing) || !e.seenLately(p)) {
