@@ -109,7 +109,7 @@ func (l *Loop) refusedByCheck(w *work, why string) {
 	l.note(w.path, Note{Guard: GuardCheck, Why: l.refusalReason(w, why), Entry: *w.proposal.entry, Base: c.Revision})
 	l.refusals.looked(w.obs)
 	l.refusals.keepApproval(w.path, l.rulings)
-	w.trouble.tries, w.trouble.why, w.proposal.failed, w.dirToPropose = 0, "", false, false
+	w.trouble.tries, w.trouble.why, w.proposal.failed, w.proposal.asParent = 0, "", false, false
 	l.wakeBelow(w) // they may be what the directory lacked
 	if w.again || w.otherRoot {
 		w.otherRoot = false

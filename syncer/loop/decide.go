@@ -227,7 +227,7 @@ func (l *Loop) finish(w *work) {
 	if w.again {
 		w.lookHandled()
 		fresh := work{path: w.path, news: w.news, unsettledSince: w.unsettledSince, obs: &unseen, counted: w.counted, touched: w.touched}
-		fresh.evidence.here = w.evidence.here && !w.evidence.offered && !w.evidence.looked
+		fresh.evidence.here = w.evidence.here && !w.proposal.sinceEvent && !w.evidence.looked
 		fresh.evidence.missed, fresh.inGap = w.evidence.missed, w.inGap
 		*w = fresh
 		l.lookNow(w)

@@ -47,7 +47,7 @@ func (l *Loop) Explain(p manifest.Path) Explanation {
 		if l.steps.kept.has(p) {
 			e.Why = whyKept
 		}
-		if w.delayed {
+		if w.proposal.delayed {
 			e.Why = whyDelayed
 		}
 	}

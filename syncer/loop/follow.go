@@ -19,7 +19,7 @@ func (l *Loop) follow(w *work, s sides, why string) {
 		return
 	}
 	switch {
-	case s.committed.Entry.Absent() && s.disk.IsDir() && w.dirToPropose && !l.replacedAbove(w.path):
+	case s.committed.Entry.Absent() && s.disk.IsDir() && w.proposal.asParent && !l.replacedAbove(w.path):
 		// Another node deleted the directory, and this node has a new file in it.
 		l.enqueue(w, s)
 		return

@@ -98,17 +98,17 @@ func (g *groupWaits) leadsToNewDir(p manifest.Path, target string, now time.Time
 // awaitContent notes that other steps wait for the content of w.
 func (g *groupWaits) awaitContent(w *work) {
 	if w.liveNews {
-		w.gathers = true
+		w.step.gathers = true
 		g.coming[w.step.New.Revision]++
 	}
 }
 
 // contentArrived ends the wait for the content of w, also if it could not be fetched.
 func (g *groupWaits) contentArrived(w *work) {
-	if !w.gathers {
+	if !w.step.gathers {
 		return
 	}
-	w.gathers = false
+	w.step.gathers = false
 	coming, in := g.coming, w.step.New.Revision
 	if coming[in]--; coming[in] == 0 {
 		delete(coming, in)

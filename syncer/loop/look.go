@@ -84,8 +84,8 @@ const maxRechecks = 4
 func (l *Loop) recheckBusy() {
 	var paths []manifest.Path
 	l.works.each(func(w *work) bool {
-		w.urgent = true
-		if w.delayed {
+		w.proposal.urgent = true
+		if w.proposal.delayed {
 			l.lookNow(w)
 		}
 		if w.trouble.tries > 0 && !w.proposal.failed && (w.state == lookDue || w.state == looking) {
@@ -272,7 +272,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	l.enter(w, known)
 	w.obs = &obs
 	l.refusals.looked(w.obs)
-	if w.evidence.offered && !obs.Entry.Same(*w.proposal.entry) {
+	if w.proposal.sinceEvent && !obs.Entry.Same(*w.proposal.entry) {
 		w.evidence.here = false // another program has written this, not the one whose edit was proposed
 	}
 	l.ready.add(w.path)
@@ -324,7 +324,7 @@ func (l *Loop) hintBelow(dir *work) {
 			w = l.works.get(p)
 		}
 		// The whole directory went, so the event is about its files, too, unless a backup has lacked them before.
-		if dir.evidence.here && !dir.evidence.offered && !l.foundAfterOutage(w) {
+		if dir.evidence.here && !dir.proposal.sinceEvent && !l.foundAfterOutage(w) {
 			w.witnessed()
 		}
 		w.evidence.missed = w.evidence.missed || dir.evidence.missed

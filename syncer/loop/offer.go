@@ -46,7 +46,7 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 	l.unqueue(w)
 	if l.looks.temporary.delays(w, f, l.now, l.timers) {
 		l.enter(w, waiting)
-		w.delayed = true
+		w.proposal.delayed = true
 		return
 	}
 	if l.enqueue(w, f.sides) {
@@ -130,12 +130,12 @@ func (l *Loop) wantDir(dir manifest.Path) bool {
 	w := l.works.get(dir)
 	if w == nil {
 		w = l.works.ensure(dir)
-		w.dirToPropose = true
+		w.proposal.asParent = true
 		l.lookNow(w)
 		return true
 	}
-	if !w.dirToPropose {
-		w.dirToPropose = true
+	if !w.proposal.asParent {
+		w.proposal.asParent = true
 		l.ready.add(dir)
 	}
 	return true
@@ -170,7 +170,7 @@ func (l *Loop) send(b batch) uint64 {
 		}
 		l.unqueue(w)
 		l.enter(w, proposed)
-		w.again, w.proposal.entry, w.proposal.answered, w.evidence.offered = false, &c.New, false, true
+		w.again, w.proposal.entry, w.proposal.answered, w.proposal.sinceEvent = false, &c.New, false, true
 	}
 	l.emit(Propose{Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision})
 	return id

@@ -70,7 +70,8 @@ func (l *Loop) isFromBackup(w *work, f *pathFacts) bool {
 	switch {
 	case !l.foundAfterOutage(w), w.evidence.here:
 		return false
-	case !f.seen(), f.look.Ignored, f.ruling != 0, f.takenOver, l.root.joinsWith(f.ancestor), w.dirToPropose && f.committed.Entry.Absent():
+	case !f.seen(), f.look.Ignored, f.ruling != 0, f.takenOver, l.root.joinsWith(f.ancestor),
+		w.proposal.asParent && f.committed.Entry.Absent():
 		return false
 	case f.note.Guard != "" && f.note.Entry.Same(f.disk):
 		return false

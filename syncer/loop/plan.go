@@ -7,6 +7,7 @@ import "github.com/gatesync/gatesync/manifest"
 type plan struct {
 	Op              Op
 	Ordered, Repair bool
+	gathers         bool           // fetching: staged steps wait for its content
 	moved           bool           // a removal has the same content, so the step is probably a rename
 	New             *manifest.Node // the committed one, if it is equal
 	Expect          *Ancestor

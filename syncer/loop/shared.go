@@ -51,7 +51,7 @@ func (w *work) noDoubt() {
 
 // witnessed records that file events of this machine report a change.
 func (w *work) witnessed() {
-	w.evidence.here, w.evidence.looked, w.evidence.offered = true, false, false
+	w.evidence.here, w.evidence.looked, w.proposal.sinceEvent = true, false, false
 }
 
 // checkEvidence compares a look with the file events of this machine. They are about
@@ -185,7 +185,7 @@ func (l *Loop) handleOvertakenRestore(w *work, deletion manifest.Node) (handled 
 func (l *Loop) handleSharedEdit(w *work, s sides) bool {
 	_, noted := l.notes.get(w.path)
 	switch {
-	case w.evidence.here, w.dirToPropose, w.dirToMake, noted, l.root.joinsWith(s.ancestor):
+	case w.evidence.here, w.proposal.asParent, w.dirToMake, noted, l.root.joinsWith(s.ancestor):
 		return false
 	case !l.location.steward() && !w.evidence.missed:
 		l.leaveToSteward(w, s.committed)

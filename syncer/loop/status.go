@@ -180,7 +180,7 @@ const stuckTries = 8 // about a second of being busy
 func (l *Loop) Works() (lines []string) {
 	l.works.each(func(w *work) bool {
 		lines = append(lines, fmt.Sprintf("%q %s again=%v pending=%d tries=%d why=%q wanted=%v needed=%v at=%v",
-			w.path, w.state, w.again, w.news.pending, w.trouble.tries, w.trouble.why, w.dirToPropose, w.dirToMake, w.at))
+			w.path, w.state, w.again, w.news.pending, w.trouble.tries, w.trouble.why, w.proposal.asParent, w.dirToMake, w.at))
 		return true
 	})
 	return lines

@@ -56,17 +56,17 @@ func newTally() tally {
 
 // count returns what w adds to the tally now.
 func (w *work) count() count {
-	stuck := w.stuck() || w.delayed
+	stuck := w.stuck() || w.proposal.delayed
 	c := count{
 		activity: activityFollowing, since: w.unsettledSince, again: w.again, stuck: stuck,
 		due:     w.state == looking || w.state == lookDue && !stuck,
 		awaited: !stuck || w.proposal.failed, unsent: w.proposal.failed,
-		busy: stuck && w.trouble.why != "", failing: w.trouble.failing != "", delayed: w.delayed,
+		busy: stuck && w.trouble.why != "", failing: w.trouble.failing != "", delayed: w.proposal.delayed,
 	}
 	switch {
 	case w.state == lookDue, w.state == looking, w.seen():
 		c.activity = activityLooking
-	case w.state == proposed, w.delayed:
+	case w.state == proposed, w.proposal.delayed:
 		c.activity = activityOffering
 	}
 	switch {

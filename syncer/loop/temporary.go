@@ -50,7 +50,7 @@ func (t *temporaryNames) witnessed(w *work, now time.Time) {
 	switch {
 	case t.open.has(w.path):
 		t.changed = now
-	case !w.delayed:
+	case !w.proposal.delayed:
 		t.written = now
 	}
 }
@@ -67,7 +67,7 @@ func (t *temporaryNames) looked(w *work, obs Observation, isNew bool, now time.T
 			t.changed = now
 		}
 		if w.trouble.tries >= stuckTries && w.trouble.rechecks == 0 {
-			w.urgent = false // the command does not wait for a file that stays busy
+			w.proposal.urgent = false // the command does not wait for a file that stays busy
 		}
 	case obs.Result != w.obs.Result, !obs.Entry.Same(w.obs.Entry):
 		t.changed = now
@@ -78,7 +78,7 @@ func (t *temporaryNames) looked(w *work, obs Observation, isNew bool, now time.T
 func (t *temporaryNames) delays(w *work, f *pathFacts, now time.Time, timers *timerHeap) bool {
 	isNew := isNewAfter(f.ancestor.Entry, f.disk) && isNewAfter(f.committed.Entry, f.disk) &&
 		(w.proposal.entry == nil || isNewAfter(*w.proposal.entry, f.disk))
-	if !isNew || w.urgent || w.dirToPropose || f.ruling != 0 || !now.Before(t.end()) || !isTemporary(w.path, f.disk) {
+	if !isNew || w.proposal.urgent || w.proposal.asParent || f.ruling != 0 || !now.Before(t.end()) || !isTemporary(w.path, f.disk) {
 		return false
 	}
 	t.waiting, t.late = true, t.late || !w.evidence.here
@@ -110,7 +110,7 @@ func (t *temporaryNames) takeDue(works *workMap, now time.Time, timers *timerHea
 	}
 	t.waiting, t.late = false, false
 	works.each(func(w *work) bool {
-		if w.delayed {
+		if w.proposal.delayed {
 			due = append(due, w)
 		}
 		return true

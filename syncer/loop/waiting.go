@@ -18,7 +18,7 @@ func (l *Loop) Waiting(before map[manifest.Path]manifest.Entry) map[manifest.Pat
 		}
 	}
 	l.works.each(func(w *work) bool {
-		if w.obs.Result == Seen && !w.obs.Ignored && w.obs.Refusal == 0 && !w.delayed {
+		if w.obs.Result == Seen && !w.obs.Ignored && w.obs.Refusal == 0 && !w.proposal.delayed {
 			add(w.path, w.obs.Entry)
 		}
 		return true

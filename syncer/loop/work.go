@@ -23,52 +23,50 @@ type work struct {
 	missingSince time.Time    // first look in a row that found nothing
 	at           time.Time    // lookDue, waiting, known: the next try is not before this
 
-	proposal proposal      // proposed, and the last one until the next
-	step     *plan         // fetching, staged, applying, and waiting for a directory to become empty
-	news     news          // what the log has done to the path
-	trouble  trouble       // why it does not go on
-	shared   *sharedWork   // where other nodes have the same directory; nil: nothing
+	proposal proposal    // proposed, and the last one until the next
+	step     *plan       // fetching, staged, applying, and waiting for a directory to become empty
+	news     news        // what the log has done to the path
+	trouble  trouble     // why it does not go on
+	shared   *sharedWork // where other nodes have the same directory; nil: nothing
+
+	unsettledSince uint32 // the loop's newest mark when this work began, or when the last look that was worked off began
+
 	evidence localEvidence // what this machine's file events prove
 
-	gathers      bool // fetching: staged steps wait for its content
-	liveNews     bool // the log has changed it while this run followed the log
-	dirToPropose bool // a path below it is to be proposed, and needs it as a directory
-	dirToMake    bool // a path below it is to be materialized, and needs it as a directory
-	repair       bool // the decision under way undoes an edit in a tree that takes none
-	otherRoot    bool // the proposal or step under way is about a root that was given up
+	written   bool // a file event has reported a write into the file (rewrites.go)
+	liveNews  bool // the log has changed it while this run followed the log
+	dirToMake bool // a path below it is to be materialized, and needs it as a directory
+	repair    bool // the decision under way undoes an edit in a tree that takes none
+	otherRoot bool // the proposal or step under way is about a root that was given up
 
 	// These two delay the end of a recovery until the path has been decided once.
 	afterPowerLoss bool // it differed at the first complete scan after a loss of power
 	whileClosed    bool // it differed when a tree that took no edits began to take some
 
-	unsettledSince uint32 // the loop's newest mark when this work began, or when the last look that was worked off began
-
 	// Of the tally.
-	counted count // what it has added
-	touched bool  // it may have changed since
+	touched bool // it may have changed since
 	dropped bool
-
-	written bool // a file event has reported a write into the file (rewrites.go)
-
-	// Of temporary names (temporary.go).
-	delayed bool // waiting: it has such a name
-	urgent  bool // a command waits for it, so its name does not delay it
+	counted count // what it has added
 }
 
 // unseen is the observation of a path that was not looked at. It never changes. Works
 // share it, because most of those that wait have no other.
 var unseen Observation
 
-// proposal is the last change that was proposed for a path.
+// proposal is the last change that was proposed for a path, and what is known about the next.
 type proposal struct {
-	entry    *manifest.Entry   // nil: nothing was proposed
-	alone    *manifest.Entry   // the last one that was answered with ErrAlone; counts while failed is set
-	answered bool              // its result is known; the view has yet to reach awaits
-	failed   bool              // there was no quorum, or not enough receipts
-	fails    uint8             // how often in a row, at most 100
-	refused  manifest.Reason   // 0: it was not
-	revision manifest.Revision // at which it was committed
-	awaits   manifest.Revision // at which the view shows the result
+	entry      *manifest.Entry   // nil: nothing was proposed
+	alone      *manifest.Entry   // the last one that was answered with ErrAlone; counts while failed is set
+	sinceEvent bool              // it was made after the last file event
+	asParent   bool              // a path below it is to be proposed, and needs it as a directory
+	delayed    bool              // waiting: it has a temporary name (temporary.go)
+	urgent     bool              // a command waits for it, so its name does not delay it
+	answered   bool              // its result is known; the view has yet to reach awaits
+	failed     bool              // there was no quorum, or not enough receipts
+	fails      uint8             // how often in a row, at most 100
+	refused    manifest.Reason   // 0: it was not
+	revision   manifest.Revision // at which it was committed
+	awaits     manifest.Revision // at which the view shows the result
 }
 
 // news is what the log has done to a path since its ancestor.
@@ -90,10 +88,9 @@ type trouble struct {
 
 // localEvidence is what the file events of this machine prove about the last change.
 type localEvidence struct {
-	here    bool // a process of this machine made it
-	missed  bool // … or may have, while the root was lost and there were no events
-	looked  bool // a look has found it
-	offered bool // it was proposed, and there was no event since
+	here   bool // a process of this machine made it
+	missed bool // … or may have, while the root was lost and there were no events
+	looked bool // a look has found it
 }
 
 // lookHandled records that the last look needs no more work.
