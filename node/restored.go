@@ -10,7 +10,6 @@ import (
 	"github.com/gatesync/gatesync/internal/lineage"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
-	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -64,6 +63,9 @@ func (n *storage) refused(err error) {
 // guardLineage stops the node when its log, or that of the only voter, went back.
 func (n *membership) guardLineage(ctx context.Context) error {
 	err := n.lineage.Load().Run(ctx, n.peers)
+	if errors.As(err, new(*lineage.VoterRestoredError)) {
+		return &recoveryError{why: err.Error()}
+	}
 	var newer *transport.IncarnationError
 	if !errors.As(err, &newer) {
 		return err
@@ -74,25 +76,13 @@ func (n *membership) guardLineage(ctx context.Context) error {
 	return &halt.YieldError{To: newer.Theirs, Addr: newer.Addr}
 }
 
-// wentBack reports whether the node has stopped because its log, or that of the only voter, went back.
-func wentBack(stopped error) bool {
-	return errors.As(stopped, new(*lineage.RestoredError)) || errors.As(stopped, new(*lineage.VoterRestoredError))
-}
-
-// keepIntactHistory prepares the next run of a node that has stopped because a log went back.
-func keepIntactHistory(ctx context.Context, cfg config.Config, stopped error) error {
-	var self *lineage.RestoredError
-	var voter *lineage.VoterRestoredError
-	switch {
-	case errors.As(stopped, new(*halt.YieldError)): // the log is given up anyway
-	case errors.As(stopped, &self):
-		return self.Prepare(datadir.Dir(cfg.DataDir))
-	case errors.As(stopped, &voter):
-		r, err := offline.OpenRecovery(ctx, cfg)
-		if err != nil {
-			return err
-		}
-		return errors.Join(r.Supersede(voter.Voter), r.Close())
+// prepareRestored prepares the next run of a node that has stopped because its log went back.
+func prepareRestored(cfg config.Config, o Options, stopped error) {
+	var restored *lineage.RestoredError
+	if !errors.As(stopped, &restored) || errors.As(stopped, new(*halt.YieldError)) { // then the log is given up anyway
+		return
 	}
-	return nil
+	if err := restored.Prepare(datadir.Dir(cfg.DataDir)); err != nil {
+		loggerOf(o).Warn("cannot continue with the intact history yet", "err", err)
+	}
 }

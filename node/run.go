@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/lineage"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
 	"github.com/gatesync/gatesync/node/members"
@@ -78,9 +79,7 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 			return err
 		}
 		completeRecovery(cfg, o, err)
-		if err := keepIntactHistory(ctx, cfg, err); err != nil {
-			loggerOf(o).Warn("cannot continue with the intact history yet", "err", err)
-		}
+		prepareRestored(cfg, o, err)
 		completeRejoin(ctx, cfg, o, err)
 		if o.Settings != nil { // they may have changed meanwhile
 			if now, _, err := o.Settings(); err == nil {
@@ -92,14 +91,12 @@ func Serve(ctx context.Context, cfg config.Config, o Options) error {
 
 // rejoins reports whether the node has stopped to give up its log and get the cluster's, or to recover.
 func rejoins(err error) bool {
-	if wentBack(err) {
-		return true
-	}
+	var restored *lineage.RestoredError
 	var yield *halt.YieldError
 	var rebuild *halt.RebuildError
 	var admitted *admittedError
 	var recovery *recoveryError
-	return errors.As(err, &admitted) || errors.As(err, &recovery) ||
+	return errors.As(err, &admitted) || errors.As(err, &recovery) || errors.As(err, &restored) ||
 		errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned)
 }
 
