@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 )
@@ -82,5 +84,26 @@ func TestPromise_NoLoss_RestoredMachine(t *testing.T) {
 			write(t, restored.tree, "orders.xml", "wednesday")
 			eventually(t, time.Minute, "commits continue", func() error { return checkFile(other.tree, "orders.xml", "wednesday") })
 		})
+	}
+}
+
+// An old copy of a pair's voter starts beside its original. The other member must not take it for a restored voter.
+func TestPromise_Order_OldCopyOfTheOnlyVoter(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.join()
+	voter, other := voterOfPair(c)
+	c.spreads(voter, "monday")
+	voter.kill()
+	copied := &node{t: t, name: "copy", data: filepath.Join(c.dir, "copy"), tree: voter.tree, addr: freeAddr(t), http: freeAddr(t)}
+	if out, err := exec.CommandContext(t.Context(), "cp", "-a", voter.data, copied.data).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	voter.start()
+	c.spreads(voter, "tuesday")
+	copied.wantRefused("another daemon with this node's identity", "--listen", copied.addr)
+	c.spreads(other, "wednesday")
+	if leader := c.leader(30 * time.Second); leader != voter {
+		t.Errorf("%s has taken the vote", leader.name)
 	}
 }

@@ -127,7 +127,7 @@ func (g *Guard) Tell(peer cluster.NodeID) string {
 		shared = n.ReachedIndex
 	}
 	n.Mark, n.OnlyVoter = g.Log.Mark(shared), voter == peer && !g.Log.Rebuilding()
-	n.Lost = g.AwaitsRecoveryBy(peer)
+	n.Lost, n.Led = g.AwaitsRecoveryBy(peer), g.Log.Quorum()
 	text, _ := json.Marshal(n) // it has only numbers
 	return string(text)
 }
@@ -153,7 +153,7 @@ func (g *Guard) Hear(peer cluster.NodeID, text string, refused bool) error {
 	include(&g.lostBy, peer, n.Lost)
 	e := &RestoredError{by: peer, note: n, forked: do == rebuild, onlyVoter: f.onlyVoter}
 	switch {
-	case do == awaitRecovery:
+	case do == awaitRecovery || do == askAgain:
 		return e
 	case do != proceed:
 		g.restored.CompareAndSwap(nil, e)
@@ -191,6 +191,9 @@ func (g *Guard) Run(ctx context.Context, heard *peers.Heartbeats) error {
 		if e := g.restored.Load(); e != nil {
 			g.Log.Silence()
 			return e
+		}
+		if g.Log.Quorum() { // a restored voter cannot lead this node, so a copy has called, or the voters have changed
+			g.lostBy.Clear()
 		}
 		voter, others := g.onlyVoter()
 		if _, lost := g.lostBy.Load(voter); !lost || g.Visit || g.outranked(heard, others) {

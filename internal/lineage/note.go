@@ -10,6 +10,7 @@ type note struct {
 	raftstore.Mark      // an entry that the sender knows to be committed
 	OnlyVoter      bool `json:"v,omitempty"` // the sender's log has the receiver as the only voter
 	Lost           bool `json:"l,omitempty"` // the sender lacks the entry that the receiver has named
+	Led            bool `json:"q,omitempty"` // the sender hears a leader
 	// What the sender remembers of the receiver's latest run.
 	Start        uint64 `json:"s,omitempty"`
 	ReachedTerm  uint64 `json:"rt,omitempty"`
@@ -35,6 +36,7 @@ const (
 	catchUp                     // the log is only old, so the node keeps it
 	rebuild                     // the node may have committed another history, so it gives up its log
 	awaitRecovery               // no other node votes, so the sender must begin a new incarnation
+	askAgain                    // the node may be a copy whose original still leads
 )
 
 // judge decides about a note. The only voter has every committed entry, so a missing one proves that
@@ -42,7 +44,12 @@ const (
 func (n note) judge(f facts) action {
 	lost := f.lacks && !f.rebuilding
 	older := f.run.Start <= n.Start || f.run.Last < n.ReachedIndex || f.run.Term < n.ReachedTerm
+	copied := lost && n.OnlyVoter && n.Led && f.address != n.Address
 	switch {
+	case copied && f.refused:
+		return proceed
+	case copied:
+		return askAgain
 	case lost && n.OnlyVoter:
 		return awaitRecovery
 	case lost && f.onlyVoter:
