@@ -48,6 +48,29 @@ func TestPromise_NoSinglePoint_SurvivorLoadsItsEdits(t *testing.T) {
 	voter.awaitLoaded("4")
 }
 
+// A survivor that restarts without the voter still checks and loads its edits.
+func TestPromise_NoSinglePoint_SurvivorRestarts(t *testing.T) {
+	t.Parallel()
+	c, _, _ := gatewayPair(t)
+	voter, other := voterOfPair(c)
+	voter.kill()
+	for _, content := range []string{"2", "1", "3"} { // "1" is committed
+		other.kill()
+		write(t, other.tree, "a.conf", content)
+		other.start()
+		other.awaitLoaded(content)
+	}
+	other.term()
+	write(t, other.tree, "a.conf", "TYPO")
+	other.start()
+	other.waitHeld(15 * time.Second)
+	requireLoaded(t, "3", other)
+	write(t, other.tree, "a.conf", "4")
+	other.awaitLoaded("4")
+	voter.start()
+	voter.awaitLoaded("4")
+}
+
 // Only a joiner with a valid token at the voter's address makes the survivor lead. The old voter keeps what only it had.
 func TestPromise_NoSinglePoint_EmptyMachineReplacesTheVoter(t *testing.T) {
 	t.Parallel()

@@ -47,6 +47,10 @@ func (n *replication) open() {
 		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: bootID(), DryRun: n.opts.DryRun,
 		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
 		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings,
+		Stuck: func(id cluster.NodeID) []string {
+			h, _ := n.peers.Last(id)
+			return h.State.GetStuck()
+		},
 		Peer: func(id cluster.NodeID) ([]*pb.TreeState, bool) {
 			h, _ := n.peers.Last(id)
 			return h.State.GetTrees(), n.peers.Alive(id)

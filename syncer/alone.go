@@ -3,10 +3,42 @@ package syncer
 import (
 	"context"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
+
+// strandedInterval is how often a running proposal asks whether it is worth waiting for.
+const strandedInterval = 2 * time.Second
+
+// stranded reports whether the gateway should load a batch that was not committed.
+func (s *Syncer) stranded() bool {
+	return s.cfg.Alone != nil && s.cfg.Alone() || s.cfg.VoterFull != nil && s.cfg.VoterFull()
+}
+
+// untilStranded returns the context for a proposal, so that the gateway does not wait for its whole timeout.
+func (s *Syncer) untilStranded(ctx context.Context) (attempt context.Context, stop func()) {
+	attempt, cancel := context.WithCancel(ctx)
+	if s.cfg.Alone == nil && s.cfg.VoterFull == nil {
+		return attempt, cancel
+	}
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for {
+			select {
+			case <-attempt.Done():
+				return
+			case <-time.After(strandedInterval):
+			}
+			if s.stranded() {
+				cancel()
+			}
+		}
+	})
+	return attempt, func() { cancel(); watching.Wait() }
+}
 
 // checkAlone answers a batch that cannot be committed now, so that the gateway can load it. The check sees it
 // together with the edits that already wait, because the gateway reads all of them.

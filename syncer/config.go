@@ -56,6 +56,8 @@ type Config struct {
 	Check Check
 	// Alone reports whether edits cannot be committed now, and the gateway should load them anyway. It may be nil.
 	Alone func() bool
+	// VoterFull is like Alone, but each batch gets a short try, because a nearly full voter commits small ones.
+	VoterFull func() bool
 	// Placed is called after steps have changed files of the tree. It must not block. It
 	// may be nil.
 	Placed func()

@@ -28,6 +28,7 @@ func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
 		s.checkAlone(ctx, e)
 		return
 	}
+	offered := e
 	if !s.check(ctx, &e) {
 		return
 	}
@@ -54,7 +55,13 @@ func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
 	if !s.tree.Begin(ctx, marker, e.Begun) {
 		return
 	}
-	res, err := s.proposeBatch(ctx, e, refs, size)
+	attempt, stop := s.untilStranded(ctx)
+	res, err := s.proposeBatch(attempt, e, refs, size)
+	stop()
+	if err != nil && s.stranded() {
+		s.checkAlone(ctx, offered)
+		return
+	}
 	if ctx.Err() == nil {
 		s.flood.answered(res.AsOf)
 		s.inbox.post(loop.Proposed{Batch: e.Batch, Result: res, Err: err})

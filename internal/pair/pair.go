@@ -3,6 +3,7 @@ package pair
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc/metadata"
 
@@ -20,6 +21,15 @@ func Other(members []cluster.Member, self cluster.NodeID) (cluster.Member, bool)
 		return cluster.Member{}, false
 	}
 	return raft[1-i], true
+}
+
+// Unwritable begins the entry of NodeState.Stuck by which a node reports a full or failing data disk.
+// Other versions send the same text.
+const Unwritable = "the data directory cannot be written"
+
+// VoterFull reports whether the other member of a pair votes and reports such a disk.
+func VoterFull(other cluster.Member, stuck []string) bool {
+	return other.Role == cluster.Voter && slices.ContainsFunc(stuck, func(s string) bool { return strings.HasPrefix(s, Unwritable) })
 }
 
 // WithKey returns a context whose calls carry the key with which this machine's port answers.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -50,7 +51,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 // standstills lists the stuck background tasks, and the disks that accept no writes.
 func (r *Report) standstills() []string {
 	if why := r.dataStatus().Trouble; why != "" {
-		return append(r.Stuck(), "the data directory cannot be written ("+why+")")
+		return append(r.Stuck(), pair.Unwritable+" ("+why+")")
 	}
 	return append(r.Stuck(), r.Trees.Failing()...)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// ErrAlone answers a batch that has passed the check on a member of a pair without a quorum. The gateway
+// ErrAlone answers a batch that has passed the check on a member of a pair that cannot commit. The gateway
 // loads such edits before they are committed.
 var ErrAlone = fmt.Errorf("the edit waits for the other node: %w", cluster.ErrNoQuorum)
 

@@ -60,6 +60,8 @@ type Node struct {
 	Logger   *slog.Logger
 	// Peer returns what another member has reported about its trees, and whether it runs.
 	Peer func(cluster.NodeID) (states []*pb.TreeState, alive bool)
+	// Stuck returns what another member has reported as stuck.
+	Stuck func(cluster.NodeID) []string
 	// Newest returns the settings with the newest rules of the cluster, and those rules. Configure may not have
 	// got them yet. It may be nil.
 	Newest func() (config.Config, *pb.ClusterRules)

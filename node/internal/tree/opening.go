@@ -86,6 +86,10 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 			_, isPair := pair.Other(n.Log.Members(), n.File.Node)
 			return isPair && released.Stays() == ""
 		}
+		settings.VoterFull = func() bool {
+			other, isPair := pair.Other(n.Log.Members(), n.File.Node)
+			return isPair && pair.VoterFull(other, n.Stuck(other.ID)) && released.Stays() == ""
+		}
 	}
 	if released.Checks() { // a tree without one proposes at once
 		settings.Check = released.Check
