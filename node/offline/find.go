@@ -39,9 +39,13 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 		return cfg, nil, err
 	}
 	if o.Witness {
+		own, _, err := datadir.AddressToward(cfg, "", "", []string{o.Via})
+		if err != nil {
+			return cfg, nil, err
+		}
 		here, err := net.InterfaceAddrs()
 		if err == nil {
-			err = checkWitness(ctx, res.GetRaftAddresses(), here)
+			err = checkWitness(ctx, withoutPredecessor(res.GetRaftAddresses(), own, o.Via), here)
 		}
 		if err != nil {
 			return cfg, nil, err
@@ -95,6 +99,12 @@ func describe(ctx context.Context, d datadir.Dir, tok transport.Token, o JoinOpt
 		return nil, fmt.Errorf("%s did not admit this node: %w", o.Via, err)
 	}
 	return res, nil
+}
+
+// withoutPredecessor leaves out the member at the joiner's own address, unless that has just answered.
+// A rebuilt machine takes that member's place, so it gets no second vote.
+func withoutPredecessor(members []string, own, via string) []string {
+	return slices.DeleteFunc(slices.Clone(members), func(m string) bool { return m == own && m != via })
 }
 
 // checkWitness refuses a witness on the machine of another member, because the cluster would

@@ -37,6 +37,15 @@ func TestWhereAWitnessMayRun(t *testing.T) {
 	}
 }
 
+func TestARebuiltWitnessIsNotItsOwnNeighbour(t *testing.T) {
+	members := []string{"gw1:7946", "gw3:7946"}
+	for own, want := range map[string][]string{"gw3:7946": {"gw1:7946"}, "gw3:7948": members, "gw1:7946": members} {
+		if got := withoutPredecessor(members, own, "gw1:7946"); !reflect.DeepEqual(got, want) {
+			t.Errorf("at %s: %v, want %v", own, got, want)
+		}
+	}
+}
+
 func TestMissingTrees(t *testing.T) {
 	all := []*pb.DescribedTree{{Name: "conf", Path: "/etc/gw"}, {Name: "certs", Path: "/etc/certs"}}
 	found, err := missingTrees([]config.Tree{{Name: "conf", Path: "/elsewhere"}}, all)
