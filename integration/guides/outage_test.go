@@ -221,7 +221,18 @@ func (s *site) killDaemon(h *booted.Host) func() {
 	return func() { h.Must(s.t, "systemctl start gatesync") }
 }
 
-func (s *site) fillDisk(h *booted.Host) func() { return h.FillDisk(s.t) }
+// fillDisk waits until the daemon has noticed, because a small edit may still be committed before that.
+func (s *site) fillDisk(h *booted.Host) func() {
+	empty := h.FillDisk(s.t)
+	await(s.t, func() error {
+		metrics, err := s.client.get("http://" + h.Address + ":7947/metrics")
+		if err == nil && !strings.Contains(metrics, "\ngatesync_data_trouble 1") {
+			err = fmt.Errorf("%s does not report its full disk", h.Name)
+		}
+		return err
+	})
+	return empty
+}
 
 func (s *site) stopAllDaemons() {
 	s.onMembers("systemctl stop gatesync")
