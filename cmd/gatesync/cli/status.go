@@ -201,6 +201,9 @@ func readyLine(s status.Status, findings []status.Finding) string {
 				return fmt.Sprintf("yes (/readyz), load balancers may use this gateway; tree %s: %s", t.Name, state.Label)
 			}
 		}
+		if !s.Quorum {
+			return "yes (/readyz), load balancers may use this gateway; without a quorum it cannot know whether its files are current"
+		}
 		return "yes (/readyz), load balancers may use this gateway; its files are current"
 	case len(s.Unready) == 0:
 		return ""
