@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"time"
@@ -34,7 +35,9 @@ func (s *Server) admit(raw net.Conn) {
 	_ = raw.SetDeadline(deadline)
 	in, err := s.shake(ctx, raw)
 	if err != nil {
-		s.refusals.Note(hostOf(raw), "handshake", err)
+		if !errors.Is(err, io.EOF) { // a probe of the port, or a caller that has given up
+			s.refusals.Note(hostOf(raw), "handshake", err)
+		}
 		_ = raw.Close()
 		return
 	}
