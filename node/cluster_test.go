@@ -162,9 +162,7 @@ func eventually(t *testing.T, ask func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	for try := 0; ; try++ { // constant questions would take the processor from the nodes in this process
 		err := ask()
 		if err == nil {
 			return
@@ -172,7 +170,7 @@ func eventually(t *testing.T, ask func() error) {
 		select {
 		case <-ctx.Done():
 			t.Fatalf("not within %s: %v", patience, err)
-		case <-tick.C:
+		case <-time.After(min(time.Duration(try+1)*10*time.Millisecond, 200*time.Millisecond)):
 		}
 	}
 }
