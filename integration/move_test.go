@@ -242,7 +242,8 @@ func TestHeldTreeDoesNotFillDirectoryOfStoppedNode(t *testing.T) {
 	awaitFiles(t, map[string]string{"a.xml": "new"}, mate.tree)
 	mate.kill()
 	eventually(t, 30*time.Second, "the node counts as stopped", func() error {
-		if a := n.ask("move", "--dry-run", mate.tree); strings.Contains(a.stderr, "is shared with") || strings.Contains(a.stderr, "has not read") {
+		a := n.ask("move", "--dry-run", mate.tree)
+		if strings.Contains(a.stderr, "is shared with") || strings.Contains(a.stderr, "has not read") {
 			return errors.New(a.stderr)
 		}
 		return nil

@@ -197,7 +197,7 @@ func (s *site) rebuild(h *booted.Host) func() {
 
 // restoreSnapshot takes a snapshot, commits an edit, and later puts the disk back with its inodes.
 func (s *site) restoreSnapshot(h *booted.Host) func() {
-	const copyDirs = "for d in /var/lib/gatesync /etc/nginx; do rsync -aX --mkpath --delete --inplace --checksum --no-specials %s$d/ %s$d; done"
+	const copyDirs = "for d in /var/lib/gatesync /etc/nginx; do rsync -aX --mkpath --delete --inplace -c --no-specials %s$d/ %s$d; done"
 	h.Must(s.t, "systemctl kill -s STOP gatesync; "+fmt.Sprintf(copyDirs, "", "/root/snapshot")+"; systemctl kill -s CONT gatesync")
 	s.edit(s.otherGateway(h))
 	await(s.t, func() error { return booted.Each(s.gateways, s.servesLastEdit) })

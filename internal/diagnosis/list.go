@@ -13,7 +13,8 @@ func splitList(foreign map[string]string) Finding {
 	}
 	return Finding{
 		Code: TwoClusters, Severity: Problem, Title: "this node's list of addresses also leads to another cluster", Detail: lines(details...),
-		Advice: "If the list is wrong, correct it in `gatesync up` or in `seeds`. Otherwise stop all nodes of the cluster that you do not keep. " +
+		Advice: "If the list is wrong, correct it in `gatesync up` or in `seeds`. " +
+			"Otherwise stop all nodes of the cluster that you do not keep. " +
 			"On each, remove the data directory and the .gatesync directory in each tree, and run `gatesync up` again.",
 	}
 }

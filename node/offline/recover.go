@@ -152,7 +152,9 @@ type AliveError struct {
 }
 
 func (e *AliveError) Error() string {
-	return fmt.Sprintf("the majority is not lost: %s answer, with this node that is %d of %d voters. Recovering here would throw away what they commit: let this node's daemon run instead. (If those daemons are to be given up all the same, stop them first)",
+	return fmt.Sprintf("the majority is not lost: %s answer, with this node that is %d of %d voters. "+
+		"Recovering here would throw away what they commit: let this node's daemon run instead. "+
+		"(If those daemons are to be given up all the same, stop them first)",
 		strings.Join(e.Names, ", "), e.Alive, e.Voters)
 }
 
