@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -181,7 +181,7 @@ func TestPromise_OwnTree_AUsedTokenMakesNobodyElsesCertificate(t *testing.T) {
 		defer conn.Close()
 		_, err = pb.NewJoinClient(conn).Join(t.Context(), &pb.JoinRequest{
 			TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), CsrDer: csr, Name: "gw2", Address: "127.0.0.1:1",
-			Store: "s-1", ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat, Trees: []string{"server"},
+			Store: "s-1", ClockNs: time.Now().UnixNano(), Format: logformat.Max, Trees: []string{"server"},
 		})
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/fallback/share"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -27,7 +28,6 @@ import (
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -218,7 +218,7 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 	n.server, err = transport.Listen(transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
-		Formats:  transport.Formats{Knows: machine.MaxFormat, Active: n.format.Active, Outdated: n.format.Outdated},
+		Formats:  transport.Formats{Knows: logformat.Max, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.refused, Proof: n.life.Proof, Outsider: n.otherClusters.Met,
 		MemoryBudget: n.memory.budget.budget, History: &n.lineage,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
@@ -299,7 +299,7 @@ func (n *storage) self() cluster.Member {
 	}
 	return cluster.Member{
 		ID: n.file.Node, Name: n.file.Name, Address: n.file.Address, Store: n.blobs.ID(), Epoch: n.file.Epoch,
-		Format: machine.MaxFormat, Witness: len(n.settings.current().Trees) == 0, Role: role,
+		Format: logformat.Max, Witness: len(n.settings.current().Trees) == 0, Role: role,
 	}
 }
 

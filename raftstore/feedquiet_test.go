@@ -12,6 +12,7 @@ import (
 	gproto "google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -158,7 +159,7 @@ func TestPromise_Available_AFollowerKeepsNoVote(t *testing.T) {
 	c := newTestCluster(t)
 	stores := c.found(3)
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		c.do(stores[0], putMember(id, machine.MaxFormat))
+		c.do(stores[0], putMember(id, logformat.Max))
 	}
 	c.do(stores[0], raiseFormat(machine.FollowersFormat))
 	c.do(stores[0], &pb.Command{Format: machine.Format, Do: &pb.Command_SetRole{SetRole: &pb.SetRole{Id: "n-3", Role: "follower"}}})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
@@ -32,7 +33,7 @@ func Peek(dir string) (Peeked, error) {
 	if err := outlineLog(o, dir, through); err != nil {
 		return Peeked{}, err
 	}
-	if o.Format() > machine.MaxFormat {
+	if o.Format() > logformat.Max {
 		return Peeked{}, &machine.NewerError{What: "the log in " + dir, Format: o.Format()}
 	}
 	return Peeked{Format: o.Format(), Authorities: o.Authorities(), Removed: o.Removed()}, nil

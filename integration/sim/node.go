@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -102,7 +103,7 @@ func (w *world) newNode() *node {
 func (n *node) announcement() *pb.Command {
 	m := &pb.Member{Id: n.id, Name: n.id, Store: n.store.id, AddressEpoch: n.epoch}
 	if n.w.opt.Rollouts {
-		m.Format = machine.MaxFormat
+		m.Format = logformat.Max
 	}
 	return command(&pb.Command{TimeNs: n.wall(), Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: m}}})
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 const (
@@ -72,7 +72,7 @@ func (w *world) createCluster() {
 		w.append(record{cmd: n.announcement()})
 	}
 	if w.opt.Rollouts {
-		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.MaxFormat}}})})
+		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: logformat.Max}}})})
 		w.decidePauses()
 	}
 	w.append(record{cmd: command(&pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: treeName, Id: "t-sim", Generation: 1}}})})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/certificates"
@@ -140,7 +141,7 @@ func (s *clusterService) apply(ctx context.Context, cmd *pb.Command) (*pb.Propos
 func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 	var author string
 	switch {
-	case cmd.GetFormat() == 0 || cmd.GetFormat() > machine.MaxFormat || cmd.GetDo() == nil:
+	case cmd.GetFormat() == 0 || cmd.GetFormat() > logformat.Max || cmd.GetDo() == nil:
 		// Every machine would refuse the command, so it does not get into the log.
 		return status.Errorf(codes.InvalidArgument, "%s proposes a command of format %d that this version does not know", caller, cmd.GetFormat())
 	case cmd.GetPropose() != nil:

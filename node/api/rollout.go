@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/proto"
@@ -33,7 +34,7 @@ func (s *localService) rolloutsKnown() error {
 		return nil
 	}
 	var names []string
-	_, waits := leader.NextFormat(s.cfg.Log.Format(), machine.MaxFormat, s.cfg.Log.Members())
+	_, waits := leader.NextFormat(s.cfg.Log.Format(), logformat.Max, s.cfg.Log.Members())
 	for _, m := range waits {
 		names = append(names, m.Name)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -66,7 +67,7 @@ func (f *Forgetter) due() func(context.Context) error {
 		all = append(all, Absence{m, f.Silence(m)})
 	}
 	r := Retention{ForgetAfter: f.ForgetAfter(), Uptime: time.Since(f.Started)}
-	if blockers := DeadFormatBlockers(all, machine.MaxFormat, r); len(blockers) > 0 {
+	if blockers := DeadFormatBlockers(all, logformat.Max, r); len(blockers) > 0 {
 		return func(ctx context.Context) error { return f.waive(ctx, blockers[0]) }
 	}
 	if next, ok := NextForgotten(all, r); ok && f.Log.Format() >= machine.UnattendedFormat {
@@ -79,7 +80,7 @@ func (f *Forgetter) due() func(context.Context) error {
 // to get past it, except for a removal, which is final and revokes all tokens.
 func (f *Forgetter) waive(ctx context.Context, m Absence) error {
 	member := machine.FromMember(m.Member)
-	member.Format = machine.MaxFormat
+	member.Format = logformat.Max
 	put := &pb.Command_PutMember{PutMember: &pb.PutMember{Member: member}}
 	out, _, err := f.Log.ApplyLocal(ctx, &pb.Command{Format: f.Log.Format(), Do: put})
 	if err == nil {

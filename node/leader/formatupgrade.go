@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -42,7 +43,7 @@ func (u *FormatUpgrade) step(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, CommitWithin)
 	defer cancel()
 	active := u.Log.Format()
-	to, _ := NextFormat(active, machine.MaxFormat, u.Log.Members())
+	to, _ := NextFormat(active, logformat.Max, u.Log.Members())
 	if to <= active {
 		return nil
 	}

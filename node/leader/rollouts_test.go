@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/proto"
@@ -37,10 +38,10 @@ func newRolloutFixture(t *testing.T) *rolloutFixture {
 	b.log.SetVoters([]string{"n-1", "n-2", "n-3"})
 	for i := 1; i <= 3; i++ {
 		b.log.say(t, &pb.Command{Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: &pb.Member{
-			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Store: fmt.Sprint("s-", i), Format: machine.MaxFormat,
+			Id: fmt.Sprint("n-", i), Name: fmt.Sprint("gw", i), Store: fmt.Sprint("s-", i), Format: logformat.Max,
 		}}}})
 	}
-	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: machine.MaxFormat}}})
+	b.log.say(t, &pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: logformat.Max}}})
 	b.log.say(t, &pb.Command{Do: &pb.Command_PutTree{PutTree: &pb.PutTree{Name: "site", Id: "t-1", Generation: 1}}})
 	b.lead("n-1")
 	return b

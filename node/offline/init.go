@@ -12,11 +12,11 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/share"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -93,7 +93,7 @@ func InitWithSecret(_ context.Context, cfg config.Config, secret transport.Secre
 		&pb.InitCluster{ClusterId: made.Cluster, CaCertPem: caPEM, CaKeyPem: caKey},
 		cluster.Member{
 			ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Role: cluster.Voter,
-			Joined: time.Now().UnixNano(), Epoch: 1, Format: machine.MaxFormat,
+			Joined: time.Now().UnixNano(), Epoch: 1, Format: logformat.Max,
 		}, more)
 	if err != nil {
 		return made, fmt.Errorf("begin the cluster's log: %w", err)

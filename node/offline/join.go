@@ -12,11 +12,11 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -196,7 +196,7 @@ func joinRequest(cfg config.Config, tok transport.Token, j datadir.Joining, addr
 	}
 	req := &pb.JoinRequest{
 		TokenId: tok.ID, Secret: tok.Secret, NodeId: string(j.Node), Name: cfg.Name, Address: addr,
-		ClockNs: now().UnixNano(), Version: o.Version, Format: machine.MaxFormat, RootClusters: clusters, Follower: o.Follower,
+		ClockNs: now().UnixNano(), Version: o.Version, Format: logformat.Max, RootClusters: clusters, Follower: o.Follower,
 	}
 	for _, t := range cfg.Trees {
 		req.Trees = append(req.Trees, t.Name)

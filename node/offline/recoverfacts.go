@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -230,7 +231,7 @@ func (r *Recovery) state(ctx context.Context) *pb.NodeState {
 		return r.running.State(ctx)
 	}
 	return &pb.NodeState{
-		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: machine.MaxFormat,
+		Id: string(r.file.Node), ClusterId: r.file.Cluster, Visit: true, ClockNs: time.Now().UnixNano(), Format: logformat.Max,
 	}
 }
 

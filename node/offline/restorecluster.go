@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -83,7 +84,7 @@ func RestoreCluster(cfg config.Config, in io.Reader) (made Made, sum backup.Summ
 	}
 	next := state.Machine.Incarnation().Next()
 	now := time.Now().UnixNano()
-	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: machine.MaxFormat}
+	founder := cluster.Member{ID: made.Node, Name: cfg.Name, Address: addr, Store: store, Joined: now, Epoch: 1, Format: logformat.Max}
 	begin := &pb.BeginIncarnation{Incarnation: uint64(next), Founder: machine.FromMember(founder)}
 	if err := state.Machine.Begin(begin, string(made.Node), now); err != nil {
 		return made, sum, err

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // Hello returns the state that this node reports to other members.
@@ -27,7 +27,7 @@ func (r *Report) Hello(ctx context.Context) *pb.NodeState {
 	return &pb.NodeState{
 		Voters: known.voters, VotersIndex: known.index,
 		LogTerm: term, LogApplied: through, LogLast: last, Trusts: r.Identity.Trusted(), Issuer: issuer,
-		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: machine.MaxFormat,
+		Id: string(r.File.Node), ClusterId: r.File.Cluster, Version: r.Version, Format: logformat.Max,
 		Store: r.Blobs.ID(), Revision: uint64(r.Log.Revision()), Applied: uint64(applied), ClockNs: time.Now().UnixNano(),
 		Leader: string(leader), Raft: !r.Role.SavedAsObserver(), Visit: r.Visit,
 		Trees:   r.Deletions.Announce(r.Trees.States()),

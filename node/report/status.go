@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/node/certificates"
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/status"
@@ -356,7 +357,7 @@ func (r *Report) raftState() string {
 }
 
 func (r *Report) formatStatus() status.FormatStatus {
-	s := status.FormatStatus{Active: r.Log.Format(), Newest: machine.MaxFormat}
+	s := status.FormatStatus{Active: r.Log.Format(), Newest: logformat.Max}
 	_, waits := leader.NextFormat(s.Active, s.Newest, r.Log.Members())
 	for _, m := range waits {
 		s.Waits = append(s.Waits, m.Name)

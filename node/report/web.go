@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/node/trees"
-	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/web"
 )
 
@@ -22,7 +22,7 @@ func (r *Report) State() web.State {
 		Version: r.Version, Node: string(r.File.Node), Name: r.File.Name,
 		Revision: uint64(r.Log.Revision()), Quorum: r.Log.Quorum(), Ready: len(r.judge(answers).unready) == 0,
 		Raft: r.raftState(), CertificateExpires: ends, CAExpires: caEnds,
-		Format: r.Log.Format(), NewestFormat: machine.MaxFormat, Proposals: r.Proposals(),
+		Format: r.Log.Format(), NewestFormat: logformat.Max, Proposals: r.Proposals(),
 		Blobs: web.Blobs{Count: blobs.Blobs, Bytes: blobs.Bytes, Disk: blobs.Disk,
 			Corrupt: r.Blobs.Corrupt(), Mended: r.Repair.BroughtBack(), Lost: len(r.Repair.Lost()), Scrubbed: scrubbed, Scrubs: scrubs},
 		Carriers: r.webCarriers(),

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -14,7 +15,7 @@ func forgetting(id string) *pb.Command {
 }
 
 func readmitting(id string) *pb.Command {
-	m := knowing(id, MaxFormat).GetPutMember().GetMember()
+	m := knowing(id, logformat.Max).GetPutMember().GetMember()
 	return &pb.Command{Format: Format, Do: &pb.Command_ReadmitMember{ReadmitMember: &pb.ReadmitMember{Member: m}}}
 }
 
@@ -27,7 +28,7 @@ func forgetful(t *testing.T, caKey string) *Machine {
 	wantCode(t, m.Apply(forgetting("n-3")), CodeFormat)
 	wantCode(t, m.Apply(readmitting("n-4")), CodeFormat)
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, MaxFormat))
+		mustDo(t, m, knowing(id, logformat.Max))
 	}
 	mustDo(t, m, raise(UnattendedFormat))
 	return m
@@ -41,7 +42,7 @@ func TestForgottenMembersLeaveNothingBehind(t *testing.T) {
 	before := snapshotOf(t, m)
 	for i := range 100 {
 		id := fmt.Sprint("n-new", i)
-		mustDo(t, m, knowing(id, MaxFormat))
+		mustDo(t, m, knowing(id, logformat.Max))
 		mustDo(t, m, forgetting(id))
 		mustDo(t, m, forgetting(id))
 	}
@@ -68,7 +69,7 @@ func TestOnlyForgottenMembersAreReadmitted(t *testing.T) {
 func TestAnOwnPKIReadmitsOnlyTheLatestForgottenMembers(t *testing.T) {
 	m := forgetful(t, "")
 	for i := range maxForgotten + 1 {
-		mustDo(t, m, knowing(fmt.Sprint("n-new", i), MaxFormat))
+		mustDo(t, m, knowing(fmt.Sprint("n-new", i), logformat.Max))
 		mustDo(t, m, forgetting(fmt.Sprint("n-new", i)))
 	}
 	m = restored(t, snapshotOf(t, m))

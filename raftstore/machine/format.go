@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -17,7 +18,7 @@ const Format = 1
 
 // Newest is the newest format of release 67e5da0c.
 //
-// Deprecated: Use MaxFormat, which follows the version of the program.
+// Deprecated: Use SupportedFormat, which follows the version of the program.
 const Newest = 4
 
 // UnattendedFormat is the format from which a cluster needs no person for deployments and for
@@ -46,7 +47,7 @@ type NewerError struct {
 
 func (e *NewerError) Error() string {
 	return fmt.Sprintf("%s is of format %d, this gatesync knows formats up to %d: "+
-		"install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, MaxFormat)
+		"install the version that the other members run, then start this node again; nothing was changed", e.What, e.Format, logformat.Max)
 }
 
 // setFormat raises the active format. It checks here, at the command's place in
@@ -65,9 +66,9 @@ func (m *Machine) setFormat(c *pb.SetFormat) *pb.Outcome {
 			return refuse(CodeFormat, "not every member understands format %d yet", to)
 		}
 	}
-	if to > MaxFormat {
+	if to > logformat.Max {
 		m.ahead = to
-		return refuse(CodeFormat, "the log was raised to format %d, this version knows %d; upgrade this node", to, MaxFormat)
+		return refuse(CodeFormat, "the log was raised to format %d, this version knows %d; upgrade this node", to, logformat.Max)
 	}
 	m.format = to
 	return accepted()
@@ -90,3 +91,11 @@ func (m *Machine) Ahead() uint32 {
 	defer m.mu.Unlock()
 	return m.ahead
 }
+
+// MaxFormat is the newest format of release 390fb1e5.
+//
+// Deprecated: Use SupportedFormat.
+const MaxFormat = 6
+
+// SupportedFormat returns the newest format that this build understands.
+func SupportedFormat() uint32 { return logformat.Max }

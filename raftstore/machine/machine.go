@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -81,7 +82,7 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ahead > 0 {
-		return refuse(CodeFormat, "the log is of format %d, this version knows %d; upgrade this node", m.ahead, MaxFormat)
+		return refuse(CodeFormat, "the log is of format %d, this version knows %d; upgrade this node", m.ahead, logformat.Max)
 	}
 	if f := cmd.GetFormat(); f == 0 || f > m.format {
 		return refuse(CodeFormat, "a command of format %d, the cluster's log is of format %d", f, m.format)

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -16,7 +17,7 @@ import (
 func mounted(t testing.TB) *Machine {
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, MaxFormat))
+		mustDo(t, m, knowing(id, logformat.Max))
 	}
 	mustDo(t, m, raise(uint32(mountsFormat)))
 	return m

@@ -8,12 +8,9 @@ import (
 
 // This is the next version of gatesync, as far as its tests need one: it
 // understands one format more, in which the machine does something visible. A
-// real next version does the same: it raises MaxFormat, gives what is new a name
+// real next version does the same: it raises logformat.Max, gives what is new a name
 // with the number of its format, and asks has wherever it matters. These lines
 // are then part of format.go.
-
-// MaxFormat is the newest format that this build understands.
-const MaxFormat = 8
 
 // messagesNameFormat makes each commit name the format under which it was applied.
 const messagesNameFormat feature = 8

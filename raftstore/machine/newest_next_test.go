@@ -5,6 +5,7 @@ package machine
 import (
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -14,10 +15,10 @@ func TestNextVersionWaitsForTheActiveFormat(t *testing.T) {
 	m := founded()
 	mustCommit(t, m, changeset(1, manifest.PerPath, write("a", 0, dir)))
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, MaxFormat))
+		mustDo(t, m, knowing(id, logformat.Max))
 	}
 	mustCommit(t, m, changeset(2, manifest.PerPath, write("b", 0, dir)))
-	mustDo(t, m, raise(MaxFormat))
+	mustDo(t, m, raise(logformat.Max))
 	m = restored(t, snapshotOf(t, m))
 	mustCommit(t, m, changeset(3, manifest.PerPath, write("c", 0, dir)))
 	for i, want := range []string{"[format 8]", "", ""} {

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -35,7 +36,7 @@ func (o *Outline) ReadSnapshot(in io.Reader) error {
 	return nil
 }
 
-// Format returns the active format. It may be newer than MaxFormat.
+// Format returns the active format. It may be newer than logformat.Max.
 func (o *Outline) Format() uint32 { return o.format }
 
 // Authorities returns the CAs of the cluster.
@@ -85,7 +86,7 @@ func outlined(data []byte) bool {
 		case 12, 16, 41, 42, 43: // RemoveMember, InitCluster and those of authorities
 			return true
 		case 1:
-			if v, n := protowire.ConsumeVarint(data); kind == protowire.VarintType && n > 0 && v > MaxFormat {
+			if v, n := protowire.ConsumeVarint(data); kind == protowire.VarintType && n > 0 && v > logformat.Max {
 				return true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -72,7 +73,7 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	switch f := h.GetFormat(); {
 	case f == 0:
 		return errors.New("of no format")
-	case f > MaxFormat:
+	case f > logformat.Max:
 		return &NewerError{What: "a snapshot of the log", Format: f}
 	}
 	if also := h.GetAlsoTrusted(); also != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -16,7 +17,7 @@ func putToken(id string, uses uint32) *pb.Command {
 
 func joinWith(token, id string) *pb.Command {
 	return &pb.Command{Format: Format, TimeNs: 2, Do: &pb.Command_UseToken{UseToken: &pb.UseToken{
-		Id: token, SecretDigest: make([]byte, manifest.DigestSize), Member: &pb.Member{Id: id, Name: id, Format: MaxFormat},
+		Id: token, SecretDigest: make([]byte, manifest.DigestSize), Member: &pb.Member{Id: id, Name: id, Format: logformat.Max},
 	}}}
 }
 
@@ -33,9 +34,9 @@ func modern(t *testing.T) *Machine {
 	t.Helper()
 	m := founded()
 	for _, id := range []string{"n-1", "n-2", "n-3"} {
-		mustDo(t, m, knowing(id, MaxFormat))
+		mustDo(t, m, knowing(id, logformat.Max))
 	}
-	mustDo(t, m, raise(MaxFormat))
+	mustDo(t, m, raise(logformat.Max))
 	return m
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -30,7 +31,7 @@ func TestRulesSurviveSnapshotsAndNewIncarnations(t *testing.T) {
 		t.Errorf("a frozen state has changed to %q", got)
 	}
 	m = restored(t, snapshotOf(t, m))
-	founder := &pb.Member{Id: "n-9", Name: "gw9", Address: "gw9:7946", Store: "s-9", Format: MaxFormat}
+	founder := &pb.Member{Id: "n-9", Name: "gw9", Address: "gw9:7946", Store: "s-9", Format: logformat.Max}
 	if err := m.Begin(&pb.BeginIncarnation{Incarnation: uint64(m.Incarnation()) << 1, Founder: founder}, "n-9", 9); err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -85,7 +86,7 @@ func TestAnUntrustedRemovalEndsSecretsForGood(t *testing.T) {
 func TestSecretsSurviveANewIncarnation(t *testing.T) {
 	m := modern(t)
 	mustDo(t, m, rotation('a', 1, 0))
-	founder := &pb.Member{Id: "n-9", Name: "n-9", Format: MaxFormat}
+	founder := &pb.Member{Id: "n-9", Name: "n-9", Format: logformat.Max}
 	if err := m.Begin(&pb.BeginIncarnation{Incarnation: uint64(m.Incarnation()) + 1, Founder: founder}, "n-9", 2); err != nil {
 		t.Fatal(err)
 	}

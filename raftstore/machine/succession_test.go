@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -23,7 +24,7 @@ func TestAJoinerTakesItsPredecessorsPlaceInOneStep(t *testing.T) {
 	join := func(want Code, id, name, predecessor string) {
 		t.Helper()
 		apply(want, &pb.Command{Do: &pb.Command_UseToken{UseToken: &pb.UseToken{
-			Id: "t", SecretDigest: digest, Member: &pb.Member{Id: id, Name: name, Format: MaxFormat}, Predecessor: predecessor,
+			Id: "t", SecretDigest: digest, Member: &pb.Member{Id: id, Name: name, Format: logformat.Max}, Predecessor: predecessor,
 		}}})
 	}
 	apply(Done, &pb.Command{Do: &pb.Command_PutToken{PutToken: &pb.PutToken{Id: "t", SecretDigest: digest, ExpiresNs: 9, Uses: 9}}})

@@ -25,6 +25,7 @@ var level = map[string]int{
 	"internal/fullpath":   0,
 	"internal/tempname":   0,
 	"internal/reserve":    0,
+	"internal/logformat":  0,
 	"internal/session":    0,
 	"internal/repair":     1,
 	"internal/pair":       1,

@@ -1,0 +1,2 @@
+// Package logformat has the newest format of the log. It is internal, because a released constant cannot change.
+package logformat

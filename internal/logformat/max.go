@@ -1,0 +1,6 @@
+//go:build !gatesync_nextformat
+
+package logformat
+
+// Max is the newest format that this build understands.
+const Max = 7
