@@ -51,6 +51,8 @@ func startCluster(t testing.TB, home, preset string) []*node {
 		n.start()
 		nodes = append(nodes, n)
 	}
+	// The tests withdraw half of a small tree at once, which the limit of a new nginx or haproxy tree would hold.
+	nodes[0].must("rules", "set", "guard.max_delete.count=20")
 	return nodes
 }
 
