@@ -122,10 +122,11 @@ func (n *node) reportChange(paths ...manifest.Path) {
 		n.rules.unnoticed[p] = !delivered
 	}
 	if delivered {
+		written := slices.DeleteFunc(slices.Clone(hints), func(p manifest.Path) bool { return n.disk.at[p] == nil || n.disk.at[p].writers == 0 })
 		n.rules.countEvents(hints, 1)
 		n.later(5*time.Millisecond, func() {
 			n.rules.countEvents(hints, -1)
-			n.post(loop.Hinted{Paths: hints, Witnessed: true})
+			n.post(loop.Hinted{Paths: hints, Witnessed: true, Written: written})
 		})
 	}
 }

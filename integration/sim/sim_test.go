@@ -166,6 +166,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a power cut removes a loaded file":               HookOptions(832),
 		"deletions overtake the only new file":            HookOptions(1629),
 		"a deletion is restored and approved":             MountedOptions(1559),
+		"a reload reads half of an unchanged file":        RolloutOptions(8794),
 		"all gateways are blocked":                        RolloutOptions(1372),
 		"a loaded temporary file is deleted":              HookOptions(1743),
 		"a late disk counts as a backup":                  SwitchOptions(1686),

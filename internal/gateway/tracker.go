@@ -59,6 +59,7 @@ type Tracker struct {
 	failures int       // in a row, with the same files
 	switchAt time.Time // when the gateway serves the loaded files; zero: not known yet
 	skipped  bool      // `apply` has run again before the first run of `health`
+	repeated bool      // a write during `apply` has made it due again, and the files have not changed since
 	masked   bool      // a failing gateway on trial has reloaded while the tree changed, so an edit may hide the cause
 }
 
@@ -89,6 +90,7 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 	commands := t.hooks.Apply + "\n" + t.hooks.Health
 	changed := disk.Checksum != r.Checksum || disk.Changes != t.disk.Changes || disk.Uncommitted != t.disk.Uncommitted ||
 		skipsHeldChange(r.Placed, disk)
+	t.noteOverwrites(disk, changed)
 	switch {
 	case disk.Refused != "":
 		r.Dirty = true // `apply` may have run before the check refused it
@@ -113,6 +115,15 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 		if files.Generation == r.Placed.Generation {
 			files.Revision = disk.Revision
 		}
+	}
+}
+
+// noteOverwrites makes `apply` due again if a file is written while it runs. The gateway may read a part of that file, and no
+// revision follows if it ends with its old content. This happens once for each change, because the hook itself may be the writer.
+func (t *Tracker) noteOverwrites(disk loop.Placement, changed bool) {
+	t.repeated = t.repeated && !changed
+	if t.running == Apply && disk.Overwrites > t.disk.Overwrites && !t.repeated {
+		t.record.Dirty, t.repeated = true, true
 	}
 }
 

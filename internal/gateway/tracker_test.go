@@ -239,3 +239,29 @@ func TestRecoveryOnTrialWaitsForUncommittedEdits(t *testing.T) {
 	b.pass(quietPeriod, Apply, Health)
 	b.requireRevisions(3, 3, 3)
 }
+
+func TestAWriteDuringApplyRepeatsItOnce(t *testing.T) {
+	b := newFixture(t)
+	for checksum := range uint64(2) {
+		b.place(checksum + 1)
+		applies := 0
+		for range 20 {
+			b.now, b.disk.Changing = b.now.Add(time.Second), false
+			b.Observe(b.now, b.disk)
+			hook, _ := b.Next(b.now, false)
+			if hook == Apply {
+				applies, b.disk.Overwrites, b.disk.Changing = applies+1, b.disk.Overwrites+1, true
+			}
+			if b.Observe(b.now, b.disk); hook != "" {
+				b.Finish(b.now, Run{OK: true})
+			}
+		}
+		if applies != 2 || !b.Record().Current() {
+			t.Fatalf("apply ran %d times, want 2: %+v", applies, b.Record())
+		}
+	}
+	b.place(3)
+	b.pass(time.Minute, Apply, Health)
+	b.disk.Overwrites++ // no gateway reads the file meanwhile
+	b.pass(time.Minute)
+}

@@ -40,7 +40,11 @@ func (l *Loop) hinted(ev Hinted) {
 		w.inGap = !ev.Witnessed && (w.inGap || l.gap.open)
 	}
 	for _, p := range ev.Written {
-		l.works.ensure(p).written = true
+		w := l.works.ensure(p)
+		if _, agreed := l.anc.Get(p); agreed && !w.written {
+			l.overwrites++
+		}
+		w.written = true
 	}
 }
 

@@ -77,6 +77,7 @@ type Loop struct {
 	changedDirs changedDirs
 	volumes     pathSet // mount points, according to their ancestors
 	rewrites    rewrites
+	overwrites  uint64 // see Placement
 	progress    progress
 
 	// The directory.

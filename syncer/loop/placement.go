@@ -22,6 +22,8 @@ type Placement struct {
 	Checksum uint64
 	// Changes increases in this run whenever a step changes the disk or an edit is committed.
 	Changes uint64
+	// Overwrites increases in this run whenever a program begins to write into a committed file.
+	Overwrites uint64
 	// Changing is true while edits are on their way to the log, or commits to the disk.
 	Changing bool
 	// Uncommitted identifies the edits that the gateway loads before their commit (see ErrAlone), and is 0 if
@@ -51,7 +53,7 @@ func (l *Loop) Placement() Placement {
 	p := Placement{
 		Known: l.mayAct(), Revision: l.Placed(), Held: notes.unplaced, Checksum: l.anc.sum, Changes: l.changedDirs.changes,
 		Changing: l.works.len() > t.stuck || t.unsent.len() > 0, Missing: notes.missing(l.view.Manifest.Len()),
-		HeldPaths: len(l.notes.byPath) + t.stuck - t.delayed - l.looks.temporary.stuck(l.works),
+		HeldPaths: len(l.notes.byPath) + t.stuck - t.delayed - l.looks.temporary.stuck(l.works), Overwrites: l.overwrites,
 	}
 	p.Temporary, p.TemporaryLate = t.delayed > 0, t.delayed > 0 && l.looks.temporary.late
 	p.Uncommitted, p.OnlyUncommitted = l.sumUncommitted()
