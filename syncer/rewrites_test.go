@@ -50,9 +50,11 @@ func TestAWriteOfTheSameBytesMeetsADeletion(t *testing.T) {
 			must(b.t, errors.Join(os.Chtimes(f.Name(), was.ModTime(), was.ModTime()), f.Close()))
 			b.settle()
 		}, -time.Hour, true},
-		"while stopped": {func(b *box) { b.halt(); b.write("f", "x"); b.start().settle() }, -time.Hour, true},
-		"no write":      {func(*box) {}, -time.Hour, false},
-		"a chmod":       {func(b *box) { must(b.t, os.Chmod(b.path("f"), 0o644)); b.settle() }, -time.Hour, false},
+		"while stopped":  {func(b *box) { b.halt(); b.write("f", "x"); b.start().settle() }, -time.Hour, true},
+		"and a restart":  {func(b *box) { inPlace(b); b.halt(); b.start().settle() }, -time.Hour, true},
+		"only a restart": {func(b *box) { b.halt(); b.start().settle() }, -time.Hour, false},
+		"no write":       {func(*box) {}, -time.Hour, false},
+		"a chmod":        {func(b *box) { must(b.t, os.Chmod(b.path("f"), 0o644)); b.settle() }, -time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -87,4 +89,19 @@ func TestAFileIsWrittenAgainWhileItsRemovalIsStaged(t *testing.T) {
 	sw.Set(once("Open", "f", func() { b.write("f", "x") }))
 	h.dropSince("f", time.Now().Add(-time.Hour))
 	h.committed(t, "f", "x")
+}
+
+func TestAFileIsWrittenAgainWhileItsMoveIsStaged(t *testing.T) {
+	t.Parallel()
+	var sw errorfs.Switch
+	h := newHub()
+	b := newBox(t, h, "a")
+	b.inject = &sw
+	h.release(t, 10, map[string]string{"f": "x"})
+	b.start().has("f", "x")
+	b.settle()
+	sw.Set(once("Open", "f", func() { b.write("f", "x") }))
+	h.release(t, 10, map[string]string{"f": "", "g": "x"}) // with an equal mtime the step is a rename
+	h.committed(t, "f", "x")
+	b.has("g", "x")
 }

@@ -74,6 +74,7 @@ type node struct {
 // savedState is the part of the executor's state that survives a restart.
 type savedState struct {
 	ancestors map[manifest.Path]loop.Ancestor
+	rewrites  map[manifest.Path]loop.Update
 	notes     map[manifest.Path]loop.Note
 	conflicts []conflict
 	displaced []displacedFile
@@ -153,6 +154,7 @@ func (n *node) openTree() {
 		Ancestors: loop.NewAncestorMap(), Notes: map[manifest.Path]loop.Note{},
 		Joiner: !n.saved.joined, Begun: n.saved.begun, Closed: n.saved.closed, SameBoot: n.boot, Followed: n.saved.followed, Reached: n.saved.reached,
 	}
+	st.Rewritten = n.saved.rewritten()
 	for p, a := range n.saved.ancestors {
 		st.Ancestors.Set(p, a)
 	}

@@ -87,7 +87,24 @@ func (n *node) drain() {
 	}
 }
 
+// rewritten returns the saved times of writes that belong to the present ancestors.
+func (s *savedState) rewritten() map[manifest.Path]int64 {
+	times := map[manifest.Path]int64{}
+	for p, u := range s.rewrites {
+		if a, agreed := s.ancestors[p]; agreed && a.Stamp.CTime == u.Ancestor.Stamp.CTime {
+			times[p] = u.Rewritten
+		}
+	}
+	return times
+}
+
 func (s *savedState) update(u loop.Update) {
+	if s.rewrites == nil {
+		s.rewrites = map[manifest.Path]loop.Update{}
+	}
+	if delete(s.rewrites, u.Path); u.Ancestor != nil && u.Rewritten != 0 {
+		s.rewrites[u.Path] = u
+	}
 	if u.Ancestor == nil {
 		delete(s.ancestors, u.Path)
 	} else {

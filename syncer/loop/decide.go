@@ -181,8 +181,11 @@ func (l *Loop) agree(w *work, a Ancestor, flush bool) {
 	if !a.Entry.Absent() {
 		u.Ancestor = &a
 	}
-	l.emit(Record{Updates: []Update{u}})
 	l.setAncestor(w, u.Ancestor)
+	if l.root.phase == member && !l.readOnly.closed() {
+		u.Rewritten = l.rewrites[w.path]
+	}
+	l.emit(Record{Updates: []Update{u}})
 }
 
 // setAncestor changes the ancestor in memory and drops the revisions that it has

@@ -287,6 +287,8 @@ type Update struct {
 	Flush    bool
 	// News is true if another machine has just written it on a shared disk.
 	News bool
+	// Rewritten is the path's value in State.Rewritten, or 0 for none.
+	Rewritten int64
 }
 
 // Remember asks to save what the loop knows about a path beyond its ancestor, or to

@@ -117,7 +117,7 @@ func New(cfg Config, st State) *Loop {
 	l := &Loop{
 		cfg: cfg, timers: timers, out: []Effect{Rescan{}},
 		view: manifest.View{Manifest: manifest.New()}, anc: st.Ancestors, changedDirs: newChangedDirs(), volumes: pathSet{},
-		rewrites: rewrites{}, progress: newProgress(st), root: newRootState(cfg, st),
+		rewrites: newRewrites(cfg, st), progress: newProgress(st), root: newRootState(cfg, st),
 		location: location{LocationChanged: LocationChanged{Unknown: cfg.Placing}, self: cfg.Self},
 		works:    works, ready: pathSet{}, firstFailure: map[manifest.Path]time.Time{},
 		looks: newLookQueue(), proposals: newProposalQueue(cfg.Order), fetches: newFetchQueue(),

@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"maps"
+
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -9,6 +11,15 @@ import (
 
 // rewrites has the times at which files were written again with the content of their ancestors, in Unix nanoseconds.
 type rewrites map[manifest.Path]int64
+
+// newRewrites returns the writes of earlier runs, unless their edits are not proposed either.
+func newRewrites(cfg Config, st State) rewrites {
+	r := rewrites{}
+	if !cfg.ClusterWins && !st.Joiner && !st.Closed {
+		maps.Copy(r, st.Rewritten)
+	}
+	return r
+}
 
 // writtenAgain returns when a program has written the file that the last look found, or 0 if it is still that of the
 // ancestor. Without a file event only a new mtime counts, because a restored backup has new inodes, too.

@@ -10,6 +10,8 @@ import (
 type State struct {
 	Ancestors *AncestorMap // nil: none
 	Notes     map[manifest.Path]Note
+	// Rewritten has the times at which files were written again with the content of their ancestors, in Unix nanoseconds.
+	Rewritten map[manifest.Path]int64
 	// Joiner is true if this tree has never agreed with the log, so the cluster does not know
 	// its files.
 	Joiner bool

@@ -175,6 +175,9 @@ func (r *records) load(bootID string) (out recordState, err error) {
 		if err != nil {
 			return err
 		}
+		if out.state.Rewritten, err = readRewrites(tx.Bucket(bucketMeta), out.state.Ancestors); err != nil {
+			return err
+		}
 		return tx.Bucket(bucketNotes).ForEach(func(k, v []byte) error {
 			n, err := decodeNote(v)
 			out.state.Notes[noteKey(k)] = n
@@ -301,6 +304,7 @@ func (j Job) write(tx *sealed.Tx) error {
 	}
 	for _, write := range []func() error{
 		func() error { return writeAncestors(tx.Bucket(bucketAncestor), j.Updates) },
+		func() error { return writeRewrites(tx.Bucket(bucketMeta), j.Updates) },
 		func() error { return writeNotes(tx.Bucket(bucketNotes), j.Notes) },
 		func() error { return writeConflicts(tx.Bucket(bucketConflicts), j.conflicts, j.droppedConflicts) },
 		func() error { return writePlan(tx.Bucket(bucketPlan), j.plan, j.donePlans) },

@@ -73,6 +73,10 @@ func (a *applier) rename(old, next *stepJob) bool {
 	if err != nil {
 		return false
 	}
+	if a.writtenAgain(h, from) {
+		h.release()
+		return false
+	}
 	h.closeIfUnleased()
 	err = a.move(from.Path, to.Path)
 	if err != nil {
