@@ -66,6 +66,12 @@ func TestPromise_NoSurpriseDelete_ARemovalWaitsForItsReplacement(t *testing.T) {
 		"only deleted":      {map[int]files{10: {"a.xml": ""}}, "b.war", "b.war"},
 		"deleted later":     {map[int]files{10: {"n.xml": "n"}, 20: {"a.xml": ""}}, "b.war", "b.war n.xml"},
 		"an unrelated file": {map[int]files{10: {"n.log": "n"}, 11: {"a.xml": ""}}, "b.war", "b.war n.log"},
+		"a replaced successor": {
+			map[int]files{10: {"n.xml": "n"}, 11: {"a.xml": ""}, 90: {"n.xml": "", "o.js": "o"}}, "a.xml b.war", "b.war o.js",
+		},
+		"a replaced unrelated file": {
+			map[int]files{10: {"n.log": "n"}, 11: {"a.xml": ""}, 90: {"n.log": "", "o.js": "o"}}, "b.war", "b.war o.js",
+		},
 	} {
 		for _, daemon := range []string{"running", "stopped"} {
 			t.Run(name+", "+daemon, func(t *testing.T) {

@@ -88,6 +88,7 @@ func (r *replacements) takeCommit(c manifest.Commit, anc *AncestorMap) {
 	if len(next.writes) == 0 {
 		return
 	}
+	r.pairSkipped(c, skipped, next)
 	r.awaitSuccessors(skipped)
 	for _, earlier := range r.changes {
 		if earlier.onDisk && slices.ContainsFunc(skipped, earlier.writes.has) { // so it waits for the replacement of its replacement
@@ -96,6 +97,31 @@ func (r *replacements) takeCommit(c manifest.Commit, anc *AncestorMap) {
 		}
 	}
 	r.changes = append(r.changes, next)
+}
+
+// pairSkipped finds successors for earlier removals among the files that a commit removes before the disk has got them.
+// If one event has both the creation and the removal of such a file, pair never sees it.
+func (r *replacements) pairSkipped(c manifest.Commit, skipped []manifest.Path, own *change) {
+	if len(skipped) == 0 {
+		return
+	}
+	free := pathSet{}
+	for _, p := range skipped {
+		free.add(p)
+	}
+	var old, fresh []loss.File
+	for p, rm := range r.removals {
+		if free.drop(rm.successor); rm.successor == "" && rm.change != own && rm.content != (loss.Content{}) {
+			old = append(old, loss.File{Path: p, Content: rm.content})
+		}
+	}
+	created := map[manifest.Path]manifest.Revision{}
+	for _, ch := range c.Changes {
+		if free.has(ch.Path) {
+			fresh, created[ch.Path] = append(fresh, loss.File{Path: ch.Path, Content: loss.ContentOf(ch.Old.Entry)}), ch.Old.Revision
+		}
+	}
+	r.match(old, fresh, func(p manifest.Path) manifest.Revision { return created[p] })
 }
 
 // awaitSuccessors adds the successors among some removed paths to the changes of their removals, so that
@@ -195,7 +221,11 @@ func (r *replacements) pair(committed *manifest.Manifest, anc *AncestorMap) {
 		}
 		return true
 	})
-	created := func(p manifest.Path) manifest.Revision { return r.works.byPath[p].news.pending }
+	r.match(old, fresh, func(p manifest.Path) manifest.Revision { return r.works.byPath[p].news.pending })
+}
+
+// match gives removals their successors. It prefers the newest files.
+func (r *replacements) match(old, fresh []loss.File, created func(manifest.Path) manifest.Revision) {
 	slices.SortFunc(old, func(a, b loss.File) int { return manifest.Compare(a.Path, b.Path) })
 	slices.SortStableFunc(fresh, func(a, b loss.File) int { return cmp.Compare(created(b.Path), created(a.Path)) })
 	for i, k := range loss.Successors(old, fresh, func(from, to manifest.Path) bool { return created(to) >= r.removals[from].change.first }) {
