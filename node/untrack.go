@@ -22,11 +22,11 @@ const (
 )
 
 // untrackIgnored lets the leader take the paths that the cluster's rules ignore out of the committed trees, until
-// ctx ends. It reads a tree only after rules have changed.
+// ctx ends. It reads a tree only after rules have changed, or a revision has written an ignored path.
 func (n *replication) untrackIgnored(ctx context.Context) error {
 	changed, stop := n.clusterLog().Watch()
 	defer stop()
-	done := map[string]string{} // by tree: the rules with which nothing was left to do
+	done := map[string]untrackPass{} // by tree
 	for {
 		var again <-chan time.Time
 		for _, set := range n.log.Rules().GetTrees() {
@@ -54,19 +54,22 @@ func (n *replication) untrackIgnored(ctx context.Context) error {
 
 // untrackTree does that for one tree. A path stays while a member replicates it.
 // It waits for the end of a rollout, because a revert would bring the paths back.
-func (n *replication) untrackTree(ctx context.Context, set *pb.RuleSet, done map[string]string) error {
+func (n *replication) untrackTree(ctx context.Context, set *pb.RuleSet, done map[string]untrackPass) error {
 	tree, common := set.GetTree(), rules.FromProto(set.GetRules())
 	if n.log.Format() < machine.UntrackFormat || !n.members.LogRead() || common[rules.Preset] == nil && common[rules.Ignore] == nil {
 		return nil
 	}
 	members := n.memberRules(tree)
 	state := fmt.Sprint(set.GetVersion(), slices.Sorted(maps.Keys(members)))
-	if done[tree] == state {
-		return nil
-	}
 	view, ok := n.log.View(tree)
 	if !ok || view.Rollout != nil {
 		return nil
+	}
+	if last := done[tree]; last.state == state {
+		if commits, complete := n.log.Since(tree, last.revision); complete && !writesIgnored(commits, last.rules) {
+			done[tree] = untrackPass{state, last.rules, view.Revision}
+			return nil
+		}
 	}
 	all := []*manifest.Ignore{rules.Ignored(common)}
 	for _, m := range members {
@@ -86,8 +89,23 @@ func (n *replication) untrackTree(ctx context.Context, set *pb.RuleSet, done map
 			return err
 		}
 	}
-	done[tree] = state
+	done[tree] = untrackPass{state, all, view.Revision}
 	return nil
+}
+
+// untrackPass says with which rules, and up to which revision, nothing is left to do in a tree.
+type untrackPass struct {
+	state    string // identifies the rules
+	rules    []*manifest.Ignore
+	revision manifest.Revision
+}
+
+// writesIgnored reports whether some commits write a path that all of the rules ignore.
+func writesIgnored(commits []manifest.Commit, all []*manifest.Ignore) bool {
+	ignored := func(ch manifest.Committed) bool {
+		return !ch.New.Absent() && !slices.ContainsFunc(all, func(ig *manifest.Ignore) bool { return !ig.Match(ch.Path, ch.New.IsDir()) })
+	}
+	return slices.ContainsFunc(commits, func(c manifest.Commit) bool { return slices.ContainsFunc(c.Changes, ignored) })
 }
 
 // reportedRules are the ignore rules that a member has reported last.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -55,4 +56,22 @@ func TestPromise_NoSurpriseDelete_IgnoredPathLeavesOnlyTheLog(t *testing.T) {
 	first.setRules(1, rules.Set{})
 	waitForFile(t, "b.log", "b", first)
 	waitForFile(t, "a.log", "a", first, second)
+}
+
+func TestWritesIgnored(t *testing.T) {
+	t.Parallel()
+	all := []*manifest.Ignore{rules.Ignored(rules.Set{rules.Ignore: {"*.log", "*.pid"}}), rules.Ignored(rules.Set{rules.Ignore: {"*.log"}})}
+	file := manifest.Entry{Kind: manifest.File}
+	for name, c := range map[string]struct {
+		change manifest.Committed
+		want   bool
+	}{
+		"ignored by all":    {manifest.Committed{Path: "a.log", New: file}, true},
+		"replicated by one": {manifest.Committed{Path: "a.pid", New: file}, false},
+		"removed":           {manifest.Committed{Path: "a.log"}, false},
+	} {
+		if got := writesIgnored([]manifest.Commit{{}, {Changes: []manifest.Committed{c.change}}}, all); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
 }
