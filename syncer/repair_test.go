@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
@@ -97,5 +98,44 @@ func TestCorrectedFirstImportIsOneRevision(t *testing.T) {
 	b.settle()
 	if v, _ := b.node.View("t"); v.Revision != 1 || v.Manifest.Len() != 4 {
 		t.Errorf("%d entries in %d revisions, want 4 in one", v.Manifest.Len(), v.Revision)
+	}
+}
+
+func TestFilesCopiedIntoAnEmptyClusterAreItsImport(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		before, refused []string
+		want            bool
+	}{
+		"several files": {nil, []string{"a", "b", "c"}, true},
+		"one file":      {nil, []string{"a"}, false},
+		"a tree in use": {[]string{"good"}, []string{"a", "b", "c"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBox(t, newHub(), "a")
+			b.change = func(c *Config) {
+				c.Loop.WholeImport = true
+				c.Check = func(_ context.Context, changes, _ []manifest.Change) ([]manifest.Change, string, error) {
+					if changes[0].Path != "good" {
+						return nil, "refused", nil
+					}
+					return changes, "", nil
+				}
+			}
+			b.start().settle()
+			for _, p := range slices.Concat(c.before, c.refused) {
+				b.write(p, p)
+				b.settle()
+			}
+			b.until("the refused files have their marks", func() bool {
+				st, err := b.s.Status(ctxOf(t))
+				must(t, err)
+				return !slices.ContainsFunc(c.refused, func(p string) bool {
+					n, held := st.Loop.Notes[manifest.Path(p)]
+					return !held || repair.ParseReason(n.Why).Import != c.want
+				})
+			})
+		})
 	}
 }

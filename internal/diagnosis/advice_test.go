@@ -55,3 +55,10 @@ func TestLastReadyGateway(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinerIsSentToTheHeldImport(t *testing.T) {
+	f := decisions(status.TreeStatus{Held: 40, ImportHeldOn: "gw1"})[0]
+	if f.Command != "gatesync status --node gw1" || strings.Contains(f.Advice, "restore") || strings.Contains(f.Advice, "approve") {
+		t.Errorf("%+v", f)
+	}
+}

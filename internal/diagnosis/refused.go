@@ -32,6 +32,15 @@ func refusedEdits(edits []status.TroubleStatus) Finding {
 	return f
 }
 
+// awaitsImport describes the held paths of a joiner while another member holds the first import.
+func awaitsImport(held int, member string) Finding {
+	return Finding{
+		Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held back while the first import is held on " + member,
+		Detail: "The cluster lacks these files, and this gateway keeps them.", Command: "gatesync status --node " + member,
+		Advice: "Correct the files at fault on " + member + ", or move them out of its tree. Equal files here then need no decision.",
+	}
+}
+
 // filesAtFault lists the refused files that the output of the check names.
 func filesAtFault(edits []status.TroubleStatus, output string) string {
 	var paths []string

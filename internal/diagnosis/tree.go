@@ -79,7 +79,9 @@ func decisions(t status.TreeStatus) (out []Finding) {
 	if t.Root != "" {
 		held-- // so has the root, and approving it would be wrong while a mount hangs
 	}
-	if held > 0 {
+	if held > 0 && t.ImportHeldOn != "" {
+		out = append(out, awaitsImport(held, t.ImportHeldOn))
+	} else if held > 0 {
 		out = append(out, Finding{
 			Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held back by guards",
 			Detail: "These changes are neither replicated nor undone until you decide.", Command: showHeld,

@@ -18,6 +18,10 @@ func Files(tree *manifest.Manifest) (n int) {
 	return n
 }
 
+// HeldPart is reported as the number of held files while a part of a large import is held. It exceeds the size of any
+// tree, because the committed files are the other parts and replace nothing.
+const HeldPart = 1 << 40
+
 // LacksImport reports whether a committed tree is unfit to be served while a node holds that many files of
 // its first import. A tree that was filled in another way is fit.
 func LacksImport(committed *manifest.Manifest, held uint64) bool {

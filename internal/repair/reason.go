@@ -11,12 +11,14 @@ const Preview = "preview-"
 const (
 	leftPrefix   = "left by a restore, so it waits for approve or restore; before that: "
 	importPrefix = "first import: "
+	partPrefix   = "one of its batches: "
 )
 
 // Reason says why a path is held. It is stored and sent as text, which older versions show as it is.
 type Reason struct {
 	Left   bool   // a restore has left the change, so only an operator releases it
 	Import bool   // the path belongs to the tree's first import
+	Part   bool   // with Import: it is too large for one revision, so other parts may be committed
 	Text   string // of the guard or the check
 }
 
@@ -24,11 +26,17 @@ type Reason struct {
 func ParseReason(why string) (r Reason) {
 	why, r.Left = strings.CutPrefix(why, leftPrefix)
 	r.Text, r.Import = strings.CutPrefix(why, importPrefix)
+	if r.Import {
+		r.Text, r.Part = strings.CutPrefix(r.Text, partPrefix)
+	}
 	return r
 }
 
 func (r Reason) String() string {
 	why := r.Text
+	if r.Import && r.Part {
+		why = partPrefix + why
+	}
 	if r.Import {
 		why = importPrefix + why
 	}

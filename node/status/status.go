@@ -201,6 +201,8 @@ type TreeStatus struct {
 	Pending    int    `json:"pending"` // paths on which work is under way
 	Unsent     int    `json:"unsent"`  // local edits that could not be committed so far
 	UnsentWhy  string `json:"unsent_why,omitempty"`
+	// ImportHeldOn names another member that holds the first import of the tree.
+	ImportHeldOn string `json:"import_held_on,omitempty"`
 	// Troubles has the first paths on which work cannot go on.
 	Troubles []TroubleStatus `json:"troubles,omitempty"`
 	// Unfit counts the held paths that cannot be replicated, and UnfitPaths has the first of them.

@@ -165,10 +165,14 @@ func Waiting(st loop.Status) (paths int, what string) {
 	return paths, strings.Join(texts, "; ")
 }
 
-// heldImport counts the held files of the tree's first import.
+// heldImport counts the held files of the tree's first import, or returns repair.HeldPart.
 func heldImport(st loop.Status) (files uint64) {
 	for _, p := range st.Noted[loop.GuardCheck] {
-		if n := st.Notes[p]; n.Entry.IsLeaf() && repair.ParseReason(n.Why).Import {
+		switch reason := repair.ParseReason(st.Notes[p].Why); {
+		case !st.Notes[p].Entry.IsLeaf():
+		case reason.Part:
+			return repair.HeldPart
+		case reason.Import:
 			files++
 		}
 	}

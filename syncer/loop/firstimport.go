@@ -20,6 +20,11 @@ type firstImport struct {
 	open   bool            // the import may still be proposed as one batch
 	paths  pathSet         // of the import, until it is committed; nil before the first scan
 	unread []manifest.Path // the batch waits for the looks at these
+
+	// An import that takes several batches lasts until the tree has files and is at rest.
+	large  bool // the first scan has found too many paths for one batch
+	copied bool // the cluster had no revision after the first scan, so the import may still be copied in
+	held   bool // with copied: the check refuses most of the files
 }
 
 func newFirstImport(cfg Config, st State) firstImport {
@@ -45,7 +50,7 @@ func (im *firstImport) resume() {
 
 // begin takes the paths of the first scan as the import, unless they are too many.
 func (im *firstImport) begin(works *workMap) {
-	if im.open = false; works.len() > maxImportChanges {
+	if im.open, im.large = false, true; works.len() > maxImportChanges {
 		return
 	}
 	paths, size := pathSet{}, 0
@@ -55,7 +60,7 @@ func (im *firstImport) begin(works *workMap) {
 		return true
 	})
 	if size <= maxImportBytes {
-		im.paths = paths
+		im.paths, im.large = paths, false
 		im.resume()
 	}
 }
@@ -84,8 +89,9 @@ func (l *Loop) offerImport() bool {
 	}
 	if !im.open {
 		if l.works.len() == 0 && len(l.notes.byPath) == 0 {
-			*im = firstImport{}
+			im.paths, im.unread = nil, nil
 		}
+		im.followBatches(l.cfg, l.view, l.works)
 		return false
 	}
 	if !q.laneFree(l.view.Revision) || !im.allRead(l.works) {
@@ -98,6 +104,39 @@ func (l *Loop) offerImport() bool {
 	}
 	return false
 }
+
+// followBatches finds the beginning and the end of an import that takes several batches. Later files count only in a
+// cluster without revisions, because a refused edit must not make gateways unready that already serve something.
+func (im *firstImport) followBatches(cfg Config, view manifest.View, works *workMap) {
+	switch {
+	case view.Revision == 0:
+		im.copied = cfg.WholeImport
+	case (im.large || im.copied) && works.allStuck() && (view.Manifest.Len() == 0 || countLeaves(view.Manifest) > 0):
+		im.large, im.copied, im.held = false, false, false
+	}
+}
+
+// judgeCopiedImport decides whether a refused batch belongs to an import that was copied into an empty tree. One file is no import.
+func (l *Loop) judgeCopiedImport(ev Proposed, paths []manifest.Path) {
+	if !l.firstImport.copied || ev.Unchecked == "" {
+		return
+	}
+	files := pathSet{}
+	for p := range l.refusals.seen {
+		if l.notes.at(p).Entry.IsLeaf() {
+			files.add(p)
+		}
+	}
+	for _, p := range paths {
+		if w := l.works.get(p); w != nil && w.state == proposed && w.proposal.entry.IsLeaf() {
+			files.add(p)
+		}
+	}
+	l.firstImport.held = len(files) > countLeaves(l.view.Manifest)+1
+}
+
+// has reports whether a new path that the check refuses now belongs to the import.
+func (im *firstImport) has(p manifest.Path) bool { return im.large || im.held || im.paths.has(p) }
 
 // importBatch returns the new paths that are queued. While the tree is empty, it adds those that the check has refused.
 func (l *Loop) importBatch() (b batch) {

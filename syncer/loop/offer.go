@@ -185,6 +185,7 @@ func (l *Loop) proposed(ev Proposed) {
 	}
 	l.checkAnswered(ev, paths)
 	l.firstImport.answered(ev, paths)
+	l.judgeCopiedImport(ev, paths)
 	refused := map[manifest.Path]manifest.Refusal{}
 	for _, r := range ev.Result.Refused {
 		refused[r.Path] = r

@@ -59,7 +59,8 @@ func (l *Loop) refusalReason(w *work, output string) string {
 	was := repair.ParseReason(n.Why)
 	return repair.Reason{
 		Left:   was.Left && n.Entry.Same(*w.proposal.entry) && l.rulings[w.path] != Approve,
-		Import: (was.Import || l.firstImport.paths.has(w.path)) && l.view.Manifest.Entry(w.path).Absent(),
+		Import: (was.Import || l.firstImport.has(w.path)) && l.view.Manifest.Entry(w.path).Absent(),
+		Part:   was.Part || l.firstImport.large,
 		Text:   output,
 	}.String()
 }
