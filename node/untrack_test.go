@@ -75,3 +75,21 @@ func TestWritesIgnored(t *testing.T) {
 		}
 	}
 }
+
+// A member may propose a path before it has read the rules that ignore it.
+func TestIgnoredPathThatIsCommittedLateLeavesTheLog(t *testing.T) {
+	b := besiege(t)
+	b.setRules(0, rules.Set{rules.Ignore: {"cache"}})
+	for seq := range uint64(2) { // the second one follows a pass of the leader
+		out, err := b.propose(t, b.changeset(seq+1, &pb.Change{Path: []byte("cache"), New: &pb.Entry{Kind: uint32(manifest.Dir), Mode: 0o755}}))
+		if err != nil || out.GetResult().GetRevision() == 0 {
+			t.Fatal(out, err)
+		}
+		eventually(t, func() error {
+			if all := b.tree(t); all["cache"] != nil || all["before.xml"] == nil {
+				return fmt.Errorf("the committed tree has %v", all)
+			}
+			return nil
+		})
+	}
+}
