@@ -10,8 +10,9 @@ import (
 // changes a Manifest, no other one may use it. To share it, pass on a Clone, which is O(1).
 // Others may read the clone while the original changes.
 type Manifest struct {
-	nodes *btree.BTreeG[item]
-	hint  btree.PathHint
+	nodes  *btree.BTreeG[item]
+	hint   btree.PathHint
+	leaves int
 	// cloning is held during Clone, because the btree writes to the original when it is copied.
 	cloning *sync.Mutex
 }
@@ -34,11 +35,14 @@ func New() *Manifest {
 func (m *Manifest) Clone() *Manifest {
 	m.cloning.Lock()
 	defer m.cloning.Unlock()
-	return &Manifest{cloning: new(sync.Mutex), nodes: m.nodes.Copy()}
+	return &Manifest{cloning: new(sync.Mutex), nodes: m.nodes.Copy(), leaves: m.leaves}
 }
 
 // Len counts the entries.
 func (m *Manifest) Len() int { return m.nodes.Len() }
+
+// Leaves counts the files and links in O(1).
+func (m *Manifest) Leaves() int { return m.leaves }
 
 // Get returns the node at p. ok is false if there is none.
 func (m *Manifest) Get(p Path) (n Node, ok bool) {
@@ -76,10 +80,21 @@ func (m *Manifest) Shared(p Path) (Path, *Node) {
 func (m *Manifest) Set(p Path, n Node) { m.Put(p, &n) }
 
 // Put stores n at p. The caller must not change n afterwards.
-func (m *Manifest) Put(p Path, n *Node) { m.nodes.SetHint(item{p, n}, &m.hint) }
+func (m *Manifest) Put(p Path, n *Node) {
+	if old, had := m.nodes.SetHint(item{p, n}, &m.hint); had && old.node.Entry.IsLeaf() {
+		m.leaves--
+	}
+	if n.Entry.IsLeaf() {
+		m.leaves++
+	}
+}
 
 // Delete removes the node at p.
-func (m *Manifest) Delete(p Path) { m.nodes.Delete(item{path: p}) }
+func (m *Manifest) Delete(p Path) {
+	if old, had := m.nodes.Delete(item{path: p}); had && old.node.Entry.IsLeaf() {
+		m.leaves--
+	}
+}
 
 // All calls fn for each path in order until it returns false.
 func (m *Manifest) All(fn func(Path, Node) bool) {

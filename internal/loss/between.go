@@ -12,7 +12,7 @@ func Between(before, after *manifest.Manifest) Change {
 	var present []File
 	before.All(func(p manifest.Path, n manifest.Node) bool {
 		if n.Entry.IsLeaf() && !after.Entry(p).IsLeaf() {
-			c.Missing = append(c.Missing, Missing{File: File{Path: p, Content: ContentOf(n.Entry)}})
+			c.Missing = append(c.Missing, Missing{File: File{Path: p, Content: ContentOf(n.Entry)}, Displaced: after.Entry(p).IsDir()})
 		}
 		return true
 	})

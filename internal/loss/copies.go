@@ -15,7 +15,7 @@ import (
 // must have been moved over the original.
 type originals struct {
 	paths    map[string]bool        // each path, also with "*" in the place of each of its directories
-	dirs     map[manifest.Path]bool // those that have a file
+	dirs     map[manifest.Path]bool // whether the directory for which a missing file was staged has a file
 	earliest map[namedContent]time.Time
 	edited   map[namedContent]time.Time // the latest
 }
@@ -28,6 +28,20 @@ type namedContent struct {
 	content Content
 }
 
+// possibleOriginals returns the files among which the originals of some missing files must be. An old file with
+// an ordinary name has an original only if it was moved over that.
+func (c Change) possibleOriginals(missing []int) iter.Seq[File] {
+	mayBeCopy := func(i int) bool {
+		f := c.Missing[i]
+		_, staged := stagedFor(f.Path)
+		return staged || isBackup(f.Path) || !f.Since.IsZero()
+	}
+	if c.Edited == nil || slices.ContainsFunc(missing, mayBeCopy) {
+		return c.Present
+	}
+	return c.Edited
+}
+
 // newOriginals indexes the present files whose names the originals of the missing ones can have.
 // An empty file is no original.
 func newOriginals(present iter.Seq[File], missing []Missing) originals {
@@ -36,13 +50,19 @@ func newOriginals(present iter.Seq[File], missing []Missing) originals {
 	for _, f := range missing {
 		stem, _ := backupStem(f.Path.Base())
 		wanted[f.Path.Base()], wanted[stem] = true, true
+		if to, staged := stagedFor(f.Path); staged {
+			o.dirs[to.Dir()] = false
+		}
 	}
 	nothing := manifest.DigestOf(nil)
 	for f := range present {
 		if f.Content.Digest == nothing {
 			continue
 		}
-		if o.dirs[f.Path.Dir()] = true; !wanted[f.Path.Base()] {
+		if _, asked := o.dirs[f.Path.Dir()]; asked {
+			o.dirs[f.Path.Dir()] = true
+		}
+		if !wanted[f.Path.Base()] {
 			continue
 		}
 		o.paths[string(f.Path)] = true

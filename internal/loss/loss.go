@@ -33,6 +33,8 @@ type Missing struct {
 	Went     time.Time // when it was first found missing
 	Stage    Stage
 	Unused   bool // it was new a short time ago, and has succeeded no file
+	// Displaced is true if a directory has its path now. Such a file counts as lost, but only a deletion causes a hold.
+	Displaced bool
 }
 
 // Stage says how far the deletion of a missing file has come.
@@ -57,6 +59,8 @@ type Change struct {
 	New     []New
 	Kept    int            // the number of files that remain, without New
 	Present iter.Seq[File] // the files that remain; it may be nil
+	// Edited has at least those of Present with a File.Edited, so that most deletions need no walk of the tree. nil: Present.
+	Edited iter.Seq[File]
 	// MaxSize is the Verdict.Size of the verdict that first held the change, or 0. A tree that grows
 	// afterwards does not make the loss look smaller.
 	MaxSize int
@@ -92,7 +96,7 @@ func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 	if v.Emptied = left == 0 && (c.count(Pending) > 1 || held > 0 || c.NewRoot); !v.Emptied {
 		m.excuse(func(f Missing) bool { return tempname.Is(f.Path) })
 		if c.Present != nil && len(m.open) > 0 {
-			v.Copies = m.excuse(newOriginals(c.Present, c.Missing).has)
+			v.Copies = m.excuse(newOriginals(c.possibleOriginals(m.open), c.Missing).has)
 		}
 		v.Refilled = m.refills(v.Moved)
 		lost, unrelated := slices.Clone(m.open), 0
@@ -106,12 +110,23 @@ func Judge(limit manifest.DeleteLimit, c Change) Verdict {
 	if v.Size = left + v.Lost; c.MaxSize > 0 {
 		v.Size = min(v.Size, c.MaxSize)
 	}
-	v.Hold = v.Emptied || limit.Exceeded(v.Lost, v.Size)
+	v.Hold = (v.Emptied || limit.Exceeded(v.Lost, v.Size)) && !c.onlyDisplaces(v.Moved)
 	return v
 }
 
 // Moves returns only the Verdict.Moved of a change.
 func Moves(missing []Missing, arrived []New) map[int]int { return newMatcher(missing, arrived).moves() }
+
+// onlyDisplaces reports whether files have become directories, and all other missing files were moved.
+func (c Change) onlyDisplaces(moved map[int]int) (displaces bool) {
+	for i, f := range c.Missing {
+		if _, ok := moved[i]; !ok && !f.Displaced {
+			return false
+		}
+		displaces = displaces || f.Displaced
+	}
+	return displaces
+}
 
 // left counts the files that the tree has after the change.
 func (c Change) left(moved map[int]int) int {

@@ -154,3 +154,16 @@ func TestALinkReplacesOnlyALink(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOrdinaryDeletionNeedsNoWalkOfTheTree(t *testing.T) {
+	for p, want := range map[manifest.Path]bool{"api/a.xml": false, "api.old/a.xml": true, "api.new/a.xml": true} {
+		walked := false
+		Judge(manifest.DefaultDeleteLimit(), Change{
+			Missing: []Missing{{File: File{Path: p}}}, Kept: 100,
+			Present: func(func(File) bool) { walked = true }, Edited: slices.Values([]File{}),
+		})
+		if walked != want {
+			t.Errorf("%s: walked is %t", p, walked)
+		}
+	}
+}

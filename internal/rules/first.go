@@ -1,10 +1,15 @@
 package rules
 
-// First returns the cluster's rules with which a new tree begins. The trees of nginx and HAProxy have about
-// a dozen files, so they never reach the default limit. Two sites with their links are four files.
+import (
+	"strconv"
+
+	"github.com/gatesync/gatesync/internal/loss"
+)
+
+// First returns the cluster's rules with which a new tree begins.
 func First(preset string) Set {
-	if preset == "nginx" || preset == "haproxy" {
-		return Set{DeleteCount: {"4"}}
+	if count := loss.PresetCount(preset); count > 0 {
+		return Set{DeleteCount: {strconv.Itoa(count)}}
 	}
 	return nil
 }

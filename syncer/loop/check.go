@@ -297,7 +297,7 @@ func (r *refusals) proposable(changes []manifest.Change, committed *manifest.Man
 			deleted, unapproved = deleted+1, unapproved || !r.approved.has(c.Path)
 		}
 	}
-	if !unapproved || deleted+alsoLost < countLeaves(committed) {
+	if !unapproved || deleted+alsoLost < committed.Leaves() {
 		return changes
 	}
 	return wellFormed(slices.DeleteFunc(changes, deletesFile), committed)

@@ -213,7 +213,7 @@ func heldDeletionReason(notes map[manifest.Path]Note, committed *manifest.Manife
 			held++
 		}
 	}
-	return fmt.Sprintf("%d of %d files disappeared; a release that runs under `gatesync deploy` is not held", held, countLeaves(committed))
+	return fmt.Sprintf("%d of %d files disappeared; a release that runs under `gatesync deploy` is not held", held, committed.Leaves())
 }
 
 // SetDeleteLimit replaces the limit of the deletion guard. As after a restart, a higher one releases nothing that is held.

@@ -54,7 +54,7 @@ func TestASlowReleaseEndsTheHold(t *testing.T) {
 		b.bring(numbered("old/n%d.xml", 60), pause)
 		b.pass(5 * time.Second)
 		b.wantHeld(t, 0)
-		if files := countLeaves(b.view.Manifest); files != 61 {
+		if files := b.view.Manifest.Leaves(); files != 61 {
 			t.Errorf("with pauses of %v, %d files are committed, want 61", pause, files)
 		}
 	}
@@ -131,7 +131,7 @@ func TestAnEmptiedTreeStaysHeldUntilItIsFilledAgain(t *testing.T) {
 	b.bring(files[3:13], time.Second)
 	b.pass(time.Minute)
 	b.wantHeld(t, 0)
-	if left := countLeaves(b.view.Manifest); left != 13 {
+	if left := b.view.Manifest.Leaves(); left != 13 {
 		t.Errorf("%d files are committed, want 13", left)
 	}
 }

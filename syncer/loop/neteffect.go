@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"iter"
 	"maps"
 	"math"
 	"time"
@@ -52,7 +53,7 @@ func (e netEffect) judge() judgement {
 	g.holds.keep(pending)
 	g.expire(l.now, l.cfg.Window)
 
-	c := loss.Change{Kept: countLeaves(l.view.Manifest) - len(pending), MaxSize: g.holds.size, WasEmptied: g.holds.emptied}
+	c := loss.Change{Kept: l.view.Manifest.Leaves() - len(pending), MaxSize: g.holds.size, WasEmptied: g.holds.emptied}
 	var lastMissing time.Time
 	becameDir := pathSet{}
 	for p, stage := range pending {
@@ -75,22 +76,37 @@ func (e netEffect) judge() judgement {
 		c.Missing = append(c.Missing, d.Missing)
 	}
 	e.addNew(&c, lastMissing)
-	c.Present = func(yield func(loss.File) bool) {
-		l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
-			if !n.Entry.IsLeaf() || pending[p] != 0 || e.vanished(p) {
-				return true
-			}
-			if w := l.works.get(p); w != nil && w.seen() && w.obs.Entry.IsLeaf() && !g.edits[p].IsZero() {
-				return yield(g.file(p, w.obs.Entry)) // the edit may wait for this judgement
-			}
-			return yield(g.file(p, n.Entry))
-		})
-	}
+	c.Present, c.Edited = e.remaining(pending)
 	limit := l.cfg.MaxDelete
 	if l.root.takenOver { // the operator wants them, unless nothing is left
 		limit.Count, c.NewRoot = math.MaxInt, true
 	}
 	return judgement{loss.Judge(limit, c), c, pending, becameDir}
+}
+
+// remaining lists the committed files that are still on this disk, and those of them that were edited lately.
+func (e netEffect) remaining(pending map[manifest.Path]deletionStage) (present, edited iter.Seq[loss.File]) {
+	l, g := e.l, &e.l.deletions
+	offer := func(p manifest.Path, committed manifest.Entry, yield func(loss.File) bool) bool {
+		if !committed.IsLeaf() || pending[p] != 0 || e.vanished(p) {
+			return true
+		}
+		if w := l.works.get(p); w != nil && w.seen() && w.obs.Entry.IsLeaf() && !g.edits[p].IsZero() {
+			return yield(g.file(p, w.obs.Entry)) // the edit may wait for this judgement
+		}
+		return yield(g.file(p, committed))
+	}
+	present = func(yield func(loss.File) bool) {
+		l.view.Manifest.All(func(p manifest.Path, n manifest.Node) bool { return offer(p, n.Entry, yield) })
+	}
+	edited = func(yield func(loss.File) bool) {
+		for p := range g.edits {
+			if !offer(p, l.view.Manifest.Entry(p), yield) {
+				return
+			}
+		}
+	}
+	return present, edited
 }
 
 // pending lists the committed files and links that are missing on this disk or have become
@@ -227,15 +243,4 @@ func (e netEffect) contentAtLastLook(p manifest.Path) (loss.Content, bool) {
 func (e netEffect) has(to place) bool {
 	what, there := e.contentAtLastLook(to.path)
 	return there && what == to.what
-}
-
-// countLeaves counts the committed files and links.
-func countLeaves(committed *manifest.Manifest) (n int) {
-	committed.All(func(_ manifest.Path, node manifest.Node) bool {
-		if node.Entry.IsLeaf() {
-			n++
-		}
-		return true
-	})
-	return n
 }

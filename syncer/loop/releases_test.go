@@ -65,7 +65,7 @@ func (s site) wantReplicated(t *testing.T) {
 	t.Helper()
 	s.pass(20 * time.Second)
 	s.wantHeld(t, 0)
-	if n := countLeaves(s.view.Manifest); n != 35+s.size {
+	if n := s.view.Manifest.Leaves(); n != 35+s.size {
 		t.Errorf("%d files are committed, want %d", n, 35+s.size)
 	}
 }
@@ -122,7 +122,7 @@ func TestARemovalAfterSomeReleasesIsHeld(t *testing.T) {
 		s.pass(pause)
 		s.run(s.remove("sites"))
 		s.pass(time.Hour)
-		if held, files := len(s.loop.Status().Noted[GuardMassDelete]), countLeaves(s.view.Manifest); held < 40 || files < 75 {
+		if held, files := len(s.loop.Status().Noted[GuardMassDelete]), s.view.Manifest.Leaves(); held < 40 || files < 75 {
 			t.Errorf("after %v, %d paths are held and %d files are committed", pause, held, files)
 		}
 	}
