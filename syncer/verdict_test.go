@@ -49,6 +49,11 @@ func TestPromise_NoSurpriseDelete_OneVerdict(t *testing.T) {
 	compare("originals emptied", small, fileSet{"a": "1", "b": "2", "old/a": "1", "old/b": "2"}, fileSet{"a": "", "b": ""})
 	compare("originals filled", small, fileSet{"a": "", "b": "", "old/a": "1", "old/b": "2"}, fileSet{"a": "3", "b": "4"})
 	compare("a file becomes a directory", small, fileSet{"a": "1", "b": "2", "c": "3"}, fileSet{"a/x": "4", "c": "3"})
+	three := fileSet{"a": "1", "b": "2", "c": "3"}
+	compare("files become directories", small, three, fileSet{"a/x": "4", "b/x": "5", "c": "3"})
+	compare("all files become directories", small, three, fileSet{"a/x": "4", "b/x": "5", "c/x": "6"})
+	compare("all files emptied", small, three, fileSet{"a": "", "b": "", "c": ""})
+	compare("the only file gives way to another", small, fileSet{"a": "1"}, fileSet{"b": ""})
 	for seed := range *verdictSeeds {
 		r := rand.New(rand.NewPCG(seed, 0))
 		before, after := generateChange(r)
@@ -64,7 +69,7 @@ func generateChange(r *rand.Rand) (before, after fileSet) {
 	}
 	content := func() string { return fmt.Sprint(r.IntN(1000)) }
 	before, after = fileSet{}, fileSet{}
-	for n := 2 + r.IntN(10); len(before) < n; {
+	for n := 1 + r.IntN(11); len(before) < n; {
 		before[name()] = content()
 	}
 	edits := []func(p string){
@@ -73,11 +78,19 @@ func generateChange(r *rand.Rand) (before, after fileSet) {
 		func(p string) { after[p] = pick("", content()) },
 		func(p string) { after["moved/"+path.Base(p)] = pick(before[p], content(), "") },
 		func(p string) { after[path.Join(path.Dir(p), "v2"+path.Base(p))] = pick(before[p], content(), "") },
+		func(p string) { after[p+"/x"] = pick(content(), "") },
+		func(p string) { after[p] = "" },
 		func(string) { after[name()] = content() },
 	}
 	mix := []int{0, r.IntN(len(edits)), r.IntN(len(edits)), r.IntN(len(edits))}
 	for _, p := range slices.Sorted(maps.Keys(before)) {
 		edits[mix[r.IntN(len(mix))]](p)
+	}
+	for p := range after {
+		delete(after, path.Dir(p)) // a directory has taken this path
+	}
+	if len(before) == 1 && len(after) == 0 { // an empty source stands for a replaced root, which is no deletion of a file
+		after[name()] = content()
 	}
 	return before, after
 }
@@ -91,12 +104,12 @@ func require(t *testing.T, errs ...error) {
 
 func changeFiles(t *testing.T, root string, before, after fileSet) {
 	for p := range before {
-		if _, stays := after[p]; !stays {
+		if content, stays := after[p]; !stays || content == "" {
 			require(t, os.Remove(filepath.Join(root, p)))
 		}
 	}
 	for p, content := range after {
-		if old, was := before[p]; !was || old != content {
+		if old, was := before[p]; !was || old != content || content == "" {
 			name := filepath.Join(root, p)
 			require(t, os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), 0o644))
 		}

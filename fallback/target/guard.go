@@ -2,6 +2,9 @@ package target
 
 import (
 	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/loss"
@@ -27,6 +30,9 @@ func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surve
 	for _, f := range change.New {
 		d.plan.addedInHold = append(d.plan.addedInHold, []byte(f.Path))
 	}
+	for _, f := range change.Missing {
+		d.plan.heldDeletions = append(d.plan.heldDeletions, []byte(f.Path))
+	}
 	d.heldFiles = map[manifest.Path]bool{}
 	for _, v := range displaced {
 		d.heldFiles[v.Path] = true
@@ -41,13 +47,16 @@ func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surve
 	return nil
 }
 
-// displacedFiles returns the files in whose place the push puts a directory.
+// displacedFiles returns the files in whose place the push puts a directory, and the files with content whose
+// deletion is held and that have come back empty.
 func (d *planner) displacedFiles() (files []*worktree.Surveyed) {
+	held := pathSet(d.heldDeletions)
 	for _, w := range d.wants {
-		if !w.entry.IsDir() || w.unfit != "" {
+		backEmpty := held[w.path] && w.entry.Kind == manifest.File && w.entry.Size == 0
+		if !w.entry.IsDir() && !backEmpty || w.unfit != "" {
 			continue
 		}
-		if v := surveyedAt(d.disk, w.path); v != nil && isFile(v) {
+		if v := surveyedAt(d.disk, w.path); v != nil && isFile(v) && (!backEmpty || v.Entry.Size > 0) {
 			files = append(files, v)
 		}
 	}
@@ -57,16 +66,8 @@ func (d *planner) displacedFiles() (files []*worktree.Surveyed) {
 // netChange describes this push together with the held ones before it. The files that those have added
 // are still new, because otherwise the second push of a wrong folder would find a larger tree and pass.
 func (d *planner) netChange(leaving []*worktree.Surveyed) loss.Change {
-	c := loss.Change{LostBefore: d.recent, NewRoot: true}
-	added := map[manifest.Path]bool{}
-	for _, p := range d.addedInHold {
-		added[manifest.Path(p)] = true
-	}
-	for _, v := range leaving {
-		if isFile(v) {
-			c.Missing = append(c.Missing, loss.Missing{File: fileOf(v.Path, v.Entry)})
-		}
-	}
+	c := loss.Change{LostBefore: d.recent, NewRoot: !d.sameCluster}
+	added, missing := pathSet(d.addedInHold), map[manifest.Path]bool{}
 	pushed := map[manifest.Path]manifest.Entry{} // in place of a file of the target
 	for _, w := range d.wants {
 		switch v := surveyedAt(d.disk, w.path); {
@@ -77,12 +78,17 @@ func (d *planner) netChange(leaving []*worktree.Surveyed) loss.Change {
 			c.New = append(c.New, loss.New{File: fileOf(w.path, w.entry)})
 		}
 	}
+	for _, v := range leaving {
+		if missing[v.Path] = true; isFile(v) {
+			c.Missing = append(c.Missing, loss.Missing{File: fileOf(v.Path, v.Entry), Displaced: pushed[v.Path].IsDir()})
+		}
+	}
 	var kept []loss.File
 	for i := range d.disk {
 		v := &d.disk[i]
 		switch after := fileOf(v.Path, cmp.Or(pushed[v.Path], v.Entry)); {
 		case !isFile(v) || d.gone[v.Path]: // a file that only the target has does not show that the source is complete
-		case pushed[v.Path].IsDir():
+		case missing[v.Path]:
 		case added[v.Path]:
 			c.New = append(c.New, loss.New{File: after})
 		default:
@@ -91,6 +97,36 @@ func (d *planner) netChange(leaving []*worktree.Surveyed) loss.Change {
 	}
 	c.Kept, c.Present = len(kept), slices.Values(kept)
 	return c
+}
+
+func pathSet(paths [][]byte) map[manifest.Path]bool {
+	set := make(map[manifest.Path]bool, len(paths))
+	for _, p := range paths {
+		set[manifest.Path(p)] = true
+	}
+	return set
+}
+
+// adoptPresetLimit gives a tree that was never pushed to the limit that a cluster's new tree gets with its preset.
+func (x *treeReceiver) adoptPresetLimit(stateFile string) error {
+	count := loss.PresetCount(x.tree.Preset)
+	if count == 0 || x.hello.GetDryRun() || x.hello.GetCopy() != nil {
+		return nil
+	}
+	if _, err := os.Lstat(filepath.Join(x.r.treeDir(x.tree.Name), "records")); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	x.state.MaxDelete = count
+	return x.state.write(stateFile)
+}
+
+// deleteLimit returns the limit of the tree's guard. A receiver's own limit wins.
+func (x *treeReceiver) deleteLimit() manifest.DeleteLimit {
+	limit := x.r.cfg.Limit
+	if limit == manifest.DefaultDeleteLimit() {
+		limit.Count = cmp.Or(x.state.MaxDelete, limit.Count)
+	}
+	return limit
 }
 
 // isFile reports whether a survey has found a file or a link.

@@ -60,10 +60,13 @@ type planInput struct {
 	gone             map[manifest.Path]bool
 	policy           Policy
 	limit            manifest.DeleteLimit
-	recent           int      // files that the pushes of the last minute have lost
-	addedInHold      [][]byte // see treeState
-	committedDeletes bool     // the cluster that owns this tree has committed the deletions, so any number is allowed
-	alwaysGuard      bool     // the deletion guard also applies to DeleteYes
+	recent           int                    // files that the pushes of the last minute have lost
+	addedInHold      [][]byte               // see treeState
+	heldDeletions    [][]byte               // likewise
+	sameCluster      bool                   // the source is the cluster of the last push, so an empty one is no wrong folder
+	spared           map[manifest.Path]bool // entries that the source lacks because it ignores them
+	committedDeletes bool                   // the cluster that owns this tree has committed the deletions, so any number is allowed
+	alwaysGuard      bool                   // the deletion guard also applies to DeleteYes
 	rev              manifest.Revision
 }
 
@@ -81,8 +84,9 @@ type plan struct {
 	deletes int    // files and links that the steps delete
 	need    []int  // indexes of the wants whose content is needed
 
-	excused     int      // deletions that are no loss
-	addedInHold [][]byte // the next value for treeState
+	excused       int      // deletions that are no loss
+	addedInHold   [][]byte // the next value for treeState
+	heldDeletions [][]byte // likewise
 }
 
 const (
@@ -111,7 +115,7 @@ type planner struct {
 	plan      plan
 	keptDirs  map[manifest.Path]bool   // directories that keep an entry, and so cannot be deleted
 	blocked   map[manifest.Path]string // directories in which nothing can be changed, with the reason
-	heldFiles map[manifest.Path]bool   // files that the guard keeps from becoming directories
+	heldFiles map[manifest.Path]bool   // files that the guard keeps from becoming directories or empty
 }
 
 // keepParents notes that an entry stays, and with it all directories above it.
@@ -149,7 +153,7 @@ func (d *planner) removable() (list []*worktree.Surveyed) {
 		v := &d.disk[i]
 		switch {
 		case !d.gone[v.Path] || v.Result == loop.Gone:
-		case d.policy == DeleteNo:
+		case d.policy == DeleteNo || d.spared[v.Path]:
 			d.keepParents(v.Path)
 		case !v.Entry.IsDir() && d.mustHold(v):
 			d.hold(v, whyUnknown)

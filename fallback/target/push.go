@@ -52,6 +52,10 @@ func Push(ctx context.Context, conn io.ReadWriteCloser, src Source, o Options) (
 		return nil, err
 	}
 	for _, p := range pairs {
+		if o.stopIfExposed && exposes(o.sourceRulesOf(p.from), welcome, p.to) {
+			bye(l)
+			return nil, errExposed
+		}
 		if err := checkRules(o.Rules, welcome, p.to); err != nil {
 			return nil, err
 		}
@@ -71,10 +75,15 @@ func Push(ctx context.Context, conn io.ReadWriteCloser, src Source, o Options) (
 		sum.Sent, sum.Received = l.out.Load()-out, l.in.Load()-in
 		done = append(done, sum)
 	}
-	if err := l.write(frameBye, nil); err == nil {
-		_ = l.flush() // all trees are done, so errors no longer matter
-	}
+	bye(l)
 	return done, nil
+}
+
+// bye ends a session.
+func bye(l *link) {
+	if err := l.write(frameBye, nil); err == nil {
+		_ = l.flush() // no tree is open, so errors no longer matter
+	}
 }
 
 // awaitMagic skips the output of a login shell, up to the magic string of the target.
@@ -115,7 +124,8 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 		Cluster: o.Cluster, Incarnation: o.Incarnation, Epoch: o.Epoch, Revision: o.Revision, Target: o.Target, Targets: o.Targets,
 		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
 		Unmarked: o.Unmarked, MakeParents: o.MakeParents, WaitMillis: uint64(max(0, o.WaitFor.Milliseconds())),
-		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges, Rules: offeredRules(o),
+		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges,
+		Rules: offeredRules(o, o.RulesOf), SourceRules: offeredRules(o, o.sourceRulesOf),
 	})
 	var w pb.PushWelcome
 	if rerr := l.expect(frameWelcome, &w); rerr != nil { // a refusal explains more than a broken pipe

@@ -3,6 +3,7 @@ package target
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	protobuf "google.golang.org/protobuf/proto"
 
@@ -134,7 +135,7 @@ func (x *treePush) sendWants() error {
 			return err
 		}
 	}
-	for _, l := range x.skipped {
+	for _, l := range slices.Concat(x.skipped, x.o.spare[x.tree]) {
 		if l.Path.Unfit() != "" {
 			continue // no target can have it
 		}

@@ -155,7 +155,7 @@ func (r *Receiver) session(ctx context.Context, l *link, admitted func() error) 
 	welcome := &pb.PushWelcome{
 		Protocol: protocol, Version: r.cfg.Version, LooksEarly: true, HearsChanged: true, Compact: true, TakesRequests: true,
 	}
-	welcome.TakesRules, welcome.TakesCopy = true, true
+	welcome.TakesRules, welcome.TakesCopy, welcome.SparesIgnored = true, true, true
 	if seconds := hello.GetCopy().GetTimeoutSeconds(); seconds > 0 {
 		l.beat.Reset(min(heartbeatInterval, time.Duration(seconds)*time.Second/4))
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -127,9 +128,13 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 	if x.state, err = readState(stateFile); err != nil {
 		return err
 	}
+	if err := x.adoptPresetLimit(stateFile); err != nil {
+		return err
+	}
+	sameCluster := x.state.Cluster != "" && x.state.Cluster == hello.GetCluster()
 	// Deletions that the cluster has committed are allowed, because its own guards have
 	// passed them.
-	meant := hello.GetEpoch() > 0 && x.state.Cluster != "" && x.state.Cluster == hello.GetCluster()
+	meant := hello.GetEpoch() > 0 && sameCluster
 	if err := x.state.admit(hello.GetCluster(), hello.GetIncarnation(), hello.GetRevision()); err != nil {
 		return err
 	}
@@ -169,8 +174,9 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 	x.adoptShared()
 	p := decide(planInput{
 		disk: x.disk, wants: x.wants, gone: x.gone, policy: Policy(hello.GetDelete()),
-		limit: r.cfg.Limit, recent: x.state.recent(time.Now()), rev: x.t.Revision(), committedDeletes: meant,
+		limit: x.deleteLimit(), recent: x.state.recent(time.Now()), rev: x.t.Revision(), committedDeletes: meant,
 		addedInHold: x.state.AddedInHold, alwaysGuard: hello.GetCopy().GetGuarded(),
+		heldDeletions: x.state.HeldDeletions, sameCluster: sameCluster, spared: x.ignoredBySource(),
 	})
 	if hello.GetDryRun() {
 		x.predict(p)
@@ -187,11 +193,8 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 	if err := x.noteAfterDue(p); err != nil {
 		return err
 	}
-	if len(p.addedInHold)+len(x.state.AddedInHold) > 0 && Policy(hello.GetDelete()) != DeleteNo {
-		x.state.AddedInHold = p.addedInHold
-		if err := x.state.write(stateFile); err != nil {
-			return err
-		}
+	if err := x.noteHold(p, stateFile); err != nil {
+		return err
 	}
 	deleted, err := x.apply(ctx, p)
 	x.share()
@@ -208,6 +211,15 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 	x.tidy(ctx)
 	x.remember(m)
 	return x.finish(ctx)
+}
+
+// noteHold saves what the next push must know about held deletions.
+func (x *treeReceiver) noteHold(p plan, stateFile string) error {
+	if len(p.heldDeletions)+len(x.state.HeldDeletions)+len(x.state.AddedInHold) == 0 || Policy(x.hello.GetDelete()) == DeleteNo {
+		return nil
+	}
+	x.state.AddedInHold, x.state.HeldDeletions = p.addedInHold, p.heldDeletions
+	return x.state.write(stateFile)
 }
 
 // notePusher saves the revision of a cluster before the first change, so that an older pusher
@@ -414,7 +426,7 @@ func (x *treeReceiver) sendReport() error {
 		for ; i < len(x.lines) && size < pieceSize; i++ {
 			ln := x.lines[i]
 			size += len(ln.Path) + len(ln.Why) + 32
-			m.Paths = append(m.Paths, &pb.PushPath{Path: []byte(ln.Path), What: ln.What, Why: ln.Why, Size: ln.Size})
+			m.Paths = append(m.Paths, &pb.PushPath{Path: []byte(ln.Path), What: ln.What, Why: text.WithoutRetry(ln.Why), Size: ln.Size})
 		}
 		for ; j < len(x.changes) && size < pieceSize; j++ {
 			size += len(x.changes[j].GetPath()) + len(x.changes[j].GetLink()) + 48

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
@@ -24,7 +26,8 @@ func freeOn(dir string) (int64, error) {
 // roomError turns the errors of a full disk into a refusal that says what to do.
 func roomError(err error) error {
 	if errors.Is(err, blob.ErrNoRoom) || errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
-		return refused(CodeRoom, "the target's disk is full (%v); free some space and push again; content that has arrived is not sent again", err)
+		return refused(CodeRoom, "the target's disk is full (%s); free some space and push again; content that has arrived is not sent again",
+			strings.TrimSuffix(text.WithoutRetry(err.Error()), "; free some"))
 	}
 	return err
 }

@@ -14,6 +14,32 @@ import (
 // RulesOf returns the ignore rules that go with the push of a tree: those of the tree, and then those of the push.
 func (o Options) RulesOf(tree string) cluster.Rules { return overlay(o.TreeRules[tree], o.Rules) }
 
+// MergeRules replaces TreeRules and Rules by the rules with which the pusher starts the receiver.
+func (o *Options) MergeRules(merged cluster.Rules) {
+	if o.TreeRules != nil {
+		o.mergedTreeRules = o.TreeRules
+	}
+	o.TreeRules, o.Rules = nil, merged
+}
+
+// sourceRulesOf returns the ignore rules of a tree of the source, without those of the push.
+func (o Options) sourceRulesOf(tree string) cluster.Rules {
+	if r, ok := o.TreeRules[tree]; ok {
+		return r
+	}
+	return o.mergedTreeRules[tree]
+}
+
+// rulesFor returns the rules that a greeting has for a tree of the target.
+func rulesFor(tree string, all []*pb.PushTarget) (r cluster.Rules) {
+	for _, m := range all {
+		if m.GetName() == tree || m.GetName() == "" {
+			r = rulesIn(m)
+		}
+	}
+	return r
+}
+
 // overlay returns rules that ignore what base and top ignore. Where they disagree, top decides. A preset
 // that only top has gets the patterns that a new tree gets with it.
 func overlay(base, top cluster.Rules) cluster.Rules {
@@ -39,9 +65,9 @@ func presetPatterns(preset string) []string {
 }
 
 // offeredRules returns the rules of the trees for the greeting.
-func offeredRules(o Options) (all []*pb.PushTarget) {
+func offeredRules(o Options, of func(tree string) cluster.Rules) (all []*pb.PushTarget) {
 	for _, tree := range o.Trees {
-		r := o.RulesOf(tree)
+		r := of(tree)
 		m := &pb.PushTarget{Name: cmp.Or(o.To, tree), Preset: r.Preset}
 		for _, pattern := range r.Ignore {
 			m.Ignore = append(m.Ignore, []byte(pattern))
@@ -62,12 +88,7 @@ func rulesIn(m *pb.PushTarget) cluster.Rules {
 // withPushersRules returns a target's tree with the rules of one push. A pusher can make the target
 // ignore more, and never less.
 func withPushersRules(t config.Tree, hello *pb.PushHello) config.Tree {
-	var offered cluster.Rules
-	for _, m := range hello.GetRules() {
-		if m.GetName() == t.Name || m.GetName() == "" {
-			offered = rulesIn(m)
-		}
-	}
+	offered := rulesFor(t.Name, hello.GetRules())
 	if offered.Preset == t.Preset && slices.Equal(offered.Ignore, t.Ignore) {
 		return t // the pusher has started this receiver
 	}

@@ -37,3 +37,18 @@ func TestAVanishedFileIsNoFailure(t *testing.T) {
 		t.Errorf("%v: %v", err, s.Lines)
 	}
 }
+
+func TestAnExceptionOfTheTargetDeletesNothingThatTheSourceIgnores(t *testing.T) {
+	b := newFixture(t)
+	b.tree.Ignore, b.opts.Delete = []string{"!host.key"}, target.DeleteYes
+	write(t, b.src, map[string]string{"a": "a", "b": "b", "host.key": "key"})
+	b.mustPush()
+	b.opts.TreeRules = map[string]cluster.Rules{"": {Ignore: []string{"*.key"}}}
+	write(t, b.src, map[string]string{"b": "", "host.key": ""})
+	if _, err := b.push(); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := read(t, b.dst), (map[string]string{"a": "a", "host.key": "key"}); !maps.Equal(got, want) {
+		t.Error(diff(want, got))
+	}
+}

@@ -63,7 +63,10 @@ type Options struct {
 	// KeepModes leaves the modes of existing files and directories as they are.
 	KeepModes bool
 	// ListChanges fills Summary.Changes.
-	ListChanges bool
+	ListChanges     bool
+	mergedTreeRules map[string]cluster.Rules // TreeRules before MergeRules
+	stopIfExposed   bool                     // see pushSparing
+	spare           map[string][]Line        // by tree: the paths that the target must leave alone
 	// TreeRules has the ignore rules of the source's trees, and Rules has further ones for all of them. The
 	// target adds both to its own. An older target cannot: it does without TreeRules, and is refused if it lacks Rules.
 	TreeRules map[string]cluster.Rules

@@ -20,6 +20,10 @@ type treeState struct {
 	Deletes     []deletion `json:"deletes,omitempty"`
 	// AddedInHold has the paths of the files that pushes have added while the guard held their deletions.
 	AddedInHold [][]byte `json:"added_in_hold,omitempty"`
+	// HeldDeletions has the paths of the files that the guard has kept in the last push.
+	HeldDeletions [][]byte `json:"held_deletions,omitempty"`
+	// MaxDelete replaces the count of the default limit, unless it is 0. The first push sets it.
+	MaxDelete int `json:"max_delete,omitempty"`
 }
 
 type deletion struct {

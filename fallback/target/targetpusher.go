@@ -247,12 +247,8 @@ func (k *targetPusher) push(loop context.Context) (manifest.Revision, error) {
 			k.setState(StatePushing, nil)
 		}
 	}
-	conn, explain, err := k.dial(ctx, &o)
+	done, err := k.pushSparing(ctx, src, o)
 	if err != nil {
-		return 0, err
-	}
-	done, err := Push(ctx, conn, src, o)
-	if err = explain(err); err != nil {
 		return 0, err
 	}
 	held, part := 0, partialPushError{}
@@ -310,7 +306,7 @@ func (k *targetPusher) dial(ctx context.Context, o *Options) (conn io.ReadWriteC
 	rules := o.RulesOf(t.Trees[0])
 	tree, complete, err := over.TreeWithRules(t.Trees[0], rules.Preset, rules.Ignore)
 	if !complete { // an older receiver must not do without them
-		o.TreeRules, o.Rules = nil, rules
+		o.MergeRules(rules)
 	}
 	if err != nil {
 		return nil, nil, &RefusedError{Code: CodeTree, Message: err.Error()}

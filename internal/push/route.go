@@ -54,7 +54,7 @@ func (o *Options) treeFlag(at target.SSH) (string, error) {
 	rules := o.Push.RulesOf(o.Tree)
 	tree, complete, err := at.TreeWithRules(cmp.Or(o.Tree, "tree"), rules.Preset, rules.Ignore)
 	if !complete { // an older receiver must not do without them
-		o.Push.TreeRules, o.Push.Rules = nil, rules
+		o.Push.MergeRules(rules)
 	}
 	return tree, err
 }

@@ -48,8 +48,10 @@ type PushHello struct {
 	KeepModes   bool   `protobuf:"varint,21,opt,name=keep_modes,json=keepModes,proto3" json:"keep_modes,omitempty"`       // existing files and directories keep their modes
 	ListChanges bool   `protobuf:"varint,22,opt,name=list_changes,json=listChanges,proto3" json:"list_changes,omitempty"` // fill PushReport.changes
 	// The ignore rules of the source, by the name of the target's tree. "" names every tree.
-	Rules         []*PushTarget `protobuf:"bytes,30,rep,name=rules,proto3" json:"rules,omitempty"`
-	Copy          *PushCopy     `protobuf:"bytes,40,opt,name=copy,proto3" json:"copy,omitempty"` // only from `gatesync rsync`
+	Rules []*PushTarget `protobuf:"bytes,30,rep,name=rules,proto3" json:"rules,omitempty"`
+	Copy  *PushCopy     `protobuf:"bytes,40,opt,name=copy,proto3" json:"copy,omitempty"` // only from `gatesync rsync`
+	// The ignore rules of the source's trees alone. The target deletes no path that they ignore.
+	SourceRules   []*PushTarget `protobuf:"bytes,41,rep,name=source_rules,json=sourceRules,proto3" json:"source_rules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -252,6 +254,13 @@ func (x *PushHello) GetCopy() *PushCopy {
 	return nil
 }
 
+func (x *PushHello) GetSourceRules() []*PushTarget {
+	if x != nil {
+		return x.SourceRules
+	}
+	return nil
+}
+
 // PushCopy makes the target treat its tree as rsync treats a destination.
 type PushCopy struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -327,12 +336,13 @@ type PushWelcome struct {
 	Protocol      uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	Trees         []*PushTarget          `protobuf:"bytes,3,rep,name=trees,proto3" json:"trees,omitempty"`
-	LooksEarly    bool                   `protobuf:"varint,4,opt,name=looks_early,json=looksEarly,proto3" json:"looks_early,omitempty"`          // the target reads a tree while the pusher reads the source
-	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                                  // the target understands packed wants and groups of deltas
-	HearsChanged  bool                   `protobuf:"varint,6,opt,name=hears_changed,json=hearsChanged,proto3" json:"hears_changed,omitempty"`    // the target understands PushTree.changed
-	TakesRequests bool                   `protobuf:"varint,7,opt,name=takes_requests,json=takesRequests,proto3" json:"takes_requests,omitempty"` // the target understands the fields 18 to 22 of PushHello
-	TakesRules    bool                   `protobuf:"varint,15,opt,name=takes_rules,json=takesRules,proto3" json:"takes_rules,omitempty"`         // the rules of the trees include PushHello.rules
-	TakesCopy     bool                   `protobuf:"varint,20,opt,name=takes_copy,json=takesCopy,proto3" json:"takes_copy,omitempty"`            // the target understands PushHello.copy
+	LooksEarly    bool                   `protobuf:"varint,4,opt,name=looks_early,json=looksEarly,proto3" json:"looks_early,omitempty"`           // the target reads a tree while the pusher reads the source
+	Compact       bool                   `protobuf:"varint,5,opt,name=compact,proto3" json:"compact,omitempty"`                                   // the target understands packed wants and groups of deltas
+	HearsChanged  bool                   `protobuf:"varint,6,opt,name=hears_changed,json=hearsChanged,proto3" json:"hears_changed,omitempty"`     // the target understands PushTree.changed
+	TakesRequests bool                   `protobuf:"varint,7,opt,name=takes_requests,json=takesRequests,proto3" json:"takes_requests,omitempty"`  // the target understands the fields 18 to 22 of PushHello
+	TakesRules    bool                   `protobuf:"varint,15,opt,name=takes_rules,json=takesRules,proto3" json:"takes_rules,omitempty"`          // the rules of the trees include PushHello.rules
+	TakesCopy     bool                   `protobuf:"varint,20,opt,name=takes_copy,json=takesCopy,proto3" json:"takes_copy,omitempty"`             // the target understands PushHello.copy
+	SparesIgnored bool                   `protobuf:"varint,21,opt,name=spares_ignored,json=sparesIgnored,proto3" json:"spares_ignored,omitempty"` // it follows PushHello.source_rules
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -426,6 +436,13 @@ func (x *PushWelcome) GetTakesRules() bool {
 func (x *PushWelcome) GetTakesCopy() bool {
 	if x != nil {
 		return x.TakesCopy
+	}
+	return false
+}
+
+func (x *PushWelcome) GetSparesIgnored() bool {
+	if x != nil {
+		return x.SparesIgnored
 	}
 	return false
 }
@@ -1525,7 +1542,7 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xb4\x05\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xf0\x05\n" +
 	"\tPushHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x14\n" +
@@ -1553,12 +1570,13 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"keep_modes\x18\x15 \x01(\bR\tkeepModes\x12!\n" +
 	"\flist_changes\x18\x16 \x01(\bR\vlistChanges\x12-\n" +
 	"\x05rules\x18\x1e \x03(\v2\x17.gatesync.v1.PushTargetR\x05rules\x12)\n" +
-	"\x04copy\x18( \x01(\v2\x15.gatesync.v1.PushCopyR\x04copy\"\x82\x01\n" +
+	"\x04copy\x18( \x01(\v2\x15.gatesync.v1.PushCopyR\x04copy\x12:\n" +
+	"\fsource_rules\x18) \x03(\v2\x17.gatesync.v1.PushTargetR\vsourceRules\"\x82\x01\n" +
 	"\bPushCopy\x12\x16\n" +
 	"\x06levels\x18\x01 \x01(\rR\x06levels\x12\x1b\n" +
 	"\troot_mode\x18\x02 \x01(\rR\brootMode\x12\x18\n" +
 	"\aguarded\x18\x03 \x01(\bR\aguarded\x12'\n" +
-	"\x0ftimeout_seconds\x18\x04 \x01(\rR\x0etimeoutSeconds\"\xb9\x02\n" +
+	"\x0ftimeout_seconds\x18\x04 \x01(\rR\x0etimeoutSeconds\"\xe0\x02\n" +
 	"\vPushWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12-\n" +
@@ -1571,7 +1589,8 @@ const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\vtakes_rules\x18\x0f \x01(\bR\n" +
 	"takesRules\x12\x1d\n" +
 	"\n" +
-	"takes_copy\x18\x14 \x01(\bR\ttakesCopy\"m\n" +
+	"takes_copy\x18\x14 \x01(\bR\ttakesCopy\x12%\n" +
+	"\x0espares_ignored\x18\x15 \x01(\bR\rsparesIgnored\"m\n" +
 	"\n" +
 	"PushTarget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -1697,17 +1716,18 @@ var file_gatesync_v1_push_proto_goTypes = []any{
 var file_gatesync_v1_push_proto_depIdxs = []int32{
 	3,  // 0: gatesync.v1.PushHello.rules:type_name -> gatesync.v1.PushTarget
 	1,  // 1: gatesync.v1.PushHello.copy:type_name -> gatesync.v1.PushCopy
-	3,  // 2: gatesync.v1.PushWelcome.trees:type_name -> gatesync.v1.PushTarget
-	8,  // 3: gatesync.v1.PushWants.wants:type_name -> gatesync.v1.PushWant
-	18, // 4: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
-	17, // 5: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
-	16, // 6: gatesync.v1.PushReport.changes:type_name -> gatesync.v1.PushChange
-	15, // 7: gatesync.v1.PushReport.conflicts:type_name -> gatesync.v1.PushConflict
-	8,  // [8:8] is the sub-list for method output_type
-	8,  // [8:8] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	3,  // 2: gatesync.v1.PushHello.source_rules:type_name -> gatesync.v1.PushTarget
+	3,  // 3: gatesync.v1.PushWelcome.trees:type_name -> gatesync.v1.PushTarget
+	8,  // 4: gatesync.v1.PushWants.wants:type_name -> gatesync.v1.PushWant
+	18, // 5: gatesync.v1.PushWant.entry:type_name -> gatesync.v1.Entry
+	17, // 6: gatesync.v1.PushReport.paths:type_name -> gatesync.v1.PushPath
+	16, // 7: gatesync.v1.PushReport.changes:type_name -> gatesync.v1.PushChange
+	15, // 8: gatesync.v1.PushReport.conflicts:type_name -> gatesync.v1.PushConflict
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_push_proto_init() }
