@@ -76,6 +76,9 @@ func (c Client) CommitDeploy(ctx context.Context, o DeployOptions) (Result, erro
 	if err != nil {
 		return Result{}, c.explainCommit(ctx, err)
 	}
+	if why := answer.GetRefusal(); why != "" {
+		return Result{}, guardError(why)
+	}
 	res := Result{Revision: manifest.Revision(answer.GetRevision()), StepByStep: answer.GetRollout()}
 	res.ContentRevision = max(res.Revision, manifest.Revision(answer.GetContentRevision()))
 	if res.Content, err = readContent(answer.GetContent()); err != nil || res.Revision == 0 {

@@ -16,6 +16,13 @@ import (
 
 var errNoGuard = errors.New("the daemon is too old for --guard: restart it with this version, or omit the flag")
 
+// guardError says why the deletion guard has refused a deployment.
+type guardError string
+
+func (e guardError) Error() string { return string(e) }
+
+func (guardError) Unwrap() error { return ErrHeld }
+
 // requestCommit asks the daemon to commit a deployment. It warns first if that empties the tree.
 func (c Client) requestCommit(ctx context.Context, o DeployOptions) (*pb.CommitDeploymentResponse, error) {
 	commit, hint := c.CommitDeployment, "; --guard refuses mass deletions"

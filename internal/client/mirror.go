@@ -77,7 +77,11 @@ func (p *publisher) guardDeletions(is, want *manifest.Manifest) error {
 	if !loss.Judge(cmp.Or(p.MaxDelete[p.in.Tree], manifest.DefaultDeleteLimit()), change).Hold {
 		return nil
 	}
-	return fmt.Errorf("nothing was committed: --delete would delete %s of the tree's %s, including %s; "+
-		"list them with --dry-run, and add --force if that is intended", text.Count(len(change.Missing)),
+	what := fmt.Sprintf("--delete would delete %s of the tree's %s, including %s", text.Count(len(change.Missing)),
 		text.Plural(len(change.Missing)+change.Kept, "file"), text.Path(string(change.Missing[0].Path)))
+	if p.Preview {
+		p.daemon.Notice("the deletion guard would refuse this without --force, because " + what)
+		return nil
+	}
+	return fmt.Errorf("nothing was committed: %s; list them with --dry-run, and add --force if that is intended", what)
 }

@@ -26,7 +26,7 @@ type PublishOptions struct {
 	// of each tree's guard. Force overrides the guard, and accepts a directory without files.
 	Delete, Force bool
 	MaxDelete     map[string]manifest.DeleteLimit
-	Preview       bool // nothing will be committed, so the guard is not asked
+	Preview       bool // nothing will be committed, so the guard only warns
 	// Ignores has the ignore rules of each tree. If it is nil, the daemon refuses ignored paths.
 	Ignores map[string]*manifest.Ignore
 }
@@ -228,7 +228,7 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 			return nil, err
 		}
 	}
-	if p.Delete && !p.Force && !p.Preview {
+	if p.Delete && !p.Force {
 		if err := p.guardDeletions(is, want); err != nil {
 			return nil, err
 		}

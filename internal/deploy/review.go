@@ -13,6 +13,9 @@ import (
 // ErrEmpty means that a deployment would leave no file in the tree. The deployment is still open.
 var ErrEmpty = errors.New("the deployment would empty the tree")
 
+// ErrGuard means that a deployment loses more files than the deletion guard allows.
+var ErrGuard = errors.New("the deletion guard refuses the deployment")
+
 // Review says which deletions keep a deployment from being committed. The zero value allows all.
 type Review struct {
 	Limit       *manifest.DeleteLimit // of the deletion guard; nil: the guard does not apply
@@ -43,8 +46,8 @@ func (r Review) check(tree *manifest.Manifest, changes []manifest.Change) error 
 	switch c := loss.Between(before, after); {
 	case len(c.Missing) == 0:
 	case r.Limit != nil && loss.Judge(*r.Limit, c).Hold:
-		return fmt.Errorf("the deployment would delete %s of the tree's %s, including %s; deploy without --guard if that is intended",
-			text.Count(len(c.Missing)), text.Plural(len(c.Missing)+c.Kept, "file"), text.Path(string(c.Missing[0].Path)))
+		return fmt.Errorf("%w, which would delete %s of the tree's %s, including %s; deploy without --guard if that is intended",
+			ErrGuard, text.Count(len(c.Missing)), text.Plural(len(c.Missing)+c.Kept, "file"), text.Path(string(c.Missing[0].Path)))
 	case r.StopIfEmpty && c.Kept+len(c.New) == 0:
 		return ErrEmpty
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -34,6 +35,13 @@ func Trim(pattern string, roots ...string) (string, bool) {
 		rest += "/"
 	}
 	return strings.TrimSuffix(pattern, glob) + "/" + rest, true
+}
+
+// Foreign returns the roots of other nodes that are no path inside the tree, which is at own on this node.
+func Foreign(own, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(others), func(other string) bool {
+		return slices.ContainsFunc(own, func(root string) bool { return root != "" && exists(filepath.Join(root, other)) })
+	})
 }
 
 // below returns the part of a glob that lies below one of the roots, or "".

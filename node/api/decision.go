@@ -132,8 +132,10 @@ func (s *localService) showToSteward(ctx context.Context, tree string) {
 	}
 }
 
-// preview answers a dry run.
-func (s *localService) preview(ctx context.Context, list []*trees.Tree, tree string, d decision) (*pb.ResolveResponse, error) {
+// preview answers a dry run. missing says why other trees are not open.
+func (s *localService) preview(
+	ctx context.Context, list []*trees.Tree, tree string, d decision, missing error,
+) (*pb.ResolveResponse, error) {
 	if !s.cfg.Idle {
 		if err := notice(ctx, list); err != nil {
 			return nil, status.Error(codes.FailedPrecondition, err.Error())
@@ -146,6 +148,9 @@ func (s *localService) preview(ctx context.Context, list []*trees.Tree, tree str
 			res.Failed = append(res.Failed, fmt.Sprintf("tree %s: %v", t.Config.Name, err))
 		}
 		res.Affected = append(res.Affected, items...)
+	}
+	if missing != nil {
+		res.Failed = append(res.Failed, missing.Error())
 	}
 	if len(res.Affected) == 0 {
 		res.Note = cmp.Or(decisionObstacle(ctx, list, d.verb, d.paths), s.nothingHeld(tree, d.paths))
@@ -196,16 +201,15 @@ func (s *localService) restHints(ctx context.Context, list []*trees.Tree, restor
 
 // checkHeldContent fails unless a held edit has this content.
 func (s *localService) checkHeldContent(ctx context.Context, d manifest.Digest) error {
+	var failed error
 	for _, t := range s.cfg.Trees.All() {
-		st, err := t.Syncer.Status(ctx)
-		if err != nil {
-			return err
-		}
-		for _, n := range st.Loop.Notes {
+		h, err := s.heldIn(ctx, t)
+		failed = cmp.Or(failed, err) // another tree may have it
+		for _, n := range h.Notes {
 			if n.Entry.HasContent() && n.Entry.Digest == d {
 				return nil
 			}
 		}
 	}
-	return status.Error(codes.NotFound, "the node has not read this edit yet, or does not hold it any more")
+	return cmp.Or(failed, status.Error(codes.NotFound, "the node has not read this edit yet, or does not hold it any more"))
 }

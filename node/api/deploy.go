@@ -144,6 +144,9 @@ func (s *localService) finishDeployment(
 		review.Limit = s.deleteLimit(p.tree.Config.Name)
 	}
 	res, err := p.tree.Deployer.Commit(ctx, req.GetId(), review, p.commitDeployment)
+	if errors.Is(err, deploy.ErrGuard) {
+		return &pb.CommitDeploymentResponse{Refusal: err.Error()}, nil
+	}
 	if errors.Is(err, deploy.ErrEmpty) {
 		return &pb.CommitDeploymentResponse{StoppedEmpty: true}, nil
 	}

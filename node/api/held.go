@@ -107,7 +107,7 @@ func (s *localService) Resolve(ctx context.Context, req *pb.ResolveRequest) (*pb
 	}
 	d := decision{verb: verb, paths: paths, force: req.GetForce()}
 	if dryRun {
-		return s.preview(ctx, trees, req.GetTree(), d)
+		return s.preview(ctx, trees, req.GetTree(), d, missing)
 	}
 	return s.decide(ctx, trees, req.GetTree(), d, missing)
 }

@@ -7,12 +7,18 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/fullpath"
 	"github.com/gatesync/gatesync/internal/push"
+	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -96,7 +102,45 @@ func (a *app) typedRules(ctx context.Context, c pb.LocalClient, tree string, pre
 					pattern, t.Name, key, short, tree)
 			}
 		}
+		if _, own := fullpath.Trim(pattern, roots...); !own && strings.Contains(strings.Trim(pattern, "!/"), "/") {
+			roots = fullpath.Foreign(roots, a.memberRoots(ctx, s.Members, tree))
+		}
 		args[i] = key + "=" + a.typedPattern(pattern, roots...)
 	}
 	return args, nil
+}
+
+// memberRootsTimeout is how long the members have to say where their trees are.
+const memberRootsTimeout = 10 * time.Second
+
+// memberRoots returns the paths that a tree has on the members that answer.
+func (a *app) memberRoots(ctx context.Context, members []status.MemberStatus, tree string) []string {
+	ctx, cancel := context.WithTimeout(ctx, memberRootsTimeout)
+	defer cancel()
+	roots := make([]string, len(members))
+	_ = a.withDaemon(ctx, func(daemon grpc.ClientConnInterface) error { // without a daemon, no member can be asked
+		var asking sync.WaitGroup
+		for i, m := range members {
+			if m.Alive && !m.Witness {
+				asking.Go(func() { roots[i] = treePathOn(ctx, remote.Node(daemon, m.Name), tree) })
+			}
+		}
+		asking.Wait()
+		return nil
+	})
+	return roots
+}
+
+// treePathOn returns the path of a tree on a node, or "" if the node lacks it or does not answer.
+func treePathOn(ctx context.Context, node pb.LocalClient, tree string) string {
+	s, err := client.Status(ctx, node)
+	if err != nil {
+		return ""
+	}
+	for _, t := range s.Trees {
+		if t.Name == tree {
+			return t.Path
+		}
+	}
+	return ""
 }

@@ -78,15 +78,23 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 			if errors.Is(err, cluster.ErrNoQuorum) {
 				r.waiting = "no leader has answered"
 			}
-			return fmt.Errorf("the resync has not ended within %s%s; run it again to continue", timeout, because(a.advise(r.waiting)))
+			why := because(a.advise(text.WithoutRetry(r.waiting)))
+			return fmt.Errorf("the resync has not ended within %s%s; run it again to continue", timeout, why)
 		}
 		if err != nil {
-			return err
+			return endedError{err}
 		}
 		return r.finish()
 	}
 	return a.jsonFlag(cmd)
 }
+
+// endedError is an error of a command that no daemon may continue.
+type endedError struct{ error }
+
+func (e endedError) Error() string { return text.WithoutRetry(e.error.Error()) }
+
+func (e endedError) Unwrap() error { return e.error }
 
 // resyncTurnTimeout is how long a resync without --wait waits for another command. It is enough for one
 // that only reads.
@@ -169,7 +177,7 @@ func (r *resyncReport) take(ev *pb.ResyncEvent) error {
 		r.summary = ev.GetSummary()
 	case ev.GetWaiting() != "":
 		if r.waiting = ev.GetWaiting(); !r.app.json && !r.quiet {
-			fmt.Fprintln(r.app.Stderr, "still waiting:", r.app.advise(r.waiting))
+			fmt.Fprintln(r.app.Stderr, "still waiting:", r.app.advise(text.WithoutRetry(r.waiting)))
 		}
 	}
 	return nil

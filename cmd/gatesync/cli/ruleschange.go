@@ -27,7 +27,7 @@ The keys are those of the settings: preset, ignore, guard.max_delete.count,
 guard.max_delete.percent, rollout.canary, rollout.step, rollout.health_for and
 rollout.on_failure. ignore+=PATTERN adds a pattern and ignore-=PATTERN removes one.
 ignore=PATTERN, which can be repeated, replaces all patterns of the cluster. A pattern
-that begins with the tree's directory on this node is stored without it.`,
+that begins with the tree's directory on a running node is stored without it.`,
 		Example: `  gatesync rules set 'ignore+=*.tmp' --dry-run
   gatesync rules set --tree server guard.max_delete.count=200 rollout.canary=1`,
 	})

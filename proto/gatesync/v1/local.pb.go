@@ -4600,6 +4600,7 @@ type CommitDeploymentResponse struct {
 	Content         []*Change `protobuf:"bytes,3,rep,name=content,proto3" json:"content,omitempty"`
 	ContentRevision uint64    `protobuf:"varint,4,opt,name=content_revision,json=contentRevision,proto3" json:"content_revision,omitempty"`
 	StoppedEmpty    bool      `protobuf:"varint,5,opt,name=stopped_empty,json=stoppedEmpty,proto3" json:"stopped_empty,omitempty"` // stop_if_empty has applied, and nothing is committed
+	Refusal         string    `protobuf:"bytes,6,opt,name=refusal,proto3" json:"refusal,omitempty"`                                // why the guard of CommitGuardedDeployment has aborted it; for people
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4667,6 +4668,13 @@ func (x *CommitDeploymentResponse) GetStoppedEmpty() bool {
 		return x.StoppedEmpty
 	}
 	return false
+}
+
+func (x *CommitDeploymentResponse) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
 }
 
 type AbortDeploymentRequest struct {
@@ -5426,13 +5434,14 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x17CommitDeploymentRequest\x123\n" +
 	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.ProposalHeaderR\x06header\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\"\n" +
-	"\rstop_if_empty\x18\x03 \x01(\bR\vstopIfEmpty\"\xcf\x01\n" +
+	"\rstop_if_empty\x18\x03 \x01(\bR\vstopIfEmpty\"\xe9\x01\n" +
 	"\x18CommitDeploymentResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\arollout\x18\x02 \x01(\bR\arollout\x12-\n" +
 	"\acontent\x18\x03 \x03(\v2\x13.gatesync.v1.ChangeR\acontent\x12)\n" +
 	"\x10content_revision\x18\x04 \x01(\x04R\x0fcontentRevision\x12#\n" +
-	"\rstopped_empty\x18\x05 \x01(\bR\fstoppedEmpty\"N\n" +
+	"\rstopped_empty\x18\x05 \x01(\bR\fstoppedEmpty\x12\x18\n" +
+	"\arefusal\x18\x06 \x01(\tR\arefusal\"N\n" +
 	"\x16AbortDeploymentRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
