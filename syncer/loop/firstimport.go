@@ -111,7 +111,7 @@ func (im *firstImport) followBatches(cfg Config, view manifest.View, works *work
 	switch {
 	case view.Revision == 0:
 		im.copied = cfg.WholeImport
-	case (im.large || im.copied) && works.allStuck() && (view.Manifest.Len() == 0 || countLeaves(view.Manifest) > 0):
+	case (im.large || im.copied) && works.allStuck() && (view.Manifest.Len() == 0 || view.Manifest.Leaves() > 0):
 		im.large, im.copied, im.held = false, false, false
 	}
 }
@@ -132,7 +132,7 @@ func (l *Loop) judgeCopiedImport(ev Proposed, paths []manifest.Path) {
 			files.add(p)
 		}
 	}
-	l.firstImport.held = len(files) > countLeaves(l.view.Manifest)+1
+	l.firstImport.held = len(files) > l.view.Manifest.Leaves()+1
 }
 
 // has reports whether a new path that the check refuses now belongs to the import.
