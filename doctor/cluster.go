@@ -178,7 +178,8 @@ func (c Cluster) voters() diagnosis.Voters {
 			v.Total++
 		}
 		if m.Voter && m.Err != "" {
-			v.Down, v.Blocked = append(v.Down, m.Name), v.Blocked && m.Heard
+			v.AddDown(m.Name, m.Err)
+			v.Blocked = v.Blocked && m.Heard
 		}
 	}
 	return v

@@ -157,14 +157,28 @@ func (m Down) Finding() Finding {
 		Code: MemberDown, Severity: Problem, Member: m.Name, Title: m.Name + " is down", Detail: lines(m.Seen, m.Why),
 		Command: StartDaemon, On: m.Name, Advice: "If its daemon runs, open port " + port(m.Address) + " there.",
 	}
+	hint := withoutService
+	if timedOut(m.Why) {
+		f.Command, hint = RunDoctor, silentCauses
+	}
 	switch {
 	case m.Isolated:
 		f.Advice = "No other member answers, so check the network of this machine, too. " + newAddresses
 	case m.Quorum && !m.Briefly:
 		f.Advice += " Only if the node is gone for good, run " + remove + "."
 	}
-	f.Advice = lines(withoutService, f.Advice)
+	f.Advice = lines(hint, f.Advice)
 	return f
+}
+
+const silentCauses = "The machine may be off, frozen or cut off."
+
+// timedOut reports whether the error of a call says that no answer came. The port of a stopped daemon
+// refuses at once. Only the text of the error is in a status.
+func timedOut(why string) bool {
+	return slices.ContainsFunc([]string{"no answer in time", "deadline exceeded", "it hangs"}, func(s string) bool {
+		return strings.Contains(why, s)
+	})
 }
 
 // OneWay describes a member that reaches this node and cannot be reached from it.

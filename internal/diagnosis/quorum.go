@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/node/status"
 )
 
@@ -28,6 +29,17 @@ type Voters struct {
 	// Leader names the leader that other members follow while this node hears none.
 	Leader  string
 	Address string // of this node
+
+	silent     int      // how many in Down have timed out
+	unwritable []string // the voters that answer and cannot write their data directory
+}
+
+// AddDown counts a voter that does not answer. why is the error of the last call.
+func (v *Voters) AddDown(name, why string) {
+	v.Down = append(v.Down, name)
+	if timedOut(why) {
+		v.silent++
+	}
 }
 
 // VotersOf reads the voters from a status.
@@ -40,7 +52,10 @@ func VotersOf(s status.Status) Voters {
 			v.Total++
 		}
 		if m.Votes && !m.Alive {
-			v.Down = append(v.Down, m.Name)
+			v.AddDown(m.Name, m.Error)
+		}
+		if m.Votes && m.Alive && slices.ContainsFunc(m.Stuck, func(s string) bool { return strings.HasPrefix(s, pair.Unwritable) }) {
+			v.unwritable = append(v.unwritable, m.Name)
 		}
 		if !m.Alive || m.ID == s.Node.ID {
 			continue
@@ -81,6 +96,11 @@ func (v Voters) WithoutLeader() Finding {
 				"The gateway here keeps serving its files, and local edits wait.",
 			Command: RunDoctor, On: v.Leader, Advice: "Open port " + port(v.Address) + " of this machine for the other members.",
 		}
+	case v.Majority() && v.alive()-len(v.unwritable) < v.needed():
+		return Finding{
+			Code: NoLeader, Severity: Problem, Title: "no leader: the data disk of " + v.unwritable[0] + " is full or failing",
+			Detail: stillServing, Command: RunDoctor, On: v.unwritable[0], Advice: "Commits continue when that disk can be written.",
+		}
 	case v.Majority():
 		return Finding{
 			Code: NoLeader, Severity: Problem, Title: "no leader: nothing can be committed until one is elected",
@@ -102,7 +122,9 @@ func (v Voters) noQuorum() Finding {
 	if v.Total == 1 {
 		f.Detail = "The only voter does not answer. " + stillServing
 	}
-	if len(v.Down) > 0 {
+	if v.silent > 0 && v.silent == len(v.Down) && !v.Stopped {
+		f.On, f.Advice = v.Down[0], "Check the power and the network of these voters: "+strings.Join(v.Down, ", ")+"."
+	} else if len(v.Down) > 0 {
 		f.Command, f.On = StartDaemon, v.Down[0]
 		f.Advice = lines(withoutService, "Start the daemons of these voters: "+strings.Join(v.Down, ", ")+".")
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -207,7 +208,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 		st.DeadSince = &since
 	}
 	if h.Err != nil && !alive {
-		st.Error = h.Err.Error()
+		st.Error = strings.ReplaceAll(h.Err.Error(), context.DeadlineExceeded.Error(), "no answer in time")
 	}
 	if other := (*transport.PeerMismatchError)(nil); !alive && errors.As(h.Err, &other) {
 		st.AnsweredBy = string(other.Have)

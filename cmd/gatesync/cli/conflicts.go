@@ -137,7 +137,11 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 		}
 		rows := [][]string{{"ID", "TREE", "TIME", "WINNER", "SIZE", "PATH"}}
 		for _, x := range all {
-			rows = append(rows, []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), "revision " + text.Count(x.GetWinner()),
+			winner := "the cluster" // no revision has the path
+			if x.GetWinner() > 0 {
+				winner = "revision " + text.Count(x.GetWinner())
+			}
+			rows = append(rows, []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), winner,
 				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))})
 		}
 		table(a.Stdout, rows)

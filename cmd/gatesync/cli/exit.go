@@ -134,6 +134,8 @@ func message(err error) string {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
+	case err.Error() == context.DeadlineExceeded.Error():
+		return "no answer in time; `gatesync status` shows which members answer"
 	case errors.Is(err, cluster.ErrNoQuorum) && errors.As(err, &noDaemonError{}):
 		return err.Error() + "\n`gatesync status` on a running member shows the missing members; local edits are kept until the quorum returns"
 	case errors.Is(err, cluster.ErrNoQuorum):
