@@ -13,6 +13,9 @@ import (
 // strandedInterval is how often a running proposal asks whether it is worth waiting for.
 const strandedInterval = 2 * time.Second
 
+// leaderTimeout is how long a start with ClusterWins waits for the other member of a pair.
+const leaderTimeout = 10 * time.Second
+
 // stranded reports whether the gateway should load a batch that was not committed.
 func (s *Syncer) stranded() bool {
 	return s.cfg.Alone != nil && s.cfg.Alone() || s.cfg.VoterFull != nil && s.cfg.VoterFull()
@@ -52,7 +55,19 @@ func (s *Syncer) checkAlone(ctx context.Context, e loop.Propose) {
 		newer[c.Path] = true
 	}
 	e.Changes = append(slices.DeleteFunc(waiting, func(c manifest.Change) bool { return newer[c.Path] }), e.Changes...)
+	why := loop.ErrAlone
+	if s.cfg.VoterFull != nil && s.cfg.VoterFull() {
+		why = voterFullError{}
+	}
 	if s.check(ctx, &e) {
-		s.inbox.post(loop.Proposed{Batch: e.Batch, Err: loop.ErrAlone})
+		s.inbox.post(loop.Proposed{Batch: e.Batch, Err: why})
 	}
 }
+
+// voterFullError is loop.ErrAlone while the voter answers and cannot store the edit.
+type voterFullError struct{}
+
+func (voterFullError) Error() string {
+	return "the edit waits for the other node, whose data disk is full or failing"
+}
+func (voterFullError) Unwrap() error { return loop.ErrAlone }

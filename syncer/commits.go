@@ -14,10 +14,11 @@ func (s *Syncer) watchLog(ctx context.Context) {
 	ch, stop := s.cfg.Log.Watch()
 	defer stop()
 	joining := s.initial.Joiner
+	leaderDue, alone := time.After(leaderTimeout), false
 	for {
 		pulse.Busy(ctx, pulse.Short)
 		caughtUp := s.hasCaughtUp()
-		n := s.readLog(joining)
+		n := s.readLog(joining, alone)
 		if caughtUp && s.logRead {
 			joining = false
 		}
@@ -26,6 +27,10 @@ func (s *Syncer) watchLog(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-leaderDue:
+			if alone = s.cfg.Alone != nil && s.cfg.Alone(); !s.logRead {
+				leaderDue = time.After(leaderTimeout)
+			}
 		case <-s.started:
 		case _, ok := <-ch:
 			if !ok {
@@ -45,7 +50,8 @@ func (s *Syncer) hasCaughtUp() bool {
 }
 
 // readLog posts the commits since the last call, and returns their number. See loop.Committed for joining.
-func (s *Syncer) readLog(joining bool) int {
+// alone is set if this member of a pair has waited in vain for a leader, so that its own log counts.
+func (s *Syncer) readLog(joining, alone bool) int {
 	view, ok := s.cfg.Log.View(s.cfg.Tree)
 	// Raft restarts at its snapshot and applies the log again. Until that has
 	// reached the revisions that this disk may have, the log has no news.
@@ -58,7 +64,7 @@ func (s *Syncer) readLog(joining bool) int {
 	// Without the records it is unknown which revisions the disk has followed. A
 	// log that is still being read would bring back files that were deleted long
 	// ago. Likewise, a start with ClusterWins would remove files that were committed last.
-	if !s.logRead && (s.initial.Lost || s.starting.Load()) && !s.cfg.Log.CaughtUp() {
+	if !s.logRead && (s.initial.Lost || s.starting.Load() && !alone) && !s.cfg.Log.CaughtUp() {
 		return 0
 	}
 	ev := loop.Committed{View: view, Joining: joining}
