@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -130,4 +131,62 @@ func TestPromise_NoSinglePoint_ShrunkPairSurvivesStops(t *testing.T) {
 		voter.start()
 		c.waitEqual(30 * time.Second)
 	}
+}
+
+// A member that has missed the growth of its pair takes the vote while it hears no other node. The majority keeps its writes.
+func TestPromise_NoLoss_TakeoverWithOutdatedVoters(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	voter, outdated := c.nodes[0], c.join()
+	outdated.waitNewestFormat()
+	token := voter.token()
+	c.spreads(voter, "pair")
+	outdated.kill()
+	third, fourth := c.join(), c.join()
+	c.waitVoters(3)
+	voter.kill()
+	c.spreads(third, "majority")
+	third.kill()
+	fourth.kill()
+
+	outdated.vars = append(outdated.vars, "GATESYNC_SEEDS="+third.addr+","+fourth.addr)
+	outdated.start()
+	rebuilt := c.add()
+	rebuilt.addr = voter.addr
+	rebuilt.must("join", append([]string{outdated.addr, "--token", token}, c.joinFlags(rebuilt)...)...)
+	third.launch()
+	fourth.launch()
+	for _, n := range []*node{third, fourth} {
+		eventually(t, time.Minute, "the majority reports the takeover", func() error {
+			if got := n.ask("status"); !strings.Contains(got.stdout, "has missed a change of the voters") {
+				return fmt.Errorf("%+v", got)
+			}
+			return nil
+		})
+	}
+	outdated.kill()
+	c.spreads(fourth, "later")
+	if err := checkFile(fourth.tree, "spread/majority.xml", "written by "+third.name+" at majority\n"); err != nil {
+		t.Error(err)
+	}
+}
+
+// With cluster_wins, a restarted survivor returns to its own log, and then loads new edits.
+func TestPromise_NoSinglePoint_SurvivorRestartsWithClusterWins(t *testing.T) {
+	t.Parallel()
+	c, _, _ := gatewayPair(t)
+	voter, other := voterOfPair(c)
+	voter.kill()
+	other.term()
+	write(t, other.tree, "a.conf", "of the image")
+	other.vars = append(other.vars, "GATESYNC_CLUSTER_WINS=true")
+	other.launch()
+	eventually(t, time.Minute, "the log wins, and then an edit is loaded", func() error {
+		if checkFile(other.tree, "a.conf", "1") == nil { // an edit before the end of the start is restored, too
+			write(t, other.tree, "a.conf", "2")
+		}
+		return checkFile(filepath.Dir(other.gatewayFile()), filepath.Base(other.gatewayFile()), "2")
+	})
+	voter.start()
+	voter.awaitLoaded("2")
 }

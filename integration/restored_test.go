@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -95,13 +96,27 @@ func TestPromise_Order_OldCopyOfTheOnlyVoter(t *testing.T) {
 	voter, other := voterOfPair(c)
 	c.spreads(voter, "monday")
 	voter.kill()
-	copied := &node{t: t, name: "copy", data: filepath.Join(c.dir, "copy"), tree: voter.tree, addr: freeAddr(t), http: freeAddr(t)}
-	if out, err := exec.CommandContext(t.Context(), "cp", "-a", voter.data, copied.data).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	copyAs := func(name string) *node {
+		n := &node{t: t, name: name, data: filepath.Join(c.dir, name), tree: voter.tree, addr: freeAddr(t), http: freeAddr(t)}
+		if out, err := exec.CommandContext(t.Context(), "cp", "-a", voter.data, n.data).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return n
 	}
+	copied, second := copyAs("copy"), copyAs("second")
 	voter.start()
 	c.spreads(voter, "tuesday")
 	copied.wantRefused("another daemon with this node's identity", "--listen", copied.addr)
+	voter.kill() // to the other member, a cut link looks the same
+	eventually(t, time.Minute, "the other member hears no leader", func() error {
+		s, err := other.status()
+		if err == nil && s.Leader != "" {
+			return errors.New("it has one")
+		}
+		return err
+	})
+	second.wantRefused("another daemon with this node's identity", "--listen", second.addr)
+	voter.start()
 	c.spreads(other, "wednesday")
 	if leader := c.leader(30 * time.Second); leader != voter {
 		t.Errorf("%s has taken the vote", leader.name)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -15,8 +16,9 @@ import (
 
 // recoveryError stops a node that Serve then makes the only voter of the next incarnation.
 type recoveryError struct {
-	why   string
-	token *pb.PutToken // of the joiner that has caused it; may be nil
+	why      string
+	token    *pb.PutToken   // of the joiner that has caused it; may be nil
+	replaced cluster.NodeID // the lost voter; "" if an operator has decided
 }
 
 func (e *recoveryError) Error() string { return e.why }
@@ -37,7 +39,7 @@ func completeRecovery(cfg config.Config, o Options, stopped error) {
 	if !errors.As(stopped, &due) {
 		return
 	}
-	done, err := offline.RecoverClosed(cfg, due.token)
+	done, err := offline.RecoverClosed(cfg, due.token, due.replaced)
 	if err != nil {
 		loggerOf(o).Error("cannot recover the cluster", "err", err)
 		return

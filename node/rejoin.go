@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
@@ -84,6 +85,9 @@ func (n *membership) rejoin(ctx context.Context) error {
 				if n.removedAt(ctx, via) {
 					return fmt.Errorf("the node at %s was removed, and runs as another cluster", via)
 				}
+				if n.outgrewOutsider(time.Since(inside)) {
+					return errors.New("a member that has missed a change of the voters runs as another cluster")
+				}
 				join.Via = via
 				return offline.Readmit(ctx, n.settings.current(), n.blobs.ID(), join)
 			})
@@ -114,6 +118,15 @@ func (n *storage) removedAt(ctx context.Context, address string) bool {
 		there := o.Address == address || strings.HasPrefix(address, o.Address+":") // a caller has no port
 		return there && (n.log.Removed(o.Node) || n.began.Removed[string(o.Node)])
 	})
+}
+
+// outgrewOutsider reports whether this node should wait for its own leader, and not join a pair's takeover.
+// Its own vote does not prolong that wait, because a removed node may still have one in its log.
+func (n *storage) outgrewOutsider(leaderless time.Duration) bool {
+	servers, err := n.log.Servers()
+	view := pair.View{Incarnation: n.file.CurrentIncarnation(), Servers: servers, Leaderless: leaderless}
+	return err == nil && n.log.Format() >= pair.TakeoverFormat &&
+		slices.ContainsFunc(n.otherClusters.Outsiders(), func(o peers.Outsider) bool { return view.Outgrew(o.Incarnation, o.Node) })
 }
 
 // distrusted reports whether the members have another CA, so that this node cannot work with them

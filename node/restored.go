@@ -63,8 +63,8 @@ func (n *storage) refused(err error) {
 // guardLineage stops the node when its log, or that of the only voter, went back.
 func (n *membership) guardLineage(ctx context.Context) error {
 	err := n.lineage.Load().Run(ctx, n.peers)
-	if errors.As(err, new(*lineage.VoterRestoredError)) {
-		return &recoveryError{why: err.Error()}
+	if restored := (*lineage.VoterRestoredError)(nil); errors.As(err, &restored) {
+		return &recoveryError{why: err.Error(), replaced: restored.Voter}
 	}
 	var newer *transport.IncarnationError
 	if !errors.As(err, &newer) {

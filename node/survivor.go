@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/lineage"
 	"github.com/gatesync/gatesync/internal/pair"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // survivor stands before the services for joiners. It recovers a pair when a joiner with a valid credential
@@ -73,11 +75,13 @@ func (s *survivor) consider(ctx context.Context, check credentialCheck) error {
 	if !isPair || !votes || !valid || log.Machine.Format() < machine.UnattendedFormat || !s.replaced(ctx, voter, key) {
 		return nil
 	}
-	n.recoverAfter(ctx, &recoveryError{why: "an empty machine with a valid credential answers at the address of " + voter.Name, token: token})
+	why := "an empty machine with a valid credential answers at the address of " + voter.Name
+	n.recoverAfter(ctx, &recoveryError{why: why, token: token, replaced: voter.ID})
 	return fmt.Errorf("this member takes the vote of %s over; try again in a moment: %w", voter.Name, cluster.ErrNoQuorum)
 }
 
-// replaced reports whether the joiner with a key answers at the voter's address, and the voter nowhere else.
+// replaced reports whether the joiner with a key answers at the voter's address, the voter nowhere else,
+// and no other node knows a leader.
 func (s *survivor) replaced(ctx context.Context, voter cluster.Member, key string) bool {
 	n := s.node
 	address, known := n.book.Address(voter.ID)
@@ -87,8 +91,11 @@ func (s *survivor) replaced(ctx context.Context, voter cluster.Member, key strin
 	if _, member, err := transport.AskStandby(ctx, address, []byte(key), nil); err != nil || member {
 		return false
 	}
+	if wait.For(ctx, lineage.SurveyDelay-time.Since(n.started)) != nil {
+		return false
+	}
 	answers, err := n.peers.Probe(ctx, voter.ID, 0)
-	return err == nil && !answers && !n.log.Quorum()
+	return err == nil && !answers && !n.log.Quorum() && !n.lineage.Load().LedElsewhere()
 }
 
 func tokenCheck(id string, secret []byte) credentialCheck {

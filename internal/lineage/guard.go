@@ -20,9 +20,12 @@ import (
 	"github.com/gatesync/gatesync/transport"
 )
 
-// surveyDelay is how long a node listens for a member with a longer log before it recovers the cluster.
+// SurveyDelay is how long a node listens for a member with a longer log before it recovers the cluster.
 // The cluster may also have grown while this node was offline.
-const surveyDelay = 3 * time.Second
+const SurveyDelay = 3 * time.Second
+
+// ledTTL is how long a note counts as evidence of a leader.
+const ledTTL = 10 * time.Second
 
 // RestoredError stops a node whose log went back. After Prepare the members accept it again.
 type RestoredError struct {
@@ -82,8 +85,9 @@ type Guard struct {
 
 	restored  atomic.Pointer[RestoredError]
 	recovered atomic.Pointer[transport.IncarnationError]
-	lostTo    sync.Map // the ids of the members whose entry this node lacks
-	lostBy    sync.Map // the ids of the members that lack this node's entry
+	led       atomic.Pointer[time.Time] // when a node other than the only voter last said that it hears a leader
+	lostTo    sync.Map                  // the ids of the members whose entry this node lacks
+	lostBy    sync.Map                  // the ids of the members that lack this node's entry
 }
 
 func checksum(address string) uint32 { return crc32.ChecksumIEEE([]byte(address)) }
@@ -143,6 +147,9 @@ func (g *Guard) Hear(peer cluster.NodeID, text string, refused bool) error {
 		return nil
 	}
 	voter, _ := g.onlyVoter()
+	if now := time.Now(); n.Led && voter != "" && peer != voter {
+		g.led.Store(&now)
+	}
 	f := facts{
 		run: g.Instance, address: checksum(g.Address), onlyVoter: voter == g.Self, rebuilding: g.Log.Rebuilding(),
 		refused: refused && !g.Visit,
@@ -178,6 +185,12 @@ func (g *Guard) AwaitsRecoveryBy(peer cluster.NodeID) bool {
 	return lost
 }
 
+// LedElsewhere reports whether a third node has just said that it hears a leader.
+func (g *Guard) LedElsewhere() bool {
+	at := g.led.Load()
+	return at != nil && time.Since(*at) < ledTTL
+}
+
 // Recovered records that the awaited recovery has happened.
 func (g *Guard) Recovered(by *transport.IncarnationError) { g.recovered.Store(by) }
 
@@ -196,13 +209,20 @@ func (g *Guard) Run(ctx context.Context, heard *peers.Heartbeats) error {
 			g.lostBy.Clear()
 		}
 		voter, others := g.onlyVoter()
-		if _, lost := g.lostBy.Load(voter); !lost || g.Visit || g.outranked(heard, others) {
+		if _, lost := g.lostBy.Load(voter); !lost || g.Visit || !answersAsRestored(heard, voter) || g.outranked(heard, others) {
 			intact = time.Now()
-		} else if time.Since(intact) >= surveyDelay {
+		} else if time.Since(intact) >= SurveyDelay {
 			return &VoterRestoredError{Voter: voter}
 		}
 		return nil
 	})
+}
+
+// answersAsRestored reports whether this node's own call to the voter has reached the restored log. A call
+// from that log proves less, because a copy can call while the link to its original is cut.
+func answersAsRestored(heard *peers.Heartbeats, voter cluster.NodeID) bool {
+	h, _ := heard.Last(voter)
+	return errors.As(h.Err, new(*VoterRestoredError))
 }
 
 // outranked reports whether another living member should recover the cluster: the one with the longest log, then the lowest id.

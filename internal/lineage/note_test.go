@@ -21,6 +21,8 @@ func TestJudge(t *testing.T) {
 		"it replays the first entries":   {false, facts{run: next, onlyVoter: true, lacks: true, rebuilding: true}, proceed},
 		"one of three is restored":       {false, facts{run: old, refused: true}, catchUp},
 		"a copy at another address":      {false, facts{run: old, refused: true, address: 1}, proceed},
+		"a copy of the only voter":       {true, facts{run: old, onlyVoter: true, lacks: true, refused: true, address: 1}, proceed},
+		"the copy has caught up":         {true, facts{run: next, onlyVoter: true, lacks: true, address: 1}, askAgain},
 		"the original is alive":          {false, facts{run: next, refused: true}, proceed},
 	} {
 		if got := (note{OnlyVoter: tc.trusted, Start: 2, ReachedTerm: 2, ReachedIndex: 10}).judge(tc.f); got != tc.want {

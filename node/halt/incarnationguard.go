@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/members"
@@ -179,6 +180,13 @@ func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 		life: errors.As(err, &life), read: l.members.LogRead(), member: cluster.Contains(l.log.Load().Members(), from),
 		removed: l.atStart.Removed[string(from)], named: named, alone: alone,
 	}.doubt()
+	if life != nil && l.outgrew(life, alone) {
+		err = fmt.Errorf("%s at %s has missed a change of the voters and continues as a second cluster, so this node keeps its log. "+
+			"On each node of that cluster, %s", life.Node, life.Addr, cluster.JoinAgain)
+		l.note(from, "its refusal of this node", err)
+		l.doubted.Store(&claim{at: time.Now(), text: err.Error()})
+		return nil
+	}
 	if why == "" {
 		return err
 	}
@@ -188,6 +196,14 @@ func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 		l.doubted.Store(&claim{at: time.Now(), text: err.Error() + ". If it did happen there: " + cluster.JoinAgain})
 	}
 	return nil
+}
+
+// outgrew reports whether a newer incarnation rests on outdated voters.
+func (l *IncarnationGuard) outgrew(e *transport.IncarnationError, alone time.Duration) bool {
+	log := l.log.Load()
+	servers, err := log.Servers()
+	view := pair.View{Self: l.file.Node, Incarnation: e.Ours, Servers: servers, Leaderless: alone}
+	return err == nil && log.Format() >= pair.TakeoverFormat && view.Outgrew(e.Theirs, e.Node)
 }
 
 // NewLife is the former name of NewIncarnationGuard.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -179,12 +180,16 @@ func (r *Recovery) Do() (Recovered, error) {
 	if err := r.Facts.Needless(); err != nil {
 		return Recovered{}, err
 	}
-	return r.begin(nil)
+	return r.begin(nil, "")
 }
 
 // begin writes the log of the next incarnation, in which only the token keep is valid. keep may be nil.
-func (r *Recovery) begin(keep *pb.PutToken) (Recovered, error) {
-	next := max(r.file.CurrentIncarnation(), r.log.Machine.Incarnation()).Next()
+func (r *Recovery) begin(keep *pb.PutToken, replaced cluster.NodeID) (Recovered, error) {
+	current := max(r.file.CurrentIncarnation(), r.log.Machine.Incarnation())
+	next := current.Next()
+	if replaced != "" {
+		next = pair.Takeover(current, replaced)
+	}
 	begin := &pb.BeginIncarnation{Incarnation: uint64(next)}
 	if err := r.log.Machine.Begin(begin, string(r.file.Node), time.Now().UnixNano()); err != nil {
 		return Recovered{}, err
