@@ -27,6 +27,7 @@ func TestPromise_NoSurpriseDelete_IgnoredPathLeavesOnlyTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitForFile(t, "a.log", "a", second.run())
+	second.waitsFor(2) // a node that stops during its join holds the files that it finds at the next start
 	second.stop()
 
 	first.setRules(0, rules.Set{rules.Ignore: {"*.log"}})
