@@ -37,6 +37,7 @@ func (w voteWait) next(now time.Time, due bool) voteWait {
 // votesDue reports whether the leader will soon change the voters in a way that a starting node waits for.
 // A new node waits for any change. Another node waits for its own vote, and for the second step of a move.
 func votesDue(members []leader.Standing, p leader.Policy, self cluster.NodeID, started time.Time) bool {
+	members = reseated(members, p)
 	i := slices.IndexFunc(members, func(m leader.Standing) bool { return m.ID == self })
 	if i < 0 || members[i].Role == cluster.Follower || members[i].Wish == cluster.NonVoter {
 		return false
@@ -49,6 +50,19 @@ func votesDue(members []leader.Standing, p leader.Policy, self cluster.NodeID, s
 	}
 	step, due := leader.NextStep(members, p)
 	return due && (step.ID == self || voters%2 == 0 || started.Sub(time.Unix(0, members[i].Joined)) < maxJoinToStart)
+}
+
+// reseated returns the members after observers have taken the free seats in Raft, such as those of dead members.
+func reseated(members []leader.Standing, p leader.Policy) []leader.Standing {
+	members = slices.Clone(members)
+	for {
+		move, due := leader.NextReseating(members, p)
+		if !due || move.Out != "" {
+			return members
+		}
+		in := &members[slices.IndexFunc(members, func(m leader.Standing) bool { return m.ID == move.In })]
+		in.Role, in.Standby = cluster.NonVoter, false
+	}
 }
 
 // expectsVotes applies votesDue to the members as the leader will see them if none starts or stops.
@@ -71,5 +85,6 @@ func (r *Report) expectsVotes() bool {
 		members = append(members, s)
 	}
 	settings := r.Settings()
-	return votesDue(members, leader.Policy{Wanted: settings.Voters, Reap: settings.ReapAfter.Std()}, r.File.Node, r.Started)
+	policy := leader.Policy{Wanted: settings.Voters, Reap: settings.ReapAfter.Std(), Seats: settings.MembersMax}
+	return votesDue(members, policy, r.File.Node, r.Started)
 }

@@ -10,16 +10,20 @@ import (
 )
 
 func TestVotesDue(t *testing.T) {
-	// A letter is a voter (v), a dead voter (d), a non-voter (n) or an observer (o). The last one is the new node.
+	// A letter is a voter (v), a dead voter (d), a non-voter (n), an observer (o), or one that waits for a seat (s).
+	// The last one is the new node.
 	for roles, want := range map[string]bool{
-		"v": false, "vn": false, "vvv": false, "vvvn": false, "vdv": false, "vvdo": false,
-		"vnn": true, "vvn": true, "vvdn": true, "vvdv": true, "vvdnn": true, "vvvnn": true,
+		"v": false, "vn": false, "vvv": false, "vvvn": false, "vdv": false, "vvdo": false, "vvvs": false,
+		"vnn": true, "vvn": true, "vvdn": true, "vvdv": true, "vvdnn": true, "vvvnn": true, "vvds": true,
 	} {
 		var members []leader.Standing
 		for i, letter := range roles {
 			m := leader.Standing{Alive: letter != 'd', Ready: letter != 'd', Leads: i == 0}
 			m.ID = cluster.NodeID(strconv.Itoa(i))
 			m.Role = map[rune]cluster.Role{'v': cluster.Voter, 'd': cluster.Voter, 'n': cluster.NonVoter, 'o': cluster.Follower}[letter]
+			if letter == 's' {
+				m.Role, m.Standby = cluster.Follower, true
+			}
 			if !m.Alive {
 				m.Dead = reapHorizon
 			}
