@@ -27,6 +27,8 @@ type Hooks struct {
 	// HealthAfter is how long the gateway needs to switch to new files. Health is asked only
 	// after that. 0 is the default.
 	HealthAfter Duration `yaml:"health_after"`
+	// HealthEvery is the interval at which Health also runs without a change. If it is set, health counts for readiness.
+	HealthEvery Duration `yaml:"health_every"`
 	// PIDFile holds the process id of the gateway's master. Apply has succeeded only when that
 	// master has replaced its workers. Without it, the master of nginx or HAProxy is searched.
 	PIDFile string `yaml:"pid_file"`
@@ -72,6 +74,9 @@ func checkHooks(f *valueErrors, key string, h Hooks) {
 	}
 	if h.HealthAfter < 0 {
 		f.bad(key+"health_after", h.HealthAfter.String(), "is negative")
+	}
+	if h.HealthEvery != 0 && h.HealthEvery.Std() < time.Second {
+		f.bad(key+"health_every", h.HealthEvery.String(), "is below one second: write it like 5s")
 	}
 	if h.Timeout < 0 {
 		f.bad(key+"timeout", h.Timeout.String(), "is negative")

@@ -25,6 +25,9 @@ type Rollout struct {
 	HealthFor Duration `yaml:"health_for"`
 	// OnFailure says what happens if one of them is not: rollback, which is also "", or pause.
 	OnFailure string `yaml:"on_failure"`
+	// AuthorFirst keeps a change from the other nodes until the gateway on which it was made is healthy with it.
+	// Without another key, they all take it then.
+	AuthorFirst bool `yaml:"author_first"`
 }
 
 // What happens when a rollout fails.
@@ -42,6 +45,9 @@ const (
 func (r Rollout) Rules() *manifest.RolloutRules {
 	if r == (Rollout{}) {
 		return nil
+	}
+	if r == (Rollout{AuthorFirst: true}) { // the other values count while the log's format is older
+		return &manifest.RolloutRules{Canary: 1, StepPercent: 100, AuthorFirst: true}
 	}
 	rules := manifest.RolloutRules{
 		Canary:    max(r.Canary, 1),

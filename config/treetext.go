@@ -11,9 +11,9 @@ func (h Hooks) Settings() (lines []string) {
 			lines = append(lines, s[0]+": "+quote(s[1]))
 		}
 	}
-	for i, d := range []Duration{h.HealthAfter, h.HealthWithin, h.Timeout} {
+	for i, d := range []Duration{h.HealthAfter, h.HealthWithin, h.HealthEvery, h.Timeout} {
 		if d != 0 {
-			lines = append(lines, []string{"health_after", "health_within", "timeout"}[i]+": "+d.String())
+			lines = append(lines, []string{"health_after", "health_within", "health_every", "timeout"}[i]+": "+d.String())
 		}
 	}
 	if h.Privileged {
@@ -38,6 +38,9 @@ func (t Tree) Settings() []string {
 			lines = append(lines, "hooks:")
 		}
 		lines = append(lines, "  "+line)
+	}
+	if t.Rollout.AuthorFirst {
+		lines = append(lines, "rollout:", "  author_first: true")
 	}
 	return lines
 }

@@ -56,7 +56,9 @@ listen: {{q .Listen}}
     {{with .Hooks.Settings}}hooks:   # programs that run around changes{{range .}}
       {{.}}{{end}}{{else -}}
     # hooks: {check: "nginx -t -c {dir}/nginx.conf", apply: "nginx -s reload"}   # programs that run around changes{{end}}
-    # rollout: {canary: 1, step: 25%}   # changes of this node go to a few nodes first{{end}}{{else}}trees: []   # none: this node is a witness{{end}}
+    {{if .Rollout.AuthorFirst}}rollout:
+      author_first: true   # other nodes take a change when this gateway is healthy with it{{else -}}
+    # rollout: {canary: 1, step: 25%}   # changes of this node go to a few nodes first{{end}}{{end}}{{else}}trees: []   # none: this node is a witness{{end}}
 
 # A directory on a mount (NFS) that other members name too. Content is exchanged
 # over it while it works, and is pushed otherwise. Nothing is kept in it.

@@ -17,6 +17,8 @@ type RolloutRules struct {
 	HealthFor time.Duration
 	// Pause makes a person decide after a failure. Otherwise the change is taken back.
 	Pause bool
+	// AuthorFirst replaces the steps: all nodes take a revision as soon as one gateway is healthy with it.
+	AuthorFirst bool
 }
 
 // Step returns how many nodes of a cluster a further step has.

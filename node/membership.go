@@ -25,12 +25,14 @@ type membership struct {
 	following     *observer.Receiver
 	voterControl  *leader.VoterControl
 	leaving       *api.Leaving
+	drain         *api.Drain
 	divergence    *halt.Divergence
 	rejoinRefusal atomic.Pointer[string] // why this node could not join again; nil if it has not tried
 }
 
 func (n *membership) open() {
 	n.wireObservers()
+	n.drain = api.NewDrain()
 	n.peers = peers.New(peers.Config{
 		Self: n.file.Node, Members: n.topology.Partners, Dial: n.server, Book: n.book, State: n.report.Hello, Started: n.started,
 		Logger: n.logger, Zone: n.cfg.Zone,

@@ -14,5 +14,8 @@ func (n *replication) rollouts() *leader.RolloutControl {
 }
 
 func (n *membership) gateways() leader.Gateways {
-	return leader.Gateways{Self: n.file.Node, Members: n.log.Members, Peers: n.peers, Own: n.trees.States, Now: time.Now}
+	return leader.Gateways{
+		Self: n.file.Node, Members: n.log.Members, Peers: n.peers, Own: n.trees.States, Now: time.Now,
+		Drained: n.drain.Drained,
+	}
 }

@@ -26,7 +26,6 @@ import (
 // servers has the parts that answer commands, members, browsers and load balancers.
 type servers struct {
 	*replication
-	drain    *api.Drain
 	history  *ready.History // what leaders have said was committed
 	notifier *notify.Notifier
 	router   *remote.Router
@@ -40,7 +39,7 @@ type servers struct {
 }
 
 func (n *servers) open() error {
-	n.drain, n.history = api.NewDrain(), ready.NewHistory(n.started)
+	n.history = ready.NewHistory(n.started)
 	n.recoveries = make(chan *recoveryError, 1)
 	n.fillReport()
 	n.report.AddPart(n.supervisors.AddStatus)

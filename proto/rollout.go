@@ -11,6 +11,7 @@ import (
 func FromRolloutRules(r manifest.RolloutRules) *pb.RolloutRules {
 	return &pb.RolloutRules{
 		Canary: uint32(r.Canary), StepPercent: uint32(r.StepPercent), StepNodes: uint32(r.StepNodes), HealthForNs: int64(r.HealthFor), Pause: r.Pause,
+		AuthorFirst: r.AuthorFirst,
 	}
 }
 
@@ -27,5 +28,6 @@ func ToRolloutRules(m *pb.RolloutRules) manifest.RolloutRules {
 		Canary:      int(min(max(m.GetCanary(), 1), mostRolloutNodes)),
 		StepPercent: int(min(m.GetStepPercent(), 100)), StepNodes: int(min(m.GetStepNodes(), mostRolloutNodes)),
 		HealthFor: min(max(time.Duration(m.GetHealthForNs()), 0), longestHealthFor), Pause: m.GetPause(),
+		AuthorFirst: m.GetAuthorFirst(),
 	}
 }

@@ -85,6 +85,11 @@ func (s *Store) TargetsKnown() bool { return s.machine.TargetsKnown() }
 // RolloutsKnown reports whether the format of the log has rollouts.
 func (s *Store) RolloutsKnown() bool { return s.machine.RolloutsKnown() }
 
+// TakenBack is machine.Machine.TakenBack.
+func (s *Store) TakenBack(tree string) (last manifest.Commit, later int) {
+	return s.machine.TakenBack(tree)
+}
+
 // Targets lists the targets by name, each with its pusher.
 func (s *Store) Targets() []cluster.Target { return s.machine.Targets() }
 

@@ -88,6 +88,7 @@ func (c Client) propose(ctx context.Context, e Edit, o CommitOptions, changes []
 	proposal := local.Proposal{
 		Tree: e.Tree, Atomic: true, Message: cmp.Or(o.Message, e.Summary), Author: o.Author, Timeout: o.Timeout,
 		Rollout: e.rollout.Rules, AtOnce: e.rollout.AtOnce || len(changes) == 0, Unchecked: o.NoCheck,
+		Undoes: e.rollout.undoes && !o.NoCheck,
 	}
 	for _, ch := range changes {
 		change := local.Change{Change: manifest.Change{Path: ch.Path, Expect: ch.Old.Revision, New: ch.New}}

@@ -34,7 +34,7 @@ func (c Client) Revert(ctx context.Context, r *Revert, timeout time.Duration) (E
 	if err := r.load(ctx); err != nil {
 		return Edit{}, err
 	}
-	return Edit{Tree: r.Tree, Summary: "reverted " + r.Revisions(), rollout: Rollout{AtOnce: true}, plan: r.plan}, nil
+	return Edit{Tree: r.Tree, Summary: "reverted " + r.Revisions(), rollout: Rollout{AtOnce: true, undoes: true}, plan: r.plan}, nil
 }
 
 // Revisions names the revisions for messages.

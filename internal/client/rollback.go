@@ -27,7 +27,7 @@ func (c Client) Rollback(ctx context.Context, tree string, at history.Point, pat
 	}
 	r := &rollback{c, timeout, to}
 	summary := fmt.Sprintf("rolled back to revision %d", to.Revision)
-	return Edit{Tree: to.Tree, Summary: summary, To: to.Revision, rollout: Rollout{AtOnce: true}, plan: r.plan}, nil
+	return Edit{Tree: to.Tree, Summary: summary, To: to.Revision, rollout: Rollout{AtOnce: true, undoes: true}, plan: r.plan}, nil
 }
 
 // plan returns the changes that restore the earlier state, and fetches their content.

@@ -54,6 +54,7 @@ func Revisions(from, to uint64) string {
 type Rollout struct {
 	Rules  *manifest.RolloutRules // nil uses the settings of the tree
 	AtOnce bool                   // to all nodes at once, regardless of the settings
+	undoes bool                   // see local.Proposal.Undoes
 }
 
 // AwaitRollout waits until the rollout of a revision is complete. It fails if the revision was taken back.

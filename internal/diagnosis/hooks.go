@@ -11,9 +11,7 @@ import (
 
 // hooks judges the results of check, apply and health, and a hold.
 func hooks(t status.TreeStatus) (out []Finding) {
-	if len(t.CheckRefuses) > 0 {
-		out = append(out, refusedEdits(t.CheckRefuses))
-	}
+	out = append(failedChanges(t), heldEdits(t.CheckRefuses)...)
 	r := t.Release
 	if r == nil {
 		return out

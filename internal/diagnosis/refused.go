@@ -3,11 +3,37 @@ package diagnosis
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 )
+
+// heldEdits describes the local edits that the check has refused, and those that wait for this gateway.
+func heldEdits(edits []status.TroubleStatus) (out []Finding) {
+	var refused, untried []status.TroubleStatus
+	for _, e := range edits {
+		if repair.ParseReason(e.Why).IsUntried() {
+			untried = append(untried, e)
+		} else {
+			refused = append(refused, e)
+		}
+	}
+	if len(refused) > 0 {
+		out = append(out, refusedEdits(refused))
+	}
+	if n := len(untried); n > 0 {
+		why := strings.TrimPrefix(repair.ParseReason(untried[0].Why).Text, repair.Untried)
+		out = append(out, Finding{
+			Code: EditsUntried, Severity: Problem, Command: "gatesync diff --held",
+			Title:  fmt.Sprintf("%s %s on this node until its gateway is healthy", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay")),
+			Detail: lines(listPaths(untried, n, false), "The gateway goes first, and "+why+"."),
+			Advice: "Start the gateway or correct the files, and the edits go on. `gatesync restore` puts the cluster's files back instead.",
+		})
+	}
+	return out
+}
 
 // refusedEdits describes the local edits that the check has refused.
 func refusedEdits(edits []status.TroubleStatus) Finding {

@@ -57,6 +57,8 @@ func label(c Code) string {
 		return "edited locally"
 	case EditsRefused, RevisionRefused:
 		return "check failed"
+	case EditsUntried:
+		return "edits wait"
 	case ApplyWaits:
 		return "not loaded"
 	case ApplyFailed:

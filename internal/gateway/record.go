@@ -30,6 +30,8 @@ type Record struct {
 	Health *Run `json:"health,omitempty"`
 	// FailingSince is when `health` began to fail with the loaded files, or zero.
 	FailingSince time.Time `json:"failing_since,omitzero"`
+	// Failure is zero if no hook has failed since the gateway was last healthy.
+	Failure Failure `json:"failure,omitzero"`
 }
 
 // Files names one state of the tree on the disk.
@@ -50,6 +52,8 @@ type Run struct {
 	Seconds float64   `json:"seconds"`
 	// Switched is true if the gateway was seen to switch to the files during `apply`.
 	Switched bool `json:"-"`
+	// Process is what was known about the gateway's process when the hook failed.
+	Process Process `json:"-"`
 }
 
 // Failed reports whether a hook has run and failed.

@@ -29,6 +29,8 @@ type Hooks struct {
 	// HealthAfter is how long the gateway needs to switch to new files. If it is 0, UnseenDelay
 	// takes its place, unless the switch was seen.
 	HealthAfter, UnseenDelay time.Duration
+	// HealthEvery is the interval at which `health` runs without a change, or 0.
+	HealthEvery time.Duration
 }
 
 // Hook names a program of the settings.
@@ -61,6 +63,10 @@ type Tracker struct {
 	skipped  bool      // `apply` has run again before the first run of `health`
 	repeated bool      // a write during `apply` has made it due again, and the files have not changed since
 	masked   bool      // a failing gateway on trial has reloaded while the tree changed, so an edit may hide the cause
+
+	onTrial         bool   // as Next was last told
+	seenHealthy     bool   // `health` has succeeded
+	uncommittedUpTo uint64 // the newest generation that had uncommitted edits
 }
 
 // New returns a Tracker that continues a saved record. The zero Record stands for none.
@@ -109,6 +115,9 @@ func (t *Tracker) Observe(now time.Time, disk loop.Placement) {
 	// An empty tree without a record has nothing to load.
 	if changed || commands != r.Commands && r.Placed.Generation > 0 {
 		t.newGeneration(now)
+	}
+	if disk.Uncommitted != 0 {
+		t.uncommittedUpTo = r.Placed.Generation
 	}
 	t.disk, r.Checksum, r.Commands = disk, disk.Checksum, commands
 	for _, files := range []*Files{&r.Loaded, &r.Healthy, &r.Placed} {
@@ -162,7 +171,7 @@ func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) 
 	if t.running != "" || !t.known {
 		return "", time.Time{}
 	}
-	t.masked = t.masked && onTrial
+	t.masked, t.onTrial = t.masked && onTrial, onTrial
 	healthAt, healthDue := t.healthAt(onTrial)
 	applyAt, applyDue := t.applyAt()
 	// New files may be what makes the gateway healthy, so only the first run of `health` goes
@@ -209,14 +218,21 @@ func (t *Tracker) healthAt(onTrial bool) (at time.Time, due bool) {
 		return t.retryAt(), true
 	case r.Healthy.Generation < r.Loaded.Generation:
 		return t.switchAt, true
-	case onTrial && t.hooks.Health != "" && (r.Loaded.Generation == r.Placed.Generation || t.Waits() != ""):
+	case t.hooks.Health == "" || r.Loaded.Generation < r.Placed.Generation && t.Waits() == "":
+	case onTrial:
 		return t.lastEnd.Add(healthInterval), true
+	case t.hooks.HealthEvery > 0 && r.Loaded.Generation > 0:
+		return t.lastEnd.Add(t.hooks.HealthEvery), true
 	}
 	return time.Time{}, false
 }
 
 func (t *Tracker) retryAt() time.Time {
-	return t.lastEnd.Add(backoff.Delay(firstRetryDelay, maxRetryDelay, max(0, t.failures-1)))
+	delay := backoff.Delay(firstRetryDelay, maxRetryDelay, max(0, t.failures-1))
+	if r := t.record; t.hooks.HealthEvery > 0 && (!r.Apply.Failed() || r.Failure.Process == Stopped) {
+		delay = min(delay, t.hooks.HealthEvery)
+	}
+	return t.lastEnd.Add(delay)
 }
 
 // begin starts a hook. One that the settings do not have succeeds at once.
@@ -258,6 +274,7 @@ func (t *Tracker) finish(now time.Time, result *Run) {
 		// The refused edit is the likely cause, so this says nothing about the committed files.
 	case hook == Apply && result.Failed():
 		r.Apply = result
+		t.noteFailure(now, Apply, result.Process)
 		t.failures++
 	case hook == Apply:
 		r.Apply, r.Loaded, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
@@ -269,6 +286,7 @@ func (t *Tracker) finish(now time.Time, result *Run) {
 		r.FailingSince, t.switchAt, t.skipped = time.Time{}, now.Add(healthInterval), false
 	case !result.Failed():
 		r.Health, r.Healthy, r.FailingSince, t.failures = result, t.files, time.Time{}, 0
+		r.Failure, t.seenHealthy = Failure{}, true
 	default:
 		t.healthFailed(now, result)
 	}
@@ -289,7 +307,9 @@ func (t *Tracker) healthFailed(now time.Time, result *Run) {
 		r.FailingSince = now.Add(-time.Duration(result.Seconds * float64(time.Second)))
 	}
 	failedBefore := r.Health.Failed() && r.Health.Files.Generation == t.files.Generation
-	if failedBefore || now.Add(healthInterval).After(r.FailingSince.Add(t.hooks.HealthTimeout)) {
+	t.noteFailure(now, Health, result.Process)
+	stoppedAtRest := result.Process == Stopped && !t.onTrial && r.Healthy.Generation == t.files.Generation
+	if failedBefore || stoppedAtRest || now.Add(healthInterval).After(r.FailingSince.Add(t.hooks.HealthTimeout)) {
 		r.Health = result
 		t.failures++
 	}

@@ -90,3 +90,9 @@ func readPID(file string) int {
 	pid, _ := strconv.Atoi(line)
 	return pid
 }
+
+// Runs reports whether the process of a pid file is alive.
+func Runs(pidFile string) bool {
+	_, alive := readProcess(readPID(pidFile))
+	return alive
+}

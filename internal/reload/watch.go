@@ -15,7 +15,7 @@ const (
 	// handoverTimeout is how long new workers must live if old ones stay. An old worker of HAProxy
 	// finishes its connections, and /proc does not show other users that it accepts no new ones.
 	// From version 3.1, a new worker that cannot open a port exits after two seconds.
-	handoverTimeout = 3 * time.Second
+	handoverTimeout = 2400 * time.Millisecond
 	// readyTimeout bounds the wait for the end of an earlier reload.
 	readyTimeout = 3 * time.Second
 	// maxBusyFactor is how many times longer than the timeout a master may take while it is busy.
@@ -94,7 +94,7 @@ func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool,
 		case fresh > 0 && old == 0 && w.ready():
 			return true, nil
 		case settled:
-			return false, nil
+			return w.gateway == haproxy && w.ready(), nil
 		case waited < timeout, waited < maxBusyFactor*timeout+handoverTimeout && (fresh > 0 || alive && master.busy):
 		case !alive:
 			return false, fmt.Errorf("%s (process %d) has exited during the reload: see its log", w.master.name, w.master.pid)

@@ -14,6 +14,10 @@ const (
 	partPrefix   = "one of its batches: "
 )
 
+// Untried begins the text for an edit that has passed the check, and waits until its own gateway is healthy with it.
+// It is stored in data directories, too.
+const Untried = "waits for this gateway: "
+
 // Reason says why a path is held. It is stored and sent as text, which older versions show as it is.
 type Reason struct {
 	Left   bool   // a restore has left the change, so only an operator releases it
@@ -45,3 +49,6 @@ func (r Reason) String() string {
 	}
 	return why
 }
+
+// IsUntried reports whether the edit only waits for its gateway, which may therefore load it.
+func (r Reason) IsUntried() bool { return !r.Left && strings.HasPrefix(r.Text, Untried) }

@@ -18,7 +18,7 @@ func Merge(plans []Plan, typed []config.Tree) (others []config.Tree, err error) 
 			if at := indexOfPath(others, found.Path); at >= 0 {
 				t := others[at]
 				t.Preset, t.Ignore = cmp.Or(t.Preset, found.Preset), slices.Concat(found.Ignore, t.Ignore)
-				t.Owner, t.Hooks = found.Owner, found.Hooks
+				t.Owner, t.Hooks, t.Rollout = found.Owner, found.Hooks, found.Rollout
 				p.Trees[i], others = t, slices.Delete(others, at, at+1)
 			}
 		}

@@ -74,7 +74,8 @@ func (m Machine) Find(ctx context.Context, r Request, o Options) (Plan, error) {
 	if err != nil {
 		return Plan{}, fmt.Errorf("--gateway %s: %w", r.Kind, err)
 	}
-	for _, t := range p.Trees {
+	for i, t := range p.Trees {
+		p.Trees[i] = WithSafeguards(t)
 		if slices.Contains([]string{"/", "/etc", "/opt", "/usr/local", "/usr/local/etc"}, t.Path) {
 			return Plan{}, fmt.Errorf("--gateway %s: its files are directly in %s, among those of other programs: "+
 				"move them to a directory of their own", r.Kind, t.Path)

@@ -47,7 +47,12 @@ func wantHooks(t *testing.T, p Plan, err error, root string, want ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.ReplaceAll(strings.Join(p.Trees[0].Hooks.Settings(), "\n"), root, "@"); got != strings.Join(want, "\n") {
+	hooks, reloads := p.Trees[0].Hooks, p.Kind == "nginx" || p.Kind == "haproxy"
+	if p.Trees[0].Rollout.AuthorFirst != reloads || (hooks.HealthWithin > 0) != reloads || hooks.HealthEvery == 0 {
+		t.Errorf("the safeguards of %s: %+v", p.Kind, p.Trees[0])
+	}
+	hooks.HealthWithin, hooks.HealthEvery = 0, 0
+	if got := strings.ReplaceAll(strings.Join(hooks.Settings(), "\n"), root, "@"); got != strings.Join(want, "\n") {
 		t.Errorf("the hooks are\n%s\nwant\n%s", got, strings.Join(want, "\n"))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
@@ -19,6 +20,8 @@ import (
 // rollout returns the rules for a proposal, or nil if all nodes should take it at once.
 func (p *proposal) rollout() (*manifest.RolloutRules, error) {
 	switch {
+	case p.header.GetUndoes():
+		return config.Rollout{AuthorFirst: p.tree.Config.Rollout.AuthorFirst}.Rules(), nil
 	case p.header.GetAtOnce():
 		return nil, nil
 	case p.header.GetRollout() == nil:

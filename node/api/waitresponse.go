@@ -13,10 +13,11 @@ import (
 
 // memberAnswer is the result of waiting for one member.
 type memberAnswer struct {
-	member cluster.Member
-	tree   string // the tree whose hooks matter; "" means all trees
-	err    error  // nil: its hooks have a result for the revision, or apply cannot run
-	trees  []*pb.TreeState
+	member    cluster.Member
+	tree      string // the tree whose hooks matter; "" means all trees
+	err       error  // nil: its hooks have a result for the revision, or apply cannot run
+	trees     []*pb.TreeState
+	othersRun bool // the gateway of another member runs the revision
 	// These come from its last hello, if it has not answered.
 	applied uint64
 	lacks   []string // content that no live member has
@@ -29,7 +30,9 @@ func notLoaded(waits string) string { return "the gateway was not reloaded, beca
 // waitResponse sums up the answers of the members. rollout says why a rollout has not ended well.
 func waitResponse(rev manifest.Revision, answers []*memberAnswer, rollout error) *pb.WaitResponse {
 	res := &pb.WaitResponse{Revision: uint64(rev), RolloutOutcome: rolloutOutcome(rollout)}
+	someRuns := slices.ContainsFunc(answers, (*memberAnswer).runs)
 	for _, a := range answers {
+		a.othersRun = someRuns
 		a.addTo(res)
 	}
 	slices.SortFunc(res.Nodes, func(a, b *pb.NodeOutcome) int { return cmp.Compare(a.GetName(), b.GetName()) })
@@ -69,10 +72,20 @@ func (a *memberAnswer) outcome(rev uint64) (pb.NodeOutcome_State, pb.NodeOutcome
 	return state, pb.NodeOutcome_NONE
 }
 
+// runs reports whether the hooks of the tree that matters have succeeded on the member.
+func (a *memberAnswer) runs() bool {
+	return a.err == nil && slices.ContainsFunc(a.trees, func(t *pb.TreeState) bool {
+		return t.GetName() == a.tree && len(t.GetHooks()) > 0 && t.GetFailed() == ""
+	})
+}
+
 // hookFailed reports whether a tree matters for the wait, and one of its hooks has failed.
 func (a *memberAnswer) hookFailed(t *pb.TreeState) bool {
 	if a.tree == "" {
 		return t.GetFailed() != ""
+	}
+	if f := t.GetGateway().GetFailure(); a.othersRun && f.GetStopped() && !f.GetByChange() {
+		return false // like an offline node, a gateway that was stopped before reads the files when it starts
 	}
 	return a.tree == t.GetName() && slices.ContainsFunc(t.GetHooks(), func(r *pb.HookRun) bool { return !r.GetOk() })
 }

@@ -22,6 +22,8 @@ type Gateways struct {
 	Peers   *peers.Heartbeats
 	Own     func() []*pb.TreeState // what this node itself reports about its trees
 	Now     func() time.Time
+	// Drained reports whether this node is drained. It may be nil.
+	Drained func() bool
 }
 
 // Of returns the members that take part in a rollout. A member that may have a part of the change
@@ -32,13 +34,17 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 		of := Gateway{ID: string(m.ID), Name: m.Name, Alive: true, Said: g.Now()}
 		var states []*pb.TreeState
 		if m.ID == g.Self {
-			states = g.Own()
+			states, of.drained = g.Own(), g.Drained != nil && g.Drained()
 		} else {
 			h, alive := g.Peers.Last(m.ID)
 			states, of.Alive, of.Said = h.State.GetTrees(), alive && !h.State.GetVisit(), h.At
+			of.drained = h.State.GetDrained()
 			of.Lost = !alive && g.Now().Sub(silentSince(h.At, since)) > lostTimeout(r)
 		}
 		i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == tree })
+		if i >= 0 {
+			of.noteFailure(states[i], r)
+		}
 		switch {
 		case i >= 0 && of.judge(states[i], r):
 			all = append(all, of)
@@ -52,6 +58,13 @@ func (g Gateways) Of(tree string, r manifest.Rollout, since time.Time) (all []Ga
 
 // lostTimeout returns how long a member that has a change may be silent before the rollout fails.
 func lostTimeout(r manifest.Rollout) time.Duration { return max(gatewayLostTimeout, r.Rules.HealthFor) }
+
+// noteFailure notes whether a failure of the gateway can be blamed on the rollout.
+func (g *Gateway) noteFailure(t *pb.TreeState, r manifest.Rollout) {
+	f := t.GetGateway().GetFailure()
+	g.hooked = len(t.GetHooks()) > 0 || t.GetHealth().GetBusy() || f != nil
+	g.failedBefore, g.stopped = f != nil && f.GetRevision() <= uint64(r.Base), f.GetStopped()
+}
 
 // judge notes how a gateway is with the newest revision that it may take, and reports whether it
 // takes part in the rollout. A held gateway does not if it has nothing of the change, or if it is

@@ -31,6 +31,11 @@ type Gateway struct {
 	limit   manifest.Revision // the newest revision of which it may have loaded a part; 0 if it is not known
 	placed  manifest.Revision // the revision of its files; 0 if it is not known
 	healthy manifest.Revision // the last revision with which it was healthy; placed if it is not known
+
+	hooked       bool // it has run apply or health
+	failedBefore bool // it has been failing since before the rollout
+	stopped      bool // its process does not run
+	drained      bool
 }
 
 // RolloutStep is a decision about a rollout. Action is 0 if there is nothing to do.

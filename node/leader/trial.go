@@ -20,12 +20,15 @@ type trial struct {
 	read     manifest.Revision            // the commits are summarized up to here
 	reverts  []revert                     // oldest first
 	authored map[string]manifest.Revision // the newest revision that each node has made
+	edited   map[string]manifest.Revision // the same for edits in its tree
 
+	names   map[string]string             // of the members, by id
 	seen    map[string]gatewayObservation // the members that may have a part of the change, by id
 	removed map[string]gatewayObservation // former members that were not known to be healthy with it, by id
 
-	epoch     uint64    // of the rollout, at the last look as the leader
-	wellSince time.Time // since when all gateways with the newest revision are healthy
+	epoch         uint64    // of the rollout, at the last look as the leader
+	wellSince     time.Time // since when all gateways with the newest revision are healthy
+	troubledSince time.Time // since when the gateway that goes first cannot vouch for the change
 }
 
 // revert is a revision that restored the files of a proven revision.
@@ -33,18 +36,22 @@ type revert struct{ revision, backTo manifest.Revision }
 
 // gatewayObservation is the last observed state of a gateway.
 type gatewayObservation struct {
-	name  string
-	upTo  manifest.Revision // the newest revision that it could take
-	well  bool
-	begun time.Time // when it was first seen with a part of the change
-	alive time.Time // when it last reported the tree
+	name    string
+	upTo    manifest.Revision // the newest revision that it could take
+	well    bool
+	drained bool      // an operator drained it before it got the change, or while it was healthy
+	begun   time.Time // when it was first seen with a part of the change
+	alive   time.Time // when it last reported the tree
 
 	reported bool              // it has reported the tree at least once
 	healthy  manifest.Revision // the newest revision with which it was healthy
 }
 
 func newTrial(tree string, base manifest.Revision) *trial {
-	return &trial{tree: tree, base: base, read: base, authored: map[string]manifest.Revision{}, removed: map[string]gatewayObservation{}}
+	return &trial{
+		tree: tree, base: base, read: base, removed: map[string]gatewayObservation{},
+		authored: map[string]manifest.Revision{}, edited: map[string]manifest.Revision{},
+	}
 }
 
 // note adds the commits up to newest to the summary.
@@ -57,6 +64,9 @@ func (t *trial) note(commits []manifest.Commit, newest manifest.Revision) {
 			t.reverts = append(t.reverts, revert{revision: c.Revision, backTo: c.TakesBack - 1})
 		default:
 			t.authored[c.ID.Node] = c.Revision
+			if c.Origin.Kind != manifest.FromAPI {
+				t.edited[c.ID.Node] = c.Revision
+			}
 		}
 		t.read = c.Revision
 	}
@@ -97,6 +107,7 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 		if !ok || g.Alive {
 			s.alive = now
 		}
+		s.drained = g.drained && (!ok || s.well || s.drained)
 		s.name, s.upTo, s.well = g.Name, r.UpTo(g.ID), g.Alive && g.Healthy
 		s.reported, s.healthy = s.reported || g.Alive || g.placed > 0, max(s.healthy, g.healthy)
 		seen[g.ID] = s
@@ -104,8 +115,11 @@ func (t *trial) observe(r manifest.Rollout, members []cluster.Member, gateways [
 		gateways[i].Lost = g.Lost && now.Sub(s.begun) > lostTimeout(r) || now.Sub(silentSince(s.alive, since)) > lostTimeout(r)
 	}
 	t.noteRemovals(r, members)
-	t.seen = seen
-	if since.IsZero() || t.epoch != r.Epoch || t.wellSince.Before(since) || !allWell(r, gateways) {
+	t.seen, t.names = seen, map[string]string{}
+	for _, m := range members {
+		t.names[string(m.ID)] = m.Name
+	}
+	if since.IsZero() || t.epoch != r.Epoch || t.wellSince.Before(since) || !allWell(r, t.withoutExcused(r, gateways)) {
 		t.epoch, t.wellSince = r.Epoch, now
 	}
 	return gateways
@@ -168,7 +182,17 @@ func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) Roll
 	if proven == r.Newest && r.Proven != proven {
 		return RolloutStep{Action: machine.RolloutRelease, Proven: true, Why: r.Why}
 	}
-	step := NextRollout(r, gateways, wellFor(r, gateways, t.wellSince, now))
+	var step RolloutStep
+	switch deciding := t.withoutExcused(r, gateways); {
+	case r.State != manifest.RolloutRunning:
+		step = NextRollout(r, gateways, 0)
+	case r.Rules.AuthorFirst:
+		step = t.nextAuthorFirst(r, gateways, now)
+	case len(deciding) < len(gateways) && !slices.ContainsFunc(deciding, func(g Gateway) bool { return g.Alive || r.UpTo(g.ID) > r.Base }):
+		step.Action = machine.RolloutFinish // no gateway can try the change, and it may be their repair
+	default:
+		step = NextRollout(r, deciding, wellFor(r, deciding, t.wellSince, now))
+	}
 	if len(t.removed) > 0 && r.State == manifest.RolloutRunning {
 		first := slices.Min(slices.Collect(maps.Keys(t.removed)))
 		step = failure(r, t.removed[first].name+" got the change and was removed before it had proved healthy")
@@ -180,4 +204,15 @@ func (t *trial) next(r manifest.Rollout, gateways []Gateway, now time.Time) Roll
 			"`gatesync rollback --tree %s %d` and then `gatesync rollout resume`", t.tree, proven)
 	}
 	return step
+}
+
+// withoutExcused leaves out the gateways that are drained or were failing before the rollout, because their failure
+// says nothing about the change. They get it at the end. One that has it already counts until it fails.
+func (t *trial) withoutExcused(r manifest.Rollout, gateways []Gateway) []Gateway {
+	return slices.DeleteFunc(slices.Clone(gateways), func(g Gateway) bool {
+		if r.UpTo(g.ID) <= r.Base {
+			return g.failedBefore || g.drained
+		}
+		return (g.failedBefore || t.seen[g.ID].drained) && (g.Failed != "" || g.Lost)
+	})
 }

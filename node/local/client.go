@@ -25,6 +25,8 @@ type Proposal struct {
 	// AtOnce is set.
 	Rollout *manifest.RolloutRules
 	AtOnce  bool
+	// Undoes, with AtOnce, marks a revert or a rollback. It has no steps, but rollout.author_first counts.
+	Undoes bool
 	// Unchecked is true if no node runs its check hook on the result. Changes may then be empty.
 	Unchecked bool
 }
@@ -71,7 +73,7 @@ func Propose(ctx context.Context, c pb.LocalClient, p Proposal) (manifest.Result
 
 func sendProposal(send func(*pb.ProposeChangesetRequest) error, p Proposal) error {
 	header := &pb.ProposalHeader{Tree: p.Tree, Atomic: p.Atomic, Message: p.Message, Author: p.Author, TimeoutNs: int64(p.Timeout), AtOnce: p.AtOnce}
-	header.Unchecked = p.Unchecked
+	header.Unchecked, header.Undoes = p.Unchecked, p.Undoes
 	if p.Rollout != nil {
 		header.Rollout = proto.FromRolloutRules(*p.Rollout)
 	}

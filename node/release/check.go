@@ -157,15 +157,18 @@ func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef) error {
 	return cmp.Or(err, failed)
 }
 
-// Check implements syncer.Check. Edits are checked together with those that were refused
+// checkEdits runs the check hook. Edits are checked together with those that were refused
 // before, and alone if that fails.
-func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (pass []manifest.Change, why string, err error) {
+func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Change) (pass []manifest.Change, why string, err error) {
 	view, _ := g.View(g.cfg.Tree)
 	now := make(map[manifest.Path]bool, len(changes))
 	for _, c := range changes {
 		now[c.Path] = true
 	}
 	refused = slices.DeleteFunc(slices.Clone(refused), func(c manifest.Change) bool { return now[c.Path] })
+	if g.judge == nil {
+		return append(refused, changes...), "", nil
+	}
 	for _, pass := range [][]manifest.Change{append(refused, changes...), changes} {
 		with := changed(view.Manifest, pass)
 		o, err := g.judge.try(ctx, with)

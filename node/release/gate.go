@@ -50,7 +50,12 @@ type Config struct {
 	SaveRecord func(gateway.Record) error
 	// Rollout has the rules for changes that are made here; nil: all nodes take them at once.
 	Rollout *manifest.RolloutRules
-	Logger  *slog.Logger
+	// AuthorFirst holds the edits that this gateway cannot try, while OthersServe reports that they could harm another one.
+	AuthorFirst bool
+	OthersServe func() bool
+	// Pass commits that all nodes may take a revision of a rollout with AuthorFirst.
+	Pass   func(context.Context, manifest.Revision) error
+	Logger *slog.Logger
 }
 
 // Syncer is the tree behind a Gate.
@@ -101,8 +106,8 @@ func New(cfg Config) *Gate {
 	return g
 }
 
-// Checks reports whether the settings have a check.
-func (g *Gate) Checks() bool { return g.judge != nil }
+// Checks reports whether Check has to judge edits before they are proposed.
+func (g *Gate) Checks() bool { return g.judge != nil || g.triesEdits() }
 
 // View returns the newest released view.
 func (g *Gate) View(string) (manifest.View, bool) {
@@ -150,6 +155,7 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer wg.Wait()
 	if g.hooks != nil {
 		wg.Go(func() { g.hooks.run(ctx, g, g.placerOf(s)) })
+		wg.Go(func() { g.vouch(ctx) })
 	}
 	if g.judge == nil {
 		return

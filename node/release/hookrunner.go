@@ -55,7 +55,7 @@ type hookRunner struct {
 func newHookRunner(cfg Config) *hookRunner {
 	hooks := gateway.Hooks{
 		Apply: cfg.Hooks.Apply, Health: cfg.Hooks.Health, HealthTimeout: cfg.Hooks.Patience(),
-		HealthAfter: cfg.Hooks.HealthAfter.Std(), UnseenDelay: defaultHealthDelay,
+		HealthAfter: cfg.Hooks.HealthAfter.Std(), UnseenDelay: defaultHealthDelay, HealthEvery: cfg.Hooks.HealthEvery.Std(),
 	}
 	r := &hookRunner{
 		cfg: cfg, wake: wait.NewSignal(), started: make(chan struct{}), observing: make(chan struct{}, 1),
@@ -157,8 +157,8 @@ func (r *hookRunner) observe(ctx context.Context) error {
 // hook runs again at the next start.
 func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	r.save()
-	o, switched := r.runHook(ctx, hook)
-	if hook == gateway.Apply && !o.OK && r.cfg.Hooks.Check != "" {
+	run := r.attempt(ctx, hook)
+	if hook == gateway.Apply && !run.OK && run.Process != gateway.Stopped && r.cfg.Hooks.Check != "" {
 		r.findRefusedEdits(ctx)
 	}
 	if r.observe(ctx) != nil || ctx.Err() != nil {
@@ -167,11 +167,11 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	var before, after gateway.Record
 	r.with(func(t *gateway.Tracker) {
 		before = t.Record()
-		t.Finish(time.Now(), gateway.Run{OK: o.OK, Why: o.Why, Output: o.Output, At: o.At, Seconds: o.Seconds, Switched: switched})
+		t.Finish(time.Now(), run)
 		after = t.Record()
 	})
 	if why := failure(after); why != "" && why != failure(before) {
-		r.cfg.Logger.Warn("a hook has failed", "tree", r.cfg.Tree, "hook", hook, "revision", after.Ended().Revision, "why", o.text())
+		r.cfg.Logger.Warn("a hook has failed", "tree", r.cfg.Tree, "hook", hook, "revision", after.Ended().Revision, "why", outcomeOf(&run).text())
 	}
 	r.save()
 	r.changed.Send()

@@ -28,6 +28,7 @@ func (g *Gate) WaitFollowed(ctx context.Context, rev manifest.Revision) error {
 	if err := r.observe(ctx); err != nil {
 		return err
 	}
+	r.noticeStart(ctx)
 	r.wake.Send()
 	var files *gateway.Files
 	for answered := false; ; {
@@ -39,6 +40,7 @@ func (g *Gate) WaitFollowed(ctx context.Context, rev manifest.Revision) error {
 			answered = files != nil && t.Answered(*files)
 		})
 		if answered {
+			g.pass(ctx, false) // a resync ends next
 			return nil
 		}
 		select {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -56,7 +57,8 @@ func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Resu
 // awaitRollout returns nil if this node may take everything. Otherwise it waits for that, and
 // returns an error also then, because the edits must be compared with the newer files first.
 func (g *Gate) awaitRollout(ctx context.Context) error {
-	if g.waits() == nil {
+	first := g.waits()
+	if first == nil {
 		return nil
 	}
 	ch, stop := g.Log.Watch()
@@ -65,6 +67,9 @@ func (g *Gate) awaitRollout(ctx context.Context) error {
 		r := g.waits()
 		if r == nil {
 			return errors.New("a rollout has just reached this node")
+		}
+		if r.Rules.AuthorFirst && r.Base > first.Base {
+			return nil // another node writes all the time, so this one takes its turn
 		}
 		select {
 		case <-ctx.Done():
@@ -84,12 +89,17 @@ type Health struct {
 	Failed  string
 	Refused manifest.Revision
 	Held    bool // an operator holds the tree
+	// Failure says how the present failure began. Broken is set if it makes the node unready.
+	Failure gateway.Failure
+	Broken  bool
 }
 
 // Health never waits.
 func (g *Gate) Health() (h Health) {
 	if g.hooks != nil {
 		r, _ := g.hooks.state()
+		h.Failure = r.Failure
+		g.hooks.with(func(t *gateway.Tracker) { h.Broken = t.Broken() })
 		if h.Busy = g.due(r) > 0; !h.Busy {
 			h.Failed = failure(r)
 		}

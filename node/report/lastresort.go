@@ -44,6 +44,7 @@ func (r *Report) judge(answers []treeAnswer) verdict {
 		v.unready, v.despite = nil, v.unready
 		r.lastResort.votes.over = true
 	}
+	v.unready = append(v.unready, r.brokenReasons(answers)...)
 	if r.emptyBesideAnother() {
 		v.unready = append(v.unready, "this cluster has no files, and its list of addresses also leads to another cluster")
 	}
@@ -75,7 +76,9 @@ func readyGateway(s *pb.NodeState, sent time.Time) (ready.Gateway, bool) {
 	}
 	g := ready.Gateway{Lacks: int(min(s.GetShortfall().GetEntries(), 1<<30)), At: sent.Add(-age)}
 	for _, t := range s.GetTrees() {
-		g.Trees = append(g.Trees, t.GetName())
+		if t.GetGateway().GetFailure() == nil {
+			g.Trees = append(g.Trees, t.GetName())
+		}
 	}
 	return g, true
 }

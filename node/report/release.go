@@ -12,9 +12,12 @@ func (r *Report) releaseStatus(ts *status.TreeStatus, t *trees.Tree, is loop.Sta
 	if s := t.Release.Status(); s != (release.Status{}) {
 		ts.Release = &s
 	}
+	ts.Breakage = r.breakage(t.Config.Name)
 	if t.Release.Rollout() != nil {
 		ts.RolloutNeeds = r.rolloutNeeds()
-		if r.allShare(t.Config.Name) {
+		if t.Config.Rollout.AuthorFirst {
+			ts.TakenBack = r.takenBack(t.Config.Name)
+		} else if r.allShare(t.Config.Name) {
 			ts.Notices = append(ts.Notices, "all nodes have the same directory, and so each change at the same time: "+
 				"its rollout can only revert a change, not try it on one gateway first")
 		}

@@ -16,6 +16,8 @@ type RolloutStatus struct {
 	Step      string  `json:"step"`
 	HealthFor float64 `json:"health_for_seconds"`
 	OnFailure string  `json:"on_failure"`
+	// AuthorFirst is set if all nodes take the change as soon as one gateway is healthy with it.
+	AuthorFirst bool `json:"author_first,omitempty"`
 	// Nodes are the members with the tree.
 	Nodes []RolloutNode `json:"nodes"`
 }
@@ -29,4 +31,22 @@ type RolloutNode struct {
 	// With names the members that have the same directory on a mount, and so each change at the
 	// same time.
 	With []string `json:"with,omitempty"`
+}
+
+// Breakage names the revisions since which gateways fail.
+type Breakage struct {
+	From     uint64   `json:"from"`
+	To       uint64   `json:"to"`
+	Broken   []string `json:"broken"`   // names of the members
+	Gateways int      `json:"gateways"` // members with the tree
+	Why      string   `json:"why"`      // on the first of them
+}
+
+// TakenBack is a change that a rollout has reverted. Its files stay in the history.
+type TakenBack struct {
+	From uint64 `json:"from"` // its first revision
+	By   uint64 `json:"by"`   // the revision that reverted it
+	Why  string `json:"why"`
+	// Newest is set if the tree has not changed since.
+	Newest bool `json:"newest"`
 }

@@ -233,6 +233,10 @@ type TreeStatus struct {
 	// RolloutNeeds names the members that have to be upgraded before the rollout of the settings
 	// has an effect. Until then all nodes take a change at once.
 	RolloutNeeds []string `json:"rollout_needs,omitempty"`
+	// Breakage is set while gateways of the cluster fail because of a change that is in force.
+	Breakage *Breakage `json:"breakage,omitempty"`
+	// TakenBack is set for a day after a change was taken back, if the tree has rollout.author_first.
+	TakenBack *TakenBack `json:"taken_back,omitempty"`
 	// CheckRefuses has the first local edits that the check refuses. They stay on this node.
 	CheckRefuses []TroubleStatus `json:"check_refuses,omitempty"`
 	// Notices are facts that make changes slower to find, such as inotify limits and

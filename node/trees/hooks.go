@@ -3,6 +3,7 @@ package trees
 import (
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/node/release"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -33,6 +34,9 @@ func addRelease(state *pb.TreeState, gate *release.Gate) {
 	g := state.GetGateway()
 	if gate.HasHooks() {
 		g.Placed, g.Loaded, g.Healthy, g.Waits = status.Placed, status.Loaded, status.Healthy, status.Waits
+	}
+	if f := h.Failure; f.Lasts() {
+		g.Failure = &pb.GatewayFailure{Revision: uint64(f.Revision), ByChange: f.ByChange, Stopped: f.Process == gateway.Stopped}
 	}
 	if g.GetObstacle() == nil {
 		g.Obstacle = GateObstacle(gate)

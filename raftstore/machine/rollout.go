@@ -30,6 +30,7 @@ const (
 	RolloutResume  RolloutAction = 5
 	RolloutReturn  RolloutAction = 6 // the leader has to revert it, once a majority has the old content
 	RolloutAbort   RolloutAction = 7 // the same for all of its revisions, also proven ones
+	RolloutPass    RolloutAction = 8 // all nodes may take the revisions with which the author's gateway is healthy
 )
 
 // RolloutAuthor is named as the person who has taken a change back.
@@ -49,8 +50,12 @@ func (s *state) rollOut(t *tree, c manifest.Commit, rules *pb.RolloutRules) {
 	switch {
 	case !s.has(rolloutFormat) || now == nil && rules == nil:
 		return
+	case now == nil && rules.GetAuthorFirst() && s.has(authorFirstFormat) && s.wasEmpty(t):
+		return // no gateway has files to lose, and none may run yet
 	case now == nil:
-		t.setRollout(manifest.Rollout{Base: c.Revision - 1, Newest: c.Revision, Rules: proto.ToRolloutRules(rules), Begun: c.Time}, []string{c.ID.Node}, c.Revision)
+		r := manifest.Rollout{Base: c.Revision - 1, Newest: c.Revision, Rules: proto.ToRolloutRules(rules), Begun: c.Time}
+		r.Rules.AuthorFirst = r.Rules.AuthorFirst && s.has(authorFirstFormat)
+		t.setRollout(r, []string{c.ID.Node}, c.Revision)
 		return
 	case s.asBefore(t):
 		t.rollout = nil // there is nothing left to release
@@ -62,6 +67,9 @@ func (s *state) rollOut(t *tree, c manifest.Commit, rules *pb.RolloutRules) {
 	}
 	next := *now
 	next.Newest = c.Revision
+	if now.Rules.AuthorFirst && rules != nil { // a change that asks for steps gets them
+		next.Rules = proto.ToRolloutRules(rules)
+	}
 	t.setRollout(next, reached, c.Revision)
 }
 
@@ -138,6 +146,8 @@ func (s *state) steerRollout(c *pb.SteerRollout, now int64) *pb.Outcome {
 		t.setRollout(next, c.GetNodes(), next.Newest)
 	case RolloutFinish:
 		t.rollout = nil
+	case RolloutPass:
+		return t.pass(manifest.Revision(c.GetUpTo()))
 	case RolloutRevert:
 		return s.revert(t, c, now)
 	case RolloutPause:

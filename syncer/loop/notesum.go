@@ -3,6 +3,7 @@ package loop
 import (
 	"maps"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -15,6 +16,9 @@ type noteSum struct {
 
 	edited    []Trouble // the first edits that are held because the tree takes none
 	editedAll int
+
+	refused manifest.Path // the first edit that the check refuses
+	untried uint64        // a checksum of the edits that wait for this gateway
 
 	// unplaced is the newest revision that changed a held path and is not on the disk.
 	unplaced manifest.Revision
@@ -46,6 +50,7 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 		if a, _ := anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) {
 			s.unplaced = max(s.unplaced, c.Revision)
 		}
+		s.addChecked(p, n)
 		if n.Guard.IsEdit() {
 			if s.editedAll++; s.editedAll <= maxTroubles {
 				s.edited = append(s.edited, Trouble{p, n.Why})
@@ -60,6 +65,17 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 		}
 	}
 	return s
+}
+
+// addChecked counts a note if the check has caused it.
+func (s *noteSum) addChecked(p manifest.Path, n Note) {
+	switch {
+	case n.Guard != GuardCheck:
+	case repair.ParseReason(n.Why).IsUntried():
+		s.untried += checksum(p, n.Entry)
+	case s.refused == "":
+		s.refused = p
+	}
 }
 
 // missing returns Status.Missing. Entries behind a link count as present, because the gateway follows

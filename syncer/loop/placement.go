@@ -26,7 +26,7 @@ type Placement struct {
 	Overwrites uint64
 	// Changing is true while edits are on their way to the log, or commits to the disk.
 	Changing bool
-	// Uncommitted identifies the edits that the gateway loads before their commit (see ErrAlone), and is 0 if
+	// Uncommitted identifies the edits that the gateway loads before their commit (ErrAlone, repair.Untried), and is 0 if
 	// there are none. OnlyUncommitted is true if nothing else is changing.
 	Uncommitted     uint64
 	OnlyUncommitted bool
@@ -57,9 +57,7 @@ func (l *Loop) Placement() Placement {
 	}
 	p.Temporary, p.TemporaryLate = t.delayed > 0, t.delayed > 0 && l.looks.temporary.late
 	p.Uncommitted, p.OnlyUncommitted = l.sumUncommitted()
-	if refused := notes.byGuard[GuardCheck]; len(refused) > 0 {
-		p.Refused = refused[0]
-	}
+	p.Refused, p.Uncommitted = notes.refused, p.Uncommitted+notes.untried
 	for _, paths := range []pathQueue{t.failing, t.inUse} {
 		for path := range paths.all() {
 			w := l.works.byPath[path]

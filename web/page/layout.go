@@ -35,7 +35,7 @@ func Templates(markup string) *template.Template {
 
 		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": overview.HeldActions,
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
-		"role":    diagnosis.RoleName,
+		"role": diagnosis.RoleName, "revisions": diagnosis.Span,
 		"capital": func(word string) string { return strings.ToUpper(word[:1]) + word[1:] },
 	}).Parse(layout + markup))
 }

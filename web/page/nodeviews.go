@@ -86,6 +86,10 @@ func (r nodeRow) urgency() int {
 // traffic says what /readyz of a member tells the load balancer, and why.
 func traffic(s status.Status, m status.MemberStatus, trees []*pb.TreeState) (overview.State, []string) {
 	self := m.ID == s.Node.ID
+	failing := slices.IndexFunc(trees, func(t *pb.TreeState) bool {
+		unhealthy := func(run *pb.HookRun) bool { return run.GetHook() == "health" && !run.GetOk() }
+		return t.GetGateway().GetFailure().GetStopped() && t.GetFailed() != "" || slices.ContainsFunc(t.GetHooks(), unhealthy)
+	})
 	switch {
 	case m.Role == "witness":
 		return overview.State{Level: "note", Says: "has no gateway"}, nil
@@ -94,6 +98,8 @@ func traffic(s status.Status, m status.MemberStatus, trees []*pb.TreeState) (ove
 			[]string{strings.TrimSuffix("the node does not answer: "+m.Error, ": ")}
 	case self && !s.Ready:
 		return overview.State{Level: overview.Problem, Says: "gets no traffic"}, s.Unready
+	case failing >= 0 && (self || m.Unready == ""):
+		return overview.State{Level: overview.Problem, Says: "gateway fails"}, []string{"/readyz answers 200, but " + trees[failing].GetFailed()}
 	case self:
 		return overview.State{Level: overview.Well, Says: "gets traffic"}, s.ReadyDespite
 	case m.Unready != "":

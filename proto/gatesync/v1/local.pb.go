@@ -3161,6 +3161,7 @@ type ProposalHeader struct {
 	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`                         // the person who changes something
 	Rollout       *RolloutRules          `protobuf:"bytes,120,opt,name=rollout,proto3" json:"rollout,omitempty"`                     // absent: as the settings of the tree say
 	AtOnce        bool                   `protobuf:"varint,121,opt,name=at_once,json=atOnce,proto3" json:"at_once,omitempty"`        // to all nodes, whatever the settings say
+	Undoes        bool                   `protobuf:"varint,122,opt,name=undoes,proto3" json:"undoes,omitempty"`                      // with at_once: but rollout.author_first counts
 	Unchecked     bool                   `protobuf:"varint,200,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                // no node runs its check hook on the result; the proposal may have no changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3241,6 +3242,13 @@ func (x *ProposalHeader) GetRollout() *RolloutRules {
 func (x *ProposalHeader) GetAtOnce() bool {
 	if x != nil {
 		return x.AtOnce
+	}
+	return false
+}
+
+func (x *ProposalHeader) GetUndoes() bool {
+	if x != nil {
+		return x.Undoes
 	}
 	return false
 }
@@ -5342,7 +5350,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.ProposalHeaderH\x00R\x06header\x128\n" +
 	"\achanges\x18\x02 \x01(\v2\x1c.gatesync.v1.ProposalChangesH\x00R\achanges\x128\n" +
 	"\acontent\x18\x03 \x01(\v2\x1c.gatesync.v1.ProposalContentH\x00R\acontentB\x04\n" +
-	"\x02of\"\xfa\x01\n" +
+	"\x02of\"\x92\x02\n" +
 	"\x0eProposalHeader\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06atomic\x18\x02 \x01(\bR\x06atomic\x12\x18\n" +
@@ -5351,7 +5359,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x04 \x01(\x03R\ttimeoutNs\x12\x16\n" +
 	"\x06author\x18\x05 \x01(\tR\x06author\x123\n" +
 	"\arollout\x18x \x01(\v2\x19.gatesync.v1.RolloutRulesR\arollout\x12\x17\n" +
-	"\aat_once\x18y \x01(\bR\x06atOnce\x12\x1d\n" +
+	"\aat_once\x18y \x01(\bR\x06atOnce\x12\x16\n" +
+	"\x06undoes\x18z \x01(\bR\x06undoes\x12\x1d\n" +
 	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\"k\n" +
 	"\x13SteerRolloutRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +

@@ -2813,13 +2813,14 @@ func (x *SnapshotTarget) GetEpoch() uint64 {
 type SteerRollout struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Tree          string                 `protobuf:"bytes,1,opt,name=tree,proto3" json:"tree,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`      // that the decision is about; 0: whichever it is
-	Action        uint32                 `protobuf:"varint,3,opt,name=action,proto3" json:"action,omitempty"`    // machine.RolloutAction
-	Nodes         []string               `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`       // release: ids of those that may take the newest revision
-	Why           string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`           // for people
-	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`         // revert: id of the node that takes the change back
-	Receipts      []*Receipt             `protobuf:"bytes,7,rep,name=receipts,proto3" json:"receipts,omitempty"` // revert: for the old content
-	Proven        bool                   `protobuf:"varint,8,opt,name=proven,proto3" json:"proven,omitempty"`    // release: nodes were healthy with the newest revision for long enough
+	Epoch         uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`           // that the decision is about; 0: whichever it is
+	Action        uint32                 `protobuf:"varint,3,opt,name=action,proto3" json:"action,omitempty"`         // machine.RolloutAction
+	Nodes         []string               `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`            // release: ids of those that may take the newest revision
+	Why           string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`                // for people
+	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`              // revert: id of the node that takes the change back
+	Receipts      []*Receipt             `protobuf:"bytes,7,rep,name=receipts,proto3" json:"receipts,omitempty"`      // revert: for the old content
+	Proven        bool                   `protobuf:"varint,8,opt,name=proven,proto3" json:"proven,omitempty"`         // release: nodes were healthy with the newest revision for long enough
+	UpTo          uint64                 `protobuf:"varint,9,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"` // pass: the revision that all nodes may take
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2908,6 +2909,13 @@ func (x *SteerRollout) GetProven() bool {
 		return x.Proven
 	}
 	return false
+}
+
+func (x *SteerRollout) GetUpTo() uint64 {
+	if x != nil {
+		return x.UpTo
+	}
+	return 0
 }
 
 // SnapshotRollout is a change that not all nodes may take yet.
@@ -3277,7 +3285,7 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x0eSnapshotTarget\x12.\n" +
 	"\x06target\x18\x01 \x01(\v2\x16.gatesync.v1.PutTargetR\x06target\x12\x16\n" +
 	"\x06pusher\x18\x02 \x01(\tR\x06pusher\x12\x14\n" +
-	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\"\xd6\x01\n" +
+	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\"\xeb\x01\n" +
 	"\fSteerRollout\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
@@ -3286,7 +3294,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x03why\x18\x05 \x01(\tR\x03why\x12\x12\n" +
 	"\x04node\x18\x06 \x01(\tR\x04node\x120\n" +
 	"\breceipts\x18\a \x03(\v2\x14.gatesync.v1.ReceiptR\breceipts\x12\x16\n" +
-	"\x06proven\x18\b \x01(\bR\x06proven\"\xa4\x02\n" +
+	"\x06proven\x18\b \x01(\bR\x06proven\x12\x13\n" +
+	"\x05up_to\x18\t \x01(\x04R\x04upTo\"\xa4\x02\n" +
 	"\x0fSnapshotRollout\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x04R\x04base\x12\x16\n" +

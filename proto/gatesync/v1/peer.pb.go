@@ -79,7 +79,7 @@ func (x FollowRedirect_Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowRedirect_Why.Descriptor instead.
 func (FollowRedirect_Why) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40, 0}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41, 0}
 }
 
 type HelloRequest struct {
@@ -1062,9 +1062,10 @@ type GatewayState struct {
 	Healthy uint64                 `protobuf:"varint,3,opt,name=healthy,proto3" json:"healthy,omitempty"` // health has succeeded with them
 	// Why apply cannot run, although it is due: the tree has a refused edit, or lacks held files. That
 	// says nothing about the newest change, which the gateway has not loaded.
-	Waits         string    `protobuf:"bytes,4,opt,name=waits,proto3" json:"waits,omitempty"`
-	Held          uint64    `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`        // the newest revision that a guard keeps from the disk
-	Obstacle      *Obstacle `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"` // absent: none is known
+	Waits         string          `protobuf:"bytes,4,opt,name=waits,proto3" json:"waits,omitempty"`
+	Held          uint64          `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`        // the newest revision that a guard keeps from the disk
+	Obstacle      *Obstacle       `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"` // absent: none is known
+	Failure       *GatewayFailure `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`   // absent: the gateway has not failed since it was last healthy
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1141,6 +1142,74 @@ func (x *GatewayState) GetObstacle() *Obstacle {
 	return nil
 }
 
+func (x *GatewayState) GetFailure() *GatewayFailure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+// GatewayFailure says how the present failure of a gateway began.
+type GatewayFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                 // of the files with which it first failed
+	ByChange      bool                   `protobuf:"varint,2,opt,name=by_change,json=byChange,proto3" json:"by_change,omitempty"` // it was healthy until it loaded them
+	Stopped       bool                   `protobuf:"varint,3,opt,name=stopped,proto3" json:"stopped,omitempty"`                   // it does not run now
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GatewayFailure) Reset() {
+	*x = GatewayFailure{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GatewayFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GatewayFailure) ProtoMessage() {}
+
+func (x *GatewayFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GatewayFailure.ProtoReflect.Descriptor instead.
+func (*GatewayFailure) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *GatewayFailure) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *GatewayFailure) GetByChange() bool {
+	if x != nil {
+		return x.ByChange
+	}
+	return false
+}
+
+func (x *GatewayFailure) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
 // Obstacle is a reason why a tree does not reach a revision by itself.
 type Obstacle struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1153,7 +1222,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1165,7 +1234,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[10]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1178,7 +1247,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Obstacle) GetRevision() uint64 {
@@ -1217,7 +1286,7 @@ type HookRun struct {
 
 func (x *HookRun) Reset() {
 	*x = HookRun{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1298,7 @@ func (x *HookRun) String() string {
 func (*HookRun) ProtoMessage() {}
 
 func (x *HookRun) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[11]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1311,7 @@ func (x *HookRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookRun.ProtoReflect.Descriptor instead.
 func (*HookRun) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HookRun) GetHook() string {
@@ -1300,7 +1369,7 @@ type TreeHealth struct {
 
 func (x *TreeHealth) Reset() {
 	*x = TreeHealth{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1312,7 +1381,7 @@ func (x *TreeHealth) String() string {
 func (*TreeHealth) ProtoMessage() {}
 
 func (x *TreeHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[12]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1325,7 +1394,7 @@ func (x *TreeHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeHealth.ProtoReflect.Descriptor instead.
 func (*TreeHealth) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TreeHealth) GetBusy() bool {
@@ -1368,7 +1437,7 @@ type TreeRules struct {
 
 func (x *TreeRules) Reset() {
 	*x = TreeRules{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1380,7 +1449,7 @@ func (x *TreeRules) String() string {
 func (*TreeRules) ProtoMessage() {}
 
 func (x *TreeRules) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[13]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1393,7 +1462,7 @@ func (x *TreeRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRules.ProtoReflect.Descriptor instead.
 func (*TreeRules) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TreeRules) GetTree() string {
@@ -1434,7 +1503,7 @@ type TargetState struct {
 
 func (x *TargetState) Reset() {
 	*x = TargetState{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1446,7 +1515,7 @@ func (x *TargetState) String() string {
 func (*TargetState) ProtoMessage() {}
 
 func (x *TargetState) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[14]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1459,7 +1528,7 @@ func (x *TargetState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetState.ProtoReflect.Descriptor instead.
 func (*TargetState) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TargetState) GetName() string {
@@ -1530,7 +1599,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1611,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[15]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1624,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProposeRequest) GetCommand() *Command {
@@ -1582,7 +1651,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1594,7 +1663,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[16]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1607,7 +1676,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ProposeResponse) GetOutcome() *Outcome {
@@ -1633,7 +1702,7 @@ type AppliedRequest struct {
 
 func (x *AppliedRequest) Reset() {
 	*x = AppliedRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +1714,7 @@ func (x *AppliedRequest) String() string {
 func (*AppliedRequest) ProtoMessage() {}
 
 func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[17]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +1727,7 @@ func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedRequest.ProtoReflect.Descriptor instead.
 func (*AppliedRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AppliedRequest) GetRevision() uint64 {
@@ -1678,7 +1747,7 @@ type AppliedResponse struct {
 
 func (x *AppliedResponse) Reset() {
 	*x = AppliedResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1759,7 @@ func (x *AppliedResponse) String() string {
 func (*AppliedResponse) ProtoMessage() {}
 
 func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[18]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1772,7 @@ func (x *AppliedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedResponse.ProtoReflect.Descriptor instead.
 func (*AppliedResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AppliedResponse) GetApplied() uint64 {
@@ -1729,7 +1798,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1741,7 +1810,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[19]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1754,7 +1823,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RenewRequest) GetCsrDer() []byte {
@@ -1774,7 +1843,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1855,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +1868,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RenewResponse) GetCertPem() []byte {
@@ -1826,7 +1895,7 @@ type ManifestRequest struct {
 
 func (x *ManifestRequest) Reset() {
 	*x = ManifestRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1907,7 @@ func (x *ManifestRequest) String() string {
 func (*ManifestRequest) ProtoMessage() {}
 
 func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1920,7 @@ func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestRequest.ProtoReflect.Descriptor instead.
 func (*ManifestRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ManifestRequest) GetTree() string {
@@ -1879,7 +1948,7 @@ type ManifestResponse struct {
 
 func (x *ManifestResponse) Reset() {
 	*x = ManifestResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +1960,7 @@ func (x *ManifestResponse) String() string {
 func (*ManifestResponse) ProtoMessage() {}
 
 func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +1973,7 @@ func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestResponse.ProtoReflect.Descriptor instead.
 func (*ManifestResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ManifestResponse) GetRevision() uint64 {
@@ -1938,7 +2007,7 @@ type ManifestNode struct {
 
 func (x *ManifestNode) Reset() {
 	*x = ManifestNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1950,7 +2019,7 @@ func (x *ManifestNode) String() string {
 func (*ManifestNode) ProtoMessage() {}
 
 func (x *ManifestNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1963,7 +2032,7 @@ func (x *ManifestNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestNode.ProtoReflect.Descriptor instead.
 func (*ManifestNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ManifestNode) GetPath() []byte {
@@ -1991,7 +2060,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2003,7 +2072,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2016,7 +2085,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemoveMemberRequest) GetId() string {
@@ -2048,7 +2117,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2060,7 +2129,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2073,7 +2142,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 type JoinRequest struct {
@@ -2101,7 +2170,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2113,7 +2182,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2126,7 +2195,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JoinRequest) GetTokenId() string {
@@ -2254,7 +2323,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2266,7 +2335,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2279,7 +2348,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -2377,7 +2446,7 @@ type ChangeRoleRequest struct {
 
 func (x *ChangeRoleRequest) Reset() {
 	*x = ChangeRoleRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2458,7 @@ func (x *ChangeRoleRequest) String() string {
 func (*ChangeRoleRequest) ProtoMessage() {}
 
 func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2471,7 @@ func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ChangeRoleRequest) GetId() string {
@@ -2434,7 +2503,7 @@ type ChangeRoleResponse struct {
 
 func (x *ChangeRoleResponse) Reset() {
 	*x = ChangeRoleResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2446,7 +2515,7 @@ func (x *ChangeRoleResponse) String() string {
 func (*ChangeRoleResponse) ProtoMessage() {}
 
 func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2459,7 +2528,7 @@ func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleResponse.ProtoReflect.Descriptor instead.
 func (*ChangeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 type TransferRequest struct {
@@ -2471,7 +2540,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2483,7 +2552,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2496,7 +2565,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -2514,7 +2583,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2595,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2608,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 type SeesRequest struct {
@@ -2552,7 +2621,7 @@ type SeesRequest struct {
 
 func (x *SeesRequest) Reset() {
 	*x = SeesRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2633,7 @@ func (x *SeesRequest) String() string {
 func (*SeesRequest) ProtoMessage() {}
 
 func (x *SeesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2646,7 @@ func (x *SeesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesRequest.ProtoReflect.Descriptor instead.
 func (*SeesRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SeesRequest) GetTree() string {
@@ -2605,7 +2674,7 @@ type SeesResponse struct {
 
 func (x *SeesResponse) Reset() {
 	*x = SeesResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2686,7 @@ func (x *SeesResponse) String() string {
 func (*SeesResponse) ProtoMessage() {}
 
 func (x *SeesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2699,7 @@ func (x *SeesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesResponse.ProtoReflect.Descriptor instead.
 func (*SeesResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SeesResponse) GetHas() bool {
@@ -2665,7 +2734,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2677,7 +2746,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2690,7 +2759,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WhyRequest) GetTree() string {
@@ -2717,7 +2786,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2729,7 +2798,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2742,7 +2811,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WhyResponse) GetJson() []byte {
@@ -2762,7 +2831,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2774,7 +2843,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2787,7 +2856,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FollowRequest) GetPlace() *FollowPlace {
@@ -2818,7 +2887,7 @@ type FollowPlace struct {
 
 func (x *FollowPlace) Reset() {
 	*x = FollowPlace{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2830,7 +2899,7 @@ func (x *FollowPlace) String() string {
 func (*FollowPlace) ProtoMessage() {}
 
 func (x *FollowPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2843,7 +2912,7 @@ func (x *FollowPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPlace.ProtoReflect.Descriptor instead.
 func (*FollowPlace) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FollowPlace) GetApplied() uint64 {
@@ -2897,7 +2966,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2909,7 +2978,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2922,7 +2991,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FollowResponse) GetPulse() *FollowPulse {
@@ -2995,7 +3064,7 @@ type FollowPulse struct {
 
 func (x *FollowPulse) Reset() {
 	*x = FollowPulse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3007,7 +3076,7 @@ func (x *FollowPulse) String() string {
 func (*FollowPulse) ProtoMessage() {}
 
 func (x *FollowPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3020,7 +3089,7 @@ func (x *FollowPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPulse.ProtoReflect.Descriptor instead.
 func (*FollowPulse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FollowPulse) GetLeader() string {
@@ -3069,7 +3138,7 @@ type FollowRedirect struct {
 
 func (x *FollowRedirect) Reset() {
 	*x = FollowRedirect{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3081,7 +3150,7 @@ func (x *FollowRedirect) String() string {
 func (*FollowRedirect) ProtoMessage() {}
 
 func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3094,7 +3163,7 @@ func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRedirect.ProtoReflect.Descriptor instead.
 func (*FollowRedirect) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FollowRedirect) GetWhy() FollowRedirect_Why {
@@ -3126,7 +3195,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3138,7 +3207,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3151,7 +3220,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -3211,7 +3280,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3223,7 +3292,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3236,7 +3305,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -3293,7 +3362,7 @@ type FormerNode struct {
 
 func (x *FormerNode) Reset() {
 	*x = FormerNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3374,7 @@ func (x *FormerNode) String() string {
 func (*FormerNode) ProtoMessage() {}
 
 func (x *FormerNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3387,7 @@ func (x *FormerNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerNode.ProtoReflect.Descriptor instead.
 func (*FormerNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FormerNode) GetId() string {
@@ -3352,7 +3421,7 @@ type CheckSilentRequest struct {
 
 func (x *CheckSilentRequest) Reset() {
 	*x = CheckSilentRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3364,7 +3433,7 @@ func (x *CheckSilentRequest) String() string {
 func (*CheckSilentRequest) ProtoMessage() {}
 
 func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3377,7 +3446,7 @@ func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentRequest.ProtoReflect.Descriptor instead.
 func (*CheckSilentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CheckSilentRequest) GetId() string {
@@ -3404,7 +3473,7 @@ type CheckSilentResponse struct {
 
 func (x *CheckSilentResponse) Reset() {
 	*x = CheckSilentResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3485,7 @@ func (x *CheckSilentResponse) String() string {
 func (*CheckSilentResponse) ProtoMessage() {}
 
 func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3498,7 @@ func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentResponse.ProtoReflect.Descriptor instead.
 func (*CheckSilentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CheckSilentResponse) GetAnswers() bool {
@@ -3555,14 +3624,19 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +
 	"\x15HeldDeletionsResponse\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\x06R\x04keys\"\xb5\x01\n" +
+	"\x04keys\x18\x01 \x03(\x06R\x04keys\"\xec\x01\n" +
 	"\fGatewayState\x12\x16\n" +
 	"\x06placed\x18\x01 \x01(\x04R\x06placed\x12\x16\n" +
 	"\x06loaded\x18\x02 \x01(\x04R\x06loaded\x12\x18\n" +
 	"\ahealthy\x18\x03 \x01(\x04R\ahealthy\x12\x14\n" +
 	"\x05waits\x18\x04 \x01(\tR\x05waits\x12\x12\n" +
 	"\x04held\x18\x05 \x01(\x04R\x04held\x121\n" +
-	"\bobstacle\x18\x06 \x01(\v2\x15.gatesync.v1.ObstacleR\bobstacle\"Y\n" +
+	"\bobstacle\x18\x06 \x01(\v2\x15.gatesync.v1.ObstacleR\bobstacle\x125\n" +
+	"\afailure\x18\a \x01(\v2\x1b.gatesync.v1.GatewayFailureR\afailure\"c\n" +
+	"\x0eGatewayFailure\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1b\n" +
+	"\tby_change\x18\x02 \x01(\bR\bbyChange\x12\x18\n" +
+	"\astopped\x18\x03 \x01(\bR\astopped\"Y\n" +
 	"\bObstacle\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x10\n" +
 	"\x03why\x18\x02 \x01(\tR\x03why\x12\x1f\n" +
@@ -3775,7 +3849,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
@@ -3788,119 +3862,121 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*HeldDeletionsRequest)(nil),  // 8: gatesync.v1.HeldDeletionsRequest
 	(*HeldDeletionsResponse)(nil), // 9: gatesync.v1.HeldDeletionsResponse
 	(*GatewayState)(nil),          // 10: gatesync.v1.GatewayState
-	(*Obstacle)(nil),              // 11: gatesync.v1.Obstacle
-	(*HookRun)(nil),               // 12: gatesync.v1.HookRun
-	(*TreeHealth)(nil),            // 13: gatesync.v1.TreeHealth
-	(*TreeRules)(nil),             // 14: gatesync.v1.TreeRules
-	(*TargetState)(nil),           // 15: gatesync.v1.TargetState
-	(*ProposeRequest)(nil),        // 16: gatesync.v1.ProposeRequest
-	(*ProposeResponse)(nil),       // 17: gatesync.v1.ProposeResponse
-	(*AppliedRequest)(nil),        // 18: gatesync.v1.AppliedRequest
-	(*AppliedResponse)(nil),       // 19: gatesync.v1.AppliedResponse
-	(*RenewRequest)(nil),          // 20: gatesync.v1.RenewRequest
-	(*RenewResponse)(nil),         // 21: gatesync.v1.RenewResponse
-	(*ManifestRequest)(nil),       // 22: gatesync.v1.ManifestRequest
-	(*ManifestResponse)(nil),      // 23: gatesync.v1.ManifestResponse
-	(*ManifestNode)(nil),          // 24: gatesync.v1.ManifestNode
-	(*RemoveMemberRequest)(nil),   // 25: gatesync.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),  // 26: gatesync.v1.RemoveMemberResponse
-	(*JoinRequest)(nil),           // 27: gatesync.v1.JoinRequest
-	(*JoinResponse)(nil),          // 28: gatesync.v1.JoinResponse
-	(*ChangeRoleRequest)(nil),     // 29: gatesync.v1.ChangeRoleRequest
-	(*ChangeRoleResponse)(nil),    // 30: gatesync.v1.ChangeRoleResponse
-	(*TransferRequest)(nil),       // 31: gatesync.v1.TransferRequest
-	(*TransferResponse)(nil),      // 32: gatesync.v1.TransferResponse
-	(*SeesRequest)(nil),           // 33: gatesync.v1.SeesRequest
-	(*SeesResponse)(nil),          // 34: gatesync.v1.SeesResponse
-	(*WhyRequest)(nil),            // 35: gatesync.v1.WhyRequest
-	(*WhyResponse)(nil),           // 36: gatesync.v1.WhyResponse
-	(*FollowRequest)(nil),         // 37: gatesync.v1.FollowRequest
-	(*FollowPlace)(nil),           // 38: gatesync.v1.FollowPlace
-	(*FollowResponse)(nil),        // 39: gatesync.v1.FollowResponse
-	(*FollowPulse)(nil),           // 40: gatesync.v1.FollowPulse
-	(*FollowRedirect)(nil),        // 41: gatesync.v1.FollowRedirect
-	(*LogEntry)(nil),              // 42: gatesync.v1.LogEntry
-	(*FollowSnapshot)(nil),        // 43: gatesync.v1.FollowSnapshot
-	(*FormerNode)(nil),            // 44: gatesync.v1.FormerNode
-	(*CheckSilentRequest)(nil),    // 45: gatesync.v1.CheckSilentRequest
-	(*CheckSilentResponse)(nil),   // 46: gatesync.v1.CheckSilentResponse
-	nil,                           // 47: gatesync.v1.NodeState.SilentMsEntry
-	(*Member)(nil),                // 48: gatesync.v1.Member
-	(*Command)(nil),               // 49: gatesync.v1.Command
-	(*Outcome)(nil),               // 50: gatesync.v1.Outcome
-	(*PutTree)(nil),               // 51: gatesync.v1.PutTree
-	(*Node)(nil),                  // 52: gatesync.v1.Node
-	(*ClusterRules)(nil),          // 53: gatesync.v1.ClusterRules
+	(*GatewayFailure)(nil),        // 11: gatesync.v1.GatewayFailure
+	(*Obstacle)(nil),              // 12: gatesync.v1.Obstacle
+	(*HookRun)(nil),               // 13: gatesync.v1.HookRun
+	(*TreeHealth)(nil),            // 14: gatesync.v1.TreeHealth
+	(*TreeRules)(nil),             // 15: gatesync.v1.TreeRules
+	(*TargetState)(nil),           // 16: gatesync.v1.TargetState
+	(*ProposeRequest)(nil),        // 17: gatesync.v1.ProposeRequest
+	(*ProposeResponse)(nil),       // 18: gatesync.v1.ProposeResponse
+	(*AppliedRequest)(nil),        // 19: gatesync.v1.AppliedRequest
+	(*AppliedResponse)(nil),       // 20: gatesync.v1.AppliedResponse
+	(*RenewRequest)(nil),          // 21: gatesync.v1.RenewRequest
+	(*RenewResponse)(nil),         // 22: gatesync.v1.RenewResponse
+	(*ManifestRequest)(nil),       // 23: gatesync.v1.ManifestRequest
+	(*ManifestResponse)(nil),      // 24: gatesync.v1.ManifestResponse
+	(*ManifestNode)(nil),          // 25: gatesync.v1.ManifestNode
+	(*RemoveMemberRequest)(nil),   // 26: gatesync.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),  // 27: gatesync.v1.RemoveMemberResponse
+	(*JoinRequest)(nil),           // 28: gatesync.v1.JoinRequest
+	(*JoinResponse)(nil),          // 29: gatesync.v1.JoinResponse
+	(*ChangeRoleRequest)(nil),     // 30: gatesync.v1.ChangeRoleRequest
+	(*ChangeRoleResponse)(nil),    // 31: gatesync.v1.ChangeRoleResponse
+	(*TransferRequest)(nil),       // 32: gatesync.v1.TransferRequest
+	(*TransferResponse)(nil),      // 33: gatesync.v1.TransferResponse
+	(*SeesRequest)(nil),           // 34: gatesync.v1.SeesRequest
+	(*SeesResponse)(nil),          // 35: gatesync.v1.SeesResponse
+	(*WhyRequest)(nil),            // 36: gatesync.v1.WhyRequest
+	(*WhyResponse)(nil),           // 37: gatesync.v1.WhyResponse
+	(*FollowRequest)(nil),         // 38: gatesync.v1.FollowRequest
+	(*FollowPlace)(nil),           // 39: gatesync.v1.FollowPlace
+	(*FollowResponse)(nil),        // 40: gatesync.v1.FollowResponse
+	(*FollowPulse)(nil),           // 41: gatesync.v1.FollowPulse
+	(*FollowRedirect)(nil),        // 42: gatesync.v1.FollowRedirect
+	(*LogEntry)(nil),              // 43: gatesync.v1.LogEntry
+	(*FollowSnapshot)(nil),        // 44: gatesync.v1.FollowSnapshot
+	(*FormerNode)(nil),            // 45: gatesync.v1.FormerNode
+	(*CheckSilentRequest)(nil),    // 46: gatesync.v1.CheckSilentRequest
+	(*CheckSilentResponse)(nil),   // 47: gatesync.v1.CheckSilentResponse
+	nil,                           // 48: gatesync.v1.NodeState.SilentMsEntry
+	(*Member)(nil),                // 49: gatesync.v1.Member
+	(*Command)(nil),               // 50: gatesync.v1.Command
+	(*Outcome)(nil),               // 51: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 52: gatesync.v1.PutTree
+	(*Node)(nil),                  // 53: gatesync.v1.Node
+	(*ClusterRules)(nil),          // 54: gatesync.v1.ClusterRules
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	48, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	49, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	48, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	49, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	7,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
-	15, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
+	16, // 7: gatesync.v1.NodeState.targets:type_name -> gatesync.v1.TargetState
 	6,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
 	5,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
 	4,  // 10: gatesync.v1.NodeState.shortfall:type_name -> gatesync.v1.Shortfall
-	47, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
-	14, // 12: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
-	12, // 13: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
-	13, // 14: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
+	48, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
+	15, // 12: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
+	13, // 13: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
+	14, // 14: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
 	10, // 15: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
-	11, // 16: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
-	49, // 17: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	50, // 18: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
-	7,  // 19: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
-	24, // 20: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	51, // 21: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	52, // 22: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	44, // 23: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
-	48, // 24: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	51, // 25: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
-	14, // 26: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	53, // 27: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
-	38, // 28: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	40, // 29: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	42, // 30: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	43, // 31: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	41, // 32: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 33: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	48, // 34: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 35: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	16, // 36: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	18, // 37: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	20, // 38: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	22, // 39: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	25, // 40: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	29, // 41: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	31, // 42: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	33, // 43: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	35, // 44: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	8,  // 45: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	45, // 46: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	27, // 47: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	37, // 48: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 49: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	17, // 50: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	19, // 51: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	21, // 52: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	23, // 53: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	26, // 54: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	30, // 55: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	32, // 56: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	34, // 57: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	36, // 58: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	9,  // 59: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	46, // 60: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	28, // 61: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	39, // 62: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	49, // [49:63] is the sub-list for method output_type
-	35, // [35:49] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	12, // 16: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
+	11, // 17: gatesync.v1.GatewayState.failure:type_name -> gatesync.v1.GatewayFailure
+	50, // 18: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	51, // 19: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	7,  // 20: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
+	25, // 21: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	52, // 22: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	53, // 23: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	45, // 24: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
+	49, // 25: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	52, // 26: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	15, // 27: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
+	54, // 28: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
+	39, // 29: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	41, // 30: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	43, // 31: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	44, // 32: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	42, // 33: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 34: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	49, // 35: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 36: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	17, // 37: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	19, // 38: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	21, // 39: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	23, // 40: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	26, // 41: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	30, // 42: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	32, // 43: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	34, // 44: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	36, // 45: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 46: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	46, // 47: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	28, // 48: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	38, // 49: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 50: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	18, // 51: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	20, // 52: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	22, // 53: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	24, // 54: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	27, // 55: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	31, // 56: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	33, // 57: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	35, // 58: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	37, // 59: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 60: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	47, // 61: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	29, // 62: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	40, // 63: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	50, // [50:64] is the sub-list for method output_type
+	36, // [36:50] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -3917,7 +3993,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   47,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

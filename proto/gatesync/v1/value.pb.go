@@ -544,6 +544,7 @@ type RolloutRules struct {
 	StepNodes     uint32                 `protobuf:"varint,3,opt,name=step_nodes,json=stepNodes,proto3" json:"step_nodes,omitempty"`         // … or so many nodes, if not 0
 	HealthForNs   int64                  `protobuf:"varint,4,opt,name=health_for_ns,json=healthForNs,proto3" json:"health_for_ns,omitempty"` // how long the nodes must be healthy before the next step
 	Pause         bool                   `protobuf:"varint,5,opt,name=pause,proto3" json:"pause,omitempty"`                                  // after a failure; else the change is taken back
+	AuthorFirst   bool                   `protobuf:"varint,6,opt,name=author_first,json=authorFirst,proto3" json:"author_first,omitempty"`   // all nodes take what one gateway is healthy with; from format 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -609,6 +610,13 @@ func (x *RolloutRules) GetHealthForNs() int64 {
 func (x *RolloutRules) GetPause() bool {
 	if x != nil {
 		return x.Pause
+	}
+	return false
+}
+
+func (x *RolloutRules) GetAuthorFirst() bool {
+	if x != nil {
+		return x.AuthorFirst
 	}
 	return false
 }
@@ -1079,14 +1087,15 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	" \x01(\rR\x05parts\x123\n" +
 	"\arollout\x18x \x01(\v2\x19.gatesync.v1.RolloutRulesR\arollout\x12\x1d\n" +
 	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\x12\x18\n" +
-	"\acontent\x18\v \x01(\fR\acontent\"\xa2\x01\n" +
+	"\acontent\x18\v \x01(\fR\acontent\"\xc5\x01\n" +
 	"\fRolloutRules\x12\x16\n" +
 	"\x06canary\x18\x01 \x01(\rR\x06canary\x12!\n" +
 	"\fstep_percent\x18\x02 \x01(\rR\vstepPercent\x12\x1d\n" +
 	"\n" +
 	"step_nodes\x18\x03 \x01(\rR\tstepNodes\x12\"\n" +
 	"\rhealth_for_ns\x18\x04 \x01(\x03R\vhealthForNs\x12\x14\n" +
-	"\x05pause\x18\x05 \x01(\bR\x05pause\"O\n" +
+	"\x05pause\x18\x05 \x01(\bR\x05pause\x12!\n" +
+	"\fauthor_first\x18\x06 \x01(\bR\vauthorFirst\"O\n" +
 	"\aRefusal\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\rR\x06reason\x12\x18\n" +

@@ -44,7 +44,7 @@ func (p Planner) revert(ctx context.Context, r Request) (Plan, error) {
 	}
 	previewed := changesFingerprint(edit.Tree, dry.Changes)
 	plan.Button, plan.Danger, plan.Fingerprint, plan.Total = "Revert", true, previewed, len(dry.Changes)
-	plan.Effects = []string{fmt.Sprintf("This changes %s of tree %s on all nodes at once. It is a new revision, which you can revert in turn.",
+	plan.Effects = []string{fmt.Sprintf("This changes %s of tree %s on all nodes. It is a new revision, which you can revert in turn.",
 		text.Plural(len(dry.Changes), "path"), text.Name(edit.Tree))}
 	edit = edit.Guarded(func(changes []manifest.Committed) error {
 		if changesFingerprint(edit.Tree, changes) != previewed {

@@ -1,0 +1,82 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Process says whether the gateway's process runs. It is "" if that is not known.
+type Process string
+
+// The known states of the process.
+const (
+	Running Process = "running"
+	Stopped Process = "stopped"
+)
+
+// Failure says how a series of failed hooks began. It lasts until the gateway is healthy, so a change that
+// arrives meanwhile is not blamed.
+type Failure struct {
+	Since    time.Time         `json:"since"`
+	Revision manifest.Revision `json:"revision"` // of the files with which the gateway first failed
+	// ByChange is true if the gateway was healthy until it got these files.
+	ByChange bool    `json:"by_change,omitempty"`
+	Process  Process `json:"process,omitempty"` // at the last failure
+}
+
+// Lasts reports whether there is a failure.
+func (f Failure) Lasts() bool { return !f.Since.IsZero() }
+
+// noteFailure records that a hook has failed with the files of the last run.
+func (t *Tracker) noteFailure(now time.Time, hook Hook, process Process) {
+	r := &t.record
+	if !r.Failure.Lasts() {
+		r.Failure = Failure{Since: now, Revision: t.files.Revision}
+		if t.files.Generation > r.Healthy.Generation {
+			// The gateway may have been stopped long ago, unless a probe or a reload shows that it ran.
+			ran := t.seenHealthy && (hook == Health || t.hooks.HealthEvery > 0) || hook == Health && t.hooks.Apply != ""
+			r.Failure.ByChange = ran && r.Healthy.Generation > 0
+			if t.disk.Changing { // the cause may be an edit that has no revision yet
+				r.Failure.Revision++
+			}
+		}
+	}
+	r.Failure.Process = process
+}
+
+// Probed records how the gateway answered just before `apply`, which tells whether new files cause a failure.
+func (t *Tracker) Probed(now time.Time, result Run) {
+	r := &t.record
+	switch {
+	case result.OK:
+		if t.seenHealthy = true; r.Failure.Process == Stopped {
+			r.Failure = Failure{}
+		}
+	case !r.Failure.Lasts():
+		r.Failure = Failure{Since: now, Revision: r.Loaded.Revision, Process: result.Process}
+	}
+}
+
+// Broken reports whether the gateway runs, and is unhealthy because of its files. A gateway that is not known to
+// have started is not broken, because it may be waiting for this node to become ready.
+func (t *Tracker) Broken() bool {
+	r := t.record
+	runs := r.Failure.Process == Running || r.Failure.Process == "" && t.seenHealthy
+	unhealthy := !r.FailingSince.IsZero() || r.Health.Failed()
+	return t.hooks.HealthEvery > 0 && runs && unhealthy && (r.Failure.ByChange || t.disk.Uncommitted != 0)
+}
+
+// Proven returns the newest revision with which the gateway is healthy, or 0. exact is false if the gateway may
+// have read later edits with it. Edits that are held here prove nothing, because other gateways would not get them.
+// Neither does a disk that lacks a change after base.
+func (t *Tracker) Proven(base manifest.Revision) (rev manifest.Revision, exact bool) {
+	r := t.record
+	if r.Failure.Lasts() || t.disk.Uncommitted != 0 || r.Healthy.Generation <= t.uncommittedUpTo || t.disk.Held > base {
+		return 0, false
+	}
+	return r.Healthy.Revision, r.Current() && !r.Dirty && !t.disk.Changing
+}
+
+// RunsUncommitted reports whether the gateway is healthy with edits that the cluster does not have.
+func (t *Tracker) RunsUncommitted() bool { return t.disk.Uncommitted != 0 && t.record.Current() }

@@ -1,0 +1,66 @@
+package leader
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+func TestWhichGatewayDecidesARollout(t *testing.T) {
+	states := map[string]Gateway{
+		"well":     {hooked: true},
+		"healthy":  {hooked: true, Healthy: true},
+		"no hooks": {Healthy: true},
+		"fails":    {hooked: true, Failed: "500"},
+		"stopped":  {hooked: true, Failed: "no pid", failedBefore: true, stopped: true},
+		"drained":  {hooked: true, Failed: "no pid", drained: true},
+		"blocked":  {hooked: true, Held: true, Waits: "a refused edit"},
+	}
+	const edit, publish, steps = "edit", "publish", "publish in steps"
+	for _, c := range []struct {
+		how, author, other string
+		after              time.Duration
+		want               machine.RolloutAction
+	}{
+		{edit, "well", "well", time.Hour, 0},
+		{edit, "fails", "well", time.Second, 0},
+		{edit, "fails", "well", failureGracePeriod, machine.RolloutReturn},
+		{edit, "fails", "stopped", failureGracePeriod, machine.RolloutReturn},
+		{edit, "stopped", "well", failureGracePeriod, 0},
+		{edit, "stopped", "well", stopGracePeriod, machine.RolloutReturn},
+		{edit, "blocked", "well", stopGracePeriod, machine.RolloutReturn},
+		{edit, "stopped", "stopped", 0, machine.RolloutFinish},
+		{edit, "no hooks", "well", 0, machine.RolloutRelease},
+		{publish, "stopped", "well", 0, machine.RolloutRelease},
+		{publish, "drained", "well", 0, machine.RolloutRelease},
+		{publish, "blocked", "well", 0, machine.RolloutRelease},
+		{publish, "fails", "well", failureGracePeriod, machine.RolloutReturn},
+		{steps, "fails", "well", 0, machine.RolloutReturn},
+		{steps, "stopped", "well", 0, machine.RolloutRelease},
+		{steps, "drained", "well", 0, machine.RolloutRelease},
+		{steps, "healthy", "drained", 0, machine.RolloutFinish},
+		{steps, "stopped", "stopped", 0, machine.RolloutFinish},
+	} {
+		r := manifest.Rollout{Base: 1, Newest: 2, Nodes: []manifest.ReleasedNode{{Node: "a", UpTo: 2}}}
+		r.Rules = manifest.RolloutRules{Canary: 1, AuthorFirst: c.how != steps}
+		commit := manifest.Commit{Revision: 2, ID: manifest.ChangesetID{Node: "a"}}
+		if c.how != edit {
+			commit.Origin.Kind = manifest.FromAPI
+		}
+		tr, begun := newTrial("site", 1), time.Unix(1, 0)
+		tr.note([]manifest.Commit{commit}, 2)
+		var step RolloutStep
+		for _, now := range []time.Time{begun, begun.Add(c.after)} {
+			a, b := states[c.author], states[c.other]
+			a.ID, a.Alive, a.Said, b.ID, b.Alive, b.Said = "a", true, now, "b", true, now
+			step = tr.next(r, tr.observe(r, []cluster.Member{{ID: "a"}, {ID: "b"}}, []Gateway{a, b}, begun, now), now)
+		}
+		if step.Action != c.want || c.want == machine.RolloutRelease && !slices.Equal(step.Nodes, []string{"b"}) {
+			t.Errorf("%+v: %+v", c, step)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/url"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/reload"
+)
+
+// This file finds out whether a failure belongs to new files, or to a gateway that is stopped or was failing before.
+
+// attempt runs a hook. With hooks.health_every, health is asked before each apply.
+func (r *hookRunner) attempt(ctx context.Context, hook gateway.Hook) gateway.Run {
+	if hook == gateway.Apply && r.cfg.Hooks.HealthEvery > 0 && r.cfg.Hooks.Health != "" {
+		probe := r.probe(ctx)
+		if ctx.Err() != nil {
+			return probe
+		}
+		r.with(func(t *gateway.Tracker) { t.Probed(time.Now(), probe) })
+		record, _ := r.state()
+		if last := record.Apply; probe.Process == gateway.Stopped && last.Failed() && last.Files.Generation == record.Placed.Generation &&
+			last.Process == gateway.Stopped && time.Since(last.At) < time.Minute {
+			return *last // a reload every few seconds would only fill the logs
+		}
+	}
+	o, switched := r.runHook(ctx, hook)
+	run := r.runOf(ctx, o)
+	run.Switched = switched
+	return run
+}
+
+// probe asks health once. The settings have that hook.
+func (r *hookRunner) probe(ctx context.Context) gateway.Run {
+	return r.runOf(ctx, r.runProgram(ctx, gateway.Health))
+}
+
+func (r *hookRunner) runOf(ctx context.Context, o Outcome) gateway.Run {
+	run := gateway.Run{OK: o.OK, Why: o.Why, Output: o.Output, At: o.At, Seconds: o.Seconds}
+	if !o.OK {
+		run.Process = r.process(ctx)
+	}
+	return run
+}
+
+// process finds out whether the gateway runs: by its pid file, or else by the port of the URL in the health hook.
+func (r *hookRunner) process(ctx context.Context) gateway.Process {
+	h := r.cfg.Hooks
+	switch {
+	case h.HealthEvery == 0 && !r.cfg.AuthorFirst:
+		return ""
+	case h.PIDFile != "" && reload.Runs(h.PIDFile):
+		return gateway.Running
+	}
+	words, _ := config.CommandWords(h.Health) // validated, or empty
+	if i := slices.IndexFunc(words, config.IsURL); i >= 0 {
+		return listens(ctx, words[i])
+	}
+	if h.PIDFile != "" {
+		return gateway.Stopped
+	}
+	return ""
+}
+
+func listens(ctx context.Context, address string) gateway.Process {
+	u, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)))
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return gateway.Stopped
+	case err != nil:
+		return ""
+	}
+	_ = conn.Close() // nothing was sent
+	return gateway.Running
+}
+
+// noticeStart makes failed hooks due at once if the gateway was stopped and runs now.
+func (r *hookRunner) noticeStart(ctx context.Context) {
+	if record, _ := r.state(); record.Failure.Process == gateway.Stopped && !record.Busy() && r.process(ctx) == gateway.Running {
+		r.with(func(t *gateway.Tracker) { t.Retry(time.Now()) })
+	}
+}

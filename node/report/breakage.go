@@ -1,0 +1,99 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/ready"
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+const (
+	// breakNoticeDelay is how much later than this node another one may notice that the same change broke its gateway.
+	breakNoticeDelay = time.Second
+	// takenBackShown is how long the status shows a change that was taken back.
+	takenBackShown = 24 * time.Hour
+)
+
+// brokenReasons names the trees whose files made this gateway unhealthy, if a healthy gateway is ready.
+func (r *Report) brokenReasons(answers []treeAnswer) (why []string) {
+	for _, a := range answers {
+		h, name := a.tree.Release.Health(), a.tree.Config.Name
+		if h.Broken && slices.ContainsFunc(r.readyGateways(), func(g ready.Gateway) bool {
+			return slices.Contains(g.Trees, name) && g.At.Sub(h.Failure.Since) > breakNoticeDelay
+		}) {
+			why = append(why, "tree "+name+" has a change that made the gateway unhealthy: see `gatesync status`")
+		}
+	}
+	return why
+}
+
+// breakage returns the change that has broken gateways, or nil. A rollout reports its own failures.
+func (r *Report) breakage(tree string) *status.Breakage {
+	if v, _ := r.Log.View(tree); v.Rollout != nil {
+		return nil
+	}
+	var b status.Breakage
+	var healthy, failed uint64 // the narrowest range that one of the gateways knows
+	for _, m := range r.Log.Members() {
+		h, alive := r.Peers.Last(m.ID)
+		states := h.State.GetTrees()
+		if m.ID == r.File.Node {
+			states, alive = r.Trees.States(), true
+		}
+		i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == tree })
+		if i < 0 {
+			continue
+		}
+		b.Gateways++
+		if g := states[i].GetGateway(); alive && g.GetFailure().GetByChange() && states[i].GetFailed() != "" {
+			if at := g.GetFailure().GetRevision(); len(b.Broken) == 0 || at-g.GetHealthy() < failed-healthy {
+				healthy, failed = g.GetHealthy(), at
+			}
+			b.Broken, b.Why = append(b.Broken, m.Name), cmp.Or(b.Why, states[i].GetFailed())
+		}
+	}
+	if len(b.Broken) == 0 {
+		return nil
+	}
+	slices.Sort(b.Broken)
+	commits, _ := r.Log.Since(tree, manifest.Revision(healthy))
+	if b.From, b.To = inForce(commits, manifest.Revision(failed)); b.To == 0 {
+		return nil
+	}
+	return &b
+}
+
+// inForce returns the first and the last of the commits up to a revision. Both are 0 if later commits have
+// restored all files of those.
+func inForce(commits []manifest.Commit, upTo manifest.Revision) (from, to uint64) {
+	was, is := map[manifest.Path]manifest.Entry{}, map[manifest.Path]manifest.Entry{}
+	for _, c := range commits {
+		if c.Revision <= upTo {
+			from, to = cmp.Or(from, uint64(c.Revision)), uint64(c.Revision)
+		}
+		for _, ch := range c.Changes {
+			if _, seen := was[ch.Path]; !seen && c.Revision <= upTo {
+				was[ch.Path] = ch.Old.Entry
+			}
+			is[ch.Path] = ch.New
+		}
+	}
+	for p, e := range was {
+		if !e.Same(is[p]) {
+			return from, to
+		}
+	}
+	return 0, 0
+}
+
+func (r *Report) takenBack(tree string) *status.TakenBack {
+	c, later := r.Log.TakenBack(tree)
+	if c.Revision == 0 || time.Since(time.Unix(0, c.Time)) > takenBackShown {
+		return nil
+	}
+	return &status.TakenBack{From: uint64(c.TakesBack), By: uint64(c.Revision), Why: c.Message, Newest: later == 0}
+}

@@ -1,0 +1,60 @@
+package machine
+
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/manifest"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// authorFirstFormat is the format from which a rollout can have RolloutRules.AuthorFirst. In older formats
+// such a rollout has one canary and one further step.
+const authorFirstFormat feature = UntrackFormat
+
+// wasEmpty reports whether a tree had no entry before the newest commit.
+func (s *state) wasEmpty(t *tree) bool {
+	changes := s.history[len(s.history)-1].changes
+	for _, ch := range changes {
+		if ch.old != nil {
+			return false
+		}
+	}
+	return t.nodes.Len() == len(changes)
+}
+
+// pass releases the revisions up to one to all nodes. Later ones stay in the rollout.
+func (t *tree) pass(upTo manifest.Revision) *pb.Outcome {
+	r := *t.rollout
+	switch {
+	case !r.Rules.AuthorFirst || r.State == manifest.RolloutReturning || upTo <= r.Base:
+		return refuse(CodeRollout, "the rollout of tree %q has gone on", t.info.GetName())
+	case upTo >= r.Newest:
+		t.rollout = nil
+	default:
+		r.Base = upTo
+		r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), func(n manifest.ReleasedNode) bool { return n.UpTo <= upTo })
+		t.setRollout(r, nil, 0)
+	}
+	return accepted()
+}
+
+// maxTakeBackSearch is how many of the newest revisions TakenBack searches.
+const maxTakeBackSearch = 1000
+
+// TakenBack returns the last commit with which a rollout took a change of a tree back, without its changes, and
+// the number of later commits of the tree. Its revision is 0 if there was none lately.
+func (m *Machine) TakenBack(tree string) (last manifest.Commit, later int) {
+	m.mu.Lock()
+	history := m.history
+	m.mu.Unlock()
+	for _, c := range slices.Backward(history[max(0, len(history)-maxTakeBackSearch):]) {
+		switch {
+		case c.about.Tree != tree:
+		case c.about.TakesBack != 0:
+			return c.about, later
+		default:
+			later++
+		}
+	}
+	return manifest.Commit{}, later
+}
