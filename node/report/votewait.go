@@ -74,6 +74,9 @@ func (r *Report) expectsVotes() bool {
 	var members []leader.Standing
 	for _, m := range r.Log.Members() {
 		h, alive := r.Peers.Last(m.ID)
+		if alive && m.Role == cluster.Voter && m.ID != r.File.Node && h.At.Before(r.Started) {
+			return true // the state was relayed, and may be that of the machine which this one replaces
+		}
 		m.Role = cmp.Or(m.Role, cluster.NonVoter)
 		s := leader.Standing{
 			Member: m, Alive: alive, Ready: alive && !h.State.GetVisit(), Leads: m.ID == leads, Zone: r.Peers.Zone(m.ID),
