@@ -50,6 +50,11 @@ func (s *Syncer) ignoredChanged(p manifest.Path) {
 	}
 }
 
+// LoopStatus returns Status.Loop, without touching the disk.
+func (s *Syncer) LoopStatus(ctx context.Context) (loop.Status, error) {
+	return ask(ctx, s, (*loop.Loop).Status)
+}
+
 // Floor returns the newest revision that this disk may have had when the Syncer was opened.
 func (s *Syncer) Floor() manifest.Revision { return manifest.Revision(s.agreedFloor.Load()) }
 

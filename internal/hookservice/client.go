@@ -29,9 +29,18 @@ func (c Client) Installed() bool {
 	return err == nil
 }
 
+// Check is one run of a tree's check. The fields are those of a request.
+type Check struct {
+	Tree, Path    string
+	Args, Env     []string
+	Logs, Scratch []string
+	AtTree        bool
+}
+
 // Check runs a tree's check on the copy in the data directory. Its results are those of sandbox.Run.
-func (c Client) Check(ctx context.Context, tree, path string, args, logs []string, output io.Writer) (sandbox.Result, error) {
-	return c.ask(ctx, request{Check: true, Tree: tree, Path: path, Args: args, Env: os.Environ(), Logs: logs}, output)
+func (c Client) Check(ctx context.Context, k Check, output io.Writer) (sandbox.Result, error) {
+	req := request{Check: true, Tree: k.Tree, Path: k.Path, Args: k.Args, Env: k.Env, Logs: k.Logs, Scratch: k.Scratch, AtTree: k.AtTree}
+	return c.ask(ctx, req, output)
 }
 
 // Reload runs a command that ReloadOf recognises.

@@ -15,6 +15,10 @@ type request struct {
 	Args, Env []string
 	// Logs are directories outside of /var/log in which the gateway opens log files.
 	Logs []string
+	// Scratch are further directories in which the gateway creates files.
+	Scratch []string
+	// AtTree is that of sandbox.Command.
+	AtTree bool
 }
 
 // reply is a piece of the program's output, or the last message, which has Done.

@@ -81,22 +81,22 @@ func (p Policy) command(req request, peer unix.Ucred) (c sandbox.Command, refusa
 	}
 	copied := filepath.Join(p.DataDir, "check", req.Tree)
 	return sandbox.Command{
-		Launcher: sandbox.Self, Args: req.Args, Env: req.Env, Dir: copied, View: &sandbox.View{Tree: path, Copy: copied},
+		Launcher: sandbox.Self, Args: req.Args, Env: req.Env, Dir: copied, View: &sandbox.View{Tree: path, Copy: copied}, AtTree: req.AtTree,
 		Confinement: &sandbox.Confinement{
 			UID: peer.Uid, GID: peer.Gid, Hide: p.DataDir,
-			Scratch: []string{"/run", "/tmp", "/var/tmp", "/var/cache", "/var/lib/nginx"},
-			Logs:    logDirs(req.Logs),
+			Scratch: coverable(req.Scratch, "/run", "/tmp", "/var/tmp", "/var/cache", "/var/lib/nginx"),
+			Logs:    coverable(req.Logs, "/var/log"),
 		},
 	}, ""
 }
 
-// logDirs returns /var/log and those of dirs that an overlay can cover, parents first.
-func logDirs(dirs []string) []string {
+// coverable returns the usual directories and those of dirs that an overlay can cover, parents first.
+func coverable(dirs []string, usual ...string) []string {
 	dirs = slices.DeleteFunc(slices.Clone(dirs[:min(len(dirs), maxLogs)]), func(dir string) bool {
 		top, _, _ := strings.Cut(strings.TrimPrefix(dir, "/"), "/")
 		return !filepath.IsAbs(dir) || dir != filepath.Clean(dir) || slices.Contains([]string{"", "dev", "proc", "sys"}, top)
 	})
-	dirs = append(dirs, "/var/log")
+	dirs = append(dirs, usual...)
 	slices.Sort(dirs)
 	return slices.Compact(dirs)
 }

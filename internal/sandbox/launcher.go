@@ -79,6 +79,9 @@ func execute(c Command) error {
 			return err
 		}
 	}
+	if c.AtTree && c.View != nil {
+		c.Args = c.View.atTree(c.Args)
+	}
 	program, err := exec.LookPath(c.Args[0])
 	if err != nil {
 		return err

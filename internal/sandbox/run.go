@@ -27,6 +27,9 @@ type Command struct {
 	// capabilities on this machine, and setuid programs such as sudo do not work.
 	UserNamespace bool
 	View          *View
+	// AtTree replaces the paths in the copy among Args by those in the tree if the View covers it, so that ".." leads
+	// to the tree's neighbours. It is wrong for a program that passes paths to a process outside of the View.
+	AtTree bool
 	// Confinement needs a View, and a caller that is root.
 	Confinement *Confinement
 	// NoFileRights takes away the capabilities that change other users' files.

@@ -55,6 +55,11 @@ func mountScratch(c Confinement) error {
 	return nil
 }
 
+// isProgram reports whether a file beside the logs may be the gateway or one of its modules.
+func isProgram(name string, info fs.FileInfo) bool {
+	return filepath.Ext(name) == ".so" || info.Mode()&0o100 != 0 && !strings.Contains(filepath.Base(name), "log")
+}
+
 // hideLargeFiles makes an empty file in upper for each large file in dir.
 func hideLargeFiles(dir, upper string) error {
 	return fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
@@ -64,7 +69,7 @@ func hideLargeFiles(dir, upper string) error {
 		if d.IsDir() && strings.Count(name, "/") >= maxLogDepth {
 			return fs.SkipDir
 		}
-		if info, err := d.Info(); err != nil || !info.Mode().IsRegular() || info.Size() <= maxCopiedLog {
+		if info, err := d.Info(); err != nil || !info.Mode().IsRegular() || info.Size() <= maxCopiedLog || isProgram(name, info) {
 			return nil
 		}
 		empty := filepath.Join(upper, name)

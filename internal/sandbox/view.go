@@ -6,7 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -80,6 +82,22 @@ func mountView(v View, c *Confinement) error {
 		return err
 	}
 	return bind(copied, v.Tree)
+}
+
+// atTree implements Command.AtTree, after mountView.
+func (v View) atTree(args []string) []string {
+	tree, treeErr := os.Stat(v.Tree)
+	copied, copyErr := os.Stat(v.Copy)
+	if treeErr != nil || copyErr != nil || !os.SameFile(tree, copied) {
+		return args
+	}
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if strings.HasPrefix(arg+"/", v.Copy+"/") {
+			args[i] = v.Tree + arg[len(v.Copy):]
+		}
+	}
+	return args
 }
 
 // pin returns a path that leads to a directory whatever is mounted later. It is valid until exec.

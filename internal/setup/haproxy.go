@@ -136,7 +136,7 @@ func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, 
 	f.running, f.endpoints = ProbePID(f.pidFile()) == nil, endpoints(ctx, f.conf.urls, o)
 	p := planHAProxy(f, o)
 	if !o.DryRun {
-		p.warnOfCheck(tryCheck(ctx, p.Trees[0]))
+		p.warnOfCheck(m.tryCheck(ctx, p.Trees[0], f.unit))
 	}
 	return p, nil
 }

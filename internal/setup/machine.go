@@ -58,10 +58,15 @@ func (m Machine) Program(service bool) string {
 }
 
 // run returns the output of a program.
-func run(ctx context.Context, words ...string) (string, error) {
+func run(ctx context.Context, words ...string) (string, error) { return runWith(ctx, nil, words) }
+
+// runWith is run with an environment. nil is that of this process.
+func runWith(ctx context.Context, env, words []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, words[0], words[1:]...).CombinedOutput()
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+	cmd.Env = env
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: %s", filepath.Base(words[0]), err,
 			strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "; "))
@@ -70,10 +75,12 @@ func run(ctx context.Context, words ...string) (string, error) {
 }
 
 // tryCheck runs a check on the live tree.
-func tryCheck(ctx context.Context, t config.Tree) error {
+func (m Machine) tryCheck(ctx context.Context, t config.Tree, u unit) error {
 	words, err := config.CommandWords(t.Hooks.Check)
 	if err == nil {
-		_, err = run(ctx, config.CommandArgs(words, t.Path)...)
+		c := CheckRun{Args: config.CommandArgs(words, t.Path), Env: os.Environ(), Tree: t.Path, Copy: t.Path}
+		c = m.AsGateway(ctx, c, u.name, t.Hooks.PIDFile)
+		_, err = runWith(ctx, c.Env, c.Args)
 	}
 	return err
 }

@@ -91,7 +91,7 @@ func (m Machine) findNginx(ctx context.Context, dir string, o Options) (Plan, er
 	f.logs, f.running, f.endpoints = nginxLogs(conf, f.used.prefix), ProbePID(f.used.pid) == nil, endpoints(ctx, nginxURLs(conf), o)
 	p := planNginx(f, o)
 	if !o.DryRun {
-		p.warnOfCheck(tryCheck(ctx, p.Trees[0]))
+		p.warnOfCheck(m.tryCheck(ctx, p.Trees[0], f.unit))
 	}
 	return p, nil
 }

@@ -20,7 +20,8 @@ import (
 	"github.com/gatesync/gatesync/xmlmeaning"
 )
 
-// ProbeSynapse returns an error for each XML file below a directory synapse-configs that is not well-formed.
+// ProbeSynapse returns an error for each XML file below a directory synapse-configs or userstores that is not
+// well-formed, and for each damaged CAR. The directories may be at any depth, as those of tenants are.
 func ProbeSynapse(dir string) error {
 	ignore, err := manifest.NewIgnore("wso2", manifest.Additions("wso2", nil))
 	if err != nil {
@@ -36,13 +37,13 @@ func ProbeSynapse(dir string) error {
 		if ignored && d.IsDir() {
 			return fs.SkipDir
 		}
-		deployed := slices.Contains(strings.Split(path.Join(filepath.Base(dir), name), "/"), "synapse-configs")
-		if ignored || !deployed || !d.Type().IsRegular() || path.Ext(name) != ".xml" {
-			return nil
-		}
-		doc, err := fs.ReadFile(tree, name)
-		if err == nil {
-			err = xmlmeaning.WellFormed(doc)
+		above := strings.Split(path.Join(filepath.Base(dir), name), "/")
+		switch ext := path.Ext(name); {
+		case ignored || !d.Type().IsRegular():
+		case ext == ".car" && slices.Contains(above, "carbonapps"):
+			err = probeCAR(filepath.Join(dir, name))
+		case ext == ".xml" && (slices.Contains(above, "synapse-configs") || slices.Contains(above, "userstores")):
+			err = probeXML(tree, name)
 		}
 		if err != nil {
 			broken = append(broken, fmt.Errorf("%s: %w", name, err))
@@ -53,6 +54,35 @@ func ProbeSynapse(dir string) error {
 		return fmt.Errorf("read %s: %w", dir, err)
 	}
 	return errors.Join(broken...)
+}
+
+func probeXML(dir fs.FS, name string) error {
+	doc, err := fs.ReadFile(dir, name)
+	if err != nil {
+		return err
+	}
+	return xmlmeaning.WellFormed(doc)
+}
+
+// maxDescriptor bounds what probeCAR unpacks of one file.
+const maxDescriptor = 4 << 20
+
+// probeCAR reads the table of contents of a Carbon application, and the descriptors of its artifacts.
+func probeCAR(file string) error {
+	car, err := zip.OpenReader(file)
+	if err != nil {
+		return fmt.Errorf("not a whole CAR: %w", err)
+	}
+	defer car.Close()
+	for _, f := range car.File {
+		descriptor := f.Name == "artifacts.xml" || path.Base(f.Name) == "artifact.xml"
+		if descriptor && fs.ValidPath(f.Name) && f.UncompressedSize64 <= maxDescriptor {
+			if err := probeXML(car, f.Name); err != nil {
+				return fmt.Errorf("%s: %w", f.Name, err)
+			}
+		}
+	}
+	return nil
 }
 
 // ProbeWARs returns an error for each WAR in a directory whose table of contents cannot be read. That

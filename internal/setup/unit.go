@@ -13,6 +13,7 @@ type unit struct {
 	name   string
 	active bool
 	user   string
+	dir    string // the working directory, or ""
 	env    map[string]string
 	args   []string // of ExecStart, with the variables replaced
 }
@@ -24,7 +25,7 @@ func (m Machine) unit(ctx context.Context, name string) unit {
 		return unit{}
 	}
 	shown, err := run(ctx, systemctl, "show",
-		"--property=LoadState,ActiveState,User,Environment,EnvironmentFiles,ExecStart", name+".service")
+		"--property=LoadState,ActiveState,User,WorkingDirectory,Environment,EnvironmentFiles,ExecStart", name+".service")
 	if err != nil { // systemd does not run
 		return unit{}
 	}
@@ -39,7 +40,7 @@ func parseUnit(name, shown string, read func(string) string) unit {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		if properties[key] = value; key == "EnvironmentFiles" {
 			path, _, _ := strings.Cut(value, " (ignore_errors")
-			fromFiles = append(fromFiles, strings.Split(read(path), "\n")...)
+			fromFiles = append(fromFiles, strings.Split(strings.ReplaceAll(read(path), "\\\n", ""), "\n")...)
 		}
 	}
 	if properties["LoadState"] != "loaded" {
@@ -47,9 +48,10 @@ func parseUnit(name, shown string, read func(string) string) unit {
 	}
 	state := properties["ActiveState"]
 	u := unit{name: name, active: state == "active" || state == "reloading", user: properties["User"], env: map[string]string{}}
+	u.dir = strings.TrimLeft(properties["WorkingDirectory"], "!-")
 	assignments, _ := config.CommandWords("env " + properties["Environment"]) // systemd has quoted them
 	for _, line := range append(assignments, fromFiles...) {
-		if key, value, ok := strings.Cut(line, "="); ok {
+		if key, value, ok := strings.Cut(line, "="); ok && !strings.ContainsAny(key, "#;") {
 			u.env[strings.TrimSpace(key)] = strings.Trim(strings.TrimSpace(value), `"'`)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -23,6 +24,7 @@ type checker struct {
 	mount   *vfs.Gate     // for reads in the tree
 	turn    chan struct{} // has a token while no check runs
 	shown   unignored     // belongs to the check that runs
+	held    heldFiles     // likewise
 
 	mu     sync.Mutex // of copy
 	copy   *checkout.Copy
@@ -32,24 +34,29 @@ type checker struct {
 
 func newJudge(cfg Config) *checker {
 	words, _ := config.CommandWords(cfg.Hooks.Check) // validated
-	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), mount: vfs.NewGate(cfg.Path), turn: make(chan struct{}, 1)}
+	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), turn: make(chan struct{}, 1)}
 	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
 	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore}
+	j.mount, j.starter.cfg.Content = j.starter.mount, j.content
 	j.shown = newUnignored(cfg.Ignore)
 	j.turn <- struct{}{}
 	return j
 }
 
-// try checks a tree. With an error, nothing was judged.
-func (j *checker) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
+// try checks a tree with some held paths. With an error, nothing was judged.
+func (j *checker) try(ctx context.Context, m *manifest.Manifest, held heldPaths) (Outcome, error) {
 	select {
 	case <-ctx.Done():
 		return Outcome{}, ctx.Err()
 	case <-j.turn:
 	}
 	defer func() { j.turn <- struct{}{} }()
+	m, err := j.withHeld(m, held)
+	if err != nil {
+		return Outcome{At: time.Now(), Why: err.Error()}, err
+	}
 	m = j.shown.of(m)
-	err := j.prepare(ctx, m)
+	err = j.prepare(ctx, m)
 	if err != nil && ctx.Err() == nil {
 		err = j.prepare(ctx, m) // the copy is empty now, so all of it is made anew
 	}
@@ -58,7 +65,9 @@ func (j *checker) try(ctx context.Context, m *manifest.Manifest) (Outcome, error
 		return Outcome{At: time.Now(), Why: err.Error()}, err
 	}
 	j.starter.checked = m
-	return j.program.run(ctx)
+	o, err := j.program.run(ctx)
+	o.Output = errorsFirst(o.Output)
+	return o, err
 }
 
 // probe finds out before the first change whether the check would read the tree instead of the copy.
@@ -113,7 +122,12 @@ func (j *checker) prepare(ctx context.Context, m *manifest.Manifest) error {
 		return err
 	}
 	j.local = local
-	return j.copy.Update(m, links, j.cfg.Content)
+	for _, p := range j.held.linked {
+		if m.Entry(p).Absent() && (p.Dir() == "" || m.Entry(p.Dir()).IsDir()) {
+			links[p] = filepath.Join(local.original, string(p))
+		}
+	}
+	return j.copy.Update(m, links, j.content)
 }
 
 func (j *checker) close() {
@@ -136,7 +150,7 @@ func (j *checker) missing(m *manifest.Manifest) (blobs []manifest.BlobRef, err e
 		return nil, err
 	}
 	j.copy.Lacks(m, func(b manifest.BlobRef) {
-		if !j.cfg.Has(b.Digest) {
+		if _, held := j.held.content[b.Digest]; !held && !j.cfg.Has(b.Digest) {
 			blobs = append(blobs, b)
 		}
 	})
@@ -171,7 +185,7 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 	}
 	for _, pass := range [][]manifest.Change{append(refused, changes...), changes} {
 		with := changed(view.Manifest, pass)
-		o, err := g.judge.try(ctx, with)
+		o, err := g.try(ctx, with)
 		if ctx.Err() != nil || err != nil {
 			g.note(o, nil)
 			return nil, "", err
@@ -180,7 +194,7 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 			g.note(o, with)
 			return pass, "", nil
 		}
-		why = o.text()
+		why = o.refusal()
 		g.note(o, nil)
 		if len(refused) == 0 {
 			break
@@ -193,21 +207,20 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 var ErrRefused = errors.New("the check refuses it")
 
 // Permit checks a changeset that does not come from this node's disk, before it is proposed.
-// Files that exist only on the disk are not part of the checked tree.
 func (g *Gate) Permit(ctx context.Context, changes []manifest.Change) error {
 	if g.judge == nil {
 		return nil
 	}
 	newest, _ := g.Log.View(g.cfg.Tree)
 	with := changed(newest.Manifest, changes)
-	o, err := g.judge.try(ctx, with)
+	o, err := g.try(ctx, with)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
 		return err
 	case !o.OK:
-		return fmt.Errorf("%w: %s", ErrRefused, o.text())
+		return fmt.Errorf("%w: %s", ErrRefused, o.refusal())
 	}
 	g.note(o, with)
 	return nil

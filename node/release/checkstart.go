@@ -12,7 +12,9 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/internal/sandbox"
+	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // checkStarter starts the check so that it sees the copy at the tree's own path. Where that is
@@ -23,6 +25,7 @@ type checkStarter struct {
 	view       sandbox.View
 	service    hookservice.Client
 	references references
+	mount      *vfs.Gate          // for reads in the tree
 	checked    *manifest.Manifest // what the copy contains
 	namespace  namespaceEffect
 	warning    atomic.Pointer[string]
@@ -41,41 +44,66 @@ var errNamespaceBreaks = fmt.Errorf("%w: the check fails in a user namespace", s
 
 func newCheckStarter(cfg Config) *checkStarter {
 	return &checkStarter{
-		cfg: cfg, view: sandbox.View{Tree: cfg.Path, Copy: cfg.Copy},
+		cfg: cfg, mount: vfs.NewGate(cfg.Path), view: sandbox.View{Tree: cfg.Path, Copy: cfg.Copy},
 		service: hookservice.Client{Socket: cfg.HookSocket}, references: references{path: cfg.Path},
 	}
 }
 
 // start implements starter.
 func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
-	result, err := s.inView(ctx, args, output)
+	machine := setup.Machine{Environ: os.Environ(), Proc: "/proc"}
+	apply, _ := config.CommandWords(s.cfg.Hooks.Apply) // validated
+	_, unit, _ := strings.Cut(strings.TrimSuffix(hookservice.ReloadOf(apply), ".service"), " ")
+	run, err := vfs.PassLong(s.mount, "read", func() (setup.CheckRun, error) { // the pid file may be in the tree
+		run := setup.CheckRun{Args: args, Env: machine.Environ, Tree: s.cfg.Path, Copy: s.cfg.Copy}
+		return machine.AsGateway(ctx, run, unit, s.cfg.Hooks.PIDFile), nil
+	}, nil)
+	if err != nil {
+		return sandbox.Result{}, err
+	}
+	result, err := s.run(ctx, run, output)
+	if err != nil || result.Exit != "" {
+		return result, err
+	}
+	if line := machine.RootRefusal(ctx, run); line != "" {
+		output.reset()
+		result.Exit = "exit status 1"
+		_, err = io.WriteString(output, line)
+	}
+	return result, err
+}
+
+func (s *checkStarter) run(ctx context.Context, run setup.CheckRun, output *tail) (sandbox.Result, error) {
+	result, err := s.inView(ctx, run, output)
 	if ctx.Err() != nil || !s.judge(err) {
 		return result, err
 	}
 	output.reset()
-	return sandbox.Run(ctx, sandbox.Command{Args: args, Dir: s.cfg.Copy, Env: os.Environ()}, output)
+	return sandbox.Run(ctx, sandbox.Command{Args: run.Args, Dir: s.cfg.Copy, Env: run.Env}, output)
 }
 
 // probe finds out what start would, without running the check.
 func (s *checkStarter) probe(ctx context.Context) {
-	_, err := s.inView(ctx, nil, io.Discard)
+	_, err := s.inView(ctx, setup.CheckRun{Copy: s.cfg.Copy}, io.Discard)
 	s.judge(err)
 }
 
-func (s *checkStarter) inView(ctx context.Context, args []string, output io.Writer) (sandbox.Result, error) {
+func (s *checkStarter) inView(ctx context.Context, run setup.CheckRun, output io.Writer) (sandbox.Result, error) {
 	if s.service.Installed() && !s.cfg.Hooks.Privileged {
 		s.references.update(s.checked, s.cfg.Content)
-		return s.service.Check(ctx, s.cfg.Tree, s.cfg.Path, args, s.references.logDirs(), output)
+		check := hookservice.Check{Tree: s.cfg.Tree, Path: s.cfg.Path, Args: run.Args, Env: run.Env, AtTree: run.RunsGateway()}
+		check.Logs, check.Scratch = run.Writable(ctx, s.references.writes())
+		return s.service.Check(ctx, check, output)
 	}
 	c := sandbox.Command{
-		Args: args, Dir: s.cfg.Copy, Env: os.Environ(),
-		Launcher: s.cfg.Launcher, View: &s.view, UserNamespace: !sandbox.CanMount(),
+		Args: run.Args, Dir: s.cfg.Copy, Env: run.Env,
+		Launcher: s.cfg.Launcher, View: &s.view, AtTree: run.RunsGateway(), UserNamespace: !sandbox.CanMount(),
 	}
 	if s.namespace == effectBreaks {
 		return sandbox.Result{}, errNamespaceBreaks
 	}
 	result, err := sandbox.Run(ctx, c, output)
-	if err == nil && len(args) > 0 && c.UserNamespace && s.namespace == effectUnknown {
+	if err == nil && len(run.Args) > 0 && c.UserNamespace && s.namespace == effectUnknown {
 		if s.namespace = effectOn(ctx, c, result); s.namespace == effectBreaks {
 			return result, errNamespaceBreaks
 		}

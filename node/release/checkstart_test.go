@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/sandbox"
+	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -14,10 +15,10 @@ func TestReferencesIn(t *testing.T) {
 		"include /etc/nginx/conf.d/*.conf;":                     {tree: true},
 		"include conf.d/*.conf; # was /etc/nginx/conf.d":        {},
 		"include /etc/nginx-old/a;":                             {},
-		"access_log /srv/a/x.log main; error_log \"/b/e.log\";": {logs: []string{"/srv/a", "/b"}},
+		"access_log /srv/a/x.log main; error_log \"/b/e.log\";": {Writes: setup.Writes{Logs: []string{"/srv/a/x.log", "/b/e.log"}}},
 		"access_log off;":                                       {},
 	} {
-		if got := referencesIn([]byte(text), "/etc/nginx"); got.tree != want.tree || !slices.Equal(got.logs, want.logs) {
+		if got := referencesIn([]byte(text), "/etc/nginx"); got.tree != want.tree || !slices.Equal(got.Logs, want.Logs) {
 			t.Errorf("%s: %+v", text, got)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
@@ -73,6 +74,10 @@ type Gate struct {
 	hooks  *hookRunner // nil: the settings have neither apply nor health
 	again  wait.Signal
 	opened wait.Broadcast // sent when a newer view was released
+
+	refusing wait.Broadcast         // sent when a view is refused
+	holder   atomic.Pointer[holder] // set by Run
+	joining  atomic.Bool            // clearJoin has not ended
 
 	mu       sync.Mutex
 	released manifest.View      // with a judge; no Manifest: none was yet
@@ -153,6 +158,14 @@ func (g *Gate) Watch() (<-chan struct{}, func()) {
 func (g *Gate) Run(ctx context.Context, s Syncer) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	if tree, ok := s.(holder); ok && g.judge != nil {
+		if g.mayJoin(s.Floor()) {
+			g.joining.Store(true)
+			wg.Go(func() { g.clearJoin(ctx, tree) })
+		}
+		g.holder.Store(&tree)
+		wg.Go(func() { g.watchHeld(ctx) })
+	}
 	if g.hooks != nil {
 		wg.Go(func() { g.hooks.run(ctx, g, g.placerOf(s)) })
 		wg.Go(func() { g.vouch(ctx) })
@@ -175,6 +188,8 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 		var retry <-chan time.Time
 		if begun && !g.advance(ctx, again) {
 			retry = time.After(backoff.Delay(firstRecheckDelay, maxRecheckDelay, retries))
+		} else {
+			retries = 0
 		}
 		again = false
 		select {
@@ -247,7 +262,7 @@ func (g *Gate) showOwn(ctx context.Context, newest, from manifest.View) {
 			continue
 		}
 		if before := newest.Before(c.Revision-1, commits); !same(before.Manifest, from.Manifest) {
-			if o, err := g.judge.try(ctx, before.Manifest); err != nil || !o.OK {
+			if o, err := g.try(ctx, before.Manifest); err != nil || !o.OK {
 				return
 			}
 			g.show(before)
@@ -286,7 +301,7 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 		g.release(newest)
 		return true
 	}
-	o, err := g.judge.try(ctx, newest.Manifest)
+	o, err := g.try(ctx, newest.Manifest)
 	if ctx.Err() != nil {
 		return true
 	}
@@ -319,7 +334,8 @@ func (g *Gate) refuse(o Outcome, newest, from manifest.View) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	is := &Refused{Revision: first, Since: time.Now(), Why: o.text(), upTo: newest.Revision}
+	is := &Refused{Revision: first, Since: time.Now(), Why: o.refusal(), upTo: newest.Revision}
+	g.refusing.Send()
 	if g.refused != nil {
 		is.Revision, is.Since = g.refused.Revision, g.refused.Since
 	}

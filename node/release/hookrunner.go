@@ -93,11 +93,11 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 		if r.observe(ctx) != nil {
 			return
 		}
-		onTrial := g.onTrial()
+		onTrial, joins := g.onTrial(), g.awaitsJoin()
 		var hook gateway.Hook
 		var askAt time.Time
 		r.with(func(t *gateway.Tracker) {
-			if g.Deployment() == nil && !r.paused.Load() { // under the lock, so that awaitIdle sees a hook that has begun before
+			if g.Deployment() == nil && !r.paused.Load() && !joins { // under the lock, so that awaitIdle sees a hook that has begun before
 				hook, askAt = t.Next(time.Now(), onTrial)
 			}
 		})

@@ -4,10 +4,9 @@ import (
 	"bytes"
 	"io"
 	"maps"
-	"path/filepath"
-	"regexp"
 	"slices"
 
+	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -23,8 +22,8 @@ type references struct {
 }
 
 type fileReferences struct {
-	tree bool     // the file names something in the tree by its absolute path
-	logs []string // directories of log files
+	tree bool // the file names something in the tree by its absolute path
+	setup.Writes
 }
 
 func (r *references) update(m *manifest.Manifest, content func(manifest.Digest) (io.ReadCloser, error)) {
@@ -39,7 +38,7 @@ func (r *references) update(m *manifest.Manifest, content func(manifest.Digest) 
 		}
 		text, err := readAll(content(is.Entry.Digest))
 		complete = complete && err == nil
-		if found := referencesIn(text, r.path); found.tree || len(found.logs) > 0 {
+		if found := referencesIn(text, r.path); found.tree || len(found.Logs)+len(found.Files)+len(found.Dirs) > 0 {
 			r.files[p] = found
 		}
 	})
@@ -56,17 +55,12 @@ func readAll(from io.ReadCloser, err error) ([]byte, error) {
 	return io.ReadAll(from)
 }
 
-// logDirective matches nginx's access_log and error_log.
-var logDirective = regexp.MustCompile(`_log\s+["']?(/[^\s;"']+)`)
-
 // referencesIn leaves out comments that begin with #.
 func referencesIn(text []byte, tree string) (found fileReferences) {
 	for line := range bytes.Lines(text) {
 		line, _, _ = bytes.Cut(line, []byte("#"))
 		found.tree = found.tree || bytes.Contains(line, []byte(tree+"/"))
-		for _, match := range logDirective.FindAllSubmatch(line, -1) {
-			found.logs = append(found.logs, filepath.Dir(string(match[1])))
-		}
+		found.Read(line)
 	}
 	return found
 }
@@ -81,10 +75,9 @@ func (r *references) firstToTree() manifest.Path {
 	return ""
 }
 
-func (r *references) logDirs() (dirs []string) {
+func (r *references) writes() (w setup.Writes) {
 	for _, f := range r.files {
-		dirs = append(dirs, f.logs...)
+		w.Logs, w.Files, w.Dirs = append(w.Logs, f.Logs...), append(w.Files, f.Files...), append(w.Dirs, f.Dirs...)
 	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
+	return w
 }

@@ -80,6 +80,9 @@ func (l *Loop) forget(p manifest.Path) {
 	}
 	l.notes.drop(p)
 	l.refusals.noted(p, Note{})
+	if n.Guard == GuardJoiner && len(l.refusals.seen) > 0 {
+		l.refusals.changed() // the check has seen this file
+	}
 	l.emit(Remember{Path: p})
 	l.dropCover(p)
 	if l.restoredElsewhere(p, n) {

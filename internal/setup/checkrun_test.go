@@ -1,0 +1,57 @@
+package setup
+
+import (
+	"archive/zip"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func TestCheckFollowsAGatewayThatWasStartedByHand(t *testing.T) {
+	const haproxy = "haproxy\x00-W\x00-D\x00-f\x00/tree/new\x00-L\x00left\x00-sf\x001\x00"
+	for _, c := range []struct{ started, check, want string }{
+		{haproxy, "haproxy -c -f /copy/old", "OWN=1 haproxy -c -W -f /copy/new -L left"},
+		{haproxy, "haproxy -c -dr -f /copy/old", "OWN=1 haproxy -c -dr -f /copy/old"},
+		{haproxy, "script /copy", "OWN=1 script /copy"},
+		{"haproxy\x00-f\x00/other", "haproxy -c -f /copy/old", "OWN=1 haproxy -c -f /copy/old"},
+		{"sleep\x001", "haproxy -c", "haproxy -c"},
+		{"nginx: master process nginx -g daemon off; -p / -c tree/new", "nginx -t -c /copy/old", "nginx -t -c /copy/new -p / -g daemon off;"},
+	} {
+		root := install(t, map[string]string{"pid": "7\n", "7/cmdline": c.started, "7/environ": "OWN=1\x00HAPROXY_MWORKER_REEXEC=1\x00"})
+		run := Machine{Proc: root}.AsGateway(t.Context(), CheckRun{Args: strings.Fields(c.check), Tree: "/tree", Copy: "/copy"}, "", root+"/pid")
+		if got := strings.Join(append(run.Env, run.Args...), " "); got != c.want {
+			t.Errorf("%q: %s", c, got)
+		}
+	}
+}
+
+func TestProbeSynapseCoversCARsUserStoresAndTenants(t *testing.T) {
+	car := func(descriptor string) string {
+		var b strings.Builder
+		w := zip.NewWriter(&b)
+		if err := errors.Join(w.AddFS(fstest.MapFS{"artifacts.xml": {Data: []byte(descriptor)}}), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return b.String()
+	}
+	for _, c := range []struct {
+		name, content string
+		valid         bool
+	}{
+		{"carbonapps/a.car", car("<a/>"), true}, {"carbonapps/a.car", car("<a/>")[:60], false}, {"carbonapps/a.car", car("<a>"), false},
+		{"userstores/a.xml", "<a/>", true}, {"userstores/a.xml", "<a>", false},
+		{"synapse-configs/default/api/a.xml", "<a>", false}, {"webapps/userstores/a.xml", "<a>", true},
+	} {
+		for _, tenant := range []string{"", "12/"} {
+			dir := t.TempDir()
+			if err := os.CopyFS(dir, fstest.MapFS{tenant + c.name: {Data: []byte(c.content)}}); err != nil {
+				t.Fatal(err)
+			}
+			if err := ProbeSynapse(dir); (err == nil) != c.valid {
+				t.Errorf("%s%s with %q: %v", tenant, c.name, c.content, err)
+			}
+		}
+	}
+}
