@@ -120,7 +120,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-              add: [CHOWN, DAC_OVERRIDE, FOWNER, LEASE]
+              add: [CHOWN, DAC_OVERRIDE, FOWNER] # Pod Security's baseline allows these
           volumeMounts:
             - {name: node, mountPath: /var/lib/gatesync, subPath: data}
             - {name: node, mountPath: /etc/nginx/conf.d, subPath: conf}
