@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -32,7 +33,7 @@ func realDisk() disk {
 		},
 		write:  func(f *os.File, b []byte, off int64) (int, error) { return f.WriteAt(b, off) },
 		sync:   func(f *os.File) error { return control(f, "fdatasync", unix.Fdatasync) },
-		syncfs: func(f *os.File) error { return control(f, "syncfs", unix.Syncfs) },
+		syncfs: func(f *os.File) error { return control(f, "syncfs", oldkernel.Syncfs) },
 
 		syncDir: vfs.SyncDir, rename: os.Rename, remove: os.Remove,
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -73,7 +74,7 @@ func (c *Copy) tidy(dir manifest.Path) error {
 		if info, err := c.root.Lstat(at); err != nil || !info.IsDir() {
 			return fmt.Errorf("%s is no directory any more (%w)", dir, err)
 		}
-		if err := c.root.Chmod(at, modeOf(c.has.Entry(dir))); err != nil {
+		if err := oldkernel.Chmod(c.root, at, modeOf(c.has.Entry(dir))); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -142,7 +143,7 @@ func (c *Copy) put(p manifest.Path, e manifest.Entry, content func(manifest.Dige
 	case manifest.Dir: // it must stay writable for the next update
 		err := c.root.Mkdir(string(p), modeOf(e))
 		if err == nil || errors.Is(err, fs.ErrExist) {
-			err = c.root.Chmod(string(p), modeOf(e))
+			err = oldkernel.Chmod(c.root, string(p), modeOf(e))
 		}
 		return err
 	case manifest.Symlink:

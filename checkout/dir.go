@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -188,7 +189,7 @@ func (d *Dir) Commit() error {
 	}
 	// The modes come last, because a read-only directory cannot be filled or moved.
 	for _, dm := range slices.Backward(d.dirs) {
-		if err := d.root.Chmod(string(dm.path), dm.mode); err != nil {
+		if err := oldkernel.Chmod(d.root, string(dm.path), dm.mode); err != nil {
 			return err
 		}
 	}
@@ -219,7 +220,7 @@ func (d *Dir) moveAll() error {
 // flush makes everything on the file system durable, and returns an error if a write
 // has failed.
 func (d *Dir) flush() error {
-	if err := unix.Syncfs(int(d.self.Fd())); err != nil {
+	if err := oldkernel.Syncfs(int(d.self.Fd())); err != nil {
 		return fmt.Errorf("flush %s: %w", d.path, err)
 	}
 	return nil

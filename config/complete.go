@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -128,7 +128,7 @@ func HomePath(path string) (string, error) {
 	}
 	name, below, _ := strings.Cut(rest, "/")
 	if name != "" {
-		u, err := user.Lookup(name)
+		u, err := account.Lookup(name)
 		if err != nil {
 			return path, nil
 		}
@@ -136,7 +136,7 @@ func HomePath(path string) (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		u, err := user.Current()
+		u, err := account.Current()
 		if err != nil || u.HomeDir == "" {
 			return "", errors.New("begins with ~, and this user has no home directory: write the whole path")
 		}

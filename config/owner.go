@@ -2,9 +2,10 @@ package config
 
 import (
 	"fmt"
-	"os/user"
 	"strconv"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/account"
 )
 
 // ParseOwner returns the user and the group of the setting `owner` of a tree: names or numbers, as
@@ -12,7 +13,7 @@ import (
 func ParseOwner(s string) (uid, gid *uint32, err error) {
 	name, group, _ := strings.Cut(s, ":")
 	uid, err = ownerID(name, "user", func() (string, error) {
-		u, err := user.Lookup(name)
+		u, err := account.Lookup(name)
 		if err != nil {
 			return "", err
 		}
@@ -22,7 +23,7 @@ func ParseOwner(s string) (uid, gid *uint32, err error) {
 		return nil, nil, err
 	}
 	gid, err = ownerID(group, "group", func() (string, error) {
-		g, err := user.LookupGroup(group)
+		g, err := account.LookupGroup(group)
 		if err != nil {
 			return "", err
 		}

@@ -5,8 +5,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/oldkernel"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // dir is an open directory.
@@ -172,7 +174,7 @@ func statAt(dirfd int, name string, flags int) (Stat, mountState, error) {
 	err := RetryEINTR(func() error {
 		return unix.Statx(dirfd, name, flags|unix.AT_NO_AUTOMOUNT, unix.STATX_BASIC_STATS, &st)
 	})
-	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) {
+	if oldkernel.Missing(err) {
 		var old unix.Stat_t
 		if err := RetryEINTR(func() error { return unix.Fstatat(dirfd, name, &old, flags) }); err != nil {
 			return Stat{}, unknownMount, err
@@ -208,11 +210,11 @@ func RetryEINTR(fn func() error) error {
 func volumeAt(dirfd int, name string, dev uint64) int64 {
 	const flags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_NO_AUTOMOUNT | unix.AT_STATX_DONT_SYNC
 	var st unix.Statx_t
-	if err := unix.Statx(dirfd, name, flags, unix.STATX_BTIME, &st); err != nil {
+	if err := unix.Statx(dirfd, name, flags, unix.STATX_BTIME, &st); err != nil && !oldkernel.Missing(err) {
 		return 0
 	}
 	mounted := st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
-	if st.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT == 0 { // before Linux 5.8
+	if st.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT == 0 { // before Linux 5.8, or without statx
 		above, err := fstat(dirfd)
 		mounted = err == nil && above.Dev != dev
 	}

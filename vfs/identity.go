@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/oldkernel"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // DirIdentity distinguishes a directory from a copy of it. Unknown fields are 0.
@@ -111,7 +113,7 @@ func identityOf(dirfd int) (id RootIdentity, err error) {
 	}
 	var stx unix.Statx_t
 	err = unix.Statx(dirfd, "", unix.AT_EMPTY_PATH, unix.STATX_BTIME, &stx)
-	if err != nil && !errors.Is(err, unix.ENOSYS) { // before Linux 4.11
+	if err != nil && !oldkernel.Missing(err) { // statx came with Linux 4.11
 		return id, err
 	}
 	if stx.Mask&unix.STATX_BTIME != 0 {

@@ -6,13 +6,15 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/oldkernel"
 )
 
 // SyncFSReportsErrors reports whether syncfs of the running kernel returns an error for
 // content that it could not write. If it does not, flush files one by one.
 var SyncFSReportsErrors = sync.OnceValue(func() bool {
 	var u unix.Utsname
-	return unix.Uname(&u) == nil && syncfsReportsErrors(unix.ByteSliceToString(u.Release[:]))
+	return oldkernel.HasSyncfs() && unix.Uname(&u) == nil && syncfsReportsErrors(unix.ByteSliceToString(u.Release[:]))
 })
 
 // syncfsReportsErrors decides by the kernel's release ("5.4.0-150-generic"). Linux 5.8

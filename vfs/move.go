@@ -3,8 +3,10 @@ package vfs
 import (
 	"errors"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/oldkernel"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // both calls fn with the staging directory and the parent of p.
@@ -20,7 +22,7 @@ func (r *Root) both(op string, p manifest.Path, name string, fn func(stage, dirf
 // Exchange implements Mover.
 func (r *Root) Exchange(name string, p manifest.Path) error {
 	return r.both("exchange", p, name, func(stage, dirfd int, base string) error {
-		err := unix.Renameat2(stage, name, dirfd, base, unix.RENAME_EXCHANGE)
+		err := oldkernel.Renameat2(stage, name, dirfd, base, unix.RENAME_EXCHANGE)
 		if unsupported(err) {
 			return ErrNoExchange
 		}
@@ -105,7 +107,7 @@ func (r *Root) LinkOut(p manifest.Path, name string) error {
 
 // moveNew renames a file to a name that must not exist.
 func moveNew(fromDir int, from string, toDir int, to string) error {
-	err := unix.Renameat2(fromDir, from, toDir, to, unix.RENAME_NOREPLACE)
+	err := oldkernel.Renameat2(fromDir, from, toDir, to, unix.RENAME_NOREPLACE)
 	if !unsupported(err) {
 		return err
 	}
@@ -168,5 +170,5 @@ func (r *Root) SyncFile(p manifest.Path) error {
 
 // SyncFS implements Flusher.
 func (r *Root) SyncFS() error {
-	return pathError("syncfs", r.path, r.root.do(func(fd int) error { return unix.Syncfs(fd) }))
+	return pathError("syncfs", r.path, r.root.do(func(fd int) error { return oldkernel.Syncfs(fd) }))
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/oldkernel"
 )
 
 // Renamer renames files and directories of the daemon's own, outside of any tree. It
@@ -26,7 +28,7 @@ const exchanging = ".exchanging"
 func (r Renamer) RenameNew(from, to string) error {
 	err := r.ask("RenameFlags", from)
 	if err == nil {
-		err = unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
+		err = oldkernel.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
 	}
 	if unsupported(err) {
 		if err = r.ask("Rename", from); err == nil {
@@ -45,7 +47,7 @@ func (r Renamer) RenameNew(from, to string) error {
 func (r Renamer) Exchange(a, b string) error {
 	err := r.ask("RenameFlags", b)
 	if err == nil {
-		err = unix.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE)
+		err = oldkernel.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE)
 	}
 	if err != nil && !unsupported(err) {
 		return &os.LinkError{Op: "exchange", Old: a, New: b, Err: err}

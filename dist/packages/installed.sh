@@ -10,7 +10,7 @@ create_user() {
     getent group gatesync >/dev/null || groupadd --system gatesync
     useradd --system --gid gatesync --home-dir /var/lib/gatesync --no-create-home --shell /usr/sbin/nologin gatesync
   fi
-  [ -d /var/lib/gatesync ] || install -d -m 0700 -o gatesync -g "$(id -g gatesync)" /var/lib/gatesync
+  [ -d /var/lib/gatesync ] || [ -L /var/lib/gatesync ] || install -d -m 0700 -o gatesync -g "$(id -g gatesync)" /var/lib/gatesync
 }
 
 # A service that does not start must not leave the package half installed, hence `|| true`.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/fsuser"
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -158,7 +159,7 @@ func (l *look) at(path string) (err error) {
 // writable reports whether this process may write to a directory. Its capabilities count,
 // too, which access(2) leaves out.
 func writable(dir string) bool {
-	return unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK, unix.AT_EACCESS) == nil
+	return oldkernel.Access(dir, unix.W_OK) == nil
 }
 
 type listing struct {

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -59,7 +60,7 @@ func (d Dir) Denies(u User) bool {
 
 // Access is access(2) with the rights of the calling thread.
 func Access(path string, mode uint32) error {
-	return unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS)
+	return oldkernel.Access(path, mode)
 }
 
 // Refusal says why u cannot use the directory.

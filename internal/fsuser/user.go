@@ -11,6 +11,9 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/account"
+	"github.com/gatesync/gatesync/internal/oldkernel"
 )
 
 // Nobody is the user to which file servers map users that they do not trust.
@@ -41,7 +44,7 @@ func Self() User {
 
 // ByID returns a user with the groups that this machine gives it. An unknown user gets the group gid.
 func ByID(uid, gid int) User {
-	known, err := user.LookupId(strconv.Itoa(uid))
+	known, err := account.LookupID(strconv.Itoa(uid))
 	if err != nil {
 		return User{UID: uid, GID: gid}
 	}
@@ -50,9 +53,9 @@ func ByID(uid, gid int) User {
 
 // Lookup returns the user with this name or number.
 func Lookup(name string) (User, error) {
-	find := user.Lookup
+	find := account.Lookup
 	if _, err := strconv.Atoi(name); err == nil {
-		find = user.LookupId
+		find = account.LookupID
 	}
 	known, err := find(name)
 	if err != nil {
@@ -62,15 +65,9 @@ func Lookup(name string) (User, error) {
 }
 
 func fromEntry(known *user.User) User {
-	u := User{Name: known.Username}
+	u := User{Name: known.Username, Groups: account.Groups(known)}
 	u.UID, _ = strconv.Atoi(known.Uid) // ids are numbers on Linux
 	u.GID, _ = strconv.Atoi(known.Gid)
-	groups, _ := known.GroupIds() // without /etc/group there are none
-	for _, group := range groups {
-		if gid, err := strconv.Atoi(group); err == nil {
-			u.Groups = append(u.Groups, gid)
-		}
-	}
 	return u
 }
 
@@ -83,13 +80,27 @@ func (u User) Do(fn func() error) error {
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread() // the thread ends with this goroutine
-		if err := errors.Join(unix.Setgroups(u.Groups), unix.Setfsgid(u.GID), unix.Setfsuid(u.UID)); err != nil {
+		if err := errors.Join(unix.Setgroups(u.Groups), u.setRealIDs(), unix.Setfsgid(u.GID), unix.Setfsuid(u.UID)); err != nil {
 			done <- fmt.Errorf("cannot act as user %s: %w", u, err)
 			return
 		}
 		done <- fn()
 	}()
 	return <-done
+}
+
+// setRealIDs makes u the real user of this thread if faccessat2 is missing, because Access then asks for that user.
+func (u User) setRealIDs() error {
+	if oldkernel.HasFaccessat2() {
+		return nil
+	}
+	const unchanged = ^uintptr(0)
+	for call, id := range map[uintptr]int{unix.SYS_SETRESGID: u.GID, unix.SYS_SETRESUID: u.UID} {
+		if _, _, errno := unix.RawSyscall(call, uintptr(id), unchanged, unchanged); errno != 0 { // the wrappers change all threads
+			return errno
+		}
+	}
+	return nil
 }
 
 // Retry runs fn, which works on path. If a file server refuses that to root, Retry runs it again as the

@@ -15,6 +15,11 @@ const header = "# Written by `gatesync up --service`. Run it again after a chang
 const socketUnit = header + `[Unit]
 Description=gatesync's %s
 PartOf=gatesync.service
+# By default a socket starts before the services that know the users of a directory.
+DefaultDependencies=no
+After=sysinit.target nss-user-lookup.target
+Before=shutdown.target
+Conflicts=shutdown.target
 
 [Socket]
 ListenStream=%s

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/hookservice"
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/internal/sandbox"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -57,7 +58,7 @@ func (m *Mover) chooseMethod(to, link string) (pathSwitch, error) {
 
 // checkWritable refuses a directory in which the daemon cannot make something.
 func (m *Mover) checkWritable(dir, what string) error {
-	err := unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+	err := oldkernel.Access(dir, unix.W_OK|unix.X_OK)
 	switch {
 	case err == nil:
 		return nil

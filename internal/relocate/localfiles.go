@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
@@ -309,7 +310,7 @@ func (b *bringer) copy(p manifest.Path, e entry) (err error) {
 			return err
 		}
 		b.chown(string(p), e)
-		return b.to.Chmod(string(p), e.Mode()|0o700)
+		return oldkernel.Chmod(b.to, string(p), e.Mode()|0o700)
 	}
 	temp := string(p.Dir().Join(bringName))
 	_ = b.to.Remove(temp) // a kill may have left it

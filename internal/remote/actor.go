@@ -2,13 +2,13 @@ package remote
 
 import (
 	"context"
-	"os/user"
 	"strconv"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/node/local"
 )
 
@@ -70,7 +70,7 @@ func socketActor(ctx context.Context) Actor {
 	if uid, ok := local.CallerUID(ctx); ok {
 		id := strconv.FormatUint(uint64(uid), 10)
 		a.User = "uid " + id
-		if u, err := user.LookupId(id); err == nil {
+		if u, err := account.LookupID(id); err == nil {
 			a.User = u.Username
 		}
 	}

@@ -159,11 +159,10 @@ func launch(ctx context.Context, c Command, output io.Writer) (Result, error) {
 	if c.Launcher == "" {
 		return Result{}, fmt.Errorf("%w: this program cannot make one", ErrUnavailable)
 	}
-	fd, err := unix.MemfdCreate(launcherName, unix.MFD_CLOEXEC)
+	exchange, err := newExchange()
 	if err != nil {
 		return Result{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	exchange := os.NewFile(uintptr(fd), launcherName)
 	defer exchange.Close()
 	if err := writeMessage(exchange, message{Command: c}); err != nil {
 		return Result{}, err

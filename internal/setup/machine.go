@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/internal/fsuser"
 )
 
@@ -126,10 +126,10 @@ func ownerOf(dir string) string {
 		return ""
 	}
 	name, group := strconv.Itoa(int(stat.Uid)), strconv.Itoa(int(stat.Gid))
-	if u, err := user.LookupId(name); err == nil {
+	if u, err := account.LookupID(name); err == nil {
 		name = u.Username
 	}
-	if g, err := user.LookupGroupId(group); err == nil {
+	if g, err := account.LookupGroupID(group); err == nil {
 		group = g.Name
 	}
 	return name + ":" + group

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/internal/fsuser"
 )
 
@@ -25,7 +25,7 @@ type Choice struct {
 // ChooseUser returns a user who can use all trees on NFS: that of the unit, or else the owner of the
 // trees. It changes nothing. The caller is root.
 func ChooseUser(ctx context.Context, trees []config.Tree) (Choice, error) {
-	current, err := account(ctx)
+	current, err := unitUser(ctx)
 	if err != nil {
 		return Choice{}, err
 	}
@@ -63,8 +63,8 @@ func choose(current fsuser.User, dirs []fsuser.Dir, denies func(fsuser.Dir, fsus
 	return Choice{User: current}, nil
 }
 
-// account returns the user of the installed unit, with the groups that the unit adds.
-func account(ctx context.Context) (fsuser.User, error) {
+// unitUser returns the user of the installed unit, with the groups that the unit adds.
+func unitUser(ctx context.Context) (fsuser.User, error) {
 	name, err := User(ctx)
 	if err != nil {
 		return fsuser.User{}, err
@@ -75,7 +75,7 @@ func account(ctx context.Context) (fsuser.User, error) {
 	}
 	groups, err := Systemctl(ctx, "show", "--value", "--property=Group", "--property=SupplementaryGroups", Unit)
 	for group := range strings.FieldsSeq(groups) {
-		if known, err := user.LookupGroup(group); err == nil {
+		if known, err := account.LookupGroup(group); err == nil {
 			group = known.Gid
 		}
 		if gid, err := strconv.Atoi(group); err == nil {

@@ -17,6 +17,7 @@ type Place struct {
 type Layout struct {
 	Trees  []Place
 	Share  *Place   // nil if the node has none
+	Data   *Place   // the data directory if it is a link, and otherwise nil
 	Homes  []string // the home directories of users who can log in
 	Remote []string // the mount points of file systems that can hang
 	// Switched has the directories in which a move or a switch replaces a link. They are writable in any case.
@@ -26,7 +27,7 @@ type Layout struct {
 }
 
 // TreesDropIn returns the part of the unit that says where the daemon may write. Every path is
-// optional and no mount is required, so the service starts without them.
+// optional and only the data directory's mount is required, so the service starts without them.
 func TreesDropIn(l Layout) ([]byte, error) {
 	var b strings.Builder
 	b.WriteString("# Written by `gatesync up --service`. Run it again after a change of the trees.\n")
@@ -34,11 +35,15 @@ func TreesDropIn(l Layout) ([]byte, error) {
 	if len(paths) == 0 {
 		return []byte(b.String()), nil
 	}
-	b.WriteString("[Service]\n")
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, "\n", `\n`, "\r", `\r`)
+	if l.Data == nil {
+		b.WriteString("[Service]\n")
+	} else { // systemd refuses a link as StateDirectory=
+		fmt.Fprintf(&b, "[Unit]\nRequiresMountsFor=\"%s\"\n[Service]\nStateDirectory=\n", quote.Replace(l.Data.Real))
+	}
 	if l.usesTmp() {
 		b.WriteString("PrivateTmp=no\n")
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 	for _, path := range paths {
 		if strings.ContainsAny(path, "\n\r") {
 			return nil, fmt.Errorf("a systemd unit cannot name %q, because it has a line break: rename the directory", path)
@@ -60,6 +65,9 @@ func (l Layout) writable() []string {
 		}
 	}
 	paths = append(paths, l.Switched...)
+	if l.Data != nil {
+		paths = append(paths, l.Data.Real)
+	}
 	if l.Share != nil {
 		paths = append(paths, l.Share.Real)
 	}
@@ -135,7 +143,8 @@ func (l Layout) harmless(dir string) bool {
 func (l Layout) usesTmp() bool {
 	inTmp := func(path string) bool { return withinAny(path, tmpDirs()...) }
 	hidden := func(p Place) bool { return inTmp(p.Real) || slices.ContainsFunc(p.Links, inTmp) }
-	return slices.ContainsFunc(l.Trees, hidden) || slices.ContainsFunc(l.Switched, inTmp) || l.Share != nil && hidden(*l.Share)
+	return slices.ContainsFunc(l.Trees, hidden) || slices.ContainsFunc(l.Switched, inTmp) ||
+		l.Share != nil && hidden(*l.Share) || l.Data != nil && hidden(*l.Data)
 }
 
 func tmpDirs() []string { return []string{"/tmp", "/var/tmp"} }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/config"
 )
 
 func TestWritableForATree(t *testing.T) {
@@ -116,5 +118,23 @@ func TestListsOfTheMachine(t *testing.T) {
 		"# files:/c /mnt/c nfs\n//files/b /mnt/b\\040b/ cifs nofail 0 0\n/dev/sdb /data xfs defaults\n/data /mnt/d none bind\n")
 	if !slices.Equal(got, []string{"/mnt/a", "/mnt/b b"}) {
 		t.Errorf("remote mounts: %q", got)
+	}
+}
+
+func TestOnlyALinkedDataDirectoryIsInTheDropIn(t *testing.T) {
+	dir, link := locate(t.TempDir()).Real, filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(dir, link); err != nil {
+		t.Fatal(err)
+	}
+	if l := Inspect(config.Config{DataDir: dir}, nil, nil); l.Data != nil {
+		t.Errorf("a directory: %v", l.Data)
+	}
+	if l := Inspect(config.Config{DataDir: link}, nil, nil); l.Data == nil || l.Data.Real != dir {
+		t.Errorf("a link: %v", l.Data)
+	}
+	got, err := TreesDropIn(Layout{Data: &Place{Real: "/srv/node"}})
+	want := "[Unit]\nRequiresMountsFor=\"/srv/node\"\n[Service]\nStateDirectory=\nReadWritePaths=\"-/srv/node\"\n"
+	if err != nil || !strings.HasSuffix(string(got), want) {
+		t.Errorf("%s%v", got, err)
 	}
 }

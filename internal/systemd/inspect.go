@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -45,7 +47,26 @@ func Inspect(cfg config.Config, places Places, move *Move) Layout {
 		share := locate(cfg.Share)
 		l.Share = &share
 	}
+	if _, err := os.Readlink(cfg.DataDir); err == nil {
+		data := locate(cfg.DataDir)
+		l.Data = &data
+	}
+	for _, t := range l.Trees {
+		for _, path := range append([]string{t.Real}, t.Links...) {
+			l.addHomeOfOwner(filepath.Dir(path))
+		}
+	}
 	return l
+}
+
+// addHomeOfOwner adds the home of the user who owns dir. The users of a directory service often cannot be listed.
+func (l *Layout) addHomeOfOwner(dir string) {
+	if withinAny(dir, l.Remote...) { // it may hang
+		return
+	}
+	if st := new(syscall.Stat_t); syscall.Stat(dir, st) == nil && st.Uid != 0 {
+		l.Homes = append(l.Homes, homes(account.PasswdLine(int(st.Uid)))...)
+	}
 }
 
 // addSwitched opens the directory of a link, unless that is the whole file system.

@@ -10,12 +10,13 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/gatesync/gatesync/internal/account"
 )
 
 const (
@@ -72,7 +73,7 @@ func User(ctx context.Context) (string, error) {
 
 // HandOver gives a data directory to a user, unless its node is the user's already.
 func HandOver(dir, name string) error {
-	u, err := user.Lookup(name)
+	u, err := account.Lookup(name)
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func HandOver(dir, name string) error {
 	if owner, ok := info.Sys().(*syscall.Stat_t); ok && int(owner.Uid) == uid {
 		return nil
 	}
-	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+	return filepath.WalkDir(locate(dir).Real, func(path string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Lchown(path, uid, gid))
 	})
 }

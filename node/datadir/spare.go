@@ -5,6 +5,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/oldkernel"
 )
 
 // spareSize is room for node.json many times over.
@@ -22,7 +24,7 @@ func (d Dir) KeepSpare() {
 		return
 	}
 	err = unix.Fallocate(int(f.Fd()), 0, 0, spareSize)
-	if errors.Is(err, unix.EOPNOTSUPP) {
+	if errors.Is(err, unix.EOPNOTSUPP) || oldkernel.Missing(err) {
 		_, err = f.Write(make([]byte, spareSize))
 	}
 	if err = errors.Join(err, f.Close()); err != nil {

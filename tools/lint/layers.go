@@ -94,6 +94,8 @@ var level = map[string]int{
 	"internal/reload":     3,
 	"internal/deploy":     3,
 
+	"internal/account":      0,
+	"internal/oldkernel":    0,
 	"internal/booted":       0,
 	"internal/freeport":     0,
 	"internal/sandbox":      0,

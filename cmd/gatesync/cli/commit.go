@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/user"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
@@ -48,7 +48,7 @@ func (a *app) person() string {
 			return name
 		}
 	}
-	if u, err := user.Current(); err == nil {
+	if u, err := account.Current(); err == nil {
 		return u.Username
 	}
 	return ""

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/user"
 
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node"
@@ -43,7 +43,7 @@ func (a *app) readOwnNode(ctx context.Context, fn nodeFunc) error {
 // actor returns the user of this command, for a node that runs in this process.
 func (a *app) actor() remote.Actor {
 	name := fmt.Sprint("uid ", os.Geteuid())
-	if u, err := user.Current(); err == nil {
+	if u, err := account.Current(); err == nil {
 		name = u.Username
 	}
 	return remote.Actor{User: remote.Sudo(name, a.person()), Via: remote.ViaCommand}

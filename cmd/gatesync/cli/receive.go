@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/user"
 	"path/filepath"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/account"
 	"github.com/gatesync/gatesync/internal/push"
 	"github.com/gatesync/gatesync/transport"
 )
@@ -128,7 +128,7 @@ func (a *app) stdioDataDir(trees []config.Tree) string {
 		}
 	}
 	if base == "" { // as in some services and containers
-		u, err := user.Current()
+		u, err := account.Current()
 		if err != nil || !filepath.IsAbs(u.HomeDir) {
 			return ""
 		}

@@ -146,6 +146,9 @@ func (a *app) checkService(cmd *cobra.Command, f *upFlags) error {
 	if os.Geteuid() != 0 {
 		return errors.New("--service sets up the systemd service, which only root may do: try it with sudo")
 	}
+	if err := systemd.CheckVersion(cmd.Context()); err != nil {
+		return err
+	}
 	_, err := systemd.User(cmd.Context())
 	return err
 }

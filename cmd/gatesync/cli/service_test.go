@@ -46,7 +46,7 @@ func TestWithoutTheNewestSystemCalls(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Contains(strings.Split(string(b), "\n"), "SystemCallErrorNumber=EPERM") {
+	if !slices.Contains(strings.Split(string(b), "\n"), "SystemCallErrorNumber=ENOSYS") {
 		t.Error("a system call that the filter refuses would end the service")
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "demo", "--files", "60")
