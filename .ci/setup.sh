@@ -15,6 +15,7 @@ needed=(
   libxml2-utils:xmllint tomcat10:/usr/libexec/tomcat10/tomcat-start.sh sudo:sudo curl:curl dbus:dbus-daemon maven:mvn
   default-jdk-headless:javac systemd:systemd-analyze rpm:rpm prometheus:promtool chromium:chromium podman:podman runc:runc
   ansible-core:ansible-playbook zip:zip unzip:unzip openssh-sftp-server:/usr/lib/openssh/sftp-server
+  debootstrap:/usr/sbin/debootstrap
 )
 missing=()
 for n in "${needed[@]}"; do

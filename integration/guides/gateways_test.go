@@ -19,7 +19,12 @@ type gatewayGuide struct {
 func TestNginx(t *testing.T) {
 	needs(t, "nginx-light", "/usr/sbin/nginx")
 	needs(t, "haproxy", "/usr/sbin/haproxy")
-	g := gatewayGuide{start(t, "docs/nginx.md", 3), "/etc/nginx/conf.d/hello.conf", "http://127.0.0.1:8080/"}
+	nginxGuide(t, start(t, "docs/nginx.md", 3))
+}
+
+func nginxGuide(t *testing.T, page *guide) {
+	t.Helper()
+	g := gatewayGuide{page, "/etc/nginx/conf.d/hello.conf", "http://127.0.0.1:8080/"}
 	g.Must(t, "systemctl enable --now nginx")
 	g.setUp()
 	g.balancerSkipsDrainedGateways()

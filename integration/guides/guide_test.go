@@ -30,12 +30,18 @@ type guide struct {
 // start reads a page and boots its hosts. The test fails at its end if a block was left out.
 func start(t *testing.T, page string, hosts int) *guide {
 	t.Helper()
+	return startOn(t, "/", page, hosts)
+}
+
+// startOn is start for hosts with another root file system.
+func startOn(t *testing.T, root, page string, hosts int) *guide {
+	t.Helper()
 	t.Parallel()
 	needs(t, "systemd", "/lib/systemd/systemd")
 	needs(t, "sudo", "/usr/bin/sudo")
 	needs(t, "curl", "/usr/bin/curl")
 	g := read(t, page, "")
-	g.Network = booted.Start(t, hosts)
+	g.Network = booted.StartOn(t, root, hosts)
 	t.Cleanup(g.finish)
 
 	content, err := os.ReadFile(debianPackage)

@@ -34,6 +34,12 @@ type Network struct {
 // Start boots count hosts, and returns when all of them have reached multi-user.target.
 func Start(t testing.TB, count int) *Network {
 	t.Helper()
+	return StartOn(t, "/", count)
+}
+
+// StartOn is Start for hosts whose disks begin as the root file system in a directory, which stays unchanged.
+func StartOn(t testing.TB, root string, count int) *Network {
+	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Fatal("booting hosts needs root")
 	}
@@ -50,7 +56,7 @@ func Start(t testing.TB, count int) *Network {
 			t.Error(err)
 		}
 	})
-	stop, err := n.hold(count)
+	stop, err := n.hold(root, count)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,9 +78,9 @@ func Start(t testing.TB, count int) *Network {
 }
 
 // hold starts the process that makes the disks and the bridge. stop ends it, and all hosts with it.
-func (n *Network) hold(count int) (stop func(), err error) {
+func (n *Network) hold(root string, count int) (stop func(), err error) {
 	cmd := exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
-		"bash", "-c", networkScript, "network", n.disks, strconv.Itoa(count))
+		"bash", "-c", networkScript, "network", n.disks, strconv.Itoa(count), root)
 	var stderr strings.Builder
 	cmd.Stderr, cmd.Env = &stderr, environment()
 	stdin, err := cmd.StdinPipe()

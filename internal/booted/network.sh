@@ -1,8 +1,8 @@
 # Makes the disks and the network of the hosts, and keeps them until standard input ends.
 # It is the first process of new mount, network and PID namespaces, so all hosts end with it.
-# Arguments: an empty directory, and the number of hosts.
+# Arguments: an empty directory, the number of hosts, and their root file system.
 set -eu
-disks=$1 count=$2
+disks=$1 count=$2 system=$3
 mount -t tmpfs -o mode=755 disks "$disks"
 mount -t tmpfs -o mode=755 run /run # for the names of the network namespaces
 ip link add bridge0 up type bridge
@@ -18,7 +18,7 @@ link set eth0 up"
   mkdir "$disk"
   mount -t tmpfs -o mode=755 "$name" "$disk"
   mkdir "$disk"/{root,upper,work}
-  mount -t overlay -o "lowerdir=/,upperdir=$disk/upper,workdir=$disk/work" overlay "$disk/root"
+  mount -t overlay -o "lowerdir=$system,upperdir=$disk/upper,workdir=$disk/work" overlay "$disk/root"
   chroot "$disk/root" bash -eu -s "$name" "$count" <<'PREPARE'
 rm -rf /etc/systemd/system/* /etc/fstab /usr/sbin/policy-rc.d /.dockerenv /var/log/journal /var/lib/gatesync /usr/local/bin/gatesync
 rm -f /etc/init.d/* /etc/rc?.d/* /etc/hostname /etc/hosts /etc/resolv.conf /etc/machine-id /var/lib/dbus/machine-id
