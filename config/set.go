@@ -17,7 +17,19 @@ import (
 // written like trees.server.path. Comments and everything else in the file stay as they are. A file
 // that would not be valid is not written.
 func Set(dataDir, key, value string) error {
-	return editSettings(dataDir, func(old []byte) ([]byte, error) { return withValue(old, key, value) })
+	return SetAll(dataDir, [][2]string{{key, value}})
+}
+
+// SetAll is Set for several pairs of key and value. It writes all of them or none.
+func SetAll(dataDir string, pairs [][2]string) error {
+	return editSettings(dataDir, func(text []byte) (_ []byte, err error) {
+		for _, pair := range pairs {
+			if text, err = withValue(text, pair[0], pair[1]); err != nil {
+				return nil, err
+			}
+		}
+		return text, nil
+	})
 }
 
 // Unset removes a key from the settings file, in the way of Set. A key that is not there is no error.

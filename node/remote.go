@@ -37,6 +37,7 @@ type consoleService struct {
 	pb.LocalServer
 	journal  *remote.Journal
 	settings func() config.Config
+	trial    func(context.Context) *pb.DoctorResponse
 }
 
 // Actions implements pb.LocalServer.
@@ -50,7 +51,10 @@ func (s consoleService) Actions(_ context.Context, req *pb.ActionsRequest) (*pb.
 }
 
 // Doctor implements pb.LocalServer.
-func (s consoleService) Doctor(ctx context.Context, _ *pb.DoctorRequest) (*pb.DoctorResponse, error) {
+func (s consoleService) Doctor(ctx context.Context, req *pb.DoctorRequest) (*pb.DoctorResponse, error) {
+	if req.GetTrial() {
+		return s.trial(ctx), nil
+	}
 	report, err := checkup.Run(ctx, s.settings())
 	if err != nil {
 		return nil, err

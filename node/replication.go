@@ -67,6 +67,7 @@ func (n *replication) start(s *stages) error {
 	if err := n.startTrees(s); err != nil {
 		return err
 	}
+	s.run("kinds of gateway", time.Second, n.recordGateways)
 	s.run("rules", time.Second, n.followRules).flushes()
 	if n.opts.Visit {
 		return nil

@@ -43,6 +43,7 @@ func (n *servers) open() error {
 	n.recoveries = make(chan *recoveryError, 1)
 	n.fillReport()
 	n.report.AddPart(n.supervisors.AddStatus)
+	n.report.AddPart(n.addSetupStatus)
 	n.registerCluster()
 	n.wireNotifier()
 	if err := n.openRouter(); err != nil || n.opts.Visit {
@@ -161,9 +162,9 @@ func (n *servers) registerCluster() {
 	}
 	n.registerDepartures(join)
 	joins := &survivor{node: n, JoinServer: api.NewJoin(join), JoinSecretServer: api.NewJoinSecret(n.log, n.identity, n.server.Refusals())}
-	joins.JoinInfoServer = api.NewJoinInfo(api.JoinInfoConfig{
+	joins.JoinInfoServer = joinInfo{node: n, JoinInfoServer: api.NewJoinInfo(api.JoinInfoConfig{
 		Log: n.log, Ready: n.knowsTrees, CurrentTrees: n.trees.Wanted, Refusals: n.server.Refusals(),
-	})
+	})}
 	pb.RegisterJoinServer(n.server.JoinGRPC(), joins)
 	pb.RegisterJoinSecretServer(n.server.JoinGRPC(), joins)
 	pb.RegisterJoinInfoServer(n.server.JoinGRPC(), joins)
@@ -175,7 +176,9 @@ func (n *servers) localService() pb.LocalServer {
 	if !n.opts.Visit {
 		cfg.Router = n.router
 	}
-	return consoleService{LocalServer: n.supervisors.Serve(api.NewLocal(cfg)), journal: n.journal, settings: n.settings.current}
+	return consoleService{
+		LocalServer: n.supervisors.Serve(api.NewLocal(cfg)), journal: n.journal, settings: n.settings.current, trial: n.trial,
+	}
 }
 
 func (n *servers) localConfig() api.LocalConfig {

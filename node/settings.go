@@ -26,6 +26,8 @@ type settings struct {
 	load  func() (config.Config, []config.Setting, error) // nil: the node's own never change
 	check func(now, next config.Config) error             // refuses a reload; may be nil
 	now   atomic.Pointer[snapshot]
+	// refused says why the last reload has failed. It is nil after a success.
+	refused atomic.Pointer[string]
 
 	mu        sync.Mutex                      // held while a snapshot is made and published
 	followers []func(effective config.Config) // the parts that do not ask by themselves
@@ -84,6 +86,13 @@ func (s *settings) report(reload bool) (out status.Settings, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer func() { out.InForce = config.WithClusterRules(s.now.Load().list, s.now.Load().effective) }()
+	defer func() {
+		if reload && err != nil {
+			s.refused.Store(new(err.Error()))
+		} else if reload {
+			s.refused.Store(nil)
+		}
+	}()
 	out.Waiting, out.Restart = []string{}, []string{}
 	if s.load == nil {
 		return out, nil

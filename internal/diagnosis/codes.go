@@ -2,6 +2,7 @@ package diagnosis
 
 // Codes of findings about this node.
 const (
+	SettingsRefused  Code = "settings-refused"
 	Removed          Code = "removed"
 	RecoveryClaimed  Code = "recovery-claimed"
 	DataDisk         Code = "data-disk"
@@ -72,6 +73,7 @@ const (
 	ApplyWaits        Code = "apply-waits"
 	ApplyFailed       Code = "apply-failed"
 	HealthFailed      Code = "health-failed"
+	HooksMissing      Code = "hooks-missing"
 	IgnoreRulesDiffer Code = "ignore-rules-differ"
 	RolloutRunning    Code = "rollout-running"
 	RolloutPaused     Code = "rollout-paused"

@@ -36,6 +36,7 @@ const RoleRemoved = "removed"
 func Diagnose(s status.Status, now time.Time) []Finding {
 	d := &diagnoser{status: s, now: now, findings: []Finding{}}
 	d.node()
+	d.refusedSettings()
 	for _, t := range s.Trees {
 		d.tree(t)
 	}

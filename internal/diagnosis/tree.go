@@ -40,6 +40,9 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 			Code: TreeBehind, Severity: Warning, Title: "it is " + text.Span(lag(t)) + " behind the cluster", Command: RunDoctor,
 		})
 	}
+	if t.LacksHooksFor != "" {
+		found = append(found, hooksMissing(t))
+	}
 	if len(t.RulesDiffer) > 0 {
 		found = append(found, rulesDiffer(t))
 	}

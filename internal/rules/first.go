@@ -13,3 +13,6 @@ func First(preset string) Set {
 	}
 	return nil
 }
+
+// Gateway is the key under which the nodes record the kind of gateway that reads a tree. It changes no setting.
+const Gateway = "gateway"

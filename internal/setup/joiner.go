@@ -1,6 +1,11 @@
 package setup
 
 import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -8,35 +13,104 @@ import (
 	"github.com/gatesync/gatesync/config"
 )
 
-// Requests returns the values of --gateway that make these trees on a machine like this one. It
-// returns nil unless all trees are as --gateway makes them.
-func Requests(trees []config.Tree) (requests []string) {
-	for _, t := range trees {
-		request := requestOf(t)
-		if request == "" || t.Hooks == (config.Hooks{}) {
-			return nil
-		}
-		if !slices.Contains(requests, request) {
-			requests = append(requests, request)
-		}
-	}
-	return requests
+// IsKind reports whether --gateway knows a kind of gateway.
+func IsKind(kind string) bool {
+	return slices.Contains([]string{"wso2", "nginx", "haproxy", "tomcat"}, kind)
 }
 
-func requestOf(t config.Tree) string {
-	switch t.Name + " " + t.Preset {
-	case "nginx nginx", "haproxy haproxy":
-		return t.Preset + "=" + t.Path
-	case "webapps tomcat":
-		if filepath.Base(t.Path) == t.Name {
-			return "tomcat=" + filepath.Dir(t.Path)
-		}
-	case "server wso2", "tenants wso2":
-		for _, dir := range []string{wso2ServerDir, "repository/tenants"} {
-			if home, ok := strings.CutSuffix(t.Path, "/"+dir); ok {
-				return "wso2=" + home
-			}
-		}
+// HasHooks reports whether a tree has a hook that checks, reloads or watches a gateway.
+func HasHooks(t config.Tree) bool { return cmp.Or(t.Hooks.Check, t.Hooks.Apply, t.Hooks.Health) != "" }
+
+// KindOf returns the kind of gateway for which a tree has hooks, or "".
+func KindOf(t config.Tree) string {
+	if HasHooks(t) && IsKind(t.Preset) {
+		return t.Preset
 	}
 	return ""
+}
+
+// installDirs returns the directories in which a gateway with a tree at path may be installed. "" is the usual place.
+func installDirs(kind, path string) []string {
+	switch kind {
+	case "wso2":
+		for _, dir := range []string{wso2ServerDir, wso2TenantsDir, wso2RegistryDir} {
+			if home, ok := strings.CutSuffix(path, "/"+dir); ok {
+				return []string{home}
+			}
+		}
+		return []string{""}
+	case "tomcat":
+		return []string{filepath.Dir(path), ""}
+	}
+	return []string{path, filepath.Dir(path), ""}
+}
+
+// locate returns the first of dirs in which a gateway with a tree at path is installed, and its plan.
+func (m Machine) locate(ctx context.Context, kind, path string, dirs []string, o Options) (Request, Plan, error) {
+	var first error
+	for _, dir := range dirs {
+		r := Request{Kind: kind, Dir: dir}
+		p, err := m.Find(ctx, r, o)
+		if err == nil && indexOfPath(p.Trees, path) >= 0 {
+			return r, p, nil
+		}
+		first = cmp.Or(first, err, fmt.Errorf("the %s of this machine does not read %s", kind, path))
+	}
+	return Request{}, Plan{}, first
+}
+
+// Equip returns a plan with one tree: t with the settings for the gateway of this machine that reads it.
+// Another member has named the kind and the path, so no program is taken from near that path.
+func (m Machine) Equip(ctx context.Context, kind string, t config.Tree, o Options) (Plan, error) {
+	dirs := slices.DeleteFunc(installDirs(kind, t.Path), func(dir string) bool {
+		return dir != "" && exists(filepath.Join(dir, "sbin"))
+	})
+	if len(dirs) == 0 {
+		dirs = []string{""}
+	}
+	_, p, err := m.locate(ctx, kind, t.Path, dirs, o)
+	if err != nil {
+		return p, err
+	}
+	found := p.Trees[indexOfPath(p.Trees, t.Path)]
+	found.Name, found.Path = t.Name, t.Path
+	p.Trees = []config.Tree{found}
+	return p, nil
+}
+
+// JoinFlags returns the flags that give an equal machine these trees. complete is set if it also gets hooks for all that have some.
+func (m Machine) JoinFlags(ctx context.Context, trees []config.Tree) (flags [][2]string, complete bool) {
+	var gateways [][2]string
+	health, complete := "", true
+	for _, t := range trees {
+		var found config.Tree
+		if kind := KindOf(t); kind != "" {
+			if r, p, err := m.locate(ctx, kind, t.Path, installDirs(kind, t.Path), Options{DryRun: true}); err == nil {
+				found = p.Trees[indexOfPath(p.Trees, t.Path)]
+				if flag := [2]string{"--gateway", strings.TrimSuffix(kind+"="+r.Dir, "=")}; !slices.Contains(gateways, flag) {
+					gateways = append(gateways, flag)
+				}
+				if t.Hooks.Health != found.Hooks.Health && isPortableHealth(t.Hooks.Health) {
+					health = t.Hooks.Health
+				}
+			}
+		}
+		complete = complete && (found.Name != "" || t.Hooks == config.Hooks{})
+		if found.Name != t.Name {
+			flags = append(flags, [2]string{"--tree", t.Name + "=" + t.Path + ",preset=" + cmp.Or(t.Preset, "plain")})
+		}
+	}
+	if health != "" && len(gateways) == 1 {
+		gateways = append(gateways, [2]string{"--health", health})
+	}
+	return append(gateways, flags...), complete
+}
+
+// isPortableHealth reports whether an operator may have chosen a health hook, and it does not name this machine.
+func isPortableHealth(health string) bool {
+	if !config.IsURL(health) {
+		return health != "" && !strings.Contains(health, " probe ")
+	}
+	u, err := url.Parse(health)
+	return err == nil && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
 }

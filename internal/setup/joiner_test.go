@@ -1,29 +1,84 @@
 package setup
 
 import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
 )
 
-func TestRequests(t *testing.T) {
-	hooks := config.Hooks{Check: "true"}
-	nginx := config.Tree{Name: "nginx", Preset: "nginx", Path: "/etc/nginx", Hooks: hooks}
-	for _, c := range []struct {
-		trees []config.Tree
-		want  string
-	}{
-		{[]config.Tree{nginx, {Name: "webapps", Preset: "tomcat", Path: "/opt/tc/webapps", Hooks: hooks}}, "nginx=/etc/nginx tomcat=/opt/tc"},
-		{[]config.Tree{
-			{Name: "server", Preset: "wso2", Path: "/opt/apim/repository/deployment/server", Hooks: hooks},
-			{Name: "tenants", Preset: "wso2", Path: "/opt/apim/repository/tenants", Hooks: hooks},
-		}, "wso2=/opt/apim"},
-		{[]config.Tree{nginx, {Name: "docs", Path: "/srv/docs"}}, ""},
-		{[]config.Tree{{Name: "nginx", Preset: "nginx", Path: "/etc/nginx"}}, ""},
-	} {
-		if got := strings.Join(Requests(c.trees), " "); got != c.want {
-			t.Errorf("%q, want %q", got, c.want)
+// installation makes a directory with files, which are pairs of name and text.
+func installation(t *testing.T, files ...string) string {
+	home := t.TempDir()
+	for f := range slices.Chunk(files, 2) {
+		path := filepath.Join(home, f[0])
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(f[1]), 0o755)); err != nil {
+			t.Fatal(err)
 		}
+	}
+	return home
+}
+
+func TestJoinFlags(t *testing.T) {
+	home := installation(t, wso2ServerDir+"/x", "")
+	tree := func(name, dir, health string) config.Tree {
+		return config.Tree{Name: name, Path: filepath.Join(home, dir), Preset: "wso2", Hooks: config.Hooks{Check: "true", Health: health}}
+	}
+	server := tree("server", wso2ServerDir, "http://192.0.2.1/")
+	for want, trees := range map[string][]config.Tree{
+		"[[--gateway wso2=H]] true":                                             {server, tree("tenants", wso2TenantsDir, "")},
+		"[[--gateway wso2=H] [--tree c=/c,preset=plain]] true":                  {server, {Name: "c", Path: "/c"}},
+		"[[--gateway wso2=H] [--health http://localhost/up]] true":              {tree("server", wso2ServerDir, "http://localhost/up")},
+		"[[--gateway wso2=H] [--tree t=H/repository/tenants,preset=wso2]] true": {tree("t", wso2TenantsDir, "")},
+		"[[--tree server=H/other,preset=wso2]] false":                           {tree("server", "other", "")},
+	} {
+		if got := strings.ReplaceAll(fmt.Sprint(Machine{Proc: home}.JoinFlags(t.Context(), trees)), home, "H"); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestEquipUsesOnlyThisMachinesGateway(t *testing.T) {
+	const marks = "#!/bin/sh\ntouch $0.ran\nexit 1\n"
+	home := installation(t, wso2ServerDir+"/x", "", "site/sbin/nginx", marks, "bin/nginx", marks)
+	m, o := Machine{Proc: home, Environ: []string{"PATH=" + home + "/bin"}}, Options{DryRun: true}
+	p, err := m.Equip(t.Context(), "wso2", config.Tree{Name: "apis", Path: filepath.Join(home, wso2ServerDir)}, o)
+	if err != nil || len(p.Trees) != 1 || p.Trees[0].Name != "apis" || p.Trees[0].Hooks.HealthEvery == 0 {
+		t.Errorf("%+v, %v", p, err)
+	}
+	if _, err := m.Equip(t.Context(), "nginx", config.Tree{Path: home + "/site"}, o); err == nil || exists(home+"/site/sbin/nginx.ran") {
+		t.Errorf("a program in the tree was used: %v", err)
+	}
+}
+
+func TestIntegrators(t *testing.T) {
+	for want, files := range map[string][]string{
+		"8290 registry ":      {"bin/micro-integrator.sh", "", "conf/deployment.toml", "[server]"},
+		"8283 registry ":      {"bin/version.txt", "WSO2 Micro Integrator v4.2.0", "conf/deployment.toml", "[server]\noffset = 3"},
+		"8282 tenants worker": {"bin/integrator.sh", "java -DworkerNode=true", "conf/carbon.xml", "<Offset>2</Offset>"},
+	} {
+		home := installation(t, append(files, wso2ServerDir+"/x", "")...)
+		p, err := Machine{Proc: home}.Find(t.Context(), Request{"wso2", home}, Options{DryRun: true})
+		if err != nil || submatch(`:(\d+)/`, p.Trees[0].Hooks.Health)+" "+p.Trees[1].Name+" "+p.Role != want {
+			t.Errorf("want %s: %+v, %v", want, p, err)
+		}
+	}
+}
+
+func TestLinkedFolders(t *testing.T) {
+	home := installation(t, "tree/d/f", "", "away/f", "", "other/f", "")
+	for link, to := range map[string]string{"d/out": "away", "ignored": "away", "file": "away/f", "in": "tree/d", "next": "other"} {
+		if err := os.Symlink(filepath.Join(home, to), filepath.Join(home, "tree", link)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	trees := []config.Tree{{Path: home + "/tree", Ignore: []string{"ignored"}}, {Path: home + "/other"}}
+	if got := LinkedFolders(trees[0], trees); len(got) != 1 || !strings.Contains(got[0], "d/out") {
+		t.Errorf("%q", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/setting"
 )
 
 // Merge gives the trees of plans the names and options of the typed trees that have the same
@@ -73,4 +74,32 @@ func Missing(p Plan, trees []config.Tree) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// HooksFor returns the keys and values that give the hooks of a plan to those trees of a node that have none.
+func (p Plan) HooksFor(trees []config.Tree) (settings [][2]string) {
+	for _, want := range p.Trees {
+		if at := indexOfPath(trees, want.Path); at >= 0 && !HasHooks(trees[at]) {
+			settings = append(settings, Additions(trees[at], want)...)
+		}
+	}
+	return settings
+}
+
+// Additions returns the keys and values of the hooks, the rollout and the owner that are set in want and not in have.
+func Additions(have, want config.Tree) (settings [][2]string) {
+	prefix := "trees." + have.Name + "."
+	for _, group := range []string{"hooks", "rollout"} {
+		had, wanted := setting.Field(&have, group), setting.Field(&want, group)
+		for i := range wanted.NumField() {
+			if had.Field(i).IsZero() && !wanted.Field(i).IsZero() {
+				key := prefix + group + "." + wanted.Type().Field(i).Tag.Get("yaml")
+				settings = append(settings, [2]string{key, fmt.Sprint(wanted.Field(i))})
+			}
+		}
+	}
+	if have.Owner == "" && want.Owner != "" {
+		settings = append(settings, [2]string{prefix + "owner", want.Owner})
+	}
+	return settings
 }

@@ -22,7 +22,7 @@ func ParseRequest(s string) (Request, error) {
 	kind, dir, hasDir := strings.Cut(config.Typed(s), "=")
 	r := Request{Kind: strings.ToLower(kind)}
 	switch {
-	case !slices.Contains([]string{"wso2", "nginx", "haproxy", "tomcat"}, r.Kind):
+	case !IsKind(r.Kind):
 		return r, fmt.Errorf("--gateway %q: name wso2=DIR, nginx, haproxy or tomcat; for another gateway use --tree", s)
 	case hasDir && dir == "":
 		return r, fmt.Errorf("--gateway %q: the directory is empty: check the variable that should hold it", s)

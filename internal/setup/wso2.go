@@ -23,6 +23,11 @@ const (
 	wso2CheckTimeout = time.Minute
 	// wso2ServerDir is the tree of the super tenant, below the product's directory.
 	wso2ServerDir = "repository/deployment/server"
+	// wso2TenantsDir has the other tenants, and wso2RegistryDir the registry of Micro Integrator.
+	wso2TenantsDir  = "repository/tenants"
+	wso2RegistryDir = "registry"
+	// microIntegratorOffset is the port offset of a Micro Integrator whose settings name none.
+	microIntegratorOffset = "10"
 )
 
 // wso2Facts describe an installed WSO2 product. The text of a missing file is empty.
@@ -32,6 +37,7 @@ type wso2Facts struct {
 	deploymentTOML, carbonXML, axis2XML string
 	args                                []string // of its running processes
 	owner                               string
+	micro                               bool // it is Micro Integrator
 	hasSynapse                          bool
 	endpoints                           []endpoint
 }
@@ -60,16 +66,24 @@ func (m Machine) findWSO2(ctx context.Context, home string, o Options) (Plan, er
 	}
 	read := func(name string) string { return contentOf(filepath.Join(home, name)) }
 	withoutComments := func(name string) string { return regexp.MustCompile(`(?s)<!--.*?-->`).ReplaceAllString(read(name), "") }
+	conf := "repository/conf/"
+	if exists(filepath.Join(home, "conf/carbon.xml")) || exists(filepath.Join(home, "conf/deployment.toml")) {
+		conf = "conf/" // of the integrators
+	}
+	version := read("bin/version.txt") + read("updates/product.txt")
 	f := wso2Facts{
-		home: home, versionTxt: read("bin/version.txt") + read("updates/product.txt"), startScript: read("bin/wso2server.sh"),
-		deploymentTOML: read("repository/conf/deployment.toml"), carbonXML: withoutComments("repository/conf/carbon.xml"),
-		axis2XML: withoutComments("repository/conf/axis2/axis2.xml"), args: running[resolved(home)],
+		home: home, versionTxt: version,
+		startScript: cmp.Or(read("bin/integrator.sh"), read("bin/micro-integrator.sh"), read("bin/wso2server.sh")),
+		micro: strings.Contains(version, "Micro Integrator") || exists(filepath.Join(home, "bin/micro-integrator.sh")) &&
+			!exists(filepath.Join(home, "bin/integrator.sh")),
+		deploymentTOML: read(conf + "deployment.toml"), carbonXML: withoutComments(conf + "carbon.xml"),
+		axis2XML: withoutComments(conf + "axis2/axis2.xml"), args: running[resolved(home)],
 		owner: ownerOf(server), hasSynapse: exists(filepath.Join(server, "synapse-configs")),
 	}
 	f.endpoints = endpoints(ctx, f.urls(), o)
 	p, err := planWSO2(f, o)
 	for _, t := range p.Trees {
-		if exists(t.Path) {
+		if exists(t.Path) && t.Hooks.Check != "" {
 			p.warnOfCheck(fsuser.Try(t.Path, func() error { return ProbeSynapse(t.Path) }))
 		}
 		if _, onNFS := fsuser.OnNFS(t.Path); onNFS {
@@ -115,8 +129,13 @@ func (f wso2Facts) urls() []string {
 	}
 	receiver := submatch(`(?s)<transportReceiver\s+name="http"(.*?)</transportReceiver>`, f.axis2XML)
 	port, _ := strconv.Atoi(cmp.Or(number("transport.passthru_http.listener.parameters", "port"),
+		number("transport.http", `listener\.port`),
 		submatch(`name="port"[^>]*>\s*(\d+)`, receiver), "8280"))
-	offset, _ := strconv.Atoi(cmp.Or(f.property("portOffset"), number("server", "offset"), submatch(`<Offset>\s*(\d+)`, f.carbonXML)))
+	rendered := submatch(`<Offset>\s*(\d+)`, f.carbonXML)
+	if f.micro {
+		rendered = cmp.Or(rendered, microIntegratorOffset)
+	}
+	offset, _ := strconv.Atoi(cmp.Or(f.property("portOffset"), number("server", "offset"), rendered))
 	return []string{localURL(false, "", strconv.Itoa(port+offset), "/services/Version"),
 		localURL(false, "", strconv.Itoa(port+offset), "/")}
 }
@@ -126,14 +145,14 @@ func planWSO2(f wso2Facts, o Options) (Plan, error) {
 	p := Plan{Kind: "wso2", Dir: f.home}
 	p.Version = cmp.Or(submatch(number, f.versionTxt), submatch(`<Version>\s*`+number, f.carbonXML),
 		submatch(`wso2am-`+number, filepath.Base(f.home)))
-	otherProduct := regexp.MustCompile(`Integrator|Service Bus|Identity Server`).MatchString(f.versionTxt)
+	otherProduct := f.micro || regexp.MustCompile(`Integrator|Service Bus|Identity Server`).MatchString(f.versionTxt)
 	major, _ := strconv.Atoi(submatch(`^(\d+)`, p.Version))
 	_, fromDatabase := tomlTable(f.deploymentTOML, "apim.sync_runtime_artifacts.gateway")
 	switch {
 	case major >= 4 && !otherProduct:
 		return Plan{}, fmt.Errorf("API Manager %s gets its APIs from the control plane and not from files, "+
 			"so gatesync cannot replicate them; to share tenants and user stores, use --tree tenants=%s,preset=wso2 and a --tree for userstores",
-			p.Version, filepath.Join(f.home, "repository/tenants"))
+			p.Version, filepath.Join(f.home, wso2TenantsDir))
 	case fromDatabase:
 		p.warn("deployment.toml has [apim.sync_runtime_artifacts.gateway], " +
 			"so APIs come from the database and gatesync does not replicate them")
@@ -141,7 +160,7 @@ func planWSO2(f wso2Facts, o Options) (Plan, error) {
 		p.note("the version is unknown; API Manager deploys APIs from files up to 3.2")
 	}
 	if profile := f.property("profile"); profile != "" && !slices.Contains([]string{"default", "true"}, profile) &&
-		!strings.Contains(profile, "gateway") && !strings.Contains(profile, "$") {
+		!otherProduct && !strings.Contains(profile, "gateway") && !strings.Contains(profile, "$") {
 		p.warn("this node has the profile %s, and only gateways may share synapse-configs: "+
 			"its profile script deletes files there, and the gateways would lose them too", profile)
 	} else if !f.hasSynapse {
@@ -156,7 +175,11 @@ func planWSO2(f wso2Facts, o Options) (Plan, error) {
 	}
 	p.Trees = []config.Tree{
 		{Name: "server", Path: filepath.Join(f.home, wso2ServerDir), Preset: "wso2", Owner: o.owner(f.owner), Hooks: hooks},
-		{Name: "tenants", Path: filepath.Join(f.home, "repository/tenants"), Preset: "wso2", Owner: o.owner(f.owner), Hooks: hooks},
+		{Name: "tenants", Path: filepath.Join(f.home, wso2TenantsDir), Preset: "wso2", Owner: o.owner(f.owner), Hooks: hooks},
+	}
+	if f.micro { // it has no tenants, and a registry has files of any kind
+		registry := &p.Trees[1]
+		registry.Name, registry.Path, registry.Hooks.Check = "registry", filepath.Join(f.home, wso2RegistryDir), ""
 	}
 	p.note("there is no apply hook, because WSO2 deploys changed files itself")
 	return p, nil

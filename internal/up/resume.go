@@ -15,7 +15,7 @@ import (
 	"github.com/gatesync/gatesync/raftstore"
 )
 
-// Resume checks the list and the secret with which an existing node starts. It refuses a clone that is
+// Resume checks the list, the token and the secret with which an existing node starts. It refuses a clone that is
 // meant for another cluster. Otherwise it saves the list, and lets `advertise` follow it.
 func Resume(ctx context.Context, o Options) error {
 	d := datadir.Dir(o.Config.DataDir)
@@ -23,6 +23,9 @@ func Resume(ctx context.Context, o Options) error {
 	former := o.Config.Seeds
 	if datadir.ReadJSON(d.ListPath(), &saved) == nil {
 		former = saved
+	}
+	if err := refuseForeignToken(ctx, o, former); err != nil {
+		return err
 	}
 	if len(o.Members) == 0 || slices.Equal(saved, o.Members) {
 		return nil

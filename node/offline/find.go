@@ -65,6 +65,13 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 	for _, t := range found {
 		cfg.Trees = append(cfg.Trees, config.Tree{Name: t.Name, Path: t.Path})
 	}
+	if o.Equip != nil {
+		kinds := map[string]string{}
+		for _, t := range res.GetTrees() {
+			kinds[t.GetName()] = t.GetGateway()
+		}
+		o.Equip(&cfg, kinds)
+	}
 	if o.CheckFound != nil {
 		if err := o.CheckFound(cfg.Trees); err != nil {
 			return cfg, nil, err

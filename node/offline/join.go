@@ -45,6 +45,8 @@ type JoinOptions struct {
 	FindName bool
 	// Witness means that the new node has no tree, and must not share a machine with another member.
 	Witness bool
+	// Equip may complete the settings after FindTrees. It gets the kind of gateway of each tree, and may be nil.
+	Equip func(cfg *config.Config, kinds map[string]string)
 	// CheckFound may refuse the trees after FindTrees has added some. It may be nil.
 	CheckFound func([]config.Tree) error
 	Version    string
@@ -136,6 +138,11 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 		}
 	} else {
 		cfg, made.Rules = joinerSettings(cfg, res)
+		if mayGoBack(res, j.Node, safeguardsFormat) { // `gatesync doctor` names them
+			for i := range cfg.Trees {
+				cfg.Trees[i].Rollout.AuthorFirst, cfg.Trees[i].Hooks.HealthEvery = false, 0
+			}
+		}
 		cfg.OmitGatewayRole = mayGoBack(res, j.Node, config.GatewayRoleFormat)
 		if cfg.OmitSSHTargets = mayGoBack(res, j.Node, config.SSHTargetsFormat); cfg.OmitSSHTargets {
 			if err := d.WriteSSHTargets(nil); err != nil {
@@ -145,6 +152,9 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 	}
 	return made, completeJoin(d, cfg, res, j, made, o)
 }
+
+// safeguardsFormat is the log format of the first release that knows rollout.author_first and hooks.health_every.
+const safeguardsFormat = 7
 
 // mayGoBack reports whether the cluster may have members of a release from before a format, which
 // refuses newer settings. The joiner can then go back to that release, too. Older members do not

@@ -26,6 +26,8 @@ type Status struct {
 	OtherClusters []Outsider `json:"other_clusters,omitempty"`
 	// ForeignClusters has the ids of other clusters that answer at this node's seeds, by address.
 	ForeignClusters map[string]string `json:"foreign_clusters,omitempty"`
+	// SettingsRefused says why the last reload has left the former settings in force.
+	SettingsRefused string `json:"settings_refused,omitempty"`
 	// RejoinRefusal says why a removed node could not join again with its token or secret.
 	RejoinRefusal string `json:"rejoin_refusal,omitempty"`
 	// Ready reports whether the gateway should get traffic, as /readyz does. Unready has
@@ -248,6 +250,8 @@ type TreeStatus struct {
 	Standby *StandbyStatus `json:"standby,omitempty"`
 	// Operation names what the tree's supervisor is doing, such as move, failover or deploy.
 	Operation string `json:"operation,omitempty"`
+	// LacksHooksFor is the kind of gateway that the cluster has recorded, if the tree has no hooks on this node.
+	LacksHooksFor string `json:"lacks_hooks_for,omitempty"`
 	// SwitchRisk says what harm a move or a failover would do to the running gateway.
 	SwitchRisk string `json:"switch_risk,omitempty"`
 	// HoldSharedWith names the members that make a hold ineffective, because they have the same directory.

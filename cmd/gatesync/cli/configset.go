@@ -50,6 +50,7 @@ func (a *app) configSetCmd() *cobra.Command {
 		Long: `Change one value in gatesync.yaml. The rest of the file, including comments, is
 preserved. An invalid value is refused. Separate list items with commas, and use
 "" to clear a value. The keys are those that ` + "`gatesync config --all`" + ` lists.
+More keys of trees may follow, each with its value. All are changed together.
 
 A running daemon applies the change at once if it can. Otherwise the command tells
 you to restart it. The settings of a tree need no restart. A tree that gets another
@@ -58,19 +59,29 @@ path is filled there as on a new node, and its old directory is left as it is.`,
   gatesync config set limit "10 MB/s"
   gatesync config set history.keep "60 days"
   gatesync config set trees.server.hooks.apply "systemctl reload nginx"`,
-		Args: exactArgs("KEY", "VALUE"),
+		Args: func(cmd *cobra.Command, args []string) error {
+			for len(args) > 3 && strings.HasPrefix(args[2], "trees.") { // other words belong to a value without quotation marks
+				args = args[2:]
+			}
+			return exactArgs("KEY", "VALUE")(cmd, args)
+		},
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		key, value := args[0], args[1]
-		if value != "" && isTreeKey(key, ".path", ".link", ".standby") {
-			if value, err = config.TypedPath(value); err != nil {
-				return err
+		var keys []string
+		var pairs [][2]string
+		for pair := range slices.Chunk(args, 2) {
+			key, value := pair[0], pair[1]
+			if value != "" && isTreeKey(key, ".path", ".link", ".standby") {
+				if value, err = config.TypedPath(value); err != nil {
+					return err
+				}
 			}
+			if isTreeKey(key, ".ignore") {
+				value = a.typedPatternList(key, value)
+			}
+			keys, pairs = append(keys, key), append(pairs, [2]string{key, value})
 		}
-		if isTreeKey(key, ".ignore") {
-			value = a.typedPatternList(key, value)
-		}
-		return a.changeKey(cmd.Context(), key, func() error { return config.Set(a.dataDir, key, value) })
+		return a.changeKeys(cmd.Context(), keys, func() error { return config.SetAll(a.dataDir, pairs) })
 	}
 	return a.jsonFlag(cmd)
 }
@@ -86,7 +97,7 @@ applies the change as after ` + "`gatesync config set`" + `.`,
 		Args:    exactArgs("KEY"),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.changeKey(cmd.Context(), args[0], func() error { return config.Unset(a.dataDir, args[0]) })
+		return a.changeKeys(cmd.Context(), args, func() error { return config.Unset(a.dataDir, args[0]) })
 	}
 	return a.jsonFlag(cmd)
 }
@@ -96,8 +107,8 @@ func isTreeKey(key string, endings ...string) bool {
 	return strings.HasPrefix(key, "trees.") && slices.ContainsFunc(endings, func(end string) bool { return strings.HasSuffix(key, end) })
 }
 
-// changeKey makes an edit of one key, and reports the result.
-func (a *app) changeKey(ctx context.Context, key string, edit func() error) error {
+// changeKeys makes an edit of some keys, and reports the result.
+func (a *app) changeKeys(ctx context.Context, keys []string, edit func() error) error {
 	s, running, err := a.changeSettings(ctx, edit)
 	if err != nil {
 		return err
@@ -105,7 +116,9 @@ func (a *app) changeKey(ctx context.Context, key string, edit func() error) erro
 	if a.json {
 		return a.printJSON(s)
 	}
-	a.printSetResult(key, s, running)
+	for _, key := range keys {
+		a.printSetResult(key, s, running)
+	}
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 )
 
@@ -24,7 +25,8 @@ type gatewayFlags struct {
 	service  bool // systemd runs the daemon; only up has this flag
 
 	requests []setup.Request // set by readGateways
-	plans    []setup.Plan    // set by findGateways
+	plans    []setup.Plan    // set by findGateways or equip
+	added    bool            // addGateways has changed the settings
 }
 
 func (f *gatewayFlags) addGateway(cmd *cobra.Command) {
@@ -32,7 +34,7 @@ func (f *gatewayFlags) addGateway(cmd *cobra.Command) {
 	fl.StringArrayVar(&f.gateways, "gateway", nil,
 		"KIND[=DIR]: find the trees and hooks of an installed wso2, nginx, haproxy or tomcat (repeatable)")
 	fl.StringVar(&f.health, "health", "", "URL or command that replaces the health hook that --gateway finds")
-	fl.BoolVar(&f.dryRun, "dry-run", false, "only print what --gateway finds")
+	fl.BoolVar(&f.dryRun, "dry-run", false, "only print what --gateway finds, and what a join would do to the files")
 }
 
 // readGateways reads --gateway, or its variable.
@@ -51,19 +53,22 @@ func (f *gatewayFlags) readGateways(cmd *cobra.Command, a *app) error {
 		}
 	}
 	f.health = config.Typed(f.health)
-	switch {
-	case f.dryRun && len(f.requests) == 0:
-		return usage(cmd, errors.New("--dry-run shows what --gateway finds: add one, like --gateway nginx"))
-	case f.health != "" && len(f.requests) != 1:
+	if f.health != "" && len(f.requests) != 1 {
 		return usage(cmd, errors.New("--health belongs to exactly one --gateway; otherwise set `hooks.health` in gatesync.yaml"))
 	}
 	return nil
 }
 
-// findGateways makes the plans, and returns their trees together with the typed ones.
-func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed []config.Tree) (trees []config.Tree, err error) {
+// machine returns this machine, and the options for its plans.
+func (f *gatewayFlags) machine(a *app) (setup.Machine, setup.Options) {
 	m := setup.Machine{Environ: a.Environ, Proc: "/proc"}
 	o := setup.Options{Service: f.service, Root: os.Geteuid() == 0, Program: m.Program(f.service), Health: f.health, DryRun: f.dryRun}
+	return m, o
+}
+
+// findGateways makes the plans, and returns their trees together with the typed ones.
+func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed []config.Tree) (trees []config.Tree, err error) {
+	m, o := f.machine(a)
 	for _, r := range f.requests {
 		p, err := m.Find(cmd.Context(), r, o)
 		if err != nil {
@@ -83,16 +88,14 @@ func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed []config.T
 
 // dryRun prints what --gateway finds.
 func (a *app) dryRun(cmd *cobra.Command, f *nodeFlags) error {
+	if len(f.requests) == 0 {
+		return usage(cmd, errors.New("--dry-run shows what --gateway finds, or what the join of a new node does: "+
+			"add a gateway, like --gateway nginx"))
+	}
 	if _, err := f.config(cmd, a); err != nil {
 		return err
 	}
-	if a.json {
-		return a.printJSON(struct {
-			Gateways []jsonGateway `json:"gateways"`
-		}{f.jsonGateways()})
-	}
-	fmt.Fprintln(a.Stdout, "nothing was changed: run the command without --dry-run")
-	return nil
+	return a.printDryRun(&f.gatewayFlags, nil)
 }
 
 // printPlans prints the settings of the gateways. With --json it prints only the warnings.
@@ -117,31 +120,56 @@ func (a *app) printPlans(plans []setup.Plan, role string) {
 	}
 }
 
-// addGateways gives an existing node the gateways of which it has no tree. It returns lines about what
-// the node lacks of the settings of the others.
-func (a *app) addGateways(cmd *cobra.Command, f *gatewayFlags, typed []config.Tree) (lines []string) {
+// addGateways gives an existing node the gateways of which it has no tree, and gives hooks to trees without any.
+// It returns lines about what the node still lacks. A daemon in the foreground must start even so, and
+// only --service fails if the node is left without a gateway that was asked for.
+func (a *app) addGateways(cmd *cobra.Command, f *gatewayFlags, typed []config.Tree) (lines []string, err error) {
 	cfg, err := a.load(nil)
 	if err != nil || len(f.requests) == 0 {
-		return nil // the start of the daemon reports bad settings
+		return nil, nil // the start of the daemon reports bad settings
 	}
 	if _, err := f.findGateways(cmd, a, typed); err != nil {
-		return []string{err.Error()}
+		if (f.service || a.daemonAnswers(cmd.Context())) && !slices.ContainsFunc(cfg.Trees, setup.HasHooks) {
+			return nil, err
+		}
+		return []string{err.Error()}, nil
 	}
 	for _, p := range f.plans {
-		if p.IsNew(cfg.Trees) {
-			if err := config.AddTrees(a.dataDir, p.Trees); err != nil {
-				lines = append(lines, fmt.Sprintf("--gateway %s cannot be added: %v", p.Kind, err))
-			} else {
-				a.printPlans([]setup.Plan{p}, cfg.GatewayRole)
-				cfg.Trees = append(cfg.Trees, p.Trees...)
+		added, err := a.addGateway(p, &cfg)
+		if err != nil {
+			if err = fmt.Errorf("--gateway %s cannot be added: %w", p.Kind, err); f.service {
+				return nil, err
 			}
+			lines = append(lines, err.Error())
 		}
-		lines = append(lines, setup.Missing(p, cfg.Trees)...)
+		f.added = f.added || added
+		lines = append(lines, setup.Missing(p, datadir.WithClusterRules(cfg).Trees)...)
 	}
 	if f.health != "" && !slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks.Health == f.health }) {
 		lines = append(lines, fmt.Sprintf("--health is %q, and no tree has that as `hooks.health`", f.health))
 	}
-	return lines
+	return lines, nil
+}
+
+// addGateway adds the trees or the hooks of a plan to the settings file and to cfg, and reports whether it has.
+func (a *app) addGateway(p setup.Plan, cfg *config.Config) (added bool, err error) {
+	switch hooks := p.HooksFor(cfg.Trees); {
+	case p.IsNew(cfg.Trees):
+		err = config.AddTrees(a.dataDir, p.Trees)
+	case len(hooks) > 0:
+		err = config.SetAll(a.dataDir, hooks)
+	default:
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if *cfg, err = a.load(nil); err != nil {
+		return true, err
+	}
+	a.printPlans([]setup.Plan{p}, cfg.GatewayRole)
+	a.warnOfLinks(cfg.Trees)
+	return true, nil
 }
 
 // ownCreated gives the directories that were created for gateways to the owner of their trees.
@@ -194,12 +222,15 @@ type jsonGatewayTree struct {
 	Ignore []string `json:"ignore,omitempty"`
 	Owner  string   `json:"owner,omitempty"`
 	Hooks  struct {
-		Check       string  `json:"check,omitempty"`
-		Apply       string  `json:"apply,omitempty"`
-		Health      string  `json:"health,omitempty"`
-		PIDFile     string  `json:"pid_file,omitempty"`
-		HealthAfter float64 `json:"health_after_seconds,omitempty"`
+		Check        string  `json:"check,omitempty"`
+		Apply        string  `json:"apply,omitempty"`
+		Health       string  `json:"health,omitempty"`
+		PIDFile      string  `json:"pid_file,omitempty"`
+		HealthAfter  float64 `json:"health_after_seconds,omitempty"`
+		HealthWithin float64 `json:"health_within_seconds,omitempty"`
+		HealthEvery  float64 `json:"health_every_seconds,omitempty"`
 	} `json:"hooks"`
+	AuthorFirst bool `json:"author_first,omitempty"`
 }
 
 func (f *gatewayFlags) jsonGateways() (gateways []jsonGateway) {
@@ -209,6 +240,8 @@ func (f *gatewayFlags) jsonGateways() (gateways []jsonGateway) {
 			j := jsonGatewayTree{Name: t.Name, Path: t.Path, Preset: t.Preset, Ignore: t.Ignore, Owner: t.Owner}
 			j.Hooks.Check, j.Hooks.Apply, j.Hooks.Health = t.Hooks.Check, t.Hooks.Apply, t.Hooks.Health
 			j.Hooks.PIDFile, j.Hooks.HealthAfter = t.Hooks.PIDFile, t.Hooks.HealthAfter.Std().Seconds()
+			j.Hooks.HealthWithin, j.Hooks.HealthEvery = t.Hooks.HealthWithin.Std().Seconds(), t.Hooks.HealthEvery.Std().Seconds()
+			j.AuthorFirst = t.Rollout.AuthorFirst
 			g.Trees = append(g.Trees, j)
 		}
 		gateways = append(gateways, g)

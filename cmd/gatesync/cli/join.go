@@ -49,7 +49,8 @@ Get the token from ` + "`gatesync token`" + ` on a member, or give the cluster's
 
 With --gateway, this node finds its trees and hooks in its own installation. Without
 --gateway and --tree, it gets the cluster's trees and ignore rules, at the same paths
-as on that member, and no hooks.
+as on that member, and looks for the cluster's kind of gateway there. --dry-run lists
+the files that would be replaced, added and held, and the token stays valid.
 
 Files that exist only on this node are held: they are neither deleted nor
 replicated until you run ` + "`gatesync approve`" + ` or ` + "`gatesync restore`" + `. With --adopt
@@ -88,7 +89,11 @@ member's place. A member that answers is never replaced.`,
 			return err
 		}
 		if f.dryRun {
-			return a.dryRun(cmd, &f.nodeFlags)
+			via, err := config.MemberAddress(args[0])
+			if err != nil {
+				return usage(cmd, err)
+			}
+			return a.dryJoin(cmd, &f, []string{via}, "")
 		}
 		made, err := a.join(cmd, &f, args[0])
 		if err == nil {
@@ -133,6 +138,7 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 		return made, usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
 	}
 	o.Witness, o.FindTrees, o.FindName = f.witness, !f.witness && len(cfg.Trees) == 0, !f.named
+	o.Equip = f.equip(cmd.Context(), a)
 	o.CheckFound = func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) }
 	return offline.Join(cmd.Context(), cfg, o)
 }

@@ -109,6 +109,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		}
 	}
 	a.printPlans(f.plans, cfg.GatewayRole)
+	a.warnOfLinks(cfg.Trees)
 	if err := a.checkTreeAccess(cmd.Context(), f, cfg.Trees); err != nil {
 		return cfg, err
 	}

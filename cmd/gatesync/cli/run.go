@@ -50,6 +50,9 @@ changed at once, give each node the new address of one member, with --seed or un
 	cmd.Flags().String("log-level", "", "debug, info, warn, error")
 	cmd.Flags().String("log-format", "", "text, json")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := a.refuseForeground(); err != nil {
+			return err
+		}
 		flags := map[string]string{}
 		for flag, key := range keys {
 			if f := cmd.Flags().Lookup(flag); f.Changed {

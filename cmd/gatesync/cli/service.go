@@ -40,7 +40,7 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	}
 	if a.serviceIsCurrent(ctx, layout) {
 		fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
-		return nil
+		return a.tryDaemon(ctx)
 	}
 	if err := systemd.Install(ctx, layout); err != nil {
 		return err
@@ -58,6 +58,9 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	defer cancel()
 	if a.offerSecret(offer, secret); offer.Err() != nil {
 		fmt.Fprintln(a.Stderr, "the cluster has not confirmed this node's secret: `gatesync secret` shows whether it has one")
+	}
+	if err := a.tryDaemon(ctx); err != nil {
+		return err
 	}
 	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())
@@ -147,6 +150,9 @@ func (a *app) checkService(cmd *cobra.Command, f *upFlags) error {
 		return errors.New("--service sets up the systemd service, which only root may do: try it with sudo")
 	}
 	if err := systemd.CheckVersion(cmd.Context()); err != nil {
+		return err
+	}
+	if err := a.refuseOtherDaemon(cmd.Context()); err != nil {
 		return err
 	}
 	_, err := systemd.User(cmd.Context())

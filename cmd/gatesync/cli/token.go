@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -51,7 +51,7 @@ standard error. --json prints both.`,
 				fmt.Fprintln(a.Stdout, res.GetToken())
 			}
 			s, err := client.Status(cmd.Context(), c)
-			line := joinLine(s, res.GetToken())
+			line, note := a.withGateways(cmd.Context(), joinLine(s, res.GetToken()))
 			if a.json {
 				facts := map[string]any{"token": res.GetToken(), "expires": time.Unix(0, res.GetExpiresNs()).UTC(), "uses": uses}
 				if err == nil { // otherwise the token is good all the same
@@ -67,7 +67,6 @@ standard error. --json prints both.`,
 				line = strings.Replace(line, "gatesync join", "sudo gatesync up --service", 1)
 				then = "It runs there as a service, with its directories at the same paths as here."
 			}
-			line, note := a.withGateways(cmd.Context(), line)
 			then += note
 			fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
 				text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
@@ -78,19 +77,26 @@ standard error. --json prints both.`,
 	return a.jsonFlag(cmd)
 }
 
-// withGateways replaces the --tree flags of a join command with --gateway if that has made this node's
-// trees. Otherwise note says if the new node will lack hooks. Settings that cannot be read change nothing.
+// withGateways gives a join command --gateway in place of --tree, for the trees that this flag finds here, and the files
+// of an own PKI. note says if the new node will lack hooks. Settings that cannot be read change nothing.
 func (a *app) withGateways(ctx context.Context, line string) (changed, note string) {
 	cfg, err := a.configInForce(ctx)
 	if err != nil {
 		return line, ""
 	}
-	if requests := setup.Requests(cfg.Trees); requests != nil {
+	flags, complete := setup.Machine{Environ: a.Environ, Proc: "/proc"}.JoinFlags(ctx, datadir.WithClusterRules(cfg).Trees)
+	if len(flags) > 0 && flags[0][0] == "--gateway" {
 		line, _, _ = strings.Cut(line, " \\\n")
-		for _, request := range requests {
-			line += " --gateway " + text.Quote(request)
-		}
-	} else if slices.ContainsFunc(cfg.Trees, func(t config.Tree) bool { return t.Hooks != config.Hooks{} }) {
+	} else {
+		flags = nil
+	}
+	if cfg.TLS.Own() {
+		flags = append(flags, [][2]string{{"--tls-ca", cfg.TLS.CA}, {"--tls-cert", cfg.TLS.Cert}, {"--tls-key", cfg.TLS.Key}}...)
+	}
+	for _, flag := range flags {
+		line += " " + flag[0] + " " + text.Quote(flag[1])
+	}
+	if !complete {
 		note = "\nIt does not get this node's hooks. For a known gateway, use --gateway in place of --tree."
 	}
 	return line, note

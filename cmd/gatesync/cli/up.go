@@ -34,13 +34,17 @@ answers /healthz meanwhile. Once the node exists, the settings count: the comman
 names the setup flags that differ from them, and uses HOST:PORT only to find members.
 So you can always start the node with the same command. If both the list and the
 secret are new to its cluster, the node is taken for a clone and does not start.
+A token of another cluster is refused.
 
 With --gateway it sets up an installed WSO2 API Manager, nginx, HAProxy or Tomcat. It
 finds the trees, their preset and owner, and the hooks, prints them, and writes them
-to gatesync.yaml. Give it on every node. --dry-run only prints.
+to gatesync.yaml. A node without hooks gets them. A joiner without --gateway and --tree
+looks for the cluster's kind of gateway. --dry-run only prints; for a joiner it also
+lists the files that would be replaced, added and held, and the token stays valid.
 
 With --service the daemon runs as a systemd service, and the command returns when the
-daemon responds. The service is given access to the tree directories.
+daemon has passed a trial write and the check in each tree. The service is given
+access to the tree directories.
 
 In containers you can use variables instead: GATESYNC_TREE and GATESYNC_GATEWAY
 (separated by spaces), GATESYNC_JOIN for HOST:PORT, GATESYNC_SECRET,
@@ -84,12 +88,14 @@ the file. The others wait for that file, and all keep its token valid.`,
 			return err
 		}
 		if f.dryRun {
-			return a.dryRun(cmd, &f.nodeFlags)
+			return a.dryJoin(cmd, &f.joinFlags, f.members, f.tokenFile)
 		}
 		if f.service {
 			if err := a.checkService(cmd, &f); err != nil {
 				return err
 			}
+		} else if err := a.refuseForeground(); err != nil {
+			return err
 		}
 		var badSecret error
 		f.secret, badSecret = a.joinSecret(f.secretFile)
@@ -102,7 +108,9 @@ the file. The others wait for that file, and all keep its token valid.`,
 			if err := a.resume(cmd.Context(), &f); err != nil {
 				return err
 			}
-			a.printDifferences(cmd, &f)
+			if err := a.printDifferences(cmd, &f); err != nil {
+				return err
+			}
 			if badSecret != nil {
 				a.warnOfSecret(badSecret)
 			}
@@ -122,6 +130,13 @@ the file. The others wait for that file, and all keep its token valid.`,
 		a.warnOfStandby()
 		if f.service {
 			return a.startService(cmd, f.secret)
+		}
+		if f.added && a.daemonAnswers(cmd.Context()) {
+			if _, err := a.settings(cmd.Context(), true); err != nil {
+				return err
+			}
+			fmt.Fprintln(a.Stdout, "the running daemon has the new settings")
+			return a.tryDaemon(cmd.Context())
 		}
 		defer a.tendCredentials(cmd.Context(), &f)()
 		return a.serve(cmd, a.seedFlags(&f), f.credential)
@@ -172,13 +187,16 @@ func (f *upFlags) credential() (node.Credential, error) {
 	return c, nil
 }
 
-// resume compares the list and the secret with those of the existing node.
+// resume compares the list, the token and the secret with those of the existing node.
 func (a *app) resume(ctx context.Context, f *upFlags) error {
 	cfg, err := a.load(nil)
 	if err != nil {
 		return nil // the start of the daemon reports bad settings
 	}
-	return up.Resume(ctx, up.Options{Config: cfg, Members: f.members, Join: offline.JoinOptions{Secret: f.secret}, Progress: a.Stderr})
+	return up.Resume(ctx, up.Options{
+		Config: cfg, Members: f.members, TokenFile: f.tokenFile, Progress: a.Stderr,
+		Join: offline.JoinOptions{Token: f.token, Secret: f.secret},
+	})
 }
 
 // makeNode creates the node of an empty data directory.
@@ -196,9 +214,6 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 	case res.Founded:
 		a.printCreated(res.Made)
 		fmt.Fprintf(a.Stdout, "for the next node: gatesync token%s\n", a.dataDirFlag())
-		if len(f.plans) > 0 {
-			fmt.Fprintln(a.Stdout, "give that node --gateway too, because hooks are never taken from another node")
-		}
 	default:
 		a.printJoined(res.Made)
 	}
@@ -223,12 +238,13 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 		return res, err
 	}
 	o.Join.Witness, o.Join.FindTrees, o.Join.FindName = f.witness, !f.witness && len(o.Config.Trees) == 0, !f.named
+	o.Join.Equip = f.equip(cmd.Context(), a)
 	o.Join.CheckFound = func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) }
 	return up.Make(cmd.Context(), o)
 }
 
 // printDifferences names the flags that an existing node does not follow. It follows only a new --gateway.
-func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
+func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) error {
 	flags := map[string]string{}
 	cmd.Flags().Visit(func(flag *pflag.Flag) { flags[flag.Name] = flag.Value.String() })
 	if share, err := filepath.Abs(f.share); err == nil && f.share != "" {
@@ -250,12 +266,17 @@ func (a *app) printDifferences(cmd *cobra.Command, f *upFlags) {
 	if f.service && a.seedFlags(f) != nil { // the service reads only the settings
 		lines = append(lines, "the list "+strings.Join(f.members, ",")+" has addresses that `seeds` lacks")
 	}
-	lines = append(lines, a.addGateways(cmd, &f.gatewayFlags, trees)...)
+	lacks, err := a.addGateways(cmd, &f.gatewayFlags, trees)
+	if err != nil {
+		return err
+	}
+	lines = append(lines, lacks...)
 	differences, _ := up.Differences(a.dataDir, a.Environ, flags, trees) // the start of the daemon reports bad settings
 	if lines = append(lines, differences...); len(lines) > 0 {
 		fmt.Fprintf(a.Stderr, "this node exists already, so these flags are ignored; to change the node, edit %s:\n  %s\n",
 			config.Path(a.dataDir), strings.Join(lines, "\n  "))
 	}
+	return nil
 }
 
 // seedFlags returns the settings for this run that add the addresses of the list to the seeds.

@@ -25,7 +25,9 @@ type DescribeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TokenId       string                 `protobuf:"bytes,1,opt,name=token_id,json=tokenId,proto3" json:"token_id,omitempty"`
 	Secret        []byte                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
-	CsrDer        []byte                 `protobuf:"bytes,3,opt,name=csr_der,json=csrDer,proto3" json:"csr_der,omitempty"` // of a node that may have used the token already; empty with an own PKI
+	CsrDer        []byte                 `protobuf:"bytes,3,opt,name=csr_der,json=csrDer,proto3" json:"csr_der,omitempty"`            // of a node that may have used the token already; empty with an own PKI
+	ListTree      string                 `protobuf:"bytes,820,opt,name=list_tree,json=listTree,proto3" json:"list_tree,omitempty"`    // also list the files of this tree
+	ListAfter     []byte                 `protobuf:"bytes,821,opt,name=list_after,json=listAfter,proto3" json:"list_after,omitempty"` // the last path of the previous answer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -81,11 +83,26 @@ func (x *DescribeRequest) GetCsrDer() []byte {
 	return nil
 }
 
+func (x *DescribeRequest) GetListTree() string {
+	if x != nil {
+		return x.ListTree
+	}
+	return ""
+}
+
+func (x *DescribeRequest) GetListAfter() []byte {
+	if x != nil {
+		return x.ListAfter
+	}
+	return nil
+}
+
 type DescribeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Trees         []*DescribedTree       `protobuf:"bytes,1,rep,name=trees,proto3" json:"trees,omitempty"`                                      // all trees of the cluster
 	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`                                      // of the other members
 	RaftAddresses []string               `protobuf:"bytes,3,rep,name=raft_addresses,json=raftAddresses,proto3" json:"raft_addresses,omitempty"` // host:port of the other members that take part in Raft
+	Listing       *TreeListing           `protobuf:"bytes,820,opt,name=listing,proto3" json:"listing,omitempty"`                                // with list_tree; missing from older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -141,10 +158,18 @@ func (x *DescribeResponse) GetRaftAddresses() []string {
 	return nil
 }
 
+func (x *DescribeResponse) GetListing() *TreeListing {
+	if x != nil {
+		return x.Listing
+	}
+	return nil
+}
+
 type DescribedTree struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"` // on the member that answers; empty if it does not have the tree
+	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`         // on the member that answers; empty if it does not have the tree
+	Gateway       string                 `protobuf:"bytes,820,opt,name=gateway,proto3" json:"gateway,omitempty"` // the kind of gateway that reads the tree, such as nginx; never a command
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -193,22 +218,163 @@ func (x *DescribedTree) GetPath() string {
 	return ""
 }
 
+func (x *DescribedTree) GetGateway() string {
+	if x != nil {
+		return x.Gateway
+	}
+	return ""
+}
+
+// TreeListing has the rules of a tree and a part of its files and links, without their content.
+type TreeListing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Files         []*TreeListing_File    `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	Preset        string                 `protobuf:"bytes,3,opt,name=preset,proto3" json:"preset,omitempty"`
+	Ignore        []string               `protobuf:"bytes,4,rep,name=ignore,proto3" json:"ignore,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TreeListing) Reset() {
+	*x = TreeListing{}
+	mi := &file_gatesync_v1_joininfo_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TreeListing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TreeListing) ProtoMessage() {}
+
+func (x *TreeListing) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_joininfo_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TreeListing.ProtoReflect.Descriptor instead.
+func (*TreeListing) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_joininfo_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *TreeListing) GetFiles() []*TreeListing_File {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *TreeListing) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *TreeListing) GetPreset() string {
+	if x != nil {
+		return x.Preset
+	}
+	return ""
+}
+
+func (x *TreeListing) GetIgnore() []string {
+	if x != nil {
+		return x.Ignore
+	}
+	return nil
+}
+
+type TreeListing_File struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Entry         *Entry                 `protobuf:"bytes,2,opt,name=entry,proto3" json:"entry,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TreeListing_File) Reset() {
+	*x = TreeListing_File{}
+	mi := &file_gatesync_v1_joininfo_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TreeListing_File) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TreeListing_File) ProtoMessage() {}
+
+func (x *TreeListing_File) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_joininfo_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TreeListing_File.ProtoReflect.Descriptor instead.
+func (*TreeListing_File) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_joininfo_proto_rawDescGZIP(), []int{3, 0}
+}
+
+func (x *TreeListing_File) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *TreeListing_File) GetEntry() *Entry {
+	if x != nil {
+		return x.Entry
+	}
+	return nil
+}
+
 var File_gatesync_v1_joininfo_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_joininfo_proto_rawDesc = "" +
 	"\n" +
-	"\x1agatesync/v1/joininfo.proto\x12\vgatesync.v1\"]\n" +
+	"\x1agatesync/v1/joininfo.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\x9b\x01\n" +
 	"\x0fDescribeRequest\x12\x19\n" +
 	"\btoken_id\x18\x01 \x01(\tR\atokenId\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x17\n" +
-	"\acsr_der\x18\x03 \x01(\fR\x06csrDer\"\x81\x01\n" +
+	"\acsr_der\x18\x03 \x01(\fR\x06csrDer\x12\x1c\n" +
+	"\tlist_tree\x18\xb4\x06 \x01(\tR\blistTree\x12\x1e\n" +
+	"\n" +
+	"list_after\x18\xb5\x06 \x01(\fR\tlistAfter\"\xb6\x01\n" +
 	"\x10DescribeResponse\x120\n" +
 	"\x05trees\x18\x01 \x03(\v2\x1a.gatesync.v1.DescribedTreeR\x05trees\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12%\n" +
-	"\x0eraft_addresses\x18\x03 \x03(\tR\rraftAddresses\"7\n" +
+	"\x0eraft_addresses\x18\x03 \x03(\tR\rraftAddresses\x123\n" +
+	"\alisting\x18\xb4\x06 \x01(\v2\x18.gatesync.v1.TreeListingR\alisting\"R\n" +
 	"\rDescribedTree\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04path\x18\x02 \x01(\tR\x04path2S\n" +
+	"\x04path\x18\x02 \x01(\tR\x04path\x12\x19\n" +
+	"\agateway\x18\xb4\x06 \x01(\tR\agateway\"\xcc\x01\n" +
+	"\vTreeListing\x123\n" +
+	"\x05files\x18\x01 \x03(\v2\x1d.gatesync.v1.TreeListing.FileR\x05files\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x16\n" +
+	"\x06preset\x18\x03 \x01(\tR\x06preset\x12\x16\n" +
+	"\x06ignore\x18\x04 \x03(\tR\x06ignore\x1aD\n" +
+	"\x04File\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\fR\x04path\x12(\n" +
+	"\x05entry\x18\x02 \x01(\v2\x12.gatesync.v1.EntryR\x05entry2S\n" +
 	"\bJoinInfo\x12G\n" +
 	"\bDescribe\x12\x1c.gatesync.v1.DescribeRequest\x1a\x1d.gatesync.v1.DescribeResponseB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
@@ -224,21 +390,27 @@ func file_gatesync_v1_joininfo_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_joininfo_proto_rawDescData
 }
 
-var file_gatesync_v1_joininfo_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_gatesync_v1_joininfo_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_gatesync_v1_joininfo_proto_goTypes = []any{
 	(*DescribeRequest)(nil),  // 0: gatesync.v1.DescribeRequest
 	(*DescribeResponse)(nil), // 1: gatesync.v1.DescribeResponse
 	(*DescribedTree)(nil),    // 2: gatesync.v1.DescribedTree
+	(*TreeListing)(nil),      // 3: gatesync.v1.TreeListing
+	(*TreeListing_File)(nil), // 4: gatesync.v1.TreeListing.File
+	(*Entry)(nil),            // 5: gatesync.v1.Entry
 }
 var file_gatesync_v1_joininfo_proto_depIdxs = []int32{
 	2, // 0: gatesync.v1.DescribeResponse.trees:type_name -> gatesync.v1.DescribedTree
-	0, // 1: gatesync.v1.JoinInfo.Describe:input_type -> gatesync.v1.DescribeRequest
-	1, // 2: gatesync.v1.JoinInfo.Describe:output_type -> gatesync.v1.DescribeResponse
-	2, // [2:3] is the sub-list for method output_type
-	1, // [1:2] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	3, // 1: gatesync.v1.DescribeResponse.listing:type_name -> gatesync.v1.TreeListing
+	4, // 2: gatesync.v1.TreeListing.files:type_name -> gatesync.v1.TreeListing.File
+	5, // 3: gatesync.v1.TreeListing.File.entry:type_name -> gatesync.v1.Entry
+	0, // 4: gatesync.v1.JoinInfo.Describe:input_type -> gatesync.v1.DescribeRequest
+	1, // 5: gatesync.v1.JoinInfo.Describe:output_type -> gatesync.v1.DescribeResponse
+	5, // [5:6] is the sub-list for method output_type
+	4, // [4:5] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_joininfo_proto_init() }
@@ -246,13 +418,14 @@ func file_gatesync_v1_joininfo_proto_init() {
 	if File_gatesync_v1_joininfo_proto != nil {
 		return
 	}
+	file_gatesync_v1_value_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_joininfo_proto_rawDesc), len(file_gatesync_v1_joininfo_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -316,6 +316,7 @@ func (*AnswerResponse) Descriptor() ([]byte, []int) {
 
 type DoctorRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Trial         bool                   `protobuf:"varint,820,opt,name=trial,proto3" json:"trial,omitempty"` // only try a write and the check in each tree; older versions ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -350,9 +351,18 @@ func (*DoctorRequest) Descriptor() ([]byte, []int) {
 	return file_gatesync_v1_remote_proto_rawDescGZIP(), []int{5}
 }
 
+func (x *DoctorRequest) GetTrial() bool {
+	if x != nil {
+		return x.Trial
+	}
+	return false
+}
+
 type DoctorResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`
+	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`         // of `doctor --json`, which package internal/checkup defines
+	Failed        []string               `protobuf:"bytes,820,rep,name=failed,proto3" json:"failed,omitempty"`   // with trial: what does not work
+	Untried       []string               `protobuf:"bytes,821,rep,name=untried,proto3" json:"untried,omitempty"` // with trial: what could not be tried yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -390,6 +400,20 @@ func (*DoctorResponse) Descriptor() ([]byte, []int) {
 func (x *DoctorResponse) GetJson() []byte {
 	if x != nil {
 		return x.Json
+	}
+	return nil
+}
+
+func (x *DoctorResponse) GetFailed() []string {
+	if x != nil {
+		return x.Failed
+	}
+	return nil
+}
+
+func (x *DoctorResponse) GetUntried() []string {
+	if x != nil {
+		return x.Untried
 	}
 	return nil
 }
@@ -506,10 +530,13 @@ const file_gatesync_v1_remote_proto_rawDesc = "" +
 	"\x06ticket\x18\x01 \x01(\x04R\x06ticket\x12.\n" +
 	"\x05reply\x18\x02 \x01(\v2\x18.gatesync.v1.RemoteReplyR\x05reply\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\fR\x05error\"\x10\n" +
-	"\x0eAnswerResponse\"\x0f\n" +
-	"\rDoctorRequest\"$\n" +
+	"\x0eAnswerResponse\"&\n" +
+	"\rDoctorRequest\x12\x15\n" +
+	"\x05trial\x18\xb4\x06 \x01(\bR\x05trial\"X\n" +
 	"\x0eDoctorResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"&\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\x12\x17\n" +
+	"\x06failed\x18\xb4\x06 \x03(\tR\x06failed\x12\x19\n" +
+	"\auntried\x18\xb5\x06 \x03(\tR\auntried\"&\n" +
 	"\x0eActionsRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\rR\x05limit\"%\n" +
 	"\x0fActionsResponse\x12\x12\n" +

@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/up"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/offline"
+)
+
+// equip returns the function that gives a joiner without --gateway and --tree the hooks of its own gateways.
+func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, map[string]string) {
+	return func(cfg *config.Config, kinds map[string]string) {
+		m, o := f.machine(a)
+		f.plans = nil // of an earlier attempt
+		for i, t := range cfg.Trees {
+			kind := kinds[t.Name]
+			if !setup.IsKind(kind) {
+				continue
+			}
+			p, err := m.Equip(ctx, kind, t, o)
+			if err != nil {
+				fmt.Fprintf(a.Stderr, "warning: tree %s gets no hooks until you run `gatesync up --gateway %s`: %s\n",
+					text.Printable(t.Name), kind, text.Printable(err.Error()))
+				continue
+			}
+			cfg.Trees[i], cfg.GatewayRole, f.plans = p.Trees[0], cmp.Or(cfg.GatewayRole, p.Role), append(f.plans, p)
+		}
+		a.printPlans(f.plans, cfg.GatewayRole)
+		a.warnOfLinks(cfg.Trees)
+	}
+}
+
+// warnOfLinks names the folders that look like a part of a tree and are not replicated.
+func (a *app) warnOfLinks(trees []config.Tree) {
+	for _, t := range trees {
+		for _, what := range setup.LinkedFolders(t, trees) {
+			fmt.Fprintf(a.Stderr, "warning: tree %s: %s: %s\n", t.Name, what, setup.LinkRemedy)
+		}
+	}
+}
+
+// dryJoin prints what --gateway finds, and what a join would do to the files.
+func (a *app) dryJoin(cmd *cobra.Command, f *joinFlags, members []string, tokenFile string) (err error) {
+	if _, err := datadir.Dir(a.dataDir).ReadNode(); len(members) == 0 || err == nil && !f.again {
+		return a.dryRun(cmd, &f.nodeFlags)
+	}
+	o := up.Options{Members: members, TokenFile: tokenFile}
+	o.Join = offline.JoinOptions{
+		Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")), Adopt: f.adopt, Again: f.again, Equip: f.equip(cmd.Context(), a),
+	}
+	if o.Config, err = a.joinConfig(cmd, f, o.Join); err != nil {
+		return err
+	}
+	o.Join.FindTrees = !f.witness && !f.again && len(o.Config.Trees) == 0
+	if o.Join.Secret, err = a.joinSecret(f.secretFile); err != nil {
+		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
+	}
+	previews, err := up.PreviewJoin(cmd.Context(), o, rulesOnDisk)
+	switch {
+	case errors.Is(err, up.ErrNoListing) && len(f.requests) > 0: // the plan needs no cluster
+		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
+	case errors.Is(err, up.ErrNoToken):
+		return usage(cmd, err)
+	case err != nil:
+		return err
+	}
+	return a.printDryRun(&f.gatewayFlags, previews)
+}
+
+func (a *app) printDryRun(f *gatewayFlags, previews []up.Preview) error {
+	if a.json {
+		return a.printJSON(struct {
+			Gateways []jsonGateway `json:"gateways"`
+			Files    []up.Preview  `json:"files,omitempty"`
+		}{list(f.jsonGateways()), previews})
+	}
+	for _, p := range previews {
+		fmt.Fprintf(a.Stdout, "tree %s in %s: %s would be replaced and saved, %d added, %d held\n",
+			p.Tree, text.Path(p.Path), text.Plural(len(p.Replaced), "file"), len(p.Added), len(p.Held))
+		show := func(fate string, paths []manifest.Path) {
+			for _, path := range paths {
+				fmt.Fprintf(a.Stdout, "  %-10s %s\n", fate, text.Path(string(path)))
+			}
+		}
+		show("replaced", p.Replaced)
+		show("added", p.Added)
+		show("held", p.Held)
+		show("replicated", p.Replicated)
+	}
+	fmt.Fprintln(a.Stdout, "nothing was changed: run the command without --dry-run")
+	return nil
+}

@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/systemd"
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/datadir"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// tryDaemon has the running daemon try a write and the check in each tree.
+func (a *app) tryDaemon(ctx context.Context) error {
+	return a.withLocal(ctx, func(c pb.LocalClient) error {
+		res, err := c.Doctor(ctx, &pb.DoctorRequest{Trial: true})
+		if grpcstatus.Code(err) == codes.Unimplemented || len(res.GetJson()) > 0 {
+			fmt.Fprintln(a.Stderr, "warning: the daemon has an older version, so its trees were not tried")
+			return nil
+		}
+		for _, line := range res.GetUntried() {
+			fmt.Fprintf(a.Stderr, "warning: %s; see `gatesync status`\n", text.Printable(line))
+		}
+		if failed := res.GetFailed(); len(failed) > 0 {
+			return fmt.Errorf("the daemon runs, but its trial has failed; correct this, and run the command again:\n  %s",
+				text.Lines(strings.Join(failed, "\n  ")))
+		}
+		return err
+	})
+}
+
+// refuseForeground keeps root from running the service's node, because the service could not use the files that root leaves.
+func (a *app) refuseForeground() error {
+	var node syscall.Stat_t
+	if os.Geteuid() != 0 || a.daemon.notifier != nil || !config.HasService(a.dataDir) ||
+		syscall.Stat(datadir.Dir(a.dataDir).NodePath(), &node) != nil || node.Uid == 0 {
+		return nil
+	}
+	return fmt.Errorf("this node belongs to the service, which could not use the files of a daemon that runs as root: run `%s`, "+
+		"or run the daemon as user %d; nothing was changed", config.StartCommand(a.dataDir), node.Uid)
+}
+
+// refuseOtherDaemon returns an error if a daemon outside the service has the node, because it would answer for the service.
+func (a *app) refuseOtherDaemon(ctx context.Context) error {
+	if !a.daemonAnswers(ctx) {
+		return nil
+	}
+	out, err := systemd.Systemctl(ctx, "show", "--property=MainPID", systemd.Unit)
+	if strings.TrimSpace(out) == "MainPID=0" {
+		return errors.New("a daemon runs this node outside the service: stop it, and run the command again; nothing was changed")
+	}
+	return err
+}
+
+func (a *app) daemonAnswers(ctx context.Context) bool {
+	return a.withLocal(ctx, func(pb.LocalClient) error { return nil }) == nil
+}

@@ -1,0 +1,226 @@
+package up
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/offline"
+	"github.com/gatesync/gatesync/proto"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// describeTimeout bounds one question to a member.
+const describeTimeout = 20 * time.Second
+
+// ErrNoListing means that no member can list the cluster's files now.
+var ErrNoListing = errors.New("the cluster's files cannot be listed")
+
+// Preview says what a join would do to the files and links of one tree.
+type Preview struct {
+	Tree     string          `json:"tree"`
+	Path     string          `json:"path"`
+	Replaced []manifest.Path `json:"replaced"`
+	Added    []manifest.Path `json:"added"`
+	Held     []manifest.Path `json:"held"`
+	// Replicated takes the place of Held with --adopt, and in a tree that is new to the cluster.
+	Replicated []manifest.Path `json:"replicated"`
+}
+
+// IgnoreOnDisk compiles the rules of the tree in a directory.
+type IgnoreOnDisk func(root, preset string, patterns []string) (*manifest.Ignore, error)
+
+// PreviewJoin compares this machine's trees with those of the first member that answers. It writes nothing, and the token stays valid.
+func PreviewJoin(ctx context.Context, o Options, compile IgnoreOnDisk) (all []Preview, err error) {
+	for _, via := range o.Members {
+		all, err = previewVia(ctx, o, via, compile)
+		if isTemporary(err) || status.Code(err) == codes.Unimplemented {
+			err = fmt.Errorf("%w: %w", ErrNoListing, err)
+		}
+		if !errors.Is(err, ErrNoListing) {
+			break
+		}
+	}
+	return all, err
+}
+
+func (o Options) previewToken(ctx context.Context, via string) (transport.Token, error) {
+	if !o.Join.Secret.IsZero() {
+		return offline.RedeemSecret(ctx, via, o.Join.Secret)
+	}
+	typed, err := o.token()
+	if typed == "" {
+		return transport.Token{}, fmt.Errorf("%w: %w", ErrNoListing, cmp.Or(err, ErrNoToken))
+	}
+	return transport.ParseToken(typed)
+}
+
+func previewVia(ctx context.Context, o Options, via string, compile IgnoreOnDisk) (all []Preview, err error) {
+	tok, err := o.previewToken(ctx, via)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := transport.DialJoin(ctx, via, tok)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	member := lister{pb.NewJoinInfoClient(conn), tok}
+	res, err := member.describe(ctx, "", nil)
+	if err != nil {
+		return nil, err
+	}
+	cfg, kinds := o.Config, map[string]string{}
+	for _, t := range res.GetTrees() {
+		if kinds[t.GetName()] = t.GetGateway(); o.Join.FindTrees {
+			if t.GetPath() == "" {
+				return nil, fmt.Errorf("%w: %s does not have tree %q: name it with --tree", ErrNoListing, via, t.GetName())
+			}
+			cfg.Trees = append(cfg.Trees, config.Tree{Name: t.GetName(), Path: t.GetPath()})
+		}
+	}
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if o.Join.FindTrees {
+		o.Join.Equip(&cfg, kinds)
+	}
+	for _, t := range cfg.Trees {
+		var files map[manifest.Path]manifest.Entry
+		_, known := kinds[t.Name]
+		if known {
+			if files, err = member.files(ctx, &t); err != nil {
+				return nil, err
+			}
+		}
+		p, err := compare(t, files, compile)
+		if err != nil {
+			return nil, fmt.Errorf("%w: tree %s: %w", ErrNoListing, t.Name, err)
+		}
+		if o.Join.Adopt || !known {
+			p.Held, p.Replicated = p.Replicated, p.Held
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+// lister asks a member about the cluster's trees.
+type lister struct {
+	client pb.JoinInfoClient
+	token  transport.Token
+}
+
+func (l lister) describe(ctx context.Context, tree string, after []byte) (*pb.DescribeResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	req := &pb.DescribeRequest{TokenId: l.token.ID, Secret: l.token.Secret, ListTree: tree, ListAfter: after}
+	for {
+		res, err := l.client.Describe(ctx, req)
+		if status.Code(err) != codes.ResourceExhausted || wait.For(ctx, maxAttemptInterval) != nil { // members limit the rate
+			return res, err
+		}
+	}
+}
+
+// files returns the cluster's files of a tree, and adds the cluster's rules to t.
+func (l lister) files(ctx context.Context, t *config.Tree) (map[manifest.Path]manifest.Entry, error) {
+	files := map[manifest.Path]manifest.Entry{}
+	var after []byte
+	for {
+		res, err := l.describe(ctx, t.Name, after)
+		if err != nil {
+			return nil, err
+		}
+		listing := res.GetListing()
+		if listing == nil {
+			return nil, fmt.Errorf("%w, because that member has an older version", ErrNoListing)
+		}
+		for _, f := range listing.GetFiles() {
+			after = f.GetPath()
+			if files[manifest.Path(after)], err = proto.ToEntry(f.GetEntry()); err != nil {
+				return nil, err
+			}
+		}
+		if !listing.GetMore() || len(listing.GetFiles()) == 0 {
+			t.Preset, t.Ignore = cmp.Or(t.Preset, listing.GetPreset()), slices.Concat(listing.GetIgnore(), t.Ignore)
+			return files, nil
+		}
+	}
+}
+
+// compare sorts the files of a directory by what the cluster has. It changes files.
+func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile IgnoreOnDisk) (Preview, error) {
+	none := []manifest.Path{}
+	preview := Preview{t.Name, t.Path, none, none, none, none}
+	ignore, err := compile(t.Path, t.Preset, t.Ignore)
+	if err != nil {
+		return preview, err
+	}
+	root := filepath.Clean(t.Path) + "/" // it may be a link
+	err = filepath.WalkDir(root, func(file string, e fs.DirEntry, err error) error {
+		p := manifest.Path(strings.TrimPrefix(file, root))
+		want, listed := files[p]
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil, p == "":
+			return err
+		case p == manifest.MarkerDir, ignore.Match(p, e.IsDir()):
+			if e.IsDir() {
+				return fs.SkipDir
+			}
+		case listed:
+			delete(files, p)
+			same, err := hasContent(file, e, want)
+			if !same {
+				preview.Replaced = append(preview.Replaced, p)
+			}
+			return err
+		case !e.IsDir():
+			preview.Held = append(preview.Held, p)
+		}
+		return nil
+	})
+	for _, p := range slices.Sorted(maps.Keys(files)) {
+		if !ignore.Match(p, false) {
+			preview.Added = append(preview.Added, p)
+		}
+	}
+	return preview, err
+}
+
+// hasContent reports whether a file has the content of an entry, or a link its target.
+func hasContent(file string, e fs.DirEntry, want manifest.Entry) (bool, error) {
+	if e.Type() == fs.ModeSymlink && want.Target != "" {
+		target, err := os.Readlink(file)
+		return target == want.Target || target == filepath.Join(filepath.Dir(file), want.Target), err
+	}
+	if !e.Type().IsRegular() || want.Kind != manifest.File {
+		return false, nil
+	}
+	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	h := manifest.NewHasher()
+	_, err = io.Copy(h, f)
+	return h.Digest() == want.Digest, err
+}

@@ -1,0 +1,117 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/checkup"
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// trialStartTimeout is how long a trial waits for a tree to open and to take in its files.
+	trialStartTimeout = 20 * time.Second
+	// trialLogTimeout is how long it waits for the cluster, which may be stopped.
+	trialLogTimeout = 5 * time.Second
+	trialInterval   = 50 * time.Millisecond
+)
+
+// errUntried means that a trial has no result.
+var errUntried = errors.New("it could not be tried yet")
+
+// trial tries a write and the check in each tree, with the daemon's rights. It commits nothing.
+func (n *servers) trial(ctx context.Context) *pb.DoctorResponse {
+	wanted := n.trees.Wanted()
+	results := make([]error, len(wanted))
+	var trials sync.WaitGroup
+	for i, t := range wanted {
+		trials.Go(func() { results[i] = n.tryTree(ctx, t.Name) })
+	}
+	trials.Wait()
+	res := &pb.DoctorResponse{}
+	for i, err := range results {
+		switch line := strings.ToValidUTF8(fmt.Sprintf("tree %s: %v", wanted[i].Name, err), "?"); {
+		case errors.Is(err, errUntried), errors.Is(err, context.DeadlineExceeded):
+			res.Untried = append(res.Untried, line)
+		case err != nil:
+			res.Failed = append(res.Failed, line)
+		}
+	}
+	return res
+}
+
+func (n *servers) tryTree(ctx context.Context, name string) error {
+	starting, cancel := context.WithTimeout(ctx, trialStartTimeout)
+	defer cancel()
+	t, err := n.trees.Await(starting, name)
+	if err != nil {
+		return cmp.Or(n.trees.Failure(name), fmt.Errorf("%w, because it is not open", errUntried))
+	}
+	return t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error {
+		unsettled := n.awaitLog(starting)
+		if unsettled == nil {
+			unsettled = t.Syncer.Notice(starting)
+		}
+		if unsettled == nil && t.Config.Hooks.Check != "" && n.isEmpty(name) {
+			_ = t.Syncer.Settle(starting) // tryCheck finds what has stopped the first import
+		}
+		st, err := t.Syncer.StatusOrLast(ctx)
+		if err != nil {
+			return fmt.Errorf("%w: %w", errUntried, err)
+		}
+		if st.Loop.RootLost != "" {
+			return fmt.Errorf("its directory cannot be used: %s", st.Loop.RootLost)
+		}
+		if err := checkup.TryWrite(cmp.Or(t.Gate.Real(), t.Config.Path)); err != nil {
+			if t.Config.Storage == "direct" {
+				return fmt.Errorf("%w, because only other nodes can write it: %w", errUntried, err)
+			}
+			return err
+		}
+		if t.Config.Hooks.Check == "" {
+			return nil
+		}
+		if !n.members.LogRead() {
+			return fmt.Errorf("%w with its check, because the cluster does not answer", errUntried)
+		}
+		return tryCheck(ctx, t.Release, st.Loop, n.isEmpty(name))
+	})
+}
+
+func (n *servers) awaitLog(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, trialLogTimeout)
+	defer cancel()
+	for err == nil && !n.members.LogRead() {
+		err = wait.For(ctx, trialInterval)
+	}
+	return err
+}
+
+// isEmpty reports whether the cluster has no file of a tree.
+func (n *servers) isEmpty(tree string) bool {
+	view, known := n.log.View(tree)
+	return !known || view.Manifest.Leaves() == 0
+}
+
+// tryCheck runs the check on the newest revision. The check may refuse a tree that has yet to get its files.
+func tryCheck(ctx context.Context, gate *release.Gate, st loop.Status, empty bool) error {
+	for _, p := range st.Noted[loop.GuardCheck] {
+		if reason := repair.ParseReason(st.Notes[p].Why); reason.Import {
+			return fmt.Errorf("its files are not replicated, because the check refuses them: %s", reason.Text)
+		}
+	}
+	if err := gate.Permit(ctx, nil); !empty || !errors.Is(err, release.ErrRefused) {
+		return err
+	}
+	return fmt.Errorf("%w with its check, because the cluster has no files of it", errUntried)
+}
