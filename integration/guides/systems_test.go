@@ -103,3 +103,17 @@ func TestOlderSystemdIsRefused(t *testing.T) {
 		grep 'needs systemd 239' said; test ! -e /var/lib/gatesync/node.json
 		gatesync up --service --tree conf=/srv/conf; PATH=~/old:$PATH gatesync up --service`)
 }
+
+func TestPlainUnitOfTheManual(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(repository, "docs/service.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := installed(t, debian11(t), 1)
+	g.Must(t, `sed -n '/^## Older systemd/,/^## /s/^    //p' >/etc/systemd/system/gatesync-plain.service <<'PAGE'`+"\n"+string(page)+`PAGE
+		systemctl start nginx; gatesync up --gateway nginx >log 2>&1 &
+		until gatesync members; do kill -0 $!; sleep 1; done; kill $!; wait
+		systemctl enable --now gatesync-plain`)
+	g.Hosts[0].Await(t, "gatesync wait --timeout 2m")
+	changesAreChecked(g, g.Hosts[0])
+}
