@@ -185,7 +185,7 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 	}
 	for _, pass := range [][]manifest.Change{append(refused, changes...), changes} {
 		with := changed(view.Manifest, pass)
-		o, err := g.try(ctx, with)
+		o, err := g.tryOwn(ctx, with)
 		if ctx.Err() != nil || err != nil {
 			g.note(o, nil)
 			return nil, "", err
@@ -213,7 +213,7 @@ func (g *Gate) Permit(ctx context.Context, changes []manifest.Change) error {
 	}
 	newest, _ := g.Log.View(g.cfg.Tree)
 	with := changed(newest.Manifest, changes)
-	o, err := g.try(ctx, with)
+	o, err := g.tryOwn(ctx, with)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()

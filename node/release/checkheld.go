@@ -87,6 +87,20 @@ func (g *Gate) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
 	return g.judge.try(ctx, m, nil)
 }
 
+// tryOwn is try for a change of this node. That must also pass without the held files, because the other nodes lack them.
+func (g *Gate) tryOwn(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
+	o, err := g.try(ctx, m)
+	if err != nil || !o.OK {
+		return o, err
+	}
+	view, _ := g.View(g.cfg.Tree)
+	from := cmp.Or(view.Manifest, manifest.New())
+	if held, err := g.held(ctx); err != nil || len(held.after(from, m)) == 0 {
+		return o, err
+	}
+	return g.judge.try(ctx, m, nil)
+}
+
 // watchHeld has a refused revision checked again when the held paths have changed, until ctx ends.
 func (g *Gate) watchHeld(ctx context.Context) {
 	var last heldPaths
