@@ -21,6 +21,9 @@ var errClock = errors.New("the clock was set back")
 // Each write, move, creation or deletion updates the change time (ctime) of the file or of its
 // directory. No program can set that time.
 func (c *Copy) audit() (*manifest.Manifest, error) {
+	if c.watch.quiet() {
+		return c.has, nil
+	}
 	rootChanged := !c.asLeft("")
 	if now, err := c.clock(); err != nil || now.Before(c.sealed) {
 		return nil, errors.Join(err, errClock)

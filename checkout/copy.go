@@ -25,6 +25,7 @@ type Copy struct {
 	links map[manifest.Path]string // to files that only this machine has
 	// sealed is later than all changes by Update, by the clock of the file system.
 	sealed time.Time
+	watch  writeWatch
 	buf    []byte
 }
 
@@ -38,6 +39,7 @@ func OpenCopy(path string) (*Copy, error) {
 func (c *Copy) Path() string { return c.path }
 
 func (c *Copy) clear() (err error) {
+	c.watch.close()
 	if c.root != nil {
 		_ = c.root.Close()
 	}
@@ -132,6 +134,7 @@ func (c *Copy) change(to *manifest.Manifest, links map[manifest.Path]string, con
 		}
 	}
 	c.has, c.links = to, maps.Clone(links)
+	defer c.watch.follow(c.path, to, news)
 	return c.seal()
 }
 
@@ -173,6 +176,7 @@ func modeOf(e manifest.Entry) fs.FileMode {
 
 // Close removes the copy.
 func (c *Copy) Close() error {
+	c.watch.close()
 	var err error
 	if c.root != nil {
 		err = c.root.Close()

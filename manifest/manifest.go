@@ -13,7 +13,8 @@ type Manifest struct {
 	nodes  *btree.BTreeG[item]
 	hint   btree.PathHint
 	leaves int
-	// cloning is held during Clone, because the btree writes to the original when it is copied.
+	trail  *trail // nil if no clone shares one
+	// cloning is held during Clone, because that writes to the original, and while Diff reads trail.
 	cloning *sync.Mutex
 }
 
@@ -35,7 +36,10 @@ func New() *Manifest {
 func (m *Manifest) Clone() *Manifest {
 	m.cloning.Lock()
 	defer m.cloning.Unlock()
-	return &Manifest{cloning: new(sync.Mutex), nodes: m.nodes.Copy(), leaves: m.leaves}
+	if m.trail == nil {
+		m.trail = new(trail)
+	}
+	return &Manifest{cloning: new(sync.Mutex), nodes: m.nodes.Copy(), leaves: m.leaves, trail: m.trail}
 }
 
 // Len counts the entries.
@@ -81,6 +85,7 @@ func (m *Manifest) Set(p Path, n Node) { m.Put(p, &n) }
 
 // Put stores n at p. The caller must not change n afterwards.
 func (m *Manifest) Put(p Path, n *Node) {
+	m.trail = m.trail.with(p)
 	if old, had := m.nodes.SetHint(item{p, n}, &m.hint); had && old.node.Entry.IsLeaf() {
 		m.leaves--
 	}
@@ -91,6 +96,7 @@ func (m *Manifest) Put(p Path, n *Node) {
 
 // Delete removes the node at p.
 func (m *Manifest) Delete(p Path) {
+	m.trail = m.trail.with(p)
 	if old, had := m.nodes.Delete(item{path: p}); had && old.node.Entry.IsLeaf() {
 		m.leaves--
 	}
@@ -138,8 +144,22 @@ func (m *Manifest) HasChildren(dir Path) (has bool) {
 }
 
 // Diff calls fn for each path whose node differs between two manifests, in
-// order; an absent node is the zero Node. It walks both: O(n).
+// order; an absent node is the zero Node. For clones of one manifest with few changes since, it
+// mostly visits only those. Otherwise it walks both.
 func Diff(a, b *Manifest, fn func(p Path, was, is Node)) {
+	paths, related := writtenSinceClone(a, b)
+	if !related {
+		diffAll(a, b, fn)
+	}
+	for _, p := range paths {
+		was, inA := a.Get(p)
+		if is, inB := b.Get(p); was != is || inA != inB {
+			fn(p, was, is)
+		}
+	}
+}
+
+func diffAll(a, b *Manifest, fn func(p Path, was, is Node)) {
 	ia, ib := a.nodes.Iter(), b.nodes.Iter()
 	defer ia.Release()
 	defer ib.Release()

@@ -15,13 +15,19 @@ func WellFormed(doc []byte) error {
 	if err != nil {
 		return err
 	}
-	d := xml.NewDecoder(bytes.NewReader(doc))
+	return wellFormed(bytes.NewReader(doc), func(int) {})
+}
+
+// wellFormed reads UTF-8. It calls next with the depth before each token.
+func wellFormed(doc io.Reader, next func(depth int)) error {
+	d := xml.NewDecoder(doc)
 	d.CharsetReader = func(_ string, converted io.Reader) (io.Reader, error) { return converted, nil }
 	refuse := func(why string) error {
 		line, _ := d.InputPos()
 		return &xml.SyntaxError{Msg: why, Line: line}
 	}
 	for depth, roots := 0, 0; ; {
+		next(depth)
 		token, err := d.Token()
 		switch {
 		case errors.Is(err, io.EOF) && roots == 0:

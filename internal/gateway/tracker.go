@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -31,6 +32,8 @@ type Hooks struct {
 	HealthAfter, UnseenDelay time.Duration
 	// HealthEvery is the interval at which `health` runs without a change, or 0.
 	HealthEvery time.Duration
+	// Quiet replaces quietPeriod unless it is 0.
+	Quiet time.Duration
 }
 
 // Hook names a program of the settings.
@@ -193,16 +196,16 @@ func (t *Tracker) Next(now time.Time, onTrial bool) (run Hook, askAt time.Time) 
 
 // applyAt returns when `apply` has to run.
 func (t *Tracker) applyAt() (at time.Time, due bool) {
-	r := t.record
+	r, quiet := t.record, cmp.Or(t.hooks.Quiet, quietPeriod)
 	switch {
 	case r.Loaded.Generation == r.Placed.Generation, t.Waits() != "":
 		return time.Time{}, false
 	case r.Apply.Failed() && r.Apply.Files.Generation == r.Placed.Generation:
 		return t.retryAt(), true
-	case t.disk.Changing && !t.disk.OnlyUncommitted || t.changedAt.Add(quietPeriod).After(t.dueSince.Add(maxDelay)):
+	case t.disk.Changing && !t.disk.OnlyUncommitted || t.changedAt.Add(quiet).After(t.dueSince.Add(maxDelay)):
 		return t.dueSince.Add(maxDelay), true
 	}
-	return t.changedAt.Add(quietPeriod), true
+	return t.changedAt.Add(quiet), true
 }
 
 // healthAt returns when `health` has to run.

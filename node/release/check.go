@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -20,6 +22,7 @@ import (
 type checker struct {
 	cfg     Config
 	program program
+	own     *setup.FileCheck // not nil: the program is gatesync, so it needs no process and no copy
 	starter *checkStarter
 	mount   *vfs.Gate     // for reads in the tree
 	turn    chan struct{} // has a token while no check runs
@@ -38,19 +41,23 @@ func newJudge(cfg Config) *checker {
 	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
 	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore}
 	j.mount, j.starter.cfg.Content = j.starter.mount, j.content
-	j.shown = newUnignored(cfg.Ignore)
+	j.shown, j.own = newUnignored(cfg.Ignore), setup.OwnCheck(words, cfg.Copy)
 	j.turn <- struct{}{}
 	return j
 }
 
-// try checks a tree with some held paths. With an error, nothing was judged.
-func (j *checker) try(ctx context.Context, m *manifest.Manifest, held heldPaths) (Outcome, error) {
+// try checks a tree that follows another one, with some held paths. With an error, nothing was judged.
+func (j *checker) try(ctx context.Context, from, m *manifest.Manifest, held heldPaths) (Outcome, error) {
 	select {
 	case <-ctx.Done():
 		return Outcome{}, ctx.Err()
 	case <-j.turn:
 	}
 	defer func() { j.turn <- struct{}{} }()
+	if j.own != nil {
+		return j.tryFiles(ctx, from, m)
+	}
+	j.starter.env = changedPaths(from, m)
 	m, err := j.withHeld(m, held)
 	if err != nil {
 		return Outcome{At: time.Now(), Why: err.Error()}, err
@@ -78,6 +85,10 @@ func (j *checker) probe(ctx context.Context, m *manifest.Manifest) {
 	case <-j.turn:
 	}
 	defer func() { j.turn <- struct{}{} }()
+	if j.own != nil {
+		_ = os.RemoveAll(j.cfg.Copy) // an earlier version may have left a copy, which only takes space
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, j.program.limit)
 	defer cancel()
 	j.mu.Lock()
@@ -106,7 +117,7 @@ func (j *checker) open() (err error) {
 func (j *checker) prepare(ctx context.Context, m *manifest.Manifest) error {
 	missing, err := j.missing(m)
 	if err == nil && len(missing) > 0 {
-		err = j.fetch(ctx, missing)
+		err = j.fetch(ctx, missing, nil)
 	}
 	if err != nil {
 		return err
@@ -158,10 +169,10 @@ func (j *checker) missing(m *manifest.Manifest) (blobs []manifest.BlobRef, err e
 }
 
 // fetch brings content to this node.
-func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef) error {
+func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef, bases manifest.Bases) error {
 	var mu sync.Mutex
 	var failed error
-	err := j.cfg.Fetch(ctx, missing, nil, func(_ manifest.Digest, err error) {
+	err := j.cfg.Fetch(ctx, missing, bases, func(_ manifest.Digest, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		failed = cmp.Or(failed, err)

@@ -77,14 +77,14 @@ func (g *Gate) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
 	view, _ := g.View(g.cfg.Tree)
 	from := cmp.Or(view.Manifest, manifest.New())
 	held = held.after(from, m)
-	o, err := g.judge.try(ctx, m, held)
+	o, err := g.judge.try(ctx, from, m, held)
 	if err != nil || o.OK || len(held) == 0 || g.cfg.AuthorFirst {
 		return o, err
 	}
-	if before, err := g.judge.try(ctx, from, held); err != nil || before.OK {
+	if before, err := g.judge.try(ctx, from, from, held); err != nil || before.OK {
 		return o, err
 	}
-	return g.judge.try(ctx, m, nil)
+	return g.judge.try(ctx, from, m, nil)
 }
 
 // tryOwn is try for a change of this node. That must also pass without the held files, because the other nodes lack them.
@@ -98,7 +98,7 @@ func (g *Gate) tryOwn(ctx context.Context, m *manifest.Manifest) (Outcome, error
 	if held, err := g.held(ctx); err != nil || len(held.after(from, m)) == 0 {
 		return o, err
 	}
-	return g.judge.try(ctx, m, nil)
+	return g.judge.try(ctx, from, m, nil)
 }
 
 // watchHeld has a refused revision checked again when the held paths have changed, until ctx ends.

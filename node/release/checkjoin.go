@@ -71,7 +71,7 @@ func (g *Gate) saveClashing(ctx context.Context, tree holder, held heldPaths) er
 			delete(rest, p)
 		}
 		var o Outcome
-		o, failed = g.judge.try(ctx, view.Manifest, rest)
+		o, failed = g.judge.try(ctx, view.Manifest, view.Manifest, rest)
 		why = cmp.Or(why, o.refusal())
 		return o.OK
 	})

@@ -27,6 +27,7 @@ type checkStarter struct {
 	references references
 	mount      *vfs.Gate          // for reads in the tree
 	checked    *manifest.Manifest // what the copy contains
+	env        []string           // further variables for the next run
 	namespace  namespaceEffect
 	warning    atomic.Pointer[string]
 }
@@ -51,7 +52,7 @@ func newCheckStarter(cfg Config) *checkStarter {
 
 // start implements starter.
 func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
-	machine := setup.Machine{Environ: os.Environ(), Proc: "/proc"}
+	machine := setup.Machine{Environ: append(os.Environ(), s.env...), Proc: "/proc"}
 	apply, _ := config.CommandWords(s.cfg.Hooks.Apply) // validated
 	_, unit, _ := strings.Cut(strings.TrimSuffix(hookservice.ReloadOf(apply), ".service"), " ")
 	run, err := vfs.PassLong(s.mount, "read", func() (setup.CheckRun, error) { // the pid file may be in the tree

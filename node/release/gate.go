@@ -158,7 +158,7 @@ func (g *Gate) Watch() (<-chan struct{}, func()) {
 func (g *Gate) Run(ctx context.Context, s Syncer) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if tree, ok := s.(holder); ok && g.judge != nil {
+	if tree, ok := s.(holder); ok && g.judge != nil && g.judge.own == nil {
 		if g.mayJoin(s.Floor()) {
 			g.joining.Store(true)
 			wg.Go(func() { g.clearJoin(ctx, tree) })

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/reload"
@@ -15,8 +17,9 @@ import (
 )
 
 const (
-	// observeInterval is the shortest pause between two questions to a tree that changes.
+	// observeInterval is the shortest pause between two questions to a tree that changes, after the first observeBurst.
 	observeInterval = 20 * time.Millisecond
+	observeBurst    = 16
 	// noticeTimeout bounds the scan that follows a failed apply.
 	noticeTimeout = 10 * time.Second
 	// defaultHealthDelay is how long a gateway gets to switch to new files if that cannot be seen.
@@ -57,6 +60,9 @@ func newHookRunner(cfg Config) *hookRunner {
 		Apply: cfg.Hooks.Apply, Health: cfg.Hooks.Health, HealthTimeout: cfg.Hooks.Patience(),
 		HealthAfter: cfg.Hooks.HealthAfter.Std(), UnseenDelay: defaultHealthDelay, HealthEvery: cfg.Hooks.HealthEvery.Std(),
 	}
+	if cfg.AuthorFirst && cfg.Hooks.Check != "" { // a burst has gathered during the check and the author's reload
+		hooks.Quiet = time.Millisecond
+	}
 	r := &hookRunner{
 		cfg: cfg, wake: wait.NewSignal(), started: make(chan struct{}), observing: make(chan struct{}, 1),
 		mount: vfs.NewGate(cfg.Path), saved: cfg.Record, tracker: gateway.New(hooks, cfg.Record),
@@ -85,6 +91,7 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 	close(r.started)
 	released, stop := g.Watch() // a rollout can begin or end without a change of the files
 	defer stop()
+	pace := rate.NewLimiter(rate.Every(observeInterval), observeBurst)
 	var running sync.WaitGroup
 	defer r.save()
 	defer running.Wait()
@@ -113,7 +120,7 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 		case <-ctx.Done():
 			return
 		case <-round:
-			_ = wait.For(ctx, observeInterval) // the next observation notices the end of ctx
+			_ = wait.For(ctx, pace.Reserve().Delay()) // the next observation notices the end of ctx
 		case <-released:
 		case <-r.wake:
 		case <-due:

@@ -1,10 +1,12 @@
 package release
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +23,8 @@ type localFiles struct {
 	original string // leads to the tree also while the copy covers its path
 	ignore   *manifest.Ignore
 	dirs     map[manifest.Path]localNames
+	last     *manifest.Manifest
+	lastDirs []manifest.Path // the directories of last, in order
 }
 
 // localNames are the names in one directory that are not replicated.
@@ -59,14 +63,29 @@ func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, erro
 		return err
 	}
 	err := add("")
-	m.All(func(p manifest.Path, n manifest.Node) bool {
-		if n.Entry.IsDir() {
-			err = errors.Join(err, add(p))
-		}
-		return true
-	})
+	for _, dir := range l.dirsOf(m) {
+		err = errors.Join(err, add(dir))
+	}
 	l.dirs = dirs
 	return links, err
+}
+
+// dirsOf returns the directories of a tree. It visits only the paths that have changed since the last call.
+func (l *localFiles) dirsOf(m *manifest.Manifest) []manifest.Path {
+	var added []manifest.Path
+	removed := map[manifest.Path]bool{}
+	manifest.Diff(cmp.Or(l.last, manifest.New()), m, func(p manifest.Path, was, is manifest.Node) {
+		if was.Entry.IsDir() && !is.Entry.IsDir() {
+			removed[p] = true
+		} else if is.Entry.IsDir() && !was.Entry.IsDir() {
+			added = append(added, p)
+		}
+	})
+	if l.last = m; len(added)+len(removed) > 0 {
+		l.lastDirs = slices.DeleteFunc(slices.Concat(l.lastDirs, added), func(p manifest.Path) bool { return removed[p] })
+		slices.SortFunc(l.lastDirs, manifest.Compare)
+	}
+	return l.lastDirs
 }
 
 // read lists the names in a directory that are not replicated. It follows no link below the root.

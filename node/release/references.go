@@ -3,8 +3,6 @@ package release
 import (
 	"bytes"
 	"io"
-	"maps"
-	"slices"
 
 	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/manifest"
@@ -66,13 +64,13 @@ func referencesIn(text []byte, tree string) (found fileReferences) {
 }
 
 // firstToTree returns the first file that names the tree's own path, or "".
-func (r *references) firstToTree() manifest.Path {
-	for _, p := range slices.Sorted(maps.Keys(r.files)) {
-		if r.files[p].tree {
-			return p
+func (r *references) firstToTree() (first manifest.Path) {
+	for p, f := range r.files {
+		if f.tree && (first == "" || p < first) {
+			first = p
 		}
 	}
-	return ""
+	return first
 }
 
 func (r *references) writes() (w setup.Writes) {

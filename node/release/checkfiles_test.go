@@ -1,0 +1,66 @@
+package release
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+func TestTheWorkOfACheckDependsOnTheChange(t *testing.T) {
+	const own, users = "/missing/gatesync probe synapse {dir}", `sh -c 'echo "$GATESYNC_CHANGED"'`
+	for _, files := range []int{3, 300} {
+		for _, hook := range []string{own, users} {
+			log, opened := newLog(), 0
+			ignore, err := manifest.NewIgnore("wso2", nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			j := newJudge(Config{
+				Path: t.TempDir(), Copy: filepath.Join(t.TempDir(), "synapse-configs"), Hooks: config.Hooks{Check: hook, Timeout: config.Duration(time.Minute)},
+				Has: log.has, Ignore: ignore, Logger: slog.New(slog.DiscardHandler),
+				Content: func(d manifest.Digest) (io.ReadCloser, error) { opened++; return log.open(d) },
+			})
+			t.Cleanup(j.close)
+			now := manifest.New()
+			try := func(changes ...manifest.Change) Outcome {
+				t.Helper()
+				from := now
+				now, opened = changed(from, changes), 0
+				o, err := j.try(t.Context(), from, now, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return o
+			}
+			var all []manifest.Change
+			for i := range files {
+				all = append(all, log.edit(manifest.Path(fmt.Sprint(i, ".xml")), fmt.Sprintf("<api%d/>", i)))
+			}
+			try(all...)
+			// A user's check has the file copied, and searched for absolute paths.
+			if o := try(log.edit("1.xml", "<new/>")); !o.OK || opened < 1 || opened > 2 || hook == users && o.Output != "1.xml" {
+				t.Errorf("%s with %d files: %d were read: %+v", hook, files, opened, o)
+			}
+			if hook == users {
+				continue
+			}
+			if o := try(manifest.Change{Path: "1.xml"}, log.edit("moved.xml", "<new/>")); !o.OK || opened > 0 {
+				t.Errorf("a move: %d files were read: %+v", opened, o)
+			}
+			if o := try(log.edit("2.xml", "<cut")); o.OK || !strings.HasPrefix(o.Output, "2.xml: ") {
+				t.Errorf("a broken file: %+v", o)
+			}
+			if _, err := os.Stat(j.cfg.Copy); err == nil {
+				t.Error("the tree was copied")
+			}
+		}
+	}
+}
