@@ -77,7 +77,7 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 	if set.Message == "" {
 		set.Message = s.reasons.of(e.Changes)
 	}
-	if s.cfg.Check != nil {
+	if s.cfg.Check != nil || e.Large { // only an atomic changeset can span log entries
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together
 	}
 	if s.cfg.Inline != nil {

@@ -251,6 +251,8 @@ type Propose struct {
 	Batch   uint64
 	Changes []manifest.Change
 	Origin  manifest.Origin
+	// Large is true for a batch beyond Config.BatchBytes, such as a first import. It may need several log entries.
+	Large bool
 	// Begun, of a joiner, is saved before anything is proposed (State.Begun).
 	Begun *manifest.Revision
 	AsOf  manifest.Revision // of the view with which the changes were compared

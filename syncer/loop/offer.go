@@ -172,7 +172,8 @@ func (l *Loop) send(b batch) uint64 {
 		l.enter(w, proposed)
 		w.again, w.proposal.entry, w.proposal.answered, w.proposal.sinceEvent = false, &c.New, false, true
 	}
-	l.emit(Propose{Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision})
+	large := b.bytes > l.cfg.BatchBytes+l.cfg.BatchBytes/4 // an ordinary batch exceeds its bound by one change
+	l.emit(Propose{Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision, Large: large})
 	return id
 }
 
