@@ -48,6 +48,19 @@ func localURL(tls bool, host, port, path string) string {
 	return scheme + net.JoinHostPort(host, port) + path
 }
 
+// mainPortsFirst orders the root URLs of sites. One on another port than 80 and 443 says less, and may be removed some day.
+func mainPortsFirst(roots []string) []string {
+	var main, others []string
+	for _, url := range roots {
+		if strings.HasSuffix(url, ":80/") || strings.HasSuffix(url, ":443/") {
+			main = append(main, url)
+		} else {
+			others = append(others, url)
+		}
+	}
+	return append(main, others...)
+}
+
 // splitAddress splits HOST:PORT at the last colon. Without a colon, all is the port.
 func splitAddress(address string) (host, port string) {
 	i := strings.LastIndexByte(address, ':')

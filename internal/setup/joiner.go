@@ -78,6 +78,18 @@ func (m Machine) Equip(ctx context.Context, kind string, t config.Tree, o Option
 	return p, nil
 }
 
+// HealthNow returns the health hook for the present files of a tree of a plan. They are the cluster's, so no program among them runs.
+func (m Machine) HealthNow(ctx context.Context, p Plan, t config.Tree, o Options) (string, error) {
+	if o.Health != "" {
+		return t.Hooks.Health, nil
+	}
+	now, err := m.Equip(ctx, p.Kind, t, o)
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(now.Trees[0].Hooks.Health, t.Hooks.Health), nil
+}
+
 // JoinFlags returns the flags that give an equal machine these trees. complete is set if it also gets hooks for all that have some.
 func (m Machine) JoinFlags(ctx context.Context, trees []config.Tree) (flags [][2]string, complete bool) {
 	var gateways [][2]string

@@ -84,7 +84,7 @@ func nginxURLs(conf []directive) []string {
 			}
 		}
 	}
-	return append(checks, roots...)
+	return append(checks, mainPortsFirst(roots)...)
 }
 
 // nginxLogs returns the log files of a configuration.

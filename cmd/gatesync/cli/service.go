@@ -19,7 +19,6 @@ import (
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
-	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -28,7 +27,7 @@ const serviceStartTimeout = 30 * time.Second
 
 // startService hands the node to the systemd service and starts that, or starts it again
 // with the present settings. It leaves a service alone that runs with them. The caller is root.
-func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
+func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 	ctx := cmd.Context()
 	cfg, err := a.load(nil)
 	if err != nil {
@@ -56,11 +55,16 @@ func (a *app) startService(cmd *cobra.Command, secret transport.Secret) error {
 	}
 	offer, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
-	if a.offerSecret(offer, secret); offer.Err() != nil {
+	if a.offerSecret(offer, f.secret); offer.Err() != nil {
 		fmt.Fprintln(a.Stderr, "the cluster has not confirmed this node's secret: `gatesync secret` shows whether it has one")
 	}
 	if err := a.tryDaemon(ctx); err != nil {
 		return err
+	}
+	if f.joined {
+		if err := a.finishJoin(ctx, &f.gatewayFlags); err != nil {
+			return err
+		}
 	}
 	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())

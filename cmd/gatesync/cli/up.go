@@ -129,7 +129,7 @@ the file. The others wait for that file, and all keep its token valid.`,
 		a.proposeWorkerRole()
 		a.warnOfStandby()
 		if f.service {
-			return a.startService(cmd, f.secret)
+			return a.startService(cmd, &f)
 		}
 		if f.added && a.daemonAnswers(cmd.Context()) {
 			if _, err := a.settings(cmd.Context(), true); err != nil {
@@ -150,6 +150,7 @@ type upFlags struct {
 	members   []string // addresses of the cluster's nodes, perhaps with this one
 	tokenFile string
 	secret    transport.Secret // read once, because the file may be a pipe
+	joined    bool             // this run has joined a cluster
 }
 
 // complete reads the list, and the variables for flags that are not set.
@@ -215,6 +216,7 @@ func (a *app) makeNode(cmd *cobra.Command, f *upFlags) error {
 		a.printCreated(res.Made)
 		fmt.Fprintf(a.Stdout, "for the next node: gatesync token%s\n", a.dataDirFlag())
 	default:
+		f.joined = true
 		a.printJoined(res.Made)
 	}
 	fmt.Fprintln(a.Stdout)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/hookservice"
@@ -17,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/release"
@@ -208,7 +210,11 @@ func makeRoot(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	return os.Mkdir(path, 0o755)
+	err := os.Mkdir(path, 0o755)
+	if errors.Is(err, syscall.EROFS) { // the service may write only inside its trees
+		return fmt.Errorf("%w for the daemon: run `sudo mkdir -p %s`, and repeat this command after a few seconds", err, text.Quote(path))
+	}
+	return err
 }
 
 // makeMissingRoot makes the directory of a tree on a new volume. If that fails, the root is reported as lost.

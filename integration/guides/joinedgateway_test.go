@@ -1,0 +1,35 @@
+package guides
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/internal/booted"
+)
+
+func TestJoinersHealthFitsTheClustersFiles(t *testing.T) {
+	t.Parallel()
+	network := booted.Start(t, 3)
+	content, err := os.ReadFile(debianPackage)
+	if err := errors.Join(err, os.WriteFile(filepath.Join(network.Shared, "gatesync.deb"), content, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	const up = "dpkg -i /shared/gatesync.deb; systemctl start nginx; gatesync up --service "
+	first := network.Hosts[0]
+	first.Must(t, "echo 'server { listen 81; return 200; }' >/etc/nginx/sites-available/default; "+up+"--gateway nginx")
+	first.Await(t, "gatesync wait")
+	join := up + first.Address + " --token " + strings.TrimSpace(first.Must(t, "gatesync token --uses 2 2>/dev/null"))
+	const healthIs = "; gatesync config get trees.nginx.hooks.health | grep -F "
+	network.Hosts[1].Must(t, join+healthIs+"http://127.0.0.1:81/")
+	network.Hosts[2].Must(t, join+" --gateway nginx --health http://127.0.0.1:81/own"+healthIs+"/own")
+	first.Await(t, "gatesync wait")
+
+	h := network.Hosts[1]
+	h.Must(t, "rm -r /etc/nginx")
+	h.Await(t, "(gatesync restore 2>&1 || true) | grep 'mkdir -p /etc/nginx'")
+	h.Must(t, "mkdir -p /etc/nginx")
+	h.Await(t, "gatesync restore && gatesync wait && nginx -t")
+}
