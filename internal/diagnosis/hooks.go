@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/text"
@@ -56,19 +57,24 @@ func hooks(t status.TreeStatus) (out []Finding) {
 		})
 	}
 	if r.Apply != nil && !r.Apply.OK {
-		out = append(out, failedHook(ApplyFailed, "apply", r.Apply))
+		out = append(out, failedHook(ApplyFailed, "apply", r.Apply, out))
 	}
 	if r.Health != nil && !r.Health.OK {
-		out = append(out, failedHook(HealthFailed, "health", r.Health))
+		out = append(out, failedHook(HealthFailed, "health", r.Health, out))
 	}
 	return out
 }
 
-func failedHook(code Code, name string, o *release.Outcome) Finding {
-	return Finding{
+// failedHook takes its advice from an earlier finding that has the cause, because a retry cannot help then.
+func failedHook(code Code, name string, o *release.Outcome, earlier []Finding) Finding {
+	f := Finding{
 		Code: code, Severity: Problem, Title: fmt.Sprintf("%s has failed after revision %d", name, o.Revision),
 		Detail: indented(o.Why + "\n" + o.Output), Command: runRetry, Advice: "This command runs the hook again.",
 	}
+	if i := slices.IndexFunc(earlier, func(e Finding) bool { return e.Code == GatewaysBroken || e.Code == EditsUntried }); i >= 0 {
+		f.Command, f.Advice = earlier[i].Command, earlier[i].Advice
+	}
+	return f
 }
 
 // Gateway says which revisions the gateway of a tree has. It returns "" for a tree without
