@@ -44,6 +44,7 @@ type hookRunner struct {
 	disk    placer
 	mount   *vfs.Gate     // for reads in the tree
 	paused  atomic.Bool   // no hook may begin
+	purged  atomic.Bool   // see notePurge
 	reports atomic.Uint64 // counts the calls of Gate.Placed
 
 	observing chan struct{} // has a token while no observation is under way, so that they arrive in order
@@ -155,6 +156,7 @@ func (r *hookRunner) observe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.notePurge(placement)
 	placement.Changes += r.reports.Load()
 	r.with(func(t *gateway.Tracker) { t.Observe(time.Now(), placement) })
 	return nil
@@ -207,6 +209,14 @@ func (r *hookRunner) runHook(ctx context.Context, hook gateway.Hook) (o Outcome,
 }
 
 func (r *hookRunner) runProgram(ctx context.Context, hook gateway.Hook) Outcome {
+	o := r.runCommand(ctx, hook)
+	if hook == gateway.Health && o.OK && r.reinstalled(ctx) {
+		o.OK, o.Why = false, "nginx shows its welcome page after its files were removed, so it seems to be reinstalled"
+	}
+	return o
+}
+
+func (r *hookRunner) runCommand(ctx context.Context, hook gateway.Hook) Outcome {
 	command := r.cfg.Hooks.Apply
 	if hook == gateway.Health {
 		if command = r.cfg.Hooks.Health; config.IsURL(command) {
