@@ -27,6 +27,7 @@ type node struct {
 	binary, data, tree string
 	name, addr, http   string
 	daemon             *daemon
+	wso2               bool // tree is the home of an API Manager, and gets the hooks of --gateway
 }
 
 // gatesync is a cluster with a node for the source and one for each copy.
@@ -54,9 +55,12 @@ func gatesync(name, binary string) program {
 }
 
 // newCluster starts a node for each tree and waits until all of them take part.
-func newCluster(b *sandbox, binary string, trees []string) (nodes []*node, err error) {
+func newCluster(b *sandbox, binary string, trees []string, options ...func(*node)) (nodes []*node, err error) {
 	for i, tree := range trees {
 		n := newNode(b, binary, i, tree)
+		for _, option := range options {
+			option(n)
+		}
 		args := []string{"init"}
 		if i > 0 {
 			token, err := nodes[0].token()
@@ -81,7 +85,11 @@ func newNode(b *sandbox, binary string, i int, tree string) *node {
 
 // create runs init or join, and starts the daemon.
 func (n *node) create(verb string, args ...string) error {
-	args = append(args, "--name", n.name, "--listen", n.addr, "--tree", "server="+n.tree)
+	trees := []string{"--tree", "server=" + n.tree}
+	if n.wso2 {
+		trees = []string{"--gateway", "wso2=" + n.tree, "--health", "true"} // no gateway runs
+	}
+	args = slices.Concat(args, []string{"--name", n.name, "--listen", n.addr}, trees)
 	if err := n.host.do(func() error { return n.ask(verb, args...) }); err != nil {
 		return err
 	}

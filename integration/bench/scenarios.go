@@ -62,6 +62,7 @@ func scenarios(c corpora, binary, base string, fleetSize int) []scenario {
 	for _, nodes := range []int{2, 4} {
 		list = append(list, scenario{fmt.Sprint("S", nodes), with(plain, daemons), nodes, whole("S", c.params('S'))})
 	}
+	list = append(list, installedScenarios(c, binary, base)...)
 	million := c.params('H')
 	million.Configs = c.count(1_000_000)
 	return append(append(list, farScenarios(c, daemons, joiners)...),

@@ -9,7 +9,7 @@ import (
 // table returns the medians as a table that can be read on a terminal and pasted into a document.
 // In brackets is each figure as a multiple of the one of the row's first program.
 func (r *results) table() string {
-	lines := [][]string{{"work", "program", "time", "processor", "sent", "memory", "disk", "runs"}}
+	lines := [][]string{{"work", "program", "time", "processor", "sent", "memory", "disk", "runs", "hooks"}}
 	for _, row := range r.Rows {
 		first := row.Programs[0].median()
 		for i, p := range row.Programs {
@@ -27,7 +27,7 @@ func (r *results) table() string {
 			lines = append(lines, []string{
 				name, p.Program, time, beside(m.Processor, first.Processor, i, seconds),
 				beside(float64(m.Sent), float64(first.Sent), i, size), beside(float64(m.Memory), float64(first.Memory), i, size),
-				beside(float64(m.Disk), float64(first.Disk), i, size), fmt.Sprint(len(p.Samples)),
+				beside(float64(m.Disk), float64(first.Disk), i, size), fmt.Sprint(len(p.Samples)), hooksOf(p.Program),
 			})
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // writes measures single writes, if the program watches for them, and many at once.
 func writes(l *trial) error {
 	if l.bring == nil {
-		if err := singleWrites(l); err != nil {
+		if err := singleWrites(l, "one write on two copies", "api/edited.xml"); err != nil {
 			return err
 		}
 	}
@@ -24,10 +24,10 @@ func writes(l *trial) error {
 }
 
 // singleWrites measures each write from its close until the last copy has it.
-func singleWrites(l *trial) error {
-	const most, least, file = 200, 5, "api/edited.xml"
+func singleWrites(l *trial, row, file string) error {
+	const most, least = 200, 5
 	text := gen.Config(gen.Params{Seed: 5, MinConfig: 6000, MaxConfig: 6000}, 2).Data
-	if err := os.MkdirAll(filepath.Join(l.source, "api"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(l.source, filepath.Dir(file)), 0o755); err != nil {
 		return err
 	}
 	var took []float64
@@ -51,9 +51,9 @@ func singleWrites(l *trial) error {
 		time.Sleep(20 * time.Millisecond) // a person does not write in step with a program
 	}
 	slices.Sort(took)
-	l.note("one write on two copies: median", sample{Seconds: took[len(took)/2], Processor: (l.processor() - processor).Seconds() / float64(len(took))})
+	l.note(row+": median", sample{Seconds: took[len(took)/2], Processor: (l.processor() - processor).Seconds() / float64(len(took))})
 	if len(took) >= 50 {
-		l.note("one write on two copies: 99 of 100", sample{Seconds: took[len(took)*99/100]})
+		l.note(row+": 99 of 100", sample{Seconds: took[len(took)*99/100]})
 	}
 	return nil
 }
