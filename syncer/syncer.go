@@ -36,6 +36,7 @@ type Syncer struct {
 	scanner      *scanner
 	watcher      *watcher
 	echoes       echoFilter
+	renamed      renamedDirs
 	lanes        lanes
 	closes       *closeWatch
 	mounts       *mountDetector
@@ -288,6 +289,7 @@ func (s *Syncer) handle(ctx context.Context, ev loop.Event, timer *time.Timer) {
 	for _, e := range joinRecords(effects) {
 		switch e := e.(type) {
 		case loop.Look:
+			s.renamed.recall(e.Paths, s.loop.Ancestor, s.cfg.Now())
 			s.lookers.add(e.Paths)
 		case loop.Propose:
 			marker := s.marker

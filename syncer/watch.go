@@ -195,11 +195,14 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 		own, expected := w.s.echoes.take(ev.path)
 		switch {
 		case ev.op.Has(fsnotify.Remove) || ev.op.Has(fsnotify.Rename):
-			isDir = n.drop(ev.path)
+			if isDir = n.drop(ev.path); isDir && ev.op.Has(fsnotify.Rename) {
+				w.s.renamed.leave(ev.path)
+			}
 		case ev.op.Has(fsnotify.Create):
 			var file worktree.Staged
 			if isDir, file = n.lstat(ev.path); isDir {
 				n.drop(ev.path) // the watch may belong to an earlier directory of this name
+				w.s.renamed.arrive(ev.path, w.s.cfg.Now())
 			} else if expected && file == own && !w.s.onMount() {
 				continue
 			}

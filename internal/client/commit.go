@@ -152,7 +152,20 @@ func (c Client) settle(ctx context.Context, timeout time.Duration) error {
 }
 
 // readReplicated reads the paths of a tree that are not ignored, as of a revision. 0 is the newest, with
-// everything that was committed before this call.
-func (c Client) readReplicated(ctx context.Context, tree string, rev manifest.Revision) (*manifest.Manifest, error) {
-	return c.read(ctx, &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Linearizable: rev == 0, Unignored: true})
+// everything that was committed before this call. If only names paths, it may read just those and the directories above them.
+func (c Client) readReplicated(ctx context.Context, tree string, rev manifest.Revision, only ...manifest.Path) (*manifest.Manifest, error) {
+	req := &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Linearizable: rev == 0, Unignored: true}
+	named, size := map[manifest.Path]bool{"": true}, 0
+	for _, p := range only {
+		for ; !named[p] && size <= maxNamedBytes; p = p.Dir() {
+			named[p], size, req.Paths = true, size+len(p), append(req.Paths, []byte(p))
+		}
+	}
+	if size > maxNamedBytes {
+		req.Paths = nil
+	}
+	return c.read(ctx, req)
 }
+
+// maxNamedBytes bounds the paths in one request.
+const maxNamedBytes = 256 << 10

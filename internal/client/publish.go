@@ -212,7 +212,13 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 
 // plan returns the changes that the tree needs.
 func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
-	is, err := p.daemon.readReplicated(ctx, p.in.Tree, 0)
+	var only []manifest.Path
+	if !p.Delete && len(p.in.Paths) == 0 { // deletions depend on what else the tree has
+		for _, f := range p.files {
+			only = append(only, f.path)
+		}
+	}
+	is, err := p.daemon.readReplicated(ctx, p.in.Tree, 0, only...)
 	if err != nil {
 		return nil, err
 	}
@@ -237,7 +243,7 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	if p.Expect == 0 {
 		return changes, nil
 	}
-	was, err := p.daemon.readReplicated(ctx, p.in.Tree, manifest.Revision(p.Expect))
+	was, err := p.daemon.readReplicated(ctx, p.in.Tree, manifest.Revision(p.Expect), only...)
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,7 @@ type Revert struct {
 	daemon        Client
 	timeout       time.Duration
 	before, after *manifest.Manifest // the tree around the revisions
+	paths         []manifest.Path    // that they have changed; nil if one is a directory, so that the whole tree matters
 }
 
 // Revert prepares the edit for r. timeout bounds the wait for a quorum.
@@ -51,10 +52,14 @@ func (r *Revert) load(ctx context.Context) (err error) {
 	var trees []string
 	kept := uint64(0)
 	wanted := uint64(r.Span.Last-r.Span.First) + 1
-	req := &pb.LogRequest{From: uint64(r.Span.Last), Limit: uint32(min(wanted, math.MaxInt32))}
+	req := &pb.LogRequest{From: uint64(r.Span.Last), Limit: uint32(min(wanted, math.MaxInt32)), Paths: true}
+	onlyFiles := true
 	err = r.daemon.Commits(ctx, req, func(c manifest.Commit) error {
 		if kept++; !slices.Contains(trees, c.Tree) {
 			trees = append(trees, c.Tree)
+		}
+		for _, ch := range c.Changes {
+			r.paths, onlyFiles = append(r.paths, ch.Path), onlyFiles && !ch.New.IsDir() && !ch.Old.Entry.IsDir()
 		}
 		return nil
 	})
@@ -70,13 +75,15 @@ func (r *Revert) load(ctx context.Context) (err error) {
 	case !slices.Contains(trees, r.Tree):
 		return fmt.Errorf("%s did not change tree %s, but %s", r.Revisions(), r.Tree, strings.Join(trees, ", "))
 	}
-	r.before = manifest.New()
+	if r.before = manifest.New(); !onlyFiles {
+		r.paths = nil
+	}
 	if r.Span.First > 1 { // to the daemon, 0 is the newest revision
-		if r.before, err = r.daemon.readReplicated(ctx, r.Tree, r.Span.First-1); err != nil {
+		if r.before, err = r.daemon.readReplicated(ctx, r.Tree, r.Span.First-1, r.paths...); err != nil {
 			return err
 		}
 	}
-	r.after, err = r.daemon.readReplicated(ctx, r.Tree, r.Span.Last)
+	r.after, err = r.daemon.readReplicated(ctx, r.Tree, r.Span.Last, r.paths...)
 	return err
 }
 
@@ -84,7 +91,10 @@ func (r *Revert) load(ctx context.Context) (err error) {
 func (r *Revert) plan(ctx context.Context) ([]manifest.Committed, error) {
 	reading, cancel := context.WithTimeout(ctx, r.timeout) // it waits for a quorum
 	defer cancel()
-	now, err := r.daemon.readReplicated(reading, r.Tree, 0)
+	now, err := r.daemon.readReplicated(reading, r.Tree, 0, r.paths...)
+	if err == nil && slices.ContainsFunc(r.paths, func(p manifest.Path) bool { return now.Entry(p).IsDir() }) {
+		now, err = r.daemon.readReplicated(reading, r.Tree, 0) // a file has become a directory since
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,8 @@ import (
 
 const (
 	// After a new revision, a job pauses for busyFactor times its last duration, up to maxBusyInterval.
-	busyFactor      = 4
+	// A switch brings the copy up to date itself.
+	busyFactor      = 20
 	maxBusyInterval = 15 * time.Second
 	// Without one it is repeated less often, for the ignored files or after a failure.
 	idleFactor      = 50

@@ -15,6 +15,8 @@ import (
 const (
 	// maxDeletionWaits is how many times Config.Settle proposals wait for deletions at most.
 	maxDeletionWaits = 3
+	// missingPerWait missing files add one more, so that a large folder that was renamed stays one change.
+	missingPerWait = 2000
 	// contentWaitTimeout is how long steps wait for the content of others at most.
 	contentWaitTimeout = 2 * time.Second
 )
@@ -26,6 +28,7 @@ type groupWaits struct {
 
 	missing pathSet                     // committed files that are missing and not judged yet
 	held    time.Time                   // since when proposals wait for them
+	waits   int                         // how many times Config.Settle they wait
 	dirs    map[manifest.Path]time.Time // new directories, and when each was found
 	swept   time.Time                   // when those were dropped that are not new any more
 
@@ -54,10 +57,13 @@ func (l *Loop) awaitsDeletions() bool {
 			continue
 		}
 		if t.held.IsZero() {
-			t.held = l.now
-			l.timers.add(l.now.Add(maxDeletionWaits*l.cfg.Settle), "")
+			t.held, t.waits = l.now, 0
 		}
-		return l.now.Before(t.held.Add(maxDeletionWaits * l.cfg.Settle))
+		if waits := maxDeletionWaits + len(t.missing)/missingPerWait; waits > t.waits {
+			t.waits = waits
+			l.timers.add(t.held.Add(time.Duration(waits)*l.cfg.Settle), "")
+		}
+		return l.now.Before(t.held.Add(time.Duration(t.waits) * l.cfg.Settle))
 	}
 	t.held = time.Time{}
 	return false
