@@ -174,6 +174,19 @@ func TestAuthorFirstUnderConstantWrites(t *testing.T) {
 	until(busy, "turn")
 }
 
+func TestAuthorFirstWithSimultaneousEdits(t *testing.T) {
+	t.Parallel()
+	c := authorsFirst(t, 3)
+	for round := range 3 {
+		for _, n := range c.nodes {
+			write(t, n.tree, n.name, strconv.Itoa(round))
+		}
+		for _, n := range c.nodes {
+			c.rolledOut(n.name, strconv.Itoa(round))
+		}
+	}
+}
+
 func TestAuthorFirstInAResync(t *testing.T) {
 	t.Parallel()
 	c := authorsFirst(t, 3)

@@ -20,6 +20,11 @@ const (
 // nextAuthorFirst returns the next step of a running rollout in which one gateway goes first. That gateway's
 // node ends the rollout itself, so the leader only chooses the gateway and handles its failure.
 func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time.Time) RolloutStep {
+	if e := t.firstEdits; len(r.Nodes) == 0 && e.UpTo > r.Base { // they were committed while another gateway went first
+		if _, member := t.names[e.Node]; member {
+			return RolloutStep{Action: machine.RolloutRelease, Nodes: []string{e.Node}, upTo: e.UpTo}
+		}
+	}
 	trying := false
 	for _, n := range r.Nodes {
 		g := Gateway{ID: n.Node, Name: cmp.Or(t.names[n.Node], n.Node), Alive: true, Held: true, hooked: true}
@@ -31,7 +36,7 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 		}
 		trying = true
 		if why, grace := g.trouble(); why != "" {
-			if t.troubledSince = cmp.Or(t.troubledSince, now); now.Sub(t.troubledSince) >= grace {
+			if t.graceEnded(grace, now) {
 				return failure(r, g.Name+": "+why)
 			}
 			return RolloutStep{}
@@ -41,6 +46,15 @@ func (t *trial) nextAuthorFirst(r manifest.Rollout, gateways []Gateway, now time
 		return RolloutStep{}
 	}
 	return t.chooseFirst(r, gateways)
+}
+
+// graceEnded notes a trouble, and reports whether it has lasted too long. Another kind of trouble gets its own
+// grace period, because a gateway that has just been started still reports the hook that failed without it.
+func (t *trial) graceEnded(grace time.Duration, now time.Time) bool {
+	if t.troubledSince.IsZero() || grace != t.grace {
+		t.troubledSince, t.grace, t.graceSince = cmp.Or(t.troubledSince, now), grace, now
+	}
+	return now.Sub(t.graceSince) >= grace || now.Sub(t.troubledSince) >= stopGracePeriod
 }
 
 // decides reports whether the rollout depends on a gateway that has the change. An edit never goes to another
@@ -76,7 +90,7 @@ func (g Gateway) trouble() (why string, grace time.Duration) {
 	return "", 0
 }
 
-// chooseFirst releases the change to the author of the newest edit, or else to a gateway that can try it.
+// chooseFirst releases the change to the author of the newest revision, or else to a gateway that can try it.
 // If there is none, all nodes get the change, because it may be their repair.
 func (t *trial) chooseFirst(r manifest.Rollout, gateways []Gateway) RolloutStep {
 	fit := slices.DeleteFunc(slices.Clone(gateways), func(g Gateway) bool { return r.Reached(g.ID) || !g.canTry() })

@@ -44,6 +44,8 @@ type RolloutStep struct {
 	Nodes  []string // ids of those to which the change is released
 	Why    string
 	Proven bool // the gateways were healthy with the newest revision for long enough
+
+	upTo manifest.Revision // the revision that is released; 0 is the newest
 }
 
 // NextRollout returns the next step of a rollout. gateways are the members that take part in it,

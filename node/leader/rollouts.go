@@ -128,7 +128,7 @@ func (c *RolloutControl) takeBack(ctx context.Context, v manifest.View) error {
 func (c *RolloutControl) steer(ctx context.Context, tree string, epoch uint64, step RolloutStep, receipts []*pb.Receipt) error {
 	return commit(ctx, c.Log, &pb.Command{Do: &pb.Command_SteerRollout{SteerRollout: &pb.SteerRollout{
 		Tree: tree, Epoch: epoch, Node: string(c.Self), Receipts: receipts,
-		Action: uint32(step.Action), Nodes: step.Nodes, Why: step.Why, Proven: step.Proven,
+		Action: uint32(step.Action), Nodes: step.Nodes, Why: step.Why, Proven: step.Proven, UpTo: uint64(step.upTo),
 	}}})
 }
 

@@ -21,6 +21,8 @@ type trial struct {
 	reverts  []revert                     // oldest first
 	authored map[string]manifest.Revision // the newest revision that each node has made
 	edited   map[string]manifest.Revision // the same for edits in its tree
+	// firstEdits is the node with the first edit, and its last edit before one of another node.
+	firstEdits manifest.ReleasedNode
 
 	names   map[string]string             // of the members, by id
 	seen    map[string]gatewayObservation // the members that may have a part of the change, by id
@@ -29,6 +31,9 @@ type trial struct {
 	epoch         uint64    // of the rollout, at the last look as the leader
 	wellSince     time.Time // since when all gateways with the newest revision are healthy
 	troubledSince time.Time // since when the gateway that goes first cannot vouch for the change
+
+	grace      time.Duration // for the present kind of trouble
+	graceSince time.Time
 }
 
 // revert is a revision that restored the files of a proven revision.
@@ -65,7 +70,9 @@ func (t *trial) note(commits []manifest.Commit, newest manifest.Revision) {
 		default:
 			t.authored[c.ID.Node] = c.Revision
 			if c.Origin.Kind != manifest.FromAPI {
-				t.edited[c.ID.Node] = c.Revision
+				if t.edited[c.ID.Node] = c.Revision; len(t.edited) == 1 {
+					t.firstEdits = manifest.ReleasedNode{Node: c.ID.Node, UpTo: c.Revision}
+				}
 			}
 		}
 		t.read = c.Revision

@@ -22,6 +22,14 @@ func (s *state) wasEmpty(t *tree) bool {
 	return t.nodes.Len() == len(changes)
 }
 
+// releaseLimit returns the revision up to which a release goes. Only the gateway that goes first can get less than the newest.
+func releaseLimit(r manifest.Rollout, asked manifest.Revision) manifest.Revision {
+	if r.Rules.AuthorFirst && len(r.Nodes) == 0 && asked > r.Base {
+		return min(asked, r.Newest)
+	}
+	return r.Newest
+}
+
 // pass releases the revisions up to one to all nodes. Later ones stay in the rollout.
 func (t *tree) pass(upTo manifest.Revision) *pb.Outcome {
 	r := *t.rollout

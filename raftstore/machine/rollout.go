@@ -143,7 +143,7 @@ func (s *state) steerRollout(c *pb.SteerRollout, now int64) *pb.Outcome {
 		if c.GetProven() {
 			next.Proven = next.Newest
 		}
-		t.setRollout(next, c.GetNodes(), next.Newest)
+		t.setRollout(next, c.GetNodes(), releaseLimit(next, manifest.Revision(c.GetUpTo())))
 	case RolloutFinish:
 		t.rollout = nil
 	case RolloutPass:

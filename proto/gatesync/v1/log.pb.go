@@ -2820,7 +2820,7 @@ type SteerRollout struct {
 	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`              // revert: id of the node that takes the change back
 	Receipts      []*Receipt             `protobuf:"bytes,7,rep,name=receipts,proto3" json:"receipts,omitempty"`      // revert: for the old content
 	Proven        bool                   `protobuf:"varint,8,opt,name=proven,proto3" json:"proven,omitempty"`         // release: nodes were healthy with the newest revision for long enough
-	UpTo          uint64                 `protobuf:"varint,9,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"` // pass: the revision that all nodes may take
+	UpTo          uint64                 `protobuf:"varint,9,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"` // pass, release: the revision that the nodes may take
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
