@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/pulse"
+	"github.com/gatesync/gatesync/raftstore/machine"
 )
 
 // reload reads the settings and the certificates of an own PKI again, for SIGHUP and for `gatesync config`.
@@ -70,6 +71,9 @@ func (n *storage) clusterTrees() (all []status.ClusterTree) {
 	common := n.joinerRules()
 	for _, t := range n.log.Trees() {
 		tree := status.ClusterTree{Name: t.Name}
+		if n.log.Format() >= machine.UntrackFormat { // until then a node may go back to a version without these settings
+			tree.Gateway = n.gatewayOf(t.Name)
+		}
 		for _, r := range common {
 			if r.GetTree() == t.Name {
 				tree.Preset, tree.Ignore = r.GetPreset(), r.GetIgnore()

@@ -22,4 +22,6 @@ type ClusterTree struct {
 	Name   string   `json:"name"`
 	Preset string   `json:"preset,omitempty"`
 	Ignore []string `json:"ignore,omitempty"`
+	// Gateway is the kind of gateway for which a node that adds the tree gets hooks.
+	Gateway string `json:"gateway,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
+	"github.com/gatesync/gatesync/node/status"
 )
 
 // equip returns the function that gives a joiner without --gateway and --tree the hooks of its own gateways.
@@ -29,8 +31,7 @@ func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, m
 			}
 			p, err := m.Equip(ctx, kind, t, o)
 			if err != nil {
-				fmt.Fprintf(a.Stderr, "warning: tree %s gets no hooks until you run `gatesync up --gateway %s`: %s\n",
-					text.Printable(t.Name), kind, text.Printable(err.Error()))
+				a.warnOfNoHooks(t.Name, kind, err)
 				continue
 			}
 			cfg.Trees[i], cfg.GatewayRole, f.plans = p.Trees[0], cmp.Or(cfg.GatewayRole, p.Role), append(f.plans, p)
@@ -38,6 +39,30 @@ func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, m
 		a.printPlans(f.plans, cfg.GatewayRole)
 		a.warnOfLinks(cfg.Trees)
 	}
+}
+
+// withOwnHooks gives a tree the hooks for this machine's gateway of the cluster's kind, and reports whether it has.
+func (a *app) withOwnHooks(ctx context.Context, t config.Tree, all []status.ClusterTree) (config.Tree, bool) {
+	i := slices.IndexFunc(all, func(c status.ClusterTree) bool { return c.Name == t.Name && setup.IsKind(c.Gateway) })
+	if i < 0 {
+		return t, false
+	}
+	m, o := (&gatewayFlags{service: config.HasService(a.dataDir)}).machine(a)
+	p, err := m.Equip(ctx, all[i].Gateway, t, o)
+	if err != nil {
+		a.warnOfNoHooks(t.Name, all[i].Gateway, err)
+		return t, false
+	}
+	for _, warning := range p.Warnings {
+		fmt.Fprintf(a.Stderr, "warning: %s\n", warning)
+	}
+	t.Owner, t.Hooks, t.Rollout = cmp.Or(t.Owner, p.Trees[0].Owner), p.Trees[0].Hooks, p.Trees[0].Rollout
+	return t, setup.HasHooks(t)
+}
+
+func (a *app) warnOfNoHooks(tree, kind string, why error) {
+	fmt.Fprintf(a.Stderr, "warning: tree %s gets no hooks until you run `gatesync up --gateway %s`: %s\n",
+		text.Printable(tree), kind, text.Printable(why.Error()))
 }
 
 // warnOfLinks names the folders that look like a part of a tree and are not replicated.

@@ -87,7 +87,7 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
 	return node.Serve(cmd.Context(), cfg, node.Options{
 		Version: a.Version, Log: logger, Reload: a.daemon.reload, Settings: settings, LogLevel: level, Credential: credential,
-		Supervise: a.supervisor(cfg), Launcher: a.Launcher,
+		Supervise: a.withTrial(a.supervisor(cfg), logger), Launcher: a.Launcher,
 	})
 }
 
@@ -95,6 +95,7 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 type daemonLinks struct {
 	reload   chan struct{}
 	notifier *systemd.Notifier // nil unless systemd waits for messages
+	trial    bool              // the command has set up a gateway, so the daemon tries its trees
 }
 
 // asDaemon makes a command handle SIGHUP and report to systemd from its beginning, because
@@ -121,8 +122,10 @@ func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+type superviseFunc = func(ctx context.Context, stuck func() []string) error
+
 // supervisor returns node.Options.Supervise, which is nil without systemd.
-func (a *app) supervisor(cfg config.Config) func(context.Context, func() []string) error {
+func (a *app) supervisor(cfg config.Config) superviseFunc {
 	if a.daemon.notifier == nil {
 		return nil
 	}

@@ -104,10 +104,15 @@ joins: a file that differs is saved as a conflict, and an additional one is held
 			return err
 		}
 		t, known := withFirstRules(t, before.ClusterTrees)
+		t, hooked := a.withOwnHooks(cmd.Context(), t, before.ClusterTrees)
 		_, running, err := a.changeSettings(cmd.Context(), func() error { return config.AddTrees(a.dataDir, []config.Tree{t}) })
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+		if hooked {
+			fmt.Fprintf(a.Stderr, "tree %s has these hooks:\n  %s\n", t.Name, strings.Join(t.Hooks.Settings(), "\n  "))
+		}
+		switch {
 		case a.json:
 			return a.printTrees(cmd.Context())
 		case !running:

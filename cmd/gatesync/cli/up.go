@@ -138,6 +138,7 @@ the file. The others wait for that file, and all keep its token valid.`,
 			fmt.Fprintln(a.Stdout, "the running daemon has the new settings")
 			return a.tryDaemon(cmd.Context())
 		}
+		a.daemon.trial = f.added || f.startsNow && len(f.plans) > 0
 		defer a.tendCredentials(cmd.Context(), &f)()
 		return a.serve(cmd, a.seedFlags(&f), f.credential)
 	}

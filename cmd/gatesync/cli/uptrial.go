@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 
 	"google.golang.org/grpc/codes"
@@ -35,6 +37,45 @@ func (a *app) tryDaemon(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// withTrial adds the trial of a new set-up to supervise, which may be nil.
+func (a *app) withTrial(supervise superviseFunc, logger *slog.Logger) superviseFunc {
+	if !a.daemon.trial {
+		return supervise
+	}
+	return func(ctx context.Context, stuck func() []string) error {
+		if supervise == nil {
+			a.logTrial(ctx, logger)
+			return nil
+		}
+		ctx, stop := context.WithCancel(ctx)
+		var trying sync.WaitGroup
+		trying.Go(func() { a.logTrial(ctx, logger) })
+		defer trying.Wait()
+		defer stop()
+		return supervise(ctx, stuck)
+	}
+}
+
+// logTrial is tryDaemon for the daemon of this process, which keeps running after a failure as the service does.
+func (a *app) logTrial(ctx context.Context, logger *slog.Logger) {
+	var res *pb.DoctorResponse
+	err := a.withLocal(ctx, func(c pb.LocalClient) (err error) {
+		res, err = c.Doctor(ctx, &pb.DoctorRequest{Trial: true})
+		return err
+	})
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		logger.Warn("the trees were not tried", "err", err)
+	case len(res.GetFailed()) > 0:
+		logger.Error("the trial has failed", "why", strings.Join(res.GetFailed(), "; "))
+	case len(res.GetUntried()) > 0:
+		logger.Warn("the trial is incomplete", "why", strings.Join(res.GetUntried(), "; "))
+	default:
+		logger.Info("the trial has passed")
+	}
 }
 
 // refuseForeground keeps root from running the service's node, because the service could not use the files that root leaves.

@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+const mockServerDir = "apim/repository/deployment/server"
+
+func TestForegroundUpTriesItsGateway(t *testing.T) {
+	s := newSecretTrial(t)
+	s.putFiles(t, mockServerDir+"/synapse-configs/default/api/a.xml", "<a>")
+	cmd := exec.Command(os.Args[0], "up", "--data-dir", s.path("gw1"), "--name", "gw1", "--listen", s.addr, "--http", "",
+		"--gateway", "wso2="+s.path("apim"), "--health", "true")
+	cmd.Env = append(os.Environ(), asProgram)
+	t.Cleanup(daemontest.Start(t, cmd, s.path("log")).Kill)
+	s.eventually("the trial ends", func() error { // its result depends on time limits
+		log, err := os.ReadFile(s.path("log"))
+		if !strings.Contains(string(log), `msg="the trial `) {
+			return errors.Join(err, errors.New(string(log)))
+		}
+		t.Logf("%s", log)
+		return nil
+	})
+	s.eventually("the daemon keeps running, and names its gateway", func() error {
+		got, err := (&app{dataDir: s.path("gw1")}).settings(t.Context(), false)
+		if len(got.ClusterTrees) == 0 || got.ClusterTrees[0].Gateway != "wso2" {
+			return errors.Join(err, errors.New("no gateway is recorded"))
+		}
+		return nil
+	})
+}
+
+func TestAnAddedTreeGetsItsOwnHooks(t *testing.T) {
+	s := newSecretTrial(t)
+	gateway := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer gateway.Close()
+	offset := netip.MustParseAddrPort(gateway.Listener.Addr().String()).Port() - 8280
+	s.putFiles(t, mockServerDir+"/synapse-configs/a.xml", "<a/>",
+		"apim/repository/conf/carbon.xml", fmt.Sprintf("<Offset>%d</Offset>", offset))
+	for _, c := range []struct {
+		kind, dir     string
+		hooks, warned bool
+	}{{"", mockServerDir, false, false}, {"wso2", "absent-" + mockServerDir, false, true}, {"wso2", mockServerDir, true, false}} {
+		var said strings.Builder
+		a := &app{dataDir: s.path("gw1")}
+		a.Stderr = &said
+		all := []status.ClusterTree{{Name: "apis", Gateway: c.kind}}
+		got, hooked := a.withOwnHooks(t.Context(), config.Tree{Name: "apis", Path: s.path(c.dir)}, all)
+		if hooked != c.hooks || (got.Hooks.Check != "") != c.hooks || strings.Contains(said.String(), "gets no hooks") != c.warned {
+			t.Errorf("%+v: %+v, %s", c, got, &said)
+		}
+	}
+}
