@@ -65,16 +65,16 @@ func TestWhichGatewayDecidesARollout(t *testing.T) {
 	}
 }
 
-func TestAWaitingEditGoesToItsAuthorAlone(t *testing.T) {
+func TestAWaitingEditGoesToItsAuthor(t *testing.T) {
 	for _, failing := range []bool{false, true} {
 		r := manifest.Rollout{Base: 1, Newest: 5, Rules: manifest.RolloutRules{AuthorFirst: true}}
 		tr, now := newTrial("site", 1), time.Unix(1, 0)
-		for i, node := range []string{"b", "b", "a", "a"} {
+		for i, node := range []string{"b", "a", "b", "a"} {
 			tr.note([]manifest.Commit{{Revision: manifest.Revision(i + 2), ID: manifest.ChangesetID{Node: node}}}, r.Newest)
 		}
 		gateways := []Gateway{{ID: "a", Alive: true, hooked: true}, {ID: "b", Alive: true, hooked: true, failedBefore: failing}}
 		step := tr.next(r, tr.observe(r, []cluster.Member{{ID: "a"}, {ID: "b"}}, gateways, now, now), now)
-		if step.Action != machine.RolloutRelease || !slices.Equal(step.Nodes, []string{"b"}) || step.upTo != 3 {
+		if step.Action != machine.RolloutRelease || !slices.Equal(step.Nodes, []string{"b"}) || step.upTo != 4 {
 			t.Errorf("failing %t: %+v", failing, step)
 		}
 	}
