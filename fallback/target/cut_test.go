@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // cutter ends a stream after a number of bytes in one direction.
@@ -110,5 +111,31 @@ func TestPushResumesALargeFile(t *testing.T) {
 	b.through = nil
 	if s := b.mustPush(); s.Sent > size/2 { // each cut loses the piece that was on its way
 		t.Fatalf("%d bytes were sent for the last quarter", s.Sent)
+	}
+}
+
+// The files of a new directory that arrived before a cut stay out of the tree, and are not sent again.
+func TestPushResumesANewDirectory(t *testing.T) {
+	b := newFixture(t)
+	const count, size = 100, 40 << 10
+	files := map[string]string{"d/equal1": "equal", "d/equal2": "equal"}
+	for i := range count {
+		files[fmt.Sprintf("d/%d/f%d", i%3, i)] = noise(uint64(i), size)
+	}
+	write(t, b.src, files)
+	b.through = func(c io.ReadWriteCloser) io.ReadWriteCloser { return &cutter{c, -1, count * size * 3 / 4} }
+	if _, err := b.push(); err == nil || len(read(t, b.dst)) > 0 {
+		t.Fatalf("it was not cut, or has changed the tree: %v", err)
+	}
+	staged := filepath.Join(b.data, "trees/server/new")
+	if vfs.SyncFSReportsErrors() && len(read(t, staged)) < count/2 {
+		t.Error("the directory was not filled while its content arrived")
+	}
+	b.through = nil
+	if s := b.mustPush(); s.Sent > count*size/2 {
+		t.Errorf("%d bytes were sent for the last quarter", s.Sent)
+	}
+	if left, err := filepath.Glob(staged + "/*"); err != nil || len(left) > 0 {
+		t.Errorf("left behind: %v %v", left, err)
 	}
 }

@@ -50,6 +50,7 @@ type listedRoot struct {
 	vfs.FS
 	vfs.Labeler
 	vfs.PushedList
+	vfs.DirAdopter
 	mu   sync.Mutex
 	dirs map[manifest.Path]listing[vfs.Entry]
 	foot footprint
@@ -62,7 +63,7 @@ var (
 
 // listRoot lists an open root. Only paths that are not ignored count for its footprint.
 func listRoot(ctx context.Context, root vfs.FS, ignore *manifest.Ignore, mask uint32) *listedRoot {
-	r := &listedRoot{FS: root, Labeler: vfs.LabelerOf(root), PushedList: vfs.PushedListOf(root)}
+	r := &listedRoot{FS: root, Labeler: vfs.LabelerOf(root), PushedList: vfs.PushedListOf(root), DirAdopter: vfs.DirAdopterOf(root)}
 	r.dirs = listTree(ctx, func(dir manifest.Path) ([]vfs.Entry, []manifest.Path, error) {
 		var foot footprint
 		var below []manifest.Path

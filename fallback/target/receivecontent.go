@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -16,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/syncer/worktree"
 )
 
 const (
@@ -45,6 +47,7 @@ type contentReceiver struct {
 	ended      error
 	open       map[int]bool // requested and not here yet
 
+	newDirs   *worktree.NewDirs
 	arrived   int64          // bytes since the last flush
 	unflushed []string       // the files among them that are not in the blob store
 	flushing  errgroup.Group // one flush at most
@@ -71,6 +74,10 @@ func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
 		openBases: map[int]*base{}, open: map[int]bool{}, unavailable: map[manifest.Digest]string{},
 	}
 	f.room = sync.NewCond(&f.mu)
+	var err error
+	if f.newDirs, err = x.t.StageNewDirs(filepath.Join(x.r.treeDir(x.tree.Name), "new"), p.steps); err != nil {
+		return roomError(err)
+	}
 	var ask []int
 	var bytes int64
 	for _, i := range p.need {
@@ -108,7 +115,7 @@ func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
 			x.l.abort(err)
 		}
 	})
-	err := cmp.Or(f.receiveAll(ctx), f.flushing.Wait())
+	err = cmp.Or(f.receiveAll(ctx), roomError(f.newDirs.Wait()), f.flushing.Wait())
 	f.mu.Lock()
 	f.ended = err
 	if f.ended == nil {
@@ -122,7 +129,7 @@ func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
 		_ = b.Close()
 	}
 	if err != nil {
-		return errors.Join(err, x.r.blobs.Flush())
+		return errors.Join(err, x.r.blobs.Flush(), f.newDirs.Flush())
 	}
 	f.dropUnavailable(p)
 	return nil
@@ -351,7 +358,13 @@ func readOld(b *base, size int64) ([]byte, error) {
 
 // put stores small content, and flushes from time to time.
 func (f *contentReceiver) put(ref manifest.BlobRef, content []byte) error {
-	if err := f.x.r.blobs.PutKnown(ref, bytes.NewReader(content)); err != nil {
+	var err error
+	if wants := f.byRef[ref.Digest]; len(wants) == 1 && f.newDirs.Needs(f.x.wants[wants[0]].path) {
+		err = f.newDirs.Put(f.x.wants[wants[0]].path, content)
+	} else {
+		err = f.x.r.blobs.PutKnown(ref, bytes.NewReader(content))
+	}
+	if err != nil {
 		return roomError(err)
 	}
 	return f.flushSome(ref.Size)
@@ -369,7 +382,7 @@ func (f *contentReceiver) flushSome(n int64) error {
 	files := f.unflushed
 	f.arrived, f.unflushed = 0, nil
 	f.flushing.Go(func() error {
-		err := f.x.r.blobs.Flush()
+		err := errors.Join(f.x.r.blobs.Flush(), f.newDirs.Flush())
 		for _, name := range files {
 			err = errors.Join(err, flushFile(name))
 		}

@@ -74,8 +74,9 @@ type applier struct {
 	returnRoot func()
 	jobs       []*stepJob
 	arrived    Arrived
-	marker     string // marker of the root before the first step
-	keepOld    bool   // a new file could not be written, so nothing is removed
+	whole      map[manifest.Path]*wholeDir // the step at such a path stands for everything below it
+	marker     string                      // marker of the root before the first step
+	keepOld    bool                        // a new file could not be written, so nothing is removed
 	// reached is the revision of the steps.
 	reached manifest.Revision
 }
@@ -135,6 +136,8 @@ func (a *applier) place(keepOld bool) []loop.StepResult {
 	for i, j := range a.jobs {
 		switch {
 		case j.outcome != 0, a.ctx.Err() != nil:
+		case a.whole[j.step.Path] != nil:
+			a.placeWhole(j, a.whole[j.step.Path])
 		case i+1 < len(a.jobs) && a.jobs[i+1].unstaged:
 			a.moveFile(j, a.jobs[i+1])
 		default:
@@ -242,7 +245,9 @@ func (a *applier) finish() []loop.StepResult {
 		}
 	}
 	var err error
-	if len(files)+len(dirs) > 0 {
+	if slices.ContainsFunc(a.jobs, func(j *stepJob) bool { return a.whole[j.step.Path] != nil }) {
+		err = a.fs.SyncFS() // also the directory that it came from
+	} else if len(files)+len(dirs) > 0 {
 		err = syncPaths(a.fs, files, dirs)
 	}
 	rec := Job{Marker: a.marker}
@@ -255,6 +260,8 @@ func (a *applier) finish() []loop.StepResult {
 			rec.donePlans = append(rec.donePlans, j.name)
 		}
 		switch {
+		case j.outcome == loop.StepDone && a.whole[j.step.Path] != nil:
+			rec.Updates = append(rec.Updates, a.whole[j.step.Path].updates()...)
 		case j.outcome == loop.StepDone:
 			rec.Updates = append(rec.Updates, loop.Update{Path: j.step.Path, Ancestor: j.ancestor})
 		case j.conflict != "" && !j.leftTree:
@@ -311,6 +318,10 @@ func (a *applier) results() (out []loop.StepResult) {
 	for _, j := range a.jobs {
 		if j.outcome == 0 {
 			continue // ctx has ended
+		}
+		if d := a.whole[j.step.Path]; d != nil {
+			out = append(out, d.results(j)...)
+			continue
 		}
 		out = append(out, loop.StepResult{Path: j.step.Path, Outcome: j.outcome, Ancestor: j.ancestor, Err: j.err})
 	}

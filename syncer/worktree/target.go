@@ -23,7 +23,8 @@ type Target struct {
 	busyTimeout time.Duration
 	stopRecords context.CancelFunc // of the persister
 	background  sync.WaitGroup
-	missing     bool // a preview of a root that does not exist
+	newDirs     *NewDirs // for the next Apply, or nil
+	missing     bool     // a preview of a root that does not exist
 }
 
 // busyTimeout is how long a survey waits for files that a program is writing.
@@ -191,6 +192,10 @@ func NewStep(obs loop.Observation, to manifest.Node, why string) loop.Step {
 // ctx has ended. While new files are placed, the next ones are staged.
 func (t *Target) Apply(ctx context.Context, steps []loop.Step, arrived Arrived, progress func(done int)) ([]loop.StepResult, error) {
 	loop.Arrange(steps, t.order)
+	steps, whole, err := t.newDirs.complete(ctx, steps)
+	if t.newDirs = nil; err != nil {
+		return nil, err
+	}
 	var out []loop.StepResult
 	var placing sync.WaitGroup
 	keepOld := false
@@ -198,6 +203,7 @@ func (t *Target) Apply(ctx context.Context, steps []loop.Step, arrived Arrived, 
 		group := rest[:min(GroupLen(rest), loop.Cut(rest, loop.ApplyMost))]
 		rest = rest[len(group):]
 		staged := t.tree.prepare(ctx, group, group[0].New.Revision, arrived)
+		staged.whole = whole
 		placing.Wait()
 		placing.Go(func() {
 			out = append(out, staged.place(keepOld)...)

@@ -1,0 +1,107 @@
+package worktree
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// maxWholeDirFile is the size of the largest file in a directory that is placed as a whole.
+const maxWholeDirFile = 1 << 20
+
+// findWholeDirs returns the topmost new directories that one rename can place without changing the order of
+// files, because no other step comes between theirs. The steps are arranged. Each result lists the indexes of
+// the directory's own step and of all steps below it, and ends with a file.
+func findWholeDirs(steps []loop.Step) (dirs [][]int) {
+	below := map[manifest.Path][]int{}
+	for _, st := range steps {
+		if st.Op == loop.PutDir && st.Expect.Entry.Absent() {
+			below[st.Path] = nil
+		}
+	}
+	for i, st := range steps {
+		for p := st.Path; p != ""; p = p.Dir() {
+			if list, ok := below[p]; ok {
+				below[p] = append(list, i)
+			}
+		}
+	}
+	for _, st := range steps {
+		list := below[st.Path]
+		first := slices.IndexFunc(list, func(i int) bool { return steps[i].Op != loop.PutDir })
+		if first <= 0 || list[len(list)-1]-list[first] != len(list)-1-first ||
+			loop.Renames(steps[list[first]-1], steps[list[first]]) ||
+			slices.ContainsFunc(list, func(i int) bool { return !suitsWholeDir(steps[i]) }) {
+			continue
+		}
+		dirs = append(dirs, list)
+		for _, i := range list[:first] {
+			delete(below, steps[i].Path)
+		}
+	}
+	return dirs
+}
+
+// suitsWholeDir reports whether a step adds a small file or a directory that this process can read and remove again.
+func suitsWholeDir(st loop.Step) bool {
+	if _, err := manifest.ParsePath(string(st.Path)); err != nil || fit(st) != nil || !st.Expect.Entry.Absent() {
+		return false
+	}
+	e := st.New.Entry
+	return st.Op == loop.PutDir && e.Mode&^0o077 == 0o700 || st.Op == loop.PutFile && e.Mode&0o400 != 0 && e.Size <= maxWholeDirFile
+}
+
+// placeWhole moves a filled directory into the tree. If that fails, it carries out the steps one by one.
+func (a *applier) placeWhole(j *stepJob, d *wholeDir) {
+	for _, m := range d.members { // before other programs can write to the files
+		stamp := dirStamp(m.stat)
+		if m.step.Op == loop.PutFile {
+			stamp = a.newStamp(m.stat)
+		}
+		d.ended = append(d.ended, loop.StepResult{Path: m.step.Path, Outcome: loop.StepDone, Ancestor: new(m.step.Ancestor(stamp))})
+	}
+	if a.writable(j.step.Path, func() error { return vfs.DirAdopterOf(a.fs).AdoptDir(d.path, j.step.Path) }) == nil {
+		j.treeChanged = true
+		j.end(loop.StepDone, nil)
+		return
+	}
+	// The flush is for new directories above this one, which must be durable before anything in them is recorded.
+	if err := errors.Join(a.t.storeAndRemove(d.path), a.fs.SyncFS()); err != nil {
+		j.end(loop.StepFailed, err)
+		a.keepOld = true
+		return
+	}
+	steps := make([]loop.Step, len(d.members))
+	for i, m := range d.members {
+		steps[i] = *m.step
+	}
+	d.ended = a.t.Apply(a.ctx, steps, a.reached)
+	j.end(loop.StepDone, nil)
+	a.keepOld = a.keepOld || slices.ContainsFunc(d.ended, func(r loop.StepResult) bool {
+		return r.Outcome == loop.StepFailed || r.Outcome == loop.StepNoRoom
+	})
+}
+
+// results returns the results of all steps of the directory, whose job has ended.
+func (d *wholeDir) results(j *stepJob) (out []loop.StepResult) {
+	if j.outcome == loop.StepDone {
+		return d.ended
+	}
+	for _, m := range d.members {
+		out = append(out, loop.StepResult{Path: m.step.Path, Outcome: j.outcome, Err: j.err})
+	}
+	return out
+}
+
+// updates returns the records of the steps that are done.
+func (d *wholeDir) updates() (out []loop.Update) {
+	for _, r := range d.ended {
+		if r.Outcome == loop.StepDone {
+			out = append(out, loop.Update{Path: r.Path, Ancestor: r.Ancestor})
+		}
+	}
+	return out
+}
