@@ -259,7 +259,8 @@ func TestFilesThatCannotBeWrittenToANewDirectoryArePlacedOneByOne(t *testing.T) 
 }
 
 func TestNewDirectoriesInheritFromTheTree(t *testing.T) {
-	const acl = "\x02\x00\x00\x00" + "\x01\x00\x07\x00\xff\xff\xff\xff" + "\x04\x00\x07\x00\xff\xff\xff\xff" + "\x20\x00\x05\x00\xff\xff\xff\xff"
+	const acl = "\x02\x00\x00\x00" + "\x01\x00\x07\x00\xff\xff\xff\xff" + "\x04\x00\x07\x00\xff\xff\xff\xff" +
+		"\x20\x00\x05\x00\xff\xff\xff\xff"
 	describe := func(path string) string {
 		var st unix.Stat_t
 		size, err := unix.Getxattr(path, "system.posix_acl_default", nil)
