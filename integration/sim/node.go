@@ -103,7 +103,7 @@ func (w *world) newNode() *node {
 // announcement returns the command with which the node describes itself in the log.
 func (n *node) announcement() *pb.Command {
 	m := &pb.Member{Id: n.id, Name: n.id, Store: n.store.id, AddressEpoch: n.epoch}
-	if n.w.opt.Rollouts {
+	if n.w.opt.Rollouts || n.w.opt.lockRuns > 0 {
 		m.Format = logformat.Max
 	}
 	return command(&pb.Command{TimeNs: n.wall(), Do: &pb.Command_PutMember{PutMember: &pb.PutMember{Member: m}}})

@@ -33,6 +33,7 @@ type Options struct {
 	Stagings int     // deployments that write files under temporary names and rename them
 	Chmods   int     // of a file that another node edits at the same time
 
+	lockRuns    int // of `gatesync lock`
 	ruleChanges int // of the ignore patterns
 	shortages   int // of room in a tree; each comes with writers that meet deletions
 

@@ -71,7 +71,8 @@ func (w *world) createCluster() {
 	for _, n := range w.nodes {
 		w.append(record{cmd: n.announcement()})
 	}
-	if w.opt.Rollouts {
+	if w.opt.Rollouts || w.opt.lockRuns > 0 {
+		w.startLockRuns()
 		w.append(record{cmd: command(&pb.Command{Do: &pb.Command_SetFormat{SetFormat: &pb.SetFormat{Format: logformat.Max}}})})
 		w.decidePauses()
 	}

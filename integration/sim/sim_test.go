@@ -60,6 +60,9 @@ func TestPromise_Truth_SimulatedHooks(t *testing.T) { simulate(t, HookOptions, 1
 // promises Order, NoLoss, NoTornFile, NoSurpriseDelete and NoEcho.
 func TestPromise_Converge_Simulated(t *testing.T) { simulate(t, DefaultOptions, 200) }
 
+// TestPromise_Order_SimulatedLocks simulates runs of `gatesync lock` with lost, late and repeated requests. No two commands overlap.
+func TestPromise_Order_SimulatedLocks(t *testing.T) { simulate(t, lockOptions, 50) }
+
 // simulate runs the seeds that the flags select, and logs how often the oracles used each exception.
 func simulate(t *testing.T, options func(seed uint64) Options, seeds uint64) {
 	t.Parallel()

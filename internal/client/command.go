@@ -21,7 +21,7 @@ import (
 	"github.com/gatesync/gatesync/internal/text"
 )
 
-// Command is the program of a deployment. It runs in the process group of this process, so that it
+// Command is the program of a deployment or a lock. It runs in the process group of this process, so that it
 // can use the terminal.
 type Command struct {
 	Args           []string
@@ -30,7 +30,7 @@ type Command struct {
 	Stdout, Stderr io.Writer
 }
 
-// CommandError means that the command of a deployment has not succeeded.
+// CommandError means that a Command has not succeeded.
 type CommandError struct {
 	Name string
 	What string // follows the name: "exited with code 3"
@@ -43,7 +43,7 @@ func (e *CommandError) Error() string { return text.Path(e.Name) + " " + e.What 
 const (
 	// idVariable has the id of the deployment in the environment of its programs.
 	idVariable = "GATESYNC_DEPLOYMENT"
-	// superviseInterval is how often a running command's deployment is checked.
+	// superviseInterval is how often a running command is checked.
 	superviseInterval = 100 * time.Millisecond
 )
 
@@ -58,11 +58,34 @@ func (c Command) find() error {
 // run runs the command, which inherits the lock. It stops the command if this process gets a signal, or
 // if the deployment is aborted or over its time.
 func (c Command) run(ctx context.Context, d Deployment, lock *os.File) error {
-	marker := idVariable + "=" + d.ID
+	return c.supervised(ctx, supervision{
+		marker: idVariable + "=" + d.ID, inherit: []*os.File{lock}, orphaned: syscall.SIGTERM, stopTimeout: deploy.StopTimeout,
+		mustStop: func() string {
+			switch {
+			case time.Now().After(d.Deadline):
+				return "it ran longer than --timeout"
+			case deploy.Revoked(lock):
+				return "the deployment was aborted"
+			}
+			return ""
+		},
+	})
+}
+
+// supervision says how a command is started and stopped.
+type supervision struct {
+	marker      string // a variable in the environment of the command and of its children
+	inherit     []*os.File
+	orphaned    syscall.Signal // for the command, if this process is killed
+	mustStop    func() (why string)
+	stopTimeout time.Duration // between the first signal and SIGKILL
+}
+
+func (c Command) supervised(ctx context.Context, s supervision) error {
 	cmd := exec.Command(c.Args[0], c.Args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Stdin, c.Stdout, c.Stderr
-	cmd.Env, cmd.ExtraFiles = append(slices.Clone(c.Environ), marker), []*os.File{lock}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	cmd.Env, cmd.ExtraFiles = append(slices.Clone(c.Environ), s.marker), s.inherit
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: s.orphaned}
 	cmd.WaitDelay = time.Second // for streams that are no files, which a background program may keep open
 
 	signals := make(chan os.Signal, 1)
@@ -78,13 +101,13 @@ func (c Command) run(ctx context.Context, d Deployment, lock *os.File) error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("cannot run the command: %w", err)
 	}
-	job := job{command: cmd.Process, marker: marker, exited: make(chan struct{})}
+	job := job{command: cmd.Process, supervision: s, exited: make(chan struct{})}
 	var waitErr error
 	go func() {
 		defer close(job.exited)
 		waitErr = cmd.Wait()
 	}()
-	stopWith, stopped := job.supervise(ctx, signals, d.Deadline, lock)
+	stopWith, stopped := job.supervise(ctx, signals)
 	if stopped != "" {
 		job.stop(stopWith)
 	}
@@ -116,14 +139,14 @@ const interrupted = "was interrupted"
 
 // job is a running command with the programs that it has started.
 type job struct {
+	supervision
 	command *os.Process
-	marker  string        // in the environment of all of them
 	exited  chan struct{} // closed when the command has ended
 }
 
 // supervise waits until the command has ended or must be stopped. In the second case it returns
 // the reason and the signal for the job, which is 0 if the terminal has sent one already.
-func (j job) supervise(ctx context.Context, signals <-chan os.Signal, deadline time.Time, lock *os.File) (syscall.Signal, string) {
+func (j job) supervise(ctx context.Context, signals <-chan os.Signal) (syscall.Signal, string) {
 	tick := time.NewTicker(superviseInterval)
 	defer tick.Stop()
 	for {
@@ -138,24 +161,22 @@ func (j job) supervise(ctx context.Context, signals <-chan os.Signal, deadline t
 			return sig, interrupted
 		case <-tick.C:
 		}
-		switch {
+		switch why := j.mustStop(); {
 		case len(signals) > 0:
 		case ctx.Err() != nil:
 			return syscall.SIGTERM, interrupted
-		case time.Now().After(deadline):
-			return syscall.SIGTERM, "was stopped, because it ran longer than --timeout"
-		case deploy.Revoked(lock):
-			return syscall.SIGTERM, "was stopped, because the deployment was aborted"
+		case why != "":
+			return syscall.SIGTERM, "was stopped, because " + why
 		}
 	}
 }
 
-// stop sends a signal to the job, and kills the processes that are left after deploy.StopTimeout.
+// stop sends a signal to the job, and kills the processes that are left after stopTimeout.
 func (j job) stop(sig syscall.Signal) {
 	tick := time.NewTicker(superviseInterval / 4)
 	defer tick.Stop()
 	j.signal(sig)
-	for kill := time.Now().Add(deploy.StopTimeout); j.signal(0); <-tick.C {
+	for kill := time.Now().Add(j.stopTimeout); j.signal(0); <-tick.C {
 		if time.Now().After(kill) {
 			j.signal(syscall.SIGKILL)
 			return

@@ -49,6 +49,7 @@ func newCallTable() callTable {
 		// Only this machine may make these calls.
 		pb.Local_SteerRollout_FullMethodName:            {action: typed(steerRolloutAction)},
 		pb.Local_ProposeChangeset_FullMethodName:        {action: typed(proposeChangesetAction)},
+		pb.Local_SetLock_FullMethodName:                 {}, // it is renewed every few seconds
 		pb.Local_SetRules_FullMethodName:                {action: typed(setRulesAction)},
 		pb.Local_BeginDeployment_FullMethodName:         {action: typed(beginDeploymentAction)},
 		pb.Local_CommitGuardedDeployment_FullMethodName: {action: typed(commitGuardedDeploymentAction)},

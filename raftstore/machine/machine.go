@@ -45,6 +45,7 @@ type state struct {
 	// rules and ruleChanges are replaced as a whole. They are nil if the cluster has never had a rule.
 	rules       *pb.ClusterRules
 	ruleChanges []*pb.RuleChange
+	locks       []*pb.Lock // by name; replaced as a whole
 }
 
 func newState() state {
@@ -140,6 +141,8 @@ func (m *Machine) Apply(cmd *pb.Command) *pb.Outcome {
 		return m.steerRollout(do.SteerRollout, cmd.GetTimeNs())
 	case *pb.Command_PutRules:
 		return m.putRules(do.PutRules, cmd.GetTimeNs())
+	case *pb.Command_PutLock:
+		return m.putLock(do.PutLock)
 	case *pb.Command_Noop:
 		return accepted()
 	}

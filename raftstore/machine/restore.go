@@ -85,6 +85,9 @@ func (r *stateRestorer) header(h *pb.SnapshotHeader) error {
 	if r.secrets = h.GetSecrets(); !validSecrets(r.secrets) {
 		return errors.New("a malformed join secret")
 	}
+	if r.locks = h.GetLocks(); !validLocks(r.locks) {
+		return errors.New("malformed locks")
+	}
 	if r.rules, r.ruleChanges = h.GetRules(), h.GetRuleChanges(); !validStoredRules(r.rules, r.ruleChanges) {
 		return errors.New("malformed rules")
 	}

@@ -90,6 +90,7 @@ var level = map[string]int{
 	"node":                12,
 	"cmd":                 13,
 	"integration":         14,
+	"internal/lease":      3,
 	"internal/gateway":    3,
 	"internal/reload":     3,
 	"internal/deploy":     3,

@@ -65,9 +65,12 @@ func isSilent(err error) bool {
 func exitCode(err error) int {
 	var u *usageError
 	var asRsync *rsync.Error
+	var passed passedExit
 	switch {
 	case err == nil:
 		return exitDone
+	case errors.As(err, &passed):
+		return passed.code
 	case errors.As(err, &asRsync):
 		return asRsync.Code
 	case errors.As(err, &u):
@@ -99,6 +102,8 @@ func exitsOf(command string) string {
 		return usual + " · 3 differences found (--dry-run) · 4 held by a guard · 5 no quorum"
 	case "push":
 		return "0 done · 1 failed, or not everything could be pushed · 2 wrong usage · 3 differences found (--dry-run) · 4 held by a guard"
+	case "lock":
+		return usual + " · 4 its changes are held · 5 no quorum; or the code of a command that has failed"
 	case "rsync":
 		return rsyncExits
 	case "doctor":

@@ -125,7 +125,7 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 		a.rsyncCmd(), a.receiveCmd(), a.targetsCmd(), a.approveCmd(), a.restoreCmd(), a.retryCmd(), a.holdCmd(), a.moveCmd(),
 		a.drainCmd(), a.leaveCmd(), a.removeCmd(), a.promoteCmd(), a.demoteCmd(), a.transferCmd(), a.rotateCACmd(),
 		a.recoverCmd(), a.backupCmd(), a.restoreClusterCmd(), a.materializeCmd(), a.presetCmd(),
-		a.rulesCmd(), a.configCmd(), a.treesCmd())
+		a.lockCmd(), a.rulesCmd(), a.configCmd(), a.treesCmd())
 	add("more", a.probeCmd(), a.demoCmd(), a.versionCmd(), a.hookServiceCmd())
 	documentExits(root)
 	return root

@@ -5479,7 +5479,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x06 \x01(\x03R\ttimeoutNs\"@\n" +
 	"\x10MoveTreeResponse\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\fR\x04json\x12\x18\n" +
-	"\afailure\x18\x02 \x01(\tR\afailure2\xa2\x19\n" +
+	"\afailure\x18\x02 \x01(\tR\afailure2\xd9\x19\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -5520,7 +5520,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\bSettings\x12\x1c.gatesync.v1.SettingsRequest\x1a\x1d.gatesync.v1.SettingsResponse\x12>\n" +
 	"\x05Rules\x12\x19.gatesync.v1.RulesRequest\x1a\x1a.gatesync.v1.RulesResponse\x12@\n" +
 	"\bSetRules\x12\x15.gatesync.v1.PutRules\x1a\x1d.gatesync.v1.SetRulesResponse\x12S\n" +
-	"\fSteerRollout\x12 .gatesync.v1.SteerRolloutRequest\x1a!.gatesync.v1.SteerRolloutResponse\x12\\\n" +
+	"\fSteerRollout\x12 .gatesync.v1.SteerRolloutRequest\x1a!.gatesync.v1.SteerRolloutResponse\x125\n" +
+	"\aSetLock\x12\x14.gatesync.v1.PutLock\x1a\x14.gatesync.v1.Outcome\x12\\\n" +
 	"\x0fBeginDeployment\x12#.gatesync.v1.BeginDeploymentRequest\x1a$.gatesync.v1.BeginDeploymentResponse\x12_\n" +
 	"\x10CommitDeployment\x12$.gatesync.v1.CommitDeploymentRequest\x1a%.gatesync.v1.CommitDeploymentResponse\x12f\n" +
 	"\x17CommitGuardedDeployment\x12$.gatesync.v1.CommitDeploymentRequest\x1a%.gatesync.v1.CommitDeploymentResponse\x12\\\n" +
@@ -5640,14 +5641,16 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*ActionsRequest)(nil),           // 96: gatesync.v1.ActionsRequest
 	(*RulesRequest)(nil),             // 97: gatesync.v1.RulesRequest
 	(*PutRules)(nil),                 // 98: gatesync.v1.PutRules
-	(*RenewFileTokenResponse)(nil),   // 99: gatesync.v1.RenewFileTokenResponse
-	(*SecretStatusResponse)(nil),     // 100: gatesync.v1.SecretStatusResponse
-	(*Commit)(nil),                   // 101: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 102: gatesync.v1.WhyResponse
-	(*DoctorResponse)(nil),           // 103: gatesync.v1.DoctorResponse
-	(*ActionsResponse)(nil),          // 104: gatesync.v1.ActionsResponse
-	(*RulesResponse)(nil),            // 105: gatesync.v1.RulesResponse
-	(*SetRulesResponse)(nil),         // 106: gatesync.v1.SetRulesResponse
+	(*PutLock)(nil),                  // 99: gatesync.v1.PutLock
+	(*RenewFileTokenResponse)(nil),   // 100: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 101: gatesync.v1.SecretStatusResponse
+	(*Commit)(nil),                   // 102: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 103: gatesync.v1.WhyResponse
+	(*DoctorResponse)(nil),           // 104: gatesync.v1.DoctorResponse
+	(*ActionsResponse)(nil),          // 105: gatesync.v1.ActionsResponse
+	(*RulesResponse)(nil),            // 106: gatesync.v1.RulesResponse
+	(*SetRulesResponse)(nil),         // 107: gatesync.v1.SetRulesResponse
+	(*Outcome)(nil),                  // 108: gatesync.v1.Outcome
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
 	8,   // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
@@ -5725,55 +5728,57 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	97,  // 72: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
 	98,  // 73: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
 	50,  // 74: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	70,  // 75: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	72,  // 76: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	72,  // 77: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	74,  // 78: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	3,   // 79: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	5,   // 80: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	10,  // 81: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	12,  // 82: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	15,  // 83: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	99,  // 84: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	100, // 85: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	100, // 86: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	100, // 87: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	17,  // 88: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	22,  // 89: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	101, // 90: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	30,  // 91: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	33,  // 92: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	35,  // 93: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	37,  // 94: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	39,  // 95: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	41,  // 96: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	43,  // 97: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	45,  // 98: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	47,  // 99: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	54,  // 100: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	56,  // 101: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	59,  // 102: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	63,  // 103: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	65,  // 104: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	102, // 105: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	103, // 106: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
-	104, // 107: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
-	69,  // 108: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	81,  // 109: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	77,  // 110: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	79,  // 111: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	25,  // 112: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	27,  // 113: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	67,  // 114: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	105, // 115: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	106, // 116: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	51,  // 117: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	71,  // 118: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	73,  // 119: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	73,  // 120: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	75,  // 121: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	79,  // [79:122] is the sub-list for method output_type
-	36,  // [36:79] is the sub-list for method input_type
+	99,  // 75: gatesync.v1.Local.SetLock:input_type -> gatesync.v1.PutLock
+	70,  // 76: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	72,  // 77: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	72,  // 78: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	74,  // 79: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	3,   // 80: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	5,   // 81: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	10,  // 82: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	12,  // 83: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	15,  // 84: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	100, // 85: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	101, // 86: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	101, // 87: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	101, // 88: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	17,  // 89: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	22,  // 90: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	102, // 91: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	30,  // 92: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	33,  // 93: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	35,  // 94: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	37,  // 95: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	39,  // 96: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	41,  // 97: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	43,  // 98: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	45,  // 99: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	47,  // 100: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	54,  // 101: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	56,  // 102: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	59,  // 103: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	63,  // 104: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	65,  // 105: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	103, // 106: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	104, // 107: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	105, // 108: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	69,  // 109: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	81,  // 110: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	77,  // 111: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	79,  // 112: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	25,  // 113: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	27,  // 114: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	67,  // 115: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	106, // 116: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	107, // 117: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	51,  // 118: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	108, // 119: gatesync.v1.Local.SetLock:output_type -> gatesync.v1.Outcome
+	71,  // 120: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	73,  // 121: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	73,  // 122: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	75,  // 123: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	80,  // [80:124] is the sub-list for method output_type
+	36,  // [36:80] is the sub-list for method input_type
 	36,  // [36:36] is the sub-list for extension type_name
 	36,  // [36:36] is the sub-list for extension extendee
 	0,   // [0:36] is the sub-list for field type_name

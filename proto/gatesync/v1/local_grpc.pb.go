@@ -58,6 +58,7 @@ const (
 	Local_Rules_FullMethodName                   = "/gatesync.v1.Local/Rules"
 	Local_SetRules_FullMethodName                = "/gatesync.v1.Local/SetRules"
 	Local_SteerRollout_FullMethodName            = "/gatesync.v1.Local/SteerRollout"
+	Local_SetLock_FullMethodName                 = "/gatesync.v1.Local/SetLock"
 	Local_BeginDeployment_FullMethodName         = "/gatesync.v1.Local/BeginDeployment"
 	Local_CommitDeployment_FullMethodName        = "/gatesync.v1.Local/CommitDeployment"
 	Local_CommitGuardedDeployment_FullMethodName = "/gatesync.v1.Local/CommitGuardedDeployment"
@@ -133,6 +134,8 @@ type LocalClient interface {
 	SetRules(ctx context.Context, in *PutRules, opts ...grpc.CallOption) (*SetRulesResponse, error)
 	// SteerRollout pauses, resumes, finishes or aborts the rollout of a tree.
 	SteerRollout(ctx context.Context, in *SteerRolloutRequest, opts ...grpc.CallOption) (*SteerRolloutResponse, error)
+	// SetLock commits one step of `gatesync lock`.
+	SetLock(ctx context.Context, in *PutLock, opts ...grpc.CallOption) (*Outcome, error)
 	// BeginDeployment keeps everything that is written into a tree on this node, until
 	// CommitDeployment makes one revision of it, or AbortDeployment puts the tree back.
 	BeginDeployment(ctx context.Context, in *BeginDeploymentRequest, opts ...grpc.CallOption) (*BeginDeploymentResponse, error)
@@ -607,6 +610,16 @@ func (c *localClient) SteerRollout(ctx context.Context, in *SteerRolloutRequest,
 	return out, nil
 }
 
+func (c *localClient) SetLock(ctx context.Context, in *PutLock, opts ...grpc.CallOption) (*Outcome, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Outcome)
+	err := c.cc.Invoke(ctx, Local_SetLock_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *localClient) BeginDeployment(ctx context.Context, in *BeginDeploymentRequest, opts ...grpc.CallOption) (*BeginDeploymentResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(BeginDeploymentResponse)
@@ -716,6 +729,8 @@ type LocalServer interface {
 	SetRules(context.Context, *PutRules) (*SetRulesResponse, error)
 	// SteerRollout pauses, resumes, finishes or aborts the rollout of a tree.
 	SteerRollout(context.Context, *SteerRolloutRequest) (*SteerRolloutResponse, error)
+	// SetLock commits one step of `gatesync lock`.
+	SetLock(context.Context, *PutLock) (*Outcome, error)
 	// BeginDeployment keeps everything that is written into a tree on this node, until
 	// CommitDeployment makes one revision of it, or AbortDeployment puts the tree back.
 	BeginDeployment(context.Context, *BeginDeploymentRequest) (*BeginDeploymentResponse, error)
@@ -850,6 +865,9 @@ func (UnimplementedLocalServer) SetRules(context.Context, *PutRules) (*SetRulesR
 }
 func (UnimplementedLocalServer) SteerRollout(context.Context, *SteerRolloutRequest) (*SteerRolloutResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SteerRollout not implemented")
+}
+func (UnimplementedLocalServer) SetLock(context.Context, *PutLock) (*Outcome, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetLock not implemented")
 }
 func (UnimplementedLocalServer) BeginDeployment(context.Context, *BeginDeploymentRequest) (*BeginDeploymentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BeginDeployment not implemented")
@@ -1526,6 +1544,24 @@ func _Local_SteerRollout_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Local_SetLock_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutLock)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).SetLock(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_SetLock_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).SetLock(ctx, req.(*PutLock))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Local_BeginDeployment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(BeginDeploymentRequest)
 	if err := dec(in); err != nil {
@@ -1728,6 +1764,10 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SteerRollout",
 			Handler:    _Local_SteerRollout_Handler,
+		},
+		{
+			MethodName: "SetLock",
+			Handler:    _Local_SetLock_Handler,
 		},
 		{
 			MethodName: "BeginDeployment",

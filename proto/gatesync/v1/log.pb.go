@@ -21,6 +21,55 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type PutLock_Action int32
+
+const (
+	PutLock_TAKE    PutLock_Action = 0
+	PutLock_RENEW   PutLock_Action = 1
+	PutLock_RELEASE PutLock_Action = 2
+)
+
+// Enum value maps for PutLock_Action.
+var (
+	PutLock_Action_name = map[int32]string{
+		0: "TAKE",
+		1: "RENEW",
+		2: "RELEASE",
+	}
+	PutLock_Action_value = map[string]int32{
+		"TAKE":    0,
+		"RENEW":   1,
+		"RELEASE": 2,
+	}
+)
+
+func (x PutLock_Action) Enum() *PutLock_Action {
+	p := new(PutLock_Action)
+	*p = x
+	return p
+}
+
+func (x PutLock_Action) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PutLock_Action) Descriptor() protoreflect.EnumDescriptor {
+	return file_gatesync_v1_log_proto_enumTypes[0].Descriptor()
+}
+
+func (PutLock_Action) Type() protoreflect.EnumType {
+	return &file_gatesync_v1_log_proto_enumTypes[0]
+}
+
+func (x PutLock_Action) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PutLock_Action.Descriptor instead.
+func (PutLock_Action) EnumDescriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39, 0}
+}
+
 // Command is one entry of the Raft log.
 type Command struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -55,6 +104,7 @@ type Command struct {
 	//	*Command_ForgetMember
 	//	*Command_ReadmitMember
 	//	*Command_PutRules
+	//	*Command_PutLock
 	Do            isCommand_Do `protobuf_oneof:"do"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -354,6 +404,15 @@ func (x *Command) GetPutRules() *PutRules {
 	return nil
 }
 
+func (x *Command) GetPutLock() *PutLock {
+	if x != nil {
+		if x, ok := x.Do.(*Command_PutLock); ok {
+			return x.PutLock
+		}
+	}
+	return nil
+}
+
 type isCommand_Do interface {
 	isCommand_Do()
 }
@@ -466,6 +525,10 @@ type Command_PutRules struct {
 	PutRules *PutRules `protobuf:"bytes,360,opt,name=put_rules,json=putRules,proto3,oneof"`
 }
 
+type Command_PutLock struct {
+	PutLock *PutLock `protobuf:"bytes,900,opt,name=put_lock,json=putLock,proto3,oneof"`
+}
+
 func (*Command_Propose) isCommand_Do() {}
 
 func (*Command_PutMember) isCommand_Do() {}
@@ -519,6 +582,8 @@ func (*Command_ForgetMember) isCommand_Do() {}
 func (*Command_ReadmitMember) isCommand_Do() {}
 
 func (*Command_PutRules) isCommand_Do() {}
+
+func (*Command_PutLock) isCommand_Do() {}
 
 type Noop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1356,6 +1421,7 @@ type Outcome struct {
 	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`   // of propose
 	Code          uint32                 `protobuf:"varint,2,opt,name=code,proto3" json:"code,omitempty"`      // OutcomeCode of package raftstore; 0: done
 	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"` // for people, where code is not 0
+	Lock          *Lock                  `protobuf:"bytes,900,opt,name=lock,proto3" json:"lock,omitempty"`     // of put_lock: the lock afterwards; absent if it is free
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1409,6 +1475,13 @@ func (x *Outcome) GetMessage() string {
 		return x.Message
 	}
 	return ""
+}
+
+func (x *Outcome) GetLock() *Lock {
+	if x != nil {
+		return x.Lock
+	}
+	return nil
 }
 
 // SnapshotRecord is one record of a snapshot. Each has its length before it. The header is the
@@ -1686,6 +1759,7 @@ type SnapshotHeader struct {
 	Forgotten     []*Member              `protobuf:"bytes,210,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                           // with an own PKI: ids and names of the latest forgotten members
 	Rules         *ClusterRules          `protobuf:"bytes,360,opt,name=rules,proto3" json:"rules,omitempty"`
 	RuleChanges   []*RuleChange          `protobuf:"bytes,361,rep,name=rule_changes,json=ruleChanges,proto3" json:"rule_changes,omitempty"` // the oldest first
+	Locks         []*Lock                `protobuf:"bytes,900,rep,name=locks,proto3" json:"locks,omitempty"`                                // by name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1807,6 +1881,13 @@ func (x *SnapshotHeader) GetRules() *ClusterRules {
 func (x *SnapshotHeader) GetRuleChanges() []*RuleChange {
 	if x != nil {
 		return x.RuleChanges
+	}
+	return nil
+}
+
+func (x *SnapshotHeader) GetLocks() []*Lock {
+	if x != nil {
+		return x.Locks
 	}
 	return nil
 }
@@ -3087,11 +3168,141 @@ func (x *ReleasedNode) GetUpTo() uint64 {
 	return 0
 }
 
+// Lock is a lease. It has no time, because the clocks of the nodes may differ.
+type Lock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Holder        string                 `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`      // a random id of one run of a command
+	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`          // the name of its node, for people
+	Renewals      uint64                 `protobuf:"varint,4,opt,name=renewals,proto3" json:"renewals,omitempty"` // counts the requests of the holder
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lock) Reset() {
+	*x = Lock{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lock) ProtoMessage() {}
+
+func (x *Lock) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lock.ProtoReflect.Descriptor instead.
+func (*Lock) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Lock) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Lock) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *Lock) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *Lock) GetRenewals() uint64 {
+	if x != nil {
+		return x.Renewals
+	}
+	return 0
+}
+
+// PutLock takes, renews or releases a lock. It has no effect on a lock of another holder, unless that is the expired one.
+type PutLock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Action        PutLock_Action         `protobuf:"varint,1,opt,name=action,proto3,enum=gatesync.v1.PutLock_Action" json:"action,omitempty"`
+	Lock          *Lock                  `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Expired       *Lock                  `protobuf:"bytes,3,opt,name=expired,proto3" json:"expired,omitempty"` // take: the taker has seen this state of the lock for the whole lease time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutLock) Reset() {
+	*x = PutLock{}
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutLock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutLock) ProtoMessage() {}
+
+func (x *PutLock) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_log_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutLock.ProtoReflect.Descriptor instead.
+func (*PutLock) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_log_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *PutLock) GetAction() PutLock_Action {
+	if x != nil {
+		return x.Action
+	}
+	return PutLock_TAKE
+}
+
+func (x *PutLock) GetLock() *Lock {
+	if x != nil {
+		return x.Lock
+	}
+	return nil
+}
+
+func (x *PutLock) GetExpired() *Lock {
+	if x != nil {
+		return x.Expired
+	}
+	return nil
+}
+
 var File_gatesync_v1_log_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xb1\r\n" +
+	"\x15gatesync/v1/log.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/rules.proto\x1a\x18gatesync/v1/secret.proto\x1a\x17gatesync/v1/value.proto\"\xe5\r\n" +
 	"\aCommand\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ns\x18\x02 \x01(\x03R\x06timeNs\x122\n" +
@@ -3127,7 +3338,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\rsteer_rollout\x18x \x01(\v2\x19.gatesync.v1.SteerRolloutH\x00R\fsteerRollout\x12A\n" +
 	"\rforget_member\x18\xd2\x01 \x01(\v2\x19.gatesync.v1.ForgetMemberH\x00R\fforgetMember\x12D\n" +
 	"\x0ereadmit_member\x18\xd3\x01 \x01(\v2\x1a.gatesync.v1.ReadmitMemberH\x00R\rreadmitMember\x125\n" +
-	"\tput_rules\x18\xe8\x02 \x01(\v2\x15.gatesync.v1.PutRulesH\x00R\bputRulesB\x04\n" +
+	"\tput_rules\x18\xe8\x02 \x01(\v2\x15.gatesync.v1.PutRulesH\x00R\bputRules\x122\n" +
+	"\bput_lock\x18\x84\a \x01(\v2\x14.gatesync.v1.PutLockH\x00R\aputLockB\x04\n" +
 	"\x02do\"\x06\n" +
 	"\x04Noop\"\x8c\x01\n" +
 	"\vInitCluster\x12\x1d\n" +
@@ -3180,11 +3392,12 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\"#\n" +
 	"\vTrimHistory\x12\x14\n" +
-	"\x05below\x18\x01 \x01(\x04R\x05below\"d\n" +
+	"\x05below\x18\x01 \x01(\x04R\x05below\"\x8c\x01\n" +
 	"\aOutcome\x12+\n" +
 	"\x06result\x18\x01 \x01(\v2\x13.gatesync.v1.ResultR\x06result\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\rR\x04code\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\"\xc0\x05\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12&\n" +
+	"\x04lock\x18\x84\a \x01(\v2\x11.gatesync.v1.LockR\x04lock\"\xc0\x05\n" +
 	"\x0eSnapshotRecord\x125\n" +
 	"\x06header\x18\x01 \x01(\v2\x1b.gatesync.v1.SnapshotHeaderH\x00R\x06header\x12/\n" +
 	"\x04tree\x18\x02 \x01(\v2\x19.gatesync.v1.SnapshotTreeH\x00R\x04tree\x12/\n" +
@@ -3199,7 +3412,7 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\x05mount\x183 \x01(\v2\x1a.gatesync.v1.SnapshotMountH\x00R\x05mount\x125\n" +
 	"\x06target\x18P \x01(\v2\x1b.gatesync.v1.SnapshotTargetH\x00R\x06target\x128\n" +
 	"\arollout\x18x \x01(\v2\x1c.gatesync.v1.SnapshotRolloutH\x00R\arolloutB\x04\n" +
-	"\x02of\"\xab\x04\n" +
+	"\x02of\"\xd5\x04\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
@@ -3213,7 +3426,8 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	"\rtarget_epochs\x18P \x01(\x04R\ftargetEpochs\x122\n" +
 	"\tforgotten\x18\xd2\x01 \x03(\v2\x13.gatesync.v1.MemberR\tforgotten\x120\n" +
 	"\x05rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\x05rules\x12;\n" +
-	"\frule_changes\x18\xe9\x02 \x03(\v2\x17.gatesync.v1.RuleChangeR\vruleChanges\"w\n" +
+	"\frule_changes\x18\xe9\x02 \x03(\v2\x17.gatesync.v1.RuleChangeR\vruleChanges\x12(\n" +
+	"\x05locks\x18\x84\a \x03(\v2\x11.gatesync.v1.LockR\x05locks\"w\n" +
 	"\fSnapshotTree\x12(\n" +
 	"\x04tree\x18\x01 \x01(\v2\x14.gatesync.v1.PutTreeR\x04tree\x12\x16\n" +
 	"\x06epochs\x182 \x01(\x04R\x06epochs\x12%\n" +
@@ -3310,7 +3524,20 @@ const file_gatesync_v1_log_proto_rawDesc = "" +
 	" \x01(\x04R\x06proven\"7\n" +
 	"\fReleasedNode\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x13\n" +
-	"\x05up_to\x18\x02 \x01(\x04R\x04upToB;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
+	"\x05up_to\x18\x02 \x01(\x04R\x04upTo\"b\n" +
+	"\x04Lock\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06holder\x18\x02 \x01(\tR\x06holder\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\x12\x1a\n" +
+	"\brenewals\x18\x04 \x01(\x04R\brenewals\"\xbe\x01\n" +
+	"\aPutLock\x123\n" +
+	"\x06action\x18\x01 \x01(\x0e2\x1b.gatesync.v1.PutLock.ActionR\x06action\x12%\n" +
+	"\x04lock\x18\x02 \x01(\v2\x11.gatesync.v1.LockR\x04lock\x12+\n" +
+	"\aexpired\x18\x03 \x01(\v2\x11.gatesync.v1.LockR\aexpired\"*\n" +
+	"\x06Action\x12\b\n" +
+	"\x04TAKE\x10\x00\x12\t\n" +
+	"\x05RENEW\x10\x01\x12\v\n" +
+	"\aRELEASE\x10\x02B;Z9github.com/gatesync/gatesync/proto/gatesync/v1;gatesyncv1b\x06proto3"
 
 var (
 	file_gatesync_v1_log_proto_rawDescOnce sync.Once
@@ -3324,128 +3551,138 @@ func file_gatesync_v1_log_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_log_proto_rawDescData
 }
 
-var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_gatesync_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_gatesync_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_gatesync_v1_log_proto_goTypes = []any{
-	(*Command)(nil),          // 0: gatesync.v1.Command
-	(*Noop)(nil),             // 1: gatesync.v1.Noop
-	(*InitCluster)(nil),      // 2: gatesync.v1.InitCluster
-	(*SetFormat)(nil),        // 3: gatesync.v1.SetFormat
-	(*Authority)(nil),        // 4: gatesync.v1.Authority
-	(*PutAuthority)(nil),     // 5: gatesync.v1.PutAuthority
-	(*UseAuthority)(nil),     // 6: gatesync.v1.UseAuthority
-	(*DropAuthority)(nil),    // 7: gatesync.v1.DropAuthority
-	(*PutMember)(nil),        // 8: gatesync.v1.PutMember
-	(*RemoveMember)(nil),     // 9: gatesync.v1.RemoveMember
-	(*ForgetMember)(nil),     // 10: gatesync.v1.ForgetMember
-	(*ReadmitMember)(nil),    // 11: gatesync.v1.ReadmitMember
-	(*PutToken)(nil),         // 12: gatesync.v1.PutToken
-	(*RevokeToken)(nil),      // 13: gatesync.v1.RevokeToken
-	(*UseToken)(nil),         // 14: gatesync.v1.UseToken
-	(*PutTree)(nil),          // 15: gatesync.v1.PutTree
-	(*TrimHistory)(nil),      // 16: gatesync.v1.TrimHistory
-	(*Outcome)(nil),          // 17: gatesync.v1.Outcome
-	(*SnapshotRecord)(nil),   // 18: gatesync.v1.SnapshotRecord
-	(*SnapshotHeader)(nil),   // 19: gatesync.v1.SnapshotHeader
-	(*SnapshotTree)(nil),     // 20: gatesync.v1.SnapshotTree
-	(*SnapshotNode)(nil),     // 21: gatesync.v1.SnapshotNode
-	(*SnapshotToken)(nil),    // 22: gatesync.v1.SnapshotToken
-	(*SnapshotSession)(nil),  // 23: gatesync.v1.SnapshotSession
-	(*SnapshotTrailer)(nil),  // 24: gatesync.v1.SnapshotTrailer
-	(*BeginIncarnation)(nil), // 25: gatesync.v1.BeginIncarnation
-	(*SetRole)(nil),          // 26: gatesync.v1.SetRole
-	(*PutSighting)(nil),      // 27: gatesync.v1.PutSighting
-	(*SeenNonce)(nil),        // 28: gatesync.v1.SeenNonce
-	(*PutSteward)(nil),       // 29: gatesync.v1.PutSteward
-	(*SnapshotMount)(nil),    // 30: gatesync.v1.SnapshotMount
-	(*PutTarget)(nil),        // 31: gatesync.v1.PutTarget
-	(*RemoveTarget)(nil),     // 32: gatesync.v1.RemoveTarget
-	(*AssignTarget)(nil),     // 33: gatesync.v1.AssignTarget
-	(*SnapshotTarget)(nil),   // 34: gatesync.v1.SnapshotTarget
-	(*SteerRollout)(nil),     // 35: gatesync.v1.SteerRollout
-	(*SnapshotRollout)(nil),  // 36: gatesync.v1.SnapshotRollout
-	(*ReleasedNode)(nil),     // 37: gatesync.v1.ReleasedNode
-	(*Changeset)(nil),        // 38: gatesync.v1.Changeset
-	(*PutSecret)(nil),        // 39: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),    // 40: gatesync.v1.RevokeSecrets
-	(*PutRules)(nil),         // 41: gatesync.v1.PutRules
-	(*Member)(nil),           // 42: gatesync.v1.Member
-	(*Result)(nil),           // 43: gatesync.v1.Result
-	(*Commit)(nil),           // 44: gatesync.v1.Commit
-	(*StoredSecrets)(nil),    // 45: gatesync.v1.StoredSecrets
-	(*ClusterRules)(nil),     // 46: gatesync.v1.ClusterRules
-	(*RuleChange)(nil),       // 47: gatesync.v1.RuleChange
-	(*Node)(nil),             // 48: gatesync.v1.Node
-	(*Receipt)(nil),          // 49: gatesync.v1.Receipt
-	(*RolloutRules)(nil),     // 50: gatesync.v1.RolloutRules
+	(PutLock_Action)(0),      // 0: gatesync.v1.PutLock.Action
+	(*Command)(nil),          // 1: gatesync.v1.Command
+	(*Noop)(nil),             // 2: gatesync.v1.Noop
+	(*InitCluster)(nil),      // 3: gatesync.v1.InitCluster
+	(*SetFormat)(nil),        // 4: gatesync.v1.SetFormat
+	(*Authority)(nil),        // 5: gatesync.v1.Authority
+	(*PutAuthority)(nil),     // 6: gatesync.v1.PutAuthority
+	(*UseAuthority)(nil),     // 7: gatesync.v1.UseAuthority
+	(*DropAuthority)(nil),    // 8: gatesync.v1.DropAuthority
+	(*PutMember)(nil),        // 9: gatesync.v1.PutMember
+	(*RemoveMember)(nil),     // 10: gatesync.v1.RemoveMember
+	(*ForgetMember)(nil),     // 11: gatesync.v1.ForgetMember
+	(*ReadmitMember)(nil),    // 12: gatesync.v1.ReadmitMember
+	(*PutToken)(nil),         // 13: gatesync.v1.PutToken
+	(*RevokeToken)(nil),      // 14: gatesync.v1.RevokeToken
+	(*UseToken)(nil),         // 15: gatesync.v1.UseToken
+	(*PutTree)(nil),          // 16: gatesync.v1.PutTree
+	(*TrimHistory)(nil),      // 17: gatesync.v1.TrimHistory
+	(*Outcome)(nil),          // 18: gatesync.v1.Outcome
+	(*SnapshotRecord)(nil),   // 19: gatesync.v1.SnapshotRecord
+	(*SnapshotHeader)(nil),   // 20: gatesync.v1.SnapshotHeader
+	(*SnapshotTree)(nil),     // 21: gatesync.v1.SnapshotTree
+	(*SnapshotNode)(nil),     // 22: gatesync.v1.SnapshotNode
+	(*SnapshotToken)(nil),    // 23: gatesync.v1.SnapshotToken
+	(*SnapshotSession)(nil),  // 24: gatesync.v1.SnapshotSession
+	(*SnapshotTrailer)(nil),  // 25: gatesync.v1.SnapshotTrailer
+	(*BeginIncarnation)(nil), // 26: gatesync.v1.BeginIncarnation
+	(*SetRole)(nil),          // 27: gatesync.v1.SetRole
+	(*PutSighting)(nil),      // 28: gatesync.v1.PutSighting
+	(*SeenNonce)(nil),        // 29: gatesync.v1.SeenNonce
+	(*PutSteward)(nil),       // 30: gatesync.v1.PutSteward
+	(*SnapshotMount)(nil),    // 31: gatesync.v1.SnapshotMount
+	(*PutTarget)(nil),        // 32: gatesync.v1.PutTarget
+	(*RemoveTarget)(nil),     // 33: gatesync.v1.RemoveTarget
+	(*AssignTarget)(nil),     // 34: gatesync.v1.AssignTarget
+	(*SnapshotTarget)(nil),   // 35: gatesync.v1.SnapshotTarget
+	(*SteerRollout)(nil),     // 36: gatesync.v1.SteerRollout
+	(*SnapshotRollout)(nil),  // 37: gatesync.v1.SnapshotRollout
+	(*ReleasedNode)(nil),     // 38: gatesync.v1.ReleasedNode
+	(*Lock)(nil),             // 39: gatesync.v1.Lock
+	(*PutLock)(nil),          // 40: gatesync.v1.PutLock
+	(*Changeset)(nil),        // 41: gatesync.v1.Changeset
+	(*PutSecret)(nil),        // 42: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),    // 43: gatesync.v1.RevokeSecrets
+	(*PutRules)(nil),         // 44: gatesync.v1.PutRules
+	(*Member)(nil),           // 45: gatesync.v1.Member
+	(*Result)(nil),           // 46: gatesync.v1.Result
+	(*Commit)(nil),           // 47: gatesync.v1.Commit
+	(*StoredSecrets)(nil),    // 48: gatesync.v1.StoredSecrets
+	(*ClusterRules)(nil),     // 49: gatesync.v1.ClusterRules
+	(*RuleChange)(nil),       // 50: gatesync.v1.RuleChange
+	(*Node)(nil),             // 51: gatesync.v1.Node
+	(*Receipt)(nil),          // 52: gatesync.v1.Receipt
+	(*RolloutRules)(nil),     // 53: gatesync.v1.RolloutRules
 }
 var file_gatesync_v1_log_proto_depIdxs = []int32{
-	38, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
-	8,  // 1: gatesync.v1.Command.put_member:type_name -> gatesync.v1.PutMember
-	9,  // 2: gatesync.v1.Command.remove_member:type_name -> gatesync.v1.RemoveMember
-	12, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
-	14, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
-	15, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
-	2,  // 6: gatesync.v1.Command.init_cluster:type_name -> gatesync.v1.InitCluster
-	16, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
-	1,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
-	26, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
-	13, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
-	39, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
-	40, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
-	3,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
-	5,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
-	6,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
-	7,  // 16: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
-	25, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
-	27, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
-	29, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
-	31, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
-	32, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
-	33, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
-	35, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
-	10, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
-	11, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
-	41, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
-	4,  // 27: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
-	42, // 28: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
-	42, // 29: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
-	42, // 30: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
-	43, // 31: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
-	19, // 32: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
-	20, // 33: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
-	21, // 34: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
-	44, // 35: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
-	42, // 36: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
-	22, // 37: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
-	23, // 38: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
-	24, // 39: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
-	38, // 40: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
-	27, // 41: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
-	30, // 42: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
-	34, // 43: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
-	36, // 44: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
-	2,  // 45: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
-	45, // 46: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
-	4,  // 47: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
-	42, // 48: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
-	46, // 49: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
-	47, // 50: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
-	15, // 51: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
-	48, // 52: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
-	12, // 53: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
-	17, // 54: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
-	42, // 55: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
-	28, // 56: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
-	28, // 57: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
-	31, // 58: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
-	49, // 59: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
-	50, // 60: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
-	37, // 61: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
-	62, // [62:62] is the sub-list for method output_type
-	62, // [62:62] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	41, // 0: gatesync.v1.Command.propose:type_name -> gatesync.v1.Changeset
+	9,  // 1: gatesync.v1.Command.put_member:type_name -> gatesync.v1.PutMember
+	10, // 2: gatesync.v1.Command.remove_member:type_name -> gatesync.v1.RemoveMember
+	13, // 3: gatesync.v1.Command.put_token:type_name -> gatesync.v1.PutToken
+	15, // 4: gatesync.v1.Command.use_token:type_name -> gatesync.v1.UseToken
+	16, // 5: gatesync.v1.Command.put_tree:type_name -> gatesync.v1.PutTree
+	3,  // 6: gatesync.v1.Command.init_cluster:type_name -> gatesync.v1.InitCluster
+	17, // 7: gatesync.v1.Command.trim_history:type_name -> gatesync.v1.TrimHistory
+	2,  // 8: gatesync.v1.Command.noop:type_name -> gatesync.v1.Noop
+	27, // 9: gatesync.v1.Command.set_role:type_name -> gatesync.v1.SetRole
+	14, // 10: gatesync.v1.Command.revoke_token:type_name -> gatesync.v1.RevokeToken
+	42, // 11: gatesync.v1.Command.put_secret:type_name -> gatesync.v1.PutSecret
+	43, // 12: gatesync.v1.Command.revoke_secrets:type_name -> gatesync.v1.RevokeSecrets
+	4,  // 13: gatesync.v1.Command.set_format:type_name -> gatesync.v1.SetFormat
+	6,  // 14: gatesync.v1.Command.put_authority:type_name -> gatesync.v1.PutAuthority
+	7,  // 15: gatesync.v1.Command.use_authority:type_name -> gatesync.v1.UseAuthority
+	8,  // 16: gatesync.v1.Command.drop_authority:type_name -> gatesync.v1.DropAuthority
+	26, // 17: gatesync.v1.Command.begin_incarnation:type_name -> gatesync.v1.BeginIncarnation
+	28, // 18: gatesync.v1.Command.put_sighting:type_name -> gatesync.v1.PutSighting
+	30, // 19: gatesync.v1.Command.put_steward:type_name -> gatesync.v1.PutSteward
+	32, // 20: gatesync.v1.Command.put_target:type_name -> gatesync.v1.PutTarget
+	33, // 21: gatesync.v1.Command.remove_target:type_name -> gatesync.v1.RemoveTarget
+	34, // 22: gatesync.v1.Command.assign_target:type_name -> gatesync.v1.AssignTarget
+	36, // 23: gatesync.v1.Command.steer_rollout:type_name -> gatesync.v1.SteerRollout
+	11, // 24: gatesync.v1.Command.forget_member:type_name -> gatesync.v1.ForgetMember
+	12, // 25: gatesync.v1.Command.readmit_member:type_name -> gatesync.v1.ReadmitMember
+	44, // 26: gatesync.v1.Command.put_rules:type_name -> gatesync.v1.PutRules
+	40, // 27: gatesync.v1.Command.put_lock:type_name -> gatesync.v1.PutLock
+	5,  // 28: gatesync.v1.PutAuthority.authority:type_name -> gatesync.v1.Authority
+	45, // 29: gatesync.v1.PutMember.member:type_name -> gatesync.v1.Member
+	45, // 30: gatesync.v1.ReadmitMember.member:type_name -> gatesync.v1.Member
+	45, // 31: gatesync.v1.UseToken.member:type_name -> gatesync.v1.Member
+	46, // 32: gatesync.v1.Outcome.result:type_name -> gatesync.v1.Result
+	39, // 33: gatesync.v1.Outcome.lock:type_name -> gatesync.v1.Lock
+	20, // 34: gatesync.v1.SnapshotRecord.header:type_name -> gatesync.v1.SnapshotHeader
+	21, // 35: gatesync.v1.SnapshotRecord.tree:type_name -> gatesync.v1.SnapshotTree
+	22, // 36: gatesync.v1.SnapshotRecord.node:type_name -> gatesync.v1.SnapshotNode
+	47, // 37: gatesync.v1.SnapshotRecord.commit:type_name -> gatesync.v1.Commit
+	45, // 38: gatesync.v1.SnapshotRecord.member:type_name -> gatesync.v1.Member
+	23, // 39: gatesync.v1.SnapshotRecord.token:type_name -> gatesync.v1.SnapshotToken
+	24, // 40: gatesync.v1.SnapshotRecord.session:type_name -> gatesync.v1.SnapshotSession
+	25, // 41: gatesync.v1.SnapshotRecord.trailer:type_name -> gatesync.v1.SnapshotTrailer
+	41, // 42: gatesync.v1.SnapshotRecord.part:type_name -> gatesync.v1.Changeset
+	28, // 43: gatesync.v1.SnapshotRecord.sighting:type_name -> gatesync.v1.PutSighting
+	31, // 44: gatesync.v1.SnapshotRecord.mount:type_name -> gatesync.v1.SnapshotMount
+	35, // 45: gatesync.v1.SnapshotRecord.target:type_name -> gatesync.v1.SnapshotTarget
+	37, // 46: gatesync.v1.SnapshotRecord.rollout:type_name -> gatesync.v1.SnapshotRollout
+	3,  // 47: gatesync.v1.SnapshotHeader.cluster:type_name -> gatesync.v1.InitCluster
+	48, // 48: gatesync.v1.SnapshotHeader.secrets:type_name -> gatesync.v1.StoredSecrets
+	5,  // 49: gatesync.v1.SnapshotHeader.also_trusted:type_name -> gatesync.v1.Authority
+	45, // 50: gatesync.v1.SnapshotHeader.forgotten:type_name -> gatesync.v1.Member
+	49, // 51: gatesync.v1.SnapshotHeader.rules:type_name -> gatesync.v1.ClusterRules
+	50, // 52: gatesync.v1.SnapshotHeader.rule_changes:type_name -> gatesync.v1.RuleChange
+	39, // 53: gatesync.v1.SnapshotHeader.locks:type_name -> gatesync.v1.Lock
+	16, // 54: gatesync.v1.SnapshotTree.tree:type_name -> gatesync.v1.PutTree
+	51, // 55: gatesync.v1.SnapshotNode.node:type_name -> gatesync.v1.Node
+	13, // 56: gatesync.v1.SnapshotToken.token:type_name -> gatesync.v1.PutToken
+	18, // 57: gatesync.v1.SnapshotSession.outcome:type_name -> gatesync.v1.Outcome
+	45, // 58: gatesync.v1.BeginIncarnation.founder:type_name -> gatesync.v1.Member
+	29, // 59: gatesync.v1.PutSighting.sees:type_name -> gatesync.v1.SeenNonce
+	29, // 60: gatesync.v1.PutSighting.misses:type_name -> gatesync.v1.SeenNonce
+	32, // 61: gatesync.v1.SnapshotTarget.target:type_name -> gatesync.v1.PutTarget
+	52, // 62: gatesync.v1.SteerRollout.receipts:type_name -> gatesync.v1.Receipt
+	53, // 63: gatesync.v1.SnapshotRollout.rules:type_name -> gatesync.v1.RolloutRules
+	38, // 64: gatesync.v1.SnapshotRollout.nodes:type_name -> gatesync.v1.ReleasedNode
+	0,  // 65: gatesync.v1.PutLock.action:type_name -> gatesync.v1.PutLock.Action
+	39, // 66: gatesync.v1.PutLock.lock:type_name -> gatesync.v1.Lock
+	39, // 67: gatesync.v1.PutLock.expired:type_name -> gatesync.v1.Lock
+	68, // [68:68] is the sub-list for method output_type
+	68, // [68:68] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_log_proto_init() }
@@ -3484,6 +3721,7 @@ func file_gatesync_v1_log_proto_init() {
 		(*Command_ForgetMember)(nil),
 		(*Command_ReadmitMember)(nil),
 		(*Command_PutRules)(nil),
+		(*Command_PutLock)(nil),
 	}
 	file_gatesync_v1_log_proto_msgTypes[18].OneofWrappers = []any{
 		(*SnapshotRecord_Header)(nil),
@@ -3505,13 +3743,14 @@ func file_gatesync_v1_log_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_log_proto_rawDesc), len(file_gatesync_v1_log_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   38,
+			NumEnums:      1,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
 		GoTypes:           file_gatesync_v1_log_proto_goTypes,
 		DependencyIndexes: file_gatesync_v1_log_proto_depIdxs,
+		EnumInfos:         file_gatesync_v1_log_proto_enumTypes,
 		MessageInfos:      file_gatesync_v1_log_proto_msgTypes,
 	}.Build()
 	File_gatesync_v1_log_proto = out.File

@@ -1,0 +1,26 @@
+package api
+
+import (
+	"context"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/internal/lease"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// SetLock implements pb.LocalServer.
+func (s *localService) SetLock(ctx context.Context, req *pb.PutLock) (*pb.Outcome, error) {
+	if s.cfg.Log.Format() < machine.UntrackFormat {
+		return nil, status.Error(codes.FailedPrecondition, "the cluster has no locks until all members are upgraded: see `gatesync status`")
+	}
+	ctx, cancel := context.WithTimeout(ctx, lease.RequestTimeout)
+	defer cancel()
+	out, err := s.cfg.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutLock{PutLock: req}})
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	return out, machine.OutcomeErr(out)
+}
