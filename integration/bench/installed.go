@@ -5,8 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/gatesync/gatesync/testkit/gen"
 )
 
 const (
@@ -34,7 +32,7 @@ func installedScenarios(c corpora, binary, base string) (list []scenario) {
 			programs = append(programs, installed(withWSO2+baseSuffix, base, apis))
 		}
 		list = append(list, scenario{fmt.Sprint("wso2/", size), programs, 2, func(l *trial) error {
-			return singleWrites(l, fmt.Sprintf("one edit among %d APIs", apis), wso2APIs+"/edited.xml")
+			return singleWrites(l, fmt.Sprintf("one edit among %d APIs", apis), wso2APIs+"/edited.xml", apiDocument(apis))
 		}})
 	}
 	return list
@@ -54,7 +52,7 @@ func installed(name, binary string, apis int) program {
 			}
 		}
 		for i := range apis {
-			api := gen.Config(gen.Params{Seed: 7, MinConfig: 8000, MaxConfig: 8000}, i).Data
+			api := apiDocument(i)
 			if err := os.WriteFile(filepath.Join(c.source, wso2APIs, fmt.Sprint(i, ".xml")), api, 0o644); err != nil {
 				return nil, err
 			}
@@ -64,4 +62,12 @@ func installed(name, binary string, apis int) program {
 		}
 		return c, c.nodes[0].quiet("wait", "--timeout", "10m")
 	}}
+}
+
+func apiDocument(number int) []byte {
+	doc := fmt.Appendf(nil, "<api name=\"a%d\">\n", number)
+	for i := 0; len(doc) < 8000; i++ {
+		doc = fmt.Appendf(doc, "<property name=\"p%d-%d\" value=\"%d\" scope=\"default\"/>\n", number, i, i*i*number)
+	}
+	return append(doc, "</api>"...)
 }

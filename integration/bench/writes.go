@@ -16,7 +16,8 @@ import (
 // writes measures single writes, if the program watches for them, and many at once.
 func writes(l *trial) error {
 	if l.bring == nil {
-		if err := singleWrites(l, "one write on two copies", "api/edited.xml"); err != nil {
+		text := gen.Config(gen.Params{Seed: 5, MinConfig: 6000, MaxConfig: 6000}, 2).Data
+		if err := singleWrites(l, "one write on two copies", "api/edited.xml", text); err != nil {
 			return err
 		}
 	}
@@ -24,9 +25,8 @@ func writes(l *trial) error {
 }
 
 // singleWrites measures each write from its close until the last copy has it.
-func singleWrites(l *trial, row, file string) error {
+func singleWrites(l *trial, row, file string, text []byte) error {
 	const most, least = 200, 5
-	text := gen.Config(gen.Params{Seed: 5, MinConfig: 6000, MaxConfig: 6000}, 2).Data
 	if err := os.MkdirAll(filepath.Join(l.source, filepath.Dir(file)), 0o755); err != nil {
 		return err
 	}
