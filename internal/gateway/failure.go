@@ -37,9 +37,10 @@ func (t *Tracker) noteFailure(now time.Time, hook Hook, process Process) {
 			// The gateway may have been stopped long ago, unless a probe or a reload shows that it ran.
 			ran := t.seenHealthy && (hook == Health || t.hooks.HealthEvery > 0) || hook == Health && t.hooks.Apply != ""
 			r.Failure.ByChange = ran && r.Healthy.Generation > 0
-			if t.disk.Changing { // the cause may be an edit that has no revision yet
-				r.Failure.Revision++
-			}
+		}
+		// A running gateway may have read an edit whose revision the record does not have yet.
+		if (t.disk.Changing || t.onTrial) && t.files.Revision == r.Healthy.Revision && process != Stopped {
+			r.Failure.Revision++
 		}
 	}
 	r.Failure.Process = process
