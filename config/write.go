@@ -39,7 +39,7 @@ listen: {{q .Listen}}
 {{if .Trees}}trees:{{range .Trees}}
   - name: {{q .Name}}
     path: {{q .Path}}
-    preset: {{if .Preset}}{{q .Preset}}{{else}}plain{{end}}   # the gateway: envoy, haproxy, nginx, plain, tomcat, wso2{{if .Ignore}}
+    preset: {{if .Preset}}{{q .Preset}}{{else}}plain{{end}}   # the gateway: certbot, envoy, haproxy, nginx, plain, tomcat, wso2{{if .Ignore}}
     ignore:{{range .Ignore}}
       - {{q .}}{{end}}{{else}}
     # ignore: ["*.tmp", "!keep.tmp", "logs/"]   # as in .gitignore; quotation marks are needed{{end}}

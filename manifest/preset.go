@@ -43,6 +43,7 @@ func presets() map[string]preset {
 		"tomcat":  {ignores: EditorFiles(), unpacks: true},
 		"nginx":   {ignores: files, order: Order{nginxRank, nginxClashes}},
 		"haproxy": {ignores: files, order: Order{haproxyRank, haproxyClashes}},
+		"certbot": {ignores: slices.Concat(files, []string{".certbot.lock"})},
 		"envoy":   {ignores: EditorFiles(), order: Order{rank: envoyRank}},
 	}
 }

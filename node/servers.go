@@ -146,7 +146,8 @@ func (n *servers) serveLocal(ctx context.Context) error {
 
 func (n *servers) registerCluster() {
 	service := api.NewCluster(api.ClusterConfig{
-		Self: n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, CurrentTrees: n.trees.Wanted,
+		OpenTrees: n.trees,
+		Self:      n.file.Node, Log: n.log, Peers: n.peers, Dial: n.server, Forward: n.forward, CurrentTrees: n.trees.Wanted,
 		WaitApplied: n.report.WaitApplied, Standings: n.voterControl.Fresh, Signer: n.signer(), Now: time.Now,
 		Explain: n.explainer(), TreeStates: n.trees.FreshStates, Deletions: n.deletions,
 	})

@@ -3,6 +3,7 @@ package syncer
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -98,4 +99,24 @@ func (s *Syncer) until(ctx context.Context, ok func(*loop.Loop) bool) error {
 		case <-next:
 		}
 	}
+}
+
+// WaitPaths waits until the loop has a revision, and has finished its work at and below some paths. With rescan it
+// first looks for edits. The error names a path that is not finished.
+func (s *Syncer) WaitPaths(ctx context.Context, paths []manifest.Path, rev manifest.Revision, rescan bool) error {
+	if rescan {
+		if err := s.Rescan(ctx); err != nil {
+			return err
+		}
+		s.inbox.post(loop.Recheck{})
+	}
+	var last atomic.Pointer[loop.Trouble]
+	err := s.until(ctx, func(l *loop.Loop) bool {
+		last.Store(new(l.Unfinished(paths)))
+		return l.Revision() >= rev && last.Load().Path == ""
+	})
+	if t := last.Load(); err != nil && t != nil && t.Why != "" {
+		return fmt.Errorf("%q: %s: %w", t.Path, t.Why, err)
+	}
+	return err
 }

@@ -1,9 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +15,8 @@ import (
 
 	gproto "google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -98,6 +104,45 @@ func (c Client) Await(ctx context.Context, req *pb.WaitRequest) (*pb.WaitRespons
 		err = c.addOutcomes(ctx, req.GetTree(), res)
 	}
 	return res, err
+}
+
+// LimitToPaths makes a request wait only for the paths that a person has typed. It refuses a path that
+// names nothing and never has, because the wait would prove nothing.
+func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree string, typed []string) error {
+	if len(typed) == 0 {
+		return nil
+	}
+	in, err := c.FindTree(ctx, tree, typed, history.Point{})
+	if err != nil {
+		return err
+	}
+	dirs, err := c.treeDirs(ctx)
+	if err != nil {
+		return err
+	}
+	req.Tree = in.Tree
+	for _, p := range in.Paths {
+		req.Paths = append(req.Paths, []byte(p))
+		known := slices.ContainsFunc(dirs, func(d treeDir) bool {
+			if d.name != in.Tree {
+				return false
+			}
+			_, err := os.Lstat(filepath.Join(d.path, string(p)))
+			return !errors.Is(err, fs.ErrNotExist)
+		})
+		if known {
+			continue
+		}
+		committed, err := c.readReplicated(ctx, in.Tree, 0, p)
+		if known = !committed.Entry(p).Absent(); err == nil && !known {
+			last := &pb.LogRequest{Tree: in.Tree, Under: [][]byte{[]byte(p)}, Limit: 1}
+			err = c.Commits(ctx, last, func(manifest.Commit) error { known = true; return nil })
+		}
+		if err != nil || !known {
+			return cmp.Or(err, fmt.Errorf("tree %s has no path %q, on this disk or in its history", in.Tree, p))
+		}
+	}
+	return nil
 }
 
 // reportWaiting periodically reports what a request is waiting for, until stop is called.

@@ -19,6 +19,7 @@ import (
 	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/observer"
 	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -59,6 +60,7 @@ type ClusterConfig struct {
 	WaitApplied func(ctx context.Context, rev manifest.Revision) (manifest.Revision, error)
 	// TreeStates returns the state of this node's trees as of now. It may be nil.
 	TreeStates func(context.Context) []*pb.TreeState
+	OpenTrees  *trees.Set // may be nil
 	// Standings asks all members how they are. It is called on the leader only.
 	Standings func(context.Context) []leader.Standing
 	Signer    certificates.Signer
@@ -168,6 +170,10 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 
 // Applied answers once this node's trees have applied a revision.
 func (s *clusterService) Applied(ctx context.Context, req *pb.AppliedRequest) (*pb.AppliedResponse, error) {
+	if len(req.GetPaths()) > 0 && s.cfg.OpenTrees != nil {
+		states, err := appliedPaths(ctx, s.cfg.OpenTrees, req)
+		return &pb.AppliedResponse{Trees: states}, err
+	}
 	rev, err := s.cfg.WaitApplied(ctx, manifest.Revision(req.GetRevision()))
 	res := &pb.AppliedResponse{Applied: uint64(rev)}
 	if err == nil && s.cfg.TreeStates != nil {

@@ -54,7 +54,12 @@ func (s *localService) waitRevision(asked, ctx context.Context, req *pb.WaitRequ
 	rev := manifest.Revision(req.GetRevision())
 	if rev == 0 {
 		var err error
-		if rev, err = s.newest(ctx); err != nil {
+		if len(req.GetPaths()) > 0 {
+			rev, err = s.newestOfPaths(ctx, req)
+		} else {
+			rev, err = s.newest(ctx)
+		}
+		if err != nil {
 			return nil, s.explain(err)
 		}
 	} else if err := s.knowMembers(ctx); err != nil {
@@ -62,6 +67,11 @@ func (s *localService) waitRevision(asked, ctx context.Context, req *pb.WaitRequ
 	}
 	answers, rollout := s.waitMembers(ctx, rev, req)
 	s.addStates(asked, answers)
+	for _, a := range answers {
+		if len(req.GetPaths()) > 0 {
+			a.trees, a.tree = ofTree(a.trees, &pb.AppliedRequest{Tree: req.GetTree(), Paths: req.GetPaths()}), "" // all that is left matters
+		}
+	}
 	res := waitResponse(rev, answers, rollout)
 	if (len(res.GetLate()) > 0 || rollout != nil) && !s.cfg.Log.Quorum() {
 		return nil, s.noQuorum()
@@ -125,6 +135,7 @@ func (s *localService) waitMembers(
 ) (answers []*memberAnswer, rollout error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	want := &pb.AppliedRequest{Revision: uint64(rev), Tree: req.GetTree(), Paths: req.GetPaths()}
 	var waiting sync.WaitGroup
 	for _, m := range s.cfg.Log.Members() {
 		if len(req.GetOnly()) > 0 && !named(m, req.GetOnly()) {
@@ -132,10 +143,10 @@ func (s *localService) waitMembers(
 		}
 		a := &memberAnswer{member: m, tree: req.GetTree()}
 		answers = append(answers, a)
-		find := func(context.Context) *pb.Obstacle { return firstObstacle(s.treesOf(m.ID), rev) }
+		find := func(context.Context) *pb.Obstacle { return obstacleTo(s.treesOf(m.ID), want) }
 		waiting.Go(func() {
 			a.err = untilObstacle(ctx, find, func(ctx context.Context) (err error) {
-				a.trees, err = s.waitOne(ctx, m.ID, rev)
+				a.trees, err = s.waitOne(ctx, m.ID, want)
 				return err
 			})
 		})
@@ -211,16 +222,16 @@ func named(m cluster.Member, names []string) bool {
 
 // waitOne waits until the hooks of a member have a result for a revision, and returns its trees as of
 // then, if it sends them. A member that ends meanwhile may come back, because it is being restarted.
-func (s *localService) waitOne(ctx context.Context, id cluster.NodeID, rev manifest.Revision) ([]*pb.TreeState, error) {
+func (s *localService) waitOne(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
 	if id == s.cfg.Self {
-		return s.appliedOn(ctx, id, rev)
+		return s.appliedOn(ctx, id, want)
 	}
 	heard := time.Time{}
 	for {
 		if err := s.awake(ctx, id, heard); err != nil {
 			return nil, err
 		}
-		states, err := s.appliedOn(ctx, id, rev)
+		states, err := s.appliedOn(ctx, id, want)
 		if err == nil || errors.Is(err, errHeld) || ctx.Err() != nil {
 			return states, err
 		}
@@ -228,9 +239,13 @@ func (s *localService) waitOne(ctx context.Context, id cluster.NodeID, rev manif
 	}
 }
 
-func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, rev manifest.Revision) ([]*pb.TreeState, error) {
-	if slices.ContainsFunc(s.treesOf(id), rootLost) {
+func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
+	rev := manifest.Revision(want.GetRevision())
+	if slices.ContainsFunc(ofTree(s.treesOf(id), want), rootLost) {
 		return nil, errHeld
+	}
+	if id == s.cfg.Self && len(want.GetPaths()) > 0 {
+		return appliedPaths(ctx, s.cfg.Trees, want)
 	}
 	if id == s.cfg.Self {
 		if _, err := s.cfg.WaitApplied(ctx, rev); err != nil {
@@ -241,12 +256,12 @@ func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, rev man
 	if s.indirect(id) { // heartbeats carry the answer, so that hundreds of observers need no open call each
 		return nil, s.cfg.Peers.WaitApplied(ctx, id, rev)
 	}
-	return s.askApplied(ctx, id, rev)
+	return s.askApplied(ctx, id, want)
 }
 
 // askApplied calls a member, which answers when it has applied a revision. The call ends when the member
 // falls silent, because the connection to a frozen machine breaks much later.
-func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, rev manifest.Revision) ([]*pb.TreeState, error) {
+func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, want *pb.AppliedRequest) ([]*pb.TreeState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
@@ -262,7 +277,7 @@ func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, rev ma
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", id, err)
 	}
-	res, err := pb.NewClusterClient(conn).Applied(ctx, &pb.AppliedRequest{Revision: uint64(rev)})
+	res, err := pb.NewClusterClient(conn).Applied(ctx, want)
 	return res.GetTrees(), err
 }
 

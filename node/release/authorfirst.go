@@ -23,6 +23,9 @@ const (
 
 // Check implements syncer.Check.
 func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (pass []manifest.Change, why string, err error) {
+	if onlyChallenges(changes) {
+		return changes, "", nil
+	}
 	if pass, why, err = g.checkEdits(ctx, changes, refused); why != "" || err != nil || !g.triesEdits() {
 		return pass, why, err
 	}

@@ -50,7 +50,9 @@ func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Resu
 	if err := g.awaitRollout(ctx); err != nil {
 		return manifest.Result{}, cluster.NotCommitted(err)
 	}
-	c.Rollout = g.Rollout()
+	if !onlyChallenges(c.Changes) {
+		c.Rollout = g.Rollout()
+	}
 	return g.Log.Propose(ctx, c)
 }
 

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -24,6 +25,25 @@ func (bb *batchBuilder) bigFiles() {
 			l.send(b)
 		}
 	}
+}
+
+// challenges proposes the queued ACME challenges alone, so that they wait for no other change. It reports whether there were any.
+func (bb *batchBuilder) challenges() bool {
+	q := &bb.l.proposals
+	if !q.hasChallenge {
+		return false
+	}
+	var b batch
+	for p := range q.small.all() {
+		if tempname.IsChallenge(p) && !b.full(bb.l.cfg) && !bb.replacesDir(bb.l.works.get(p)) {
+			bb.directories(p, &b)
+			bb.take(p, &b)
+		}
+	}
+	if q.hasChallenge = b.full(bb.l.cfg); len(b.changes) > 0 {
+		q.lane.batch, q.lane.full = bb.l.send(b), false
+	}
+	return len(b.changes) > 0
 }
 
 func (bb *batchBuilder) smallChanges() {

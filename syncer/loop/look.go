@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -229,6 +230,8 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	switch {
 	case w.again:
 		w.trouble.rechecks = max(0, w.trouble.rechecks-1)
+	case obs.Rest > QuietPeriod && obs.Stamp.Ino != 0 && obs.Stamp.Size == 0 && l.view.Manifest.Entry(w.path).Size == 0:
+		w.trouble.rechecks = 0 // a file that stays open and empty is a lock
 	case obs.Result == Busy && obs.Rest > 0: // without leases, only time shows that the writer has ended
 		w.trouble.rechecks = max(0, w.trouble.rechecks-maxRechecks/2)
 	default:
@@ -304,7 +307,9 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	if w.missingSince.IsZero() {
 		w.missingSince = l.now
 		l.progress.foundMissing(l.now, l.view.Revision)
-		l.groups.missing.add(w.path)
+		if !tempname.IsChallenge(w.path) {
+			l.groups.missing.add(w.path)
+		}
 		l.deletions.saw(l.now, 2*l.cfg.Settle)
 		w.obs = &obs
 		l.lookLater(w, l.settle(w))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -117,6 +118,7 @@ func (l *Loop) enqueue(w *work, s sides) bool {
 		l.proposals.big.add(w.path)
 	default:
 		l.proposals.small.add(w.path)
+		l.proposals.hasChallenge = l.proposals.hasChallenge || tempname.IsChallenge(w.path)
 	}
 	return true
 }
@@ -149,10 +151,13 @@ func (l *Loop) offerBatches() {
 		return
 	}
 	small := l.proposals.laneFree(l.view.Revision) && l.proposals.hasSmall()
-	if !small && len(l.proposals.big) == 0 || l.awaitsDeletions() {
+	if !small && len(l.proposals.big) == 0 {
 		return
 	}
 	bb := batchBuilder{l: l, ledTo: pathSet{}}
+	if small && bb.challenges() || l.awaitsDeletions() {
+		return
+	}
 	bb.bigFiles()
 	if small {
 		bb.smallChanges()

@@ -9,11 +9,12 @@ type proposalQueue struct {
 	removals pathQueue // judged deletions for the next batch
 	big      pathSet   // each for a batch of its own, so that small changes do not wait
 
-	batches    map[uint64][]manifest.Path // proposed and not answered
-	answered   pathSet                    // proposed and answered; the view does not show it yet
-	unanswered pathSet                    // their proposal has failed in this run, and may still be committed
-	lastBatch  uint64
-	lane       lane
+	batches      map[uint64][]manifest.Path // proposed and not answered
+	answered     pathSet                    // proposed and answered; the view does not show it yet
+	unanswered   pathSet                    // their proposal has failed in this run, and may still be committed
+	lastBatch    uint64
+	lane         lane
+	hasChallenge bool // small may have an ACME challenge
 }
 
 // lane limits small changes to one batch at a time.

@@ -93,6 +93,9 @@ func isNewAfter(before, e manifest.Entry) bool {
 
 // isTemporary reports whether an entry has a name that programs use for temporary entries of its kind.
 func isTemporary(p manifest.Path, e manifest.Entry) bool {
+	if tempname.IsChallenge(p) {
+		return false
+	}
 	if e.IsDir() {
 		return tempname.IsDir(p)
 	}

@@ -202,7 +202,9 @@ func (t *Tree) lookFile(ctx context.Context, root vfs.FS, open newFile, obs loop
 	ref, st, err := t.capture(ctx, f, obs.Path, into)
 	switch {
 	case errors.Is(err, vfs.ErrWriter):
-		return busy(obs, "a program is writing it")
+		written := busy(obs, "a program is writing it")
+		written.Stamp = obs.Stamp // its size tells a lock file from others
+		return written
 	case errors.Is(err, errOvertaken):
 		return busy(obs, err.Error())
 	case errors.Is(err, errNotQuiet):

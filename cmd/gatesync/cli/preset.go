@@ -24,7 +24,7 @@ func (a *app) presetCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "preset PRESET",
 		Short: "Change the ignore rules of a tree to those of a gateway",
-		Long: `Switch a tree to the newest ignore rules for a gateway: envoy, haproxy, nginx,
+		Long: `Switch a tree to the newest ignore rules for a gateway: certbot, envoy, haproxy, nginx,
 plain, tomcat or wso2. Upgrading gatesync does not change the rules of a tree; only
 this command does. It lists the paths on this node that become ignored and those
 that stop being ignored. It changes only gatesync.yaml, and no file is deleted.

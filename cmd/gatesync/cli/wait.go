@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -21,14 +22,17 @@ import (
 func (a *app) waitCmd() *cobra.Command {
 	var revision uint64
 	var targets bool
+	var tree string
 	timeout := 30 * time.Second
 	cmd := &cobra.Command{
-		Use:   "wait",
+		Use:   "wait [PATH...]",
 		Short: "Wait until every live gateway runs a revision",
 		Long: `Wait until the gateway of every live member runs a revision. The default is the
 newest revision, after the edits on this node are committed. Use this in pipelines:
 edit, wait, test. Members that do not answer within five seconds are listed and
 skipped.
+
+With paths, which must be in one tree, it waits only for these files and folders.
 
 If a tree has hooks, the command waits until apply and health have succeeded. If the
 revision has a rollout, it waits for the rollout to end.
@@ -47,18 +51,25 @@ The exit code is 1 if a gateway does not run the revision, 4 if a change is held
 		Example: `  gatesync wait --data-dir /var/lib/gatesync
   gatesync wait --data-dir /var/lib/gatesync --revision 1234 --timeout 2m
   gatesync wait --data-dir /var/lib/gatesync --targets`,
-		Args: noArgs,
 	}
 	countVar(cmd.Flags(), &revision, "revision", "revision to wait for (default: the newest)")
 	cmd.Flags().BoolVar(&targets, "targets", false, "also wait for all targets")
+	cmd.Flags().StringVar(&tree, "tree", "", "the tree of relative paths")
 	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait; 0 means no limit")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	cmd.RunE = func(cmd *cobra.Command, paths []string) error {
+		if len(paths) > 0 && revision > 0 || len(paths) == 0 && tree != "" {
+			return usage(cmd, errors.New("name paths or --revision, not both; --tree needs paths"))
+		}
 		if timeout < 0 {
 			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
 		}
 		a.awaitSocket(cmd.Context(), timeout)
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := a.client(c).Await(cmd.Context(), &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets})
+			req := &pb.WaitRequest{Revision: revision, TimeoutNs: int64(timeout), Targets: targets}
+			if err := a.client(c).LimitToPaths(cmd.Context(), req, tree, paths); err != nil {
+				return err
+			}
+			res, err := a.client(c).Await(cmd.Context(), req)
 			if err != nil {
 				return err
 			}

@@ -225,7 +225,8 @@ type WaitRequest struct {
 	Targets   bool                   `protobuf:"varint,4,opt,name=targets,proto3" json:"targets,omitempty"`                      // wait for the targets, too
 	Tree      string                 `protobuf:"bytes,5,opt,name=tree,proto3" json:"tree,omitempty"`                             // only the rollout and the hooks of this tree matter; empty: those of all trees
 	// Wait only for the rollout of the revision. Each of its steps may take timeout_ns longer than its rules say.
-	RolloutOnly   bool `protobuf:"varint,6,opt,name=rollout_only,json=rolloutOnly,proto3" json:"rollout_only,omitempty"`
+	RolloutOnly   bool     `protobuf:"varint,6,opt,name=rollout_only,json=rolloutOnly,proto3" json:"rollout_only,omitempty"`
+	Paths         [][]byte `protobuf:"bytes,900,rep,name=paths,proto3" json:"paths,omitempty"` // with tree and no revision: only what is at or below these matters
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -300,6 +301,13 @@ func (x *WaitRequest) GetRolloutOnly() bool {
 		return x.RolloutOnly
 	}
 	return false
+}
+
+func (x *WaitRequest) GetPaths() [][]byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
 }
 
 type WaitResponse struct {
@@ -5133,7 +5141,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"\xad\x01\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\"\xc4\x01\n" +
 	"\vWaitRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04only\x18\x02 \x03(\tR\x04only\x12\x1d\n" +
@@ -5141,7 +5149,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x03 \x01(\x03R\ttimeoutNs\x12\x18\n" +
 	"\atargets\x18\x04 \x01(\bR\atargets\x12\x12\n" +
 	"\x04tree\x18\x05 \x01(\tR\x04tree\x12!\n" +
-	"\frollout_only\x18\x06 \x01(\bR\vrolloutOnly\"\xbf\x03\n" +
+	"\frollout_only\x18\x06 \x01(\bR\vrolloutOnly\x12\x15\n" +
+	"\x05paths\x18\x84\a \x03(\fR\x05paths\"\xbf\x03\n" +
 	"\fWaitResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x03(\tR\aapplied\x12\x12\n" +

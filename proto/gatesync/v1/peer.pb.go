@@ -1694,8 +1694,11 @@ func (x *ProposeResponse) GetIndex() uint64 {
 }
 
 type AppliedRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// With paths, only these matter, and the answer has only their tree. Older versions wait for everything.
+	Tree          string   `protobuf:"bytes,900,opt,name=tree,proto3" json:"tree,omitempty"`
+	Paths         [][]byte `protobuf:"bytes,901,rep,name=paths,proto3" json:"paths,omitempty"`
+	Revision      uint64   `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1728,6 +1731,20 @@ func (x *AppliedRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use AppliedRequest.ProtoReflect.Descriptor instead.
 func (*AppliedRequest) Descriptor() ([]byte, []int) {
 	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *AppliedRequest) GetTree() string {
+	if x != nil {
+		return x.Tree
+	}
+	return ""
+}
+
+func (x *AppliedRequest) GetPaths() [][]byte {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
 }
 
 func (x *AppliedRequest) GetRevision() uint64 {
@@ -3674,8 +3691,10 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x03via\x18< \x03(\tR\x03via\"W\n" +
 	"\x0fProposeResponse\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\v2\x14.gatesync.v1.OutcomeR\aoutcome\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\",\n" +
-	"\x0eAppliedRequest\x12\x1a\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"X\n" +
+	"\x0eAppliedRequest\x12\x13\n" +
+	"\x04tree\x18\x84\a \x01(\tR\x04tree\x12\x15\n" +
+	"\x05paths\x18\x85\a \x03(\fR\x05paths\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"Y\n" +
 	"\x0fAppliedResponse\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12,\n" +

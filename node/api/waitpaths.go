@@ -1,0 +1,110 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// newestOfPaths waits until this node's edits of some paths are committed, and returns a revision that has their newest state.
+func (s *localService) newestOfPaths(ctx context.Context, req *pb.WaitRequest) (rev manifest.Revision, err error) {
+	paths, err := parsePaths(req.GetPaths())
+	if err != nil {
+		return 0, err
+	}
+	t, err := s.cfg.Trees.Await(ctx, req.GetTree())
+	if err != nil {
+		return 0, err
+	}
+	if err := t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error { return t.Syncer.WaitPaths(ctx, paths, 0, true) }); err != nil {
+		return 0, err
+	}
+	if err := s.cfg.Log.Barrier(ctx); err != nil {
+		return 0, err
+	}
+	view, _ := s.cfg.Log.View(req.GetTree())
+	for _, p := range paths {
+		switch n, _ := view.Manifest.Get(p); {
+		case t.Ignore.Match(p, n.Entry.IsDir()):
+			return 0, fmt.Errorf("%q is ignored, so it stays on this node", p)
+		case n.Entry.IsLeaf():
+			rev = max(rev, n.Revision)
+		default: // a deletion leaves no revision in the tree
+			rev = view.Revision
+		}
+	}
+	return rev, nil
+}
+
+// appliedPaths waits until this node's gateway has some paths as of a revision. It returns the state of their tree,
+// without the holds of other paths.
+func appliedPaths(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) ([]*pb.TreeState, error) {
+	paths, err := parsePaths(req.GetPaths())
+	if err != nil || len(ofTree(set.States(), req)) == 0 {
+		return nil, err
+	}
+	t, err := set.Await(ctx, req.GetTree())
+	if err != nil {
+		return nil, err
+	}
+	needsHooks := slices.ContainsFunc(paths, func(p manifest.Path) bool { return !tempname.IsChallenge(p) })
+	var st loop.Status
+	err = t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error {
+		err := t.Syncer.WaitPaths(ctx, paths, manifest.Revision(req.GetRevision()), false)
+		if err == nil && needsHooks {
+			err = t.Release.WaitFollowed(ctx, 0)
+		}
+		if err == nil {
+			st, err = t.Syncer.LoopStatus(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	states := ofTree(set.FreshStates(ctx), req)
+	for _, state := range states {
+		if state.Gateway != nil {
+			state.Gateway.Held = 0
+		}
+		if state.HeldWhat = heldAmong(st, paths); !needsHooks {
+			state.Failed, state.Hooks, state.Gateway = "", nil, nil
+		}
+	}
+	return states, nil
+}
+
+// heldAmong describes a held path at, below or above one of these, or returns "".
+func heldAmong(st loop.Status, paths []manifest.Path) string {
+	for p, n := range st.Notes {
+		below := func(q manifest.Path) bool { return q.Under(p) }
+		if n.Guard != loop.GuardLeft && (history.Within(p, paths) || slices.ContainsFunc(paths, below)) {
+			return fmt.Sprintf("%q (%s)", p, n.Guard)
+		}
+	}
+	return ""
+}
+
+// ofTree leaves out the states of other trees if a request has paths.
+func ofTree(states []*pb.TreeState, req *pb.AppliedRequest) []*pb.TreeState {
+	if len(req.GetPaths()) == 0 {
+		return states
+	}
+	return slices.DeleteFunc(slices.Clone(states), func(t *pb.TreeState) bool { return t.GetName() != req.GetTree() })
+}
+
+// obstacleTo returns what keeps a member from answering a request, or nil. A file that cannot be placed keeps no other path back.
+func obstacleTo(states []*pb.TreeState, req *pb.AppliedRequest) *pb.Obstacle {
+	states = ofTree(states, req)
+	if len(req.GetPaths()) > 0 && !slices.ContainsFunc(states, func(t *pb.TreeState) bool { return t.GetStays() != "" || rootLost(t) }) {
+		return nil
+	}
+	return firstObstacle(states, manifest.Revision(req.GetRevision()))
+}

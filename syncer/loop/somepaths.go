@@ -1,0 +1,23 @@
+package loop
+
+import (
+	"slices"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Unfinished returns a path at or below one of these whose edit or committed change is under way, or the zero value.
+// A busy file counts only if it is named itself or lacks a change.
+func (l *Loop) Unfinished(paths []manifest.Path) (found Trouble) {
+	if !l.mayAct() || l.root.phase != member {
+		return Trouble{paths[0], "the tree has not been compared with the cluster yet"}
+	}
+	l.works.each(func(w *work) bool {
+		below := func(dir manifest.Path) bool { return w.path.Under(dir) }
+		if slices.Contains(paths, w.path) || slices.ContainsFunc(paths, below) && (w.count().awaited || w.news.pending > 0) {
+			found = Trouble{w.path, w.trouble.why}
+		}
+		return found.Path == ""
+	})
+	return found
+}
