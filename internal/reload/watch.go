@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	pollInterval = 20 * time.Millisecond
+	pollInterval = 5 * time.Millisecond
 	// handoverTimeout is how long new workers must live if old ones stay. An old worker of HAProxy
 	// finishes its connections, and /proc does not show other users that it accepts no new ones.
 	// From version 3.1, a new worker that cannot open a port exits after two seconds.
@@ -102,7 +102,7 @@ func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool,
 			return false, fmt.Errorf("%s (process %d) has not reloaded within %s and keeps its old workers: see its log; a port may be in use",
 				w.master.name, w.master.pid, timeout)
 		}
-		if err := wait.For(ctx, pollInterval); err != nil {
+		if err := wait.For(ctx, max(pollInterval, time.Since(begun)/100)); err != nil {
 			return false, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -146,7 +147,11 @@ func unfinished(ctx context.Context, t *trees.Tree) string {
 	case t.Release.Status().Busy:
 		return hooksRun
 	case len(st.Loop.Busy) > 0:
-		return fmt.Sprintf("%q is busy: %s", st.Loop.Busy[0].Path, st.Loop.Busy[0].Why)
+		var busy []string
+		for _, b := range st.Loop.Busy { // the list is short
+			busy = append(busy, fmt.Sprintf("%q is busy: %s", b.Path, b.Why))
+		}
+		return strings.Join(busy, "; ")
 	}
 	return ""
 }

@@ -24,8 +24,9 @@ func TestTheWorkOfACheckDependsOnTheChange(t *testing.T) {
 				t.Fatal(err)
 			}
 			j := newJudge(Config{
-				Path: t.TempDir(), Copy: filepath.Join(t.TempDir(), "synapse-configs"), Hooks: config.Hooks{Check: hook, Timeout: config.Duration(time.Minute)},
-				Has: log.has, Ignore: ignore, Logger: slog.New(slog.DiscardHandler),
+				Path: t.TempDir(), Copy: filepath.Join(t.TempDir(), "synapse-configs"),
+				Hooks: config.Hooks{Check: hook, Timeout: config.Duration(time.Minute)},
+				Has:   log.has, Ignore: ignore, Logger: slog.New(slog.DiscardHandler),
 				Content: func(d manifest.Digest) (io.ReadCloser, error) { opened++; return log.open(d) },
 			})
 			t.Cleanup(j.close)
