@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/oldkernel"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -54,6 +55,7 @@ type Dir struct {
 	self  *os.File // the open directory, for the lock, the moves and the flush
 	stage *os.Root
 	dirs  []dirMode // in the order of Put: parents first
+	names access.Names
 }
 
 type dirMode struct {
@@ -122,8 +124,11 @@ func (d *Dir) Put(p manifest.Path, e manifest.Entry, content io.Reader) error {
 	}
 	switch e.Kind {
 	case manifest.Dir:
-		d.dirs = append(d.dirs, dirMode{p, fs.FileMode(e.Mode)})
-		return d.stage.Mkdir(string(p), 0o700)
+		if err := d.stage.Mkdir(string(p), 0o700); err != nil {
+			return err
+		}
+		d.dirs = append(d.dirs, dirMode{p, give(&d.names, e, func(uid, gid int) error { return d.stage.Lchown(string(p), uid, gid) })})
+		return nil
 	case manifest.Symlink:
 		return d.stage.Symlink(e.Target, string(p))
 	}
@@ -148,7 +153,7 @@ func (d *Dir) putFile(p manifest.Path, e manifest.Entry, content io.Reader) (err
 	if got := (manifest.BlobRef{Digest: h.Digest(), Size: n}); got != e.Blob() {
 		return &ContentError{Path: p, Want: e.Blob(), Got: got}
 	}
-	if err := f.Chmod(fs.FileMode(e.Mode)); err != nil {
+	if err := f.Chmod(give(&d.names, e, f.Chown)); err != nil {
 		return err
 	}
 	// Gateways compare times. With the tree's own times they need not deploy again.

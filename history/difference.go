@@ -119,6 +119,12 @@ func (d Difference) Facts() (facts []string) {
 		if old.Mode != new.Mode {
 			facts = append(facts, fmt.Sprintf("mode %04o became %04o", old.Mode, new.Mode))
 		}
+		if owner, group := new.Accounts(); old.Target != "" && !old.HasAccountsOf(new) {
+			facts = append(facts, fmt.Sprintf("now belongs to %s:%s", owner.Name(), group.Name()))
+		}
+		if new.Touches > old.Touches && old.SameContent(new) {
+			facts = append(facts, "touched")
+		}
 		if d.Text == "" && !old.SameContent(new) {
 			facts = append(facts, describe(old)+" became "+describe(new))
 		}

@@ -28,7 +28,7 @@ func (v View) Before(rev Revision, commits []Commit) View {
 // content differs get a new time, so that gateways load them again.
 func (v View) WayBack(was *Manifest, now int64) (changes []Change) {
 	Diff(v.Manifest, was, func(p Path, is, old Node) {
-		if is.Entry.Same(old.Entry) {
+		if is.Entry.Satisfies(old.Entry) {
 			return
 		}
 		to := old.Entry

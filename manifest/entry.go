@@ -35,12 +35,14 @@ type Revision uint64
 
 // Entry describes what exists at one path. The zero Entry means that nothing does.
 type Entry struct {
-	Kind   Kind
-	Mode   uint32 // permission bits (0o777) after the tree's policy; always 0o777 for a symlink
-	Size   int64  // bytes of content; 0 for a directory, the target's length for a symlink
-	MTime  int64  // Unix nanoseconds; carried, never compared
-	Digest Digest // of the content, or of the symlink's target; zero for a directory
-	Target string // of a symlink
+	Kind    Kind
+	ACLMask uint8  // group bits that only the mask of the author's access list has; carried, never compared
+	Touches uint16 // how often this content was touched, if the tree replicates that
+	Mode    uint32 // permission bits (0o777) after the tree's policy; always 0o777 for a symlink
+	Size    int64  // bytes of content; 0 for a directory, the target's length for a symlink
+	MTime   int64  // Unix nanoseconds; carried, never compared
+	Digest  Digest // of the content, or of the symlink's target; zero for a directory
+	Target  string // of a symlink; other entries keep their Accounts here, which costs no memory
 }
 
 // Absent reports whether nothing exists at the path.
@@ -55,15 +57,15 @@ func (e Entry) IsLeaf() bool { return !e.Absent() && !e.IsDir() }
 // HasContent reports whether e has a blob.
 func (e Entry) HasContent() bool { return e.Kind == File }
 
-// Same reports whether two entries are equal in everything but the mtime.
+// Same reports whether two entries have the same content and mode. Satisfies also compares accounts and touches.
 func (e Entry) Same(o Entry) bool {
-	return e.Kind == o.Kind && e.Mode == o.Mode && e.Size == o.Size && e.Digest == o.Digest && e.Target == o.Target
+	return e.Kind == o.Kind && e.Mode == o.Mode && e.Size == o.Size && e.Digest == o.Digest && e.LinkTarget() == o.LinkTarget()
 }
 
 // SameContent reports whether a program that reads the path gets the same content. The
 // mode does not matter.
 func (e Entry) SameContent(o Entry) bool {
-	return e.Kind == o.Kind && e.Size == o.Size && e.Digest == o.Digest && e.Target == o.Target
+	return e.Kind == o.Kind && e.Size == o.Size && e.Digest == o.Digest && e.LinkTarget() == o.LinkTarget()
 }
 
 func (e Entry) String() string {
@@ -96,13 +98,15 @@ func (e Entry) Validate() error {
 		return fmt.Errorf("unknown %s", e.Kind)
 	case e.Mode&^0o777 != 0:
 		return fmt.Errorf("mode %o has more than permission bits", e.Mode)
+	case e.ACLMask&^0o070 != 0:
+		return fmt.Errorf("mask %o has more than group bits", e.ACLMask)
 	case e.Size < 0:
 		return fmt.Errorf("negative size %d", e.Size)
 	case e.Size > MaxSize:
 		return fmt.Errorf("a size of %d bytes, the limit is %d", e.Size, int64(MaxSize))
-	case e.Kind == Dir && (e.Size != 0 || !e.Digest.IsZero() || e.Target != ""):
+	case e.Kind == Dir && (e.Size != 0 || !e.Digest.IsZero() || !e.validAccounts()):
 		return fmt.Errorf("a directory has no content")
-	case e.Kind == File && (e.Digest.IsZero() || e.Target != ""):
+	case e.Kind == File && (e.Digest.IsZero() || !e.validAccounts()):
 		return fmt.Errorf("a file needs a digest and has no target")
 	case e.Kind == Symlink && (e.Target == "" || len(e.Target) > MaxPath):
 		return fmt.Errorf("a symlink needs a target of at most %d bytes", MaxPath)

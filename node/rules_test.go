@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,8 +17,18 @@ import (
 )
 
 // setRules replaces the cluster's rules, and waits until all members follow them.
-func (g *gateway) setRules(expected uint64, set rules.Set) {
+func (g *gateway) setRules(set rules.Set) {
 	g.t.Helper()
+	var expected uint64
+	eventually(g.t, func() error {
+		return g.local(func(ctx context.Context, c pb.LocalClient) error {
+			res, err := c.Rules(ctx, &pb.RulesRequest{})
+			if expected = rules.Find(res.GetRules().GetTrees(), "server").GetVersion(); err == nil && expected == 0 {
+				return errors.New("the tree does not have its first rules yet")
+			}
+			return err
+		})
+	})
 	err := g.local(func(ctx context.Context, c pb.LocalClient) error {
 		done, err := c.SetRules(ctx, &pb.PutRules{Tree: "server", Expected: expected, Rules: set.Proto()})
 		if err != nil {
@@ -46,7 +57,7 @@ func TestClusterRulesReachAnObserverAndDeleteNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	first.run().write("a.log", "a")
-	first.setRules(0, rules.Set{rules.Preset: {"nginx"}, rules.Ignore: {"*.x"}})
+	first.setRules(rules.Set{rules.Preset: {"nginx"}, rules.Ignore: {"*.x"}})
 	join := offline.JoinOptions{Via: first.address(), Token: first.token(time.Minute, 1), Version: "test", Follower: true}
 	if _, err := offline.Join(t.Context(), second.cfg, join); err != nil {
 		t.Fatal(err)
@@ -62,7 +73,7 @@ func TestClusterRulesReachAnObserverAndDeleteNothing(t *testing.T) {
 	second.cfg.Seeds = []string{first.run().address()}
 	waitForFile(t, "a.log", "a", second.run())
 
-	first.setRules(1, rules.Set{rules.Preset: {"nginx"}, rules.Ignore: {"*.log"}})
+	first.setRules(rules.Set{rules.Preset: {"nginx"}, rules.Ignore: {"*.log"}})
 	eventually(t, func() error { return second.ignores("*.log") })
 	if err := os.Remove(filepath.Join(first.cfg.Trees[0].Path, "a.log")); err != nil {
 		t.Fatal(err)
@@ -73,7 +84,7 @@ func TestClusterRulesReachAnObserverAndDeleteNothing(t *testing.T) {
 	if second.reads("b.log", "b") == nil {
 		t.Error("an ignored file was replicated")
 	}
-	first.setRules(2, rules.Set{rules.Preset: {"nginx"}})
+	first.setRules(rules.Set{rules.Preset: {"nginx"}})
 	waitForFile(t, "b.log", "b", second)
 	waitForFile(t, "a.log", "a", first, second)
 }

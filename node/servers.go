@@ -161,6 +161,7 @@ func (n *servers) registerCluster() {
 		Rules: n.joinerRules, ClusterRules: n.log.Rules,
 		HoldsSeat: n.voterControl.HoldsSeat, Peers: n.peers, Dial: n.server, Leader: n.log.Leader,
 	}
+	join.RootAccess = n.rootAccess
 	n.registerDepartures(join)
 	joins := &survivor{node: n, JoinServer: api.NewJoin(join), JoinSecretServer: api.NewJoinSecret(n.log, n.identity, n.server.Refusals())}
 	joins.JoinInfoServer = joinInfo{node: n, JoinInfoServer: api.NewJoinInfo(api.JoinInfoConfig{

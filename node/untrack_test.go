@@ -30,7 +30,7 @@ func TestPromise_NoSurpriseDelete_IgnoredPathLeavesOnlyTheLog(t *testing.T) {
 	second.waitsFor(2) // a node that stops during its join holds the files that it finds at the next start
 	second.stop()
 
-	first.setRules(0, rules.Set{rules.Ignore: {"*.log"}})
+	first.setRules(rules.Set{rules.Ignore: {"*.log"}})
 	hasNoLog := func(ctx context.Context, c pb.LocalClient) error {
 		stream, err := c.ReadTree(ctx, &pb.ReadTreeRequest{Tree: "server"})
 		for err == nil {
@@ -54,7 +54,7 @@ func TestPromise_NoSurpriseDelete_IgnoredPathLeavesOnlyTheLog(t *testing.T) {
 	}
 	waitForFile(t, "a.log", "a", first, second)
 
-	first.setRules(1, rules.Set{})
+	first.setRules(rules.Set{})
 	waitForFile(t, "b.log", "b", first)
 	waitForFile(t, "a.log", "a", first, second)
 }
@@ -80,7 +80,7 @@ func TestWritesIgnored(t *testing.T) {
 // A member may propose a path before it has read the rules that ignore it.
 func TestIgnoredPathThatIsCommittedLateLeavesTheLog(t *testing.T) {
 	b := besiege(t)
-	b.setRules(0, rules.Set{rules.Ignore: {"cache"}})
+	b.setRules(rules.Set{rules.Ignore: {"cache"}})
 	for seq := range uint64(2) { // the second one follows a pass of the leader
 		out, err := b.propose(t, b.changeset(seq+1, &pb.Change{Path: []byte("cache"), New: &pb.Entry{Kind: uint32(manifest.Dir), Mode: 0o755}}))
 		if err != nil || out.GetResult().GetRevision() == 0 {

@@ -17,7 +17,9 @@ func FromEntry(e manifest.Entry) *pb.Entry {
 	if !e.Digest.IsZero() {
 		m.Digest = e.Digest[:]
 	}
-	if e.Target != "" {
+	owner, group := e.Accounts()
+	m.Owner, m.Group, m.Touches, m.AclMask = string(owner), string(group), uint32(e.Touches), uint32(e.ACLMask)
+	if e.LinkTarget() != "" {
 		m.Target = []byte(e.Target)
 	}
 	return m
@@ -42,6 +44,11 @@ func ToEntry(m *pb.Entry) (manifest.Entry, error) {
 	if m.GetKind() == 0 || m.GetKind() > 0xff {
 		return manifest.Entry{}, fmt.Errorf("unknown kind %d", m.GetKind())
 	}
+	if e.Target != e.LinkTarget() {
+		return manifest.Entry{}, fmt.Errorf("a %s has no target", e.Kind)
+	}
+	e = e.WithAccounts(manifest.Account(m.GetOwner()), manifest.Account(m.GetGroup()))
+	e.Touches, e.ACLMask = uint16(m.GetTouches()), uint8(m.GetAclMask())
 	if err := e.Validate(); err != nil {
 		return manifest.Entry{}, err
 	}

@@ -356,6 +356,8 @@ func (w *walk) list(dir manifest.Path) error {
 		known := w.more && w.path == p
 		if !known || !w.s.tree.Unchanged(e.Stat, w.anc) {
 			w.hint(p)
+		} else {
+			w.s.tree.NoteAccess(p, e.Stat, w.anc.Entry)
 		}
 		if known {
 			w.advance()

@@ -169,6 +169,7 @@ func (s *Syncer) Run(ctx context.Context) error {
 	for name, fn := range map[string]func(context.Context){
 		"root": s.guardRoot, "log": s.watchLog, "file events": s.watcher.run, "closed files": s.closes.run, "scans": s.scanner.run, "looks": s.lookers.run,
 		"small changes": s.runSmallLane, "large changes": s.runBigLane, "displaced files": s.tree.RunQuarantine, "mounts": s.mounts.run,
+		"access": s.followAccess,
 	} {
 		wg.Go(func() {
 			ctx, ended := pulse.Part(ctx, name)

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // file implements File.
@@ -46,6 +47,7 @@ func (r *Root) openFile(dirfd int, name string) (*file, error) {
 		_ = unix.Close(fd)
 		return nil, err
 	}
+	st.MaskOnly = maskOnlyOf(fd, st.Mode)
 	return &file{descriptor: &descriptor{fd: fd, name: name}, root: r, opened: st}, nil
 }
 
@@ -54,7 +56,13 @@ func (f *file) Opened() Stat { return f.opened }
 
 // Stat implements File.
 func (f *file) Stat() (st Stat, err error) {
-	err = f.do(func(fd int) (err error) { st, err = fstat(fd); return err })
+	err = f.do(func(fd int) (err error) {
+		st, err = fstat(fd)
+		if st.MaskOnly = f.opened.MaskOnly; st.CTime != f.opened.CTime || st.Mode != f.opened.Mode {
+			st.MaskOnly = maskOnlyOf(fd, st.Mode)
+		}
+		return err
+	})
 	st.Volume = f.opened.Volume
 	return st, pathError("stat", f.name, err)
 }

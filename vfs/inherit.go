@@ -65,6 +65,10 @@ func (r *Root) inheritStaged(stage int, name string, dirfd int, base string) err
 	if err := inherit(fd, mine, dirfd, base, r.owner); err != nil || mine.Kind != manifest.File {
 		return err
 	}
+	if old, err := lstatWithMask(dirfd, base); err == nil && old.Kind == manifest.File &&
+		(old.Mode&^old.MaskOnly^mine.Mode)&0o070 == 0 && xattr(fd, xattrACL) != nil {
+		mine.Mode |= old.MaskOnly // the users that the list names keep their access
+	}
 	return chmodat(stage, name, mine, mine.Mode) // an access list and a new owner change the mode
 }
 

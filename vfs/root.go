@@ -220,7 +220,7 @@ func (r *Root) Lstat(p manifest.Path) (st Stat, err error) {
 		return st, pathError("lstat", "", err)
 	}
 	err = r.in("lstat", p, func(dirfd int, name string) (err error) {
-		st, err = lstatat(dirfd, name)
+		st, err = lstatWithMask(dirfd, name)
 		return err
 	})
 	return st, err

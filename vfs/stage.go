@@ -83,7 +83,7 @@ func (r *Root) StageLink(name, target string) error {
 
 // StatStaged implements Stager.
 func (r *Root) StatStaged(name string) (st Stat, err error) {
-	err = r.staged("lstat", name, func(dirfd int) (err error) { st, err = lstatat(dirfd, name); return err })
+	err = r.staged("lstat", name, func(dirfd int) (err error) { st, err = lstatWithMask(dirfd, name); return err })
 	return st, err
 }
 

@@ -1,8 +1,9 @@
 package vfs
 
 import (
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Kind is the kind of a file: manifest.File, Dir, Symlink or Other.
@@ -13,17 +14,19 @@ const Other Kind = 0x7f
 
 // Stat holds the attributes of a file that gatesync uses.
 type Stat struct {
-	Kind  Kind
-	Mode  uint32 // permission, setuid, setgid and sticky bits (0o7777)
-	Size  int64
-	Space int64 // bytes that it takes on the disk
-	MTime int64 // Unix nanoseconds, never 0
-	CTime int64 // Unix nanoseconds, never 0
-	Ino   uint64
-	Dev   uint64 // comparable within one run only
-	Nlink uint64
-	UID   uint32
-	GID   uint32
+	Kind Kind
+	Mode uint32 // permission, setuid, setgid and sticky bits (0o7777)
+	// MaskOnly has the group bits of Mode that are only the mask of an access list. Listings leave it at 0.
+	MaskOnly uint32
+	Size     int64
+	Space    int64 // bytes that it takes on the disk
+	MTime    int64 // Unix nanoseconds, never 0
+	CTime    int64 // Unix nanoseconds, never 0
+	Ino      uint64
+	Dev      uint64 // comparable within one run only
+	Nlink    uint64
+	UID      uint32
+	GID      uint32
 	// Volume, of a directory in a listing or from Lstat: which file system is
 	// mounted on it. 0: none, 1: one that cannot be told from others, else when its
 	// top directory was made, in Unix nanoseconds. It survives a new mount.

@@ -124,7 +124,7 @@ func hello(l *link, o Options) (*pb.PushWelcome, error) {
 		Cluster: o.Cluster, Incarnation: o.Incarnation, Epoch: o.Epoch, Revision: o.Revision, Target: o.Target, Targets: o.Targets,
 		Delete: string(o.Delete), DryRun: o.DryRun, Fresh: o.Fresh, History: o.History, Archives: true, Brief: true,
 		Unmarked: o.Unmarked, MakeParents: o.MakeParents, WaitMillis: uint64(max(0, o.WaitFor.Milliseconds())),
-		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges,
+		Owner: o.Owner, KeepModes: o.KeepModes, ListChanges: o.ListChanges, RootUmask: o.RootUmask,
 		Rules: offeredRules(o, o.RulesOf), SourceRules: offeredRules(o, o.sourceRulesOf),
 	})
 	var w pb.PushWelcome
@@ -312,7 +312,7 @@ func (x *treePush) read() error {
 	}
 	x.want = m.Clone()                                  // most entries stay as they are
 	m.All(func(p manifest.Path, n manifest.Node) bool { // directories come before what is in them
-		e := n.Entry
+		e := n.Entry.Bare()
 		if ignore.Match(p, e.IsDir()) || reasonAbove(p, odd) != "" {
 			x.want.Delete(p)
 			return true

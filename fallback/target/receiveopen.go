@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -102,7 +103,8 @@ func makeRoot(path, records string, hello *pb.PushHello) (missing bool, err erro
 	if hello.GetDryRun() {
 		return true, nil
 	}
-	if err := os.MkdirAll(path, worktree.DefaultModeMask); err != nil {
+	mode := os.FileMode(worktree.DefaultModeMask &^ (hello.GetRootUmask() & 0o077))
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(path), worktree.DefaultModeMask), os.MkdirAll(path, mode)); err != nil {
 		return true, refused(CodeRoot, "%v; create the directory, or name another path", err)
 	}
 	return true, nil

@@ -56,6 +56,8 @@ type Options struct {
 	Unmarked bool
 	// MakeParents creates the missing directories above the tree.
 	MakeParents bool
+	// RootUmask has the permissions that a root does not get if the push creates it.
+	RootUmask uint32
 	// WaitFor is how long the target waits for another push to end. 0: it refuses at once.
 	WaitFor time.Duration
 	// Owner is USER, USER:GROUP or :GROUP, by the names at the target. Everything that the push writes gets it.

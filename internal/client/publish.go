@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/history"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // PublishOptions say where files come from and where in a tree they go.
@@ -256,12 +257,20 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	return changes, nil
 }
 
+// accountsAbove returns the owner and the group of the nearest directory above p.
+func accountsAbove(tree *manifest.Manifest, p manifest.Path) (owner, group manifest.Account) {
+	for p = p.Dir(); p != "" && !tree.Entry(p).IsDir(); {
+		p = p.Dir()
+	}
+	return tree.Entry(p).Accounts()
+}
+
 // put adds a file to the wanted state of the tree, with the directories above it.
 func (f sourceFile) put(is, want *manifest.Manifest) error {
 	for dir := f.path.Dir(); dir != ""; dir = dir.Dir() {
 		switch e := want.Entry(dir); {
 		case e.Absent():
-			want.Set(dir, manifest.Node{Entry: manifest.Entry{Kind: manifest.Dir, Mode: 0o755}})
+			want.Set(dir, manifest.Node{Entry: manifest.Entry{Kind: manifest.Dir, Mode: 0o755}.WithAccounts(accountsAbove(is, dir))})
 		case !e.IsDir():
 			return fmt.Errorf("%s is a %s in the tree: to replace it, add --remove %s", text.Path(string(dir)), e.Kind, text.Quote(string(dir)))
 		}
@@ -276,7 +285,10 @@ func (f sourceFile) put(is, want *manifest.Manifest) error {
 			text.Path(string(f.path)), now.Kind, text.Quote(string(f.path)))
 	}
 	if before.Kind == e.Kind {
-		e.Mode = before.Mode
+		e.Mode, e.ACLMask = before.Mode, before.ACLMask
+		e = e.WithAccounts(before.Accounts())
+	} else {
+		e = e.WithAccounts(accountsAbove(is, f.path))
 	}
 	want.Set(f.path, manifest.Node{Entry: e})
 	return nil
@@ -286,6 +298,7 @@ func (f sourceFile) put(is, want *manifest.Manifest) error {
 // size differs already.
 func (f sourceFile) entry(before manifest.Entry) (manifest.Entry, error) {
 	e := manifest.Entry{Mode: uint32(f.info.Mode().Perm()), Size: f.info.Size()}
+	e.Mode &^= vfs.MaskOnlyAt(f.name, e.Mode)
 	switch f.info.Mode().Type() {
 	case 0:
 		e.Kind = manifest.File

@@ -73,6 +73,8 @@ const (
 	ApplyWaits        Code = "apply-waits"
 	ApplyFailed       Code = "apply-failed"
 	HealthFailed      Code = "health-failed"
+	AccountLacking    Code = "account-lacking"
+	GroupLocal        Code = "group-local"
 	HooksMissing      Code = "hooks-missing"
 	IgnoreRulesDiffer Code = "ignore-rules-differ"
 	RolloutRunning    Code = "rollout-running"

@@ -32,6 +32,7 @@ func (d *diagnoser) tree(t status.TreeStatus) {
 	}
 	found = append(found, decisions(t)...)
 	found = append(found, hooks(t)...)
+	found = append(found, accessDiffers(t)...)
 	found = append(found, d.unreplicated(t)...)
 	found = append(found, d.rollouts(t)...)
 	explained := rollsOut(d.status, t.Name) || t.Release != nil && (t.Release.Hold != nil || t.Release.Refused != nil)

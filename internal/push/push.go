@@ -2,6 +2,7 @@ package push
 
 import (
 	"context"
+	"os"
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
@@ -68,6 +69,9 @@ func Run(ctx context.Context, o Options) ([]target.Summary, error) {
 		}
 		defer func() { _ = folder.Close() }() // read only
 		src, o.Push.Trees = folder, []string{""}
+		if info, err := os.Stat(o.From); err == nil {
+			o.Push.RootUmask = 0o077 &^ uint32(info.Mode().Perm())
+		}
 	}
 	o.Push.TokenID, o.Push.Secret = o.Token.ID, o.Token.Secret
 	var after *afterCommand

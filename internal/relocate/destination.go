@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/reserve"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
@@ -163,7 +164,7 @@ func (m *Mover) usersOf(dir string) (names []string, offline bool, err error) {
 // Files get the owner of their directory. A directory with a marker stays as it is.
 func (m *Mover) makeDir(dir string, gate *vfs.Gate, like fs.FileInfo) error {
 	return gate.Do("mkdir", func() error {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := access.EnsureRoot(dir); err != nil {
 			return err
 		}
 		uid, gid := -1, -1
@@ -176,11 +177,13 @@ func (m *Mover) makeDir(dir string, gate *vfs.Gate, like fs.FileInfo) error {
 		if owner := m.cfg.RootOptions.Owner; owner.GID != nil {
 			gid = int(*owner.GID)
 		}
-		if os.Chown(dir, uid, gid) != nil { // only root gives files away
-			_ = os.Chown(dir, -1, gid)
-		}
+		hasGroup := os.Chown(dir, uid, gid) == nil || os.Chown(dir, -1, gid) == nil // only root gives files away
 		if like != nil {
-			_ = os.Chmod(dir, like.Mode()|0o700) // it may belong to another user
+			mode := like.Mode()
+			if !hasGroup && !remote(dir) { // the other nodes of a mount may need the group's permissions
+				mode = fs.FileMode(access.Narrow(uint32(mode)))
+			}
+			_ = os.Chmod(dir, mode|0o700) // it may belong to another user
 		}
 		return nil
 	})

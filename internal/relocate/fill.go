@@ -207,7 +207,7 @@ func (f *filler) plan(ctx context.Context, v worktree.Surveyed) {
 	case v.Entry.Absent() && want.Entry.Absent():
 		f.agreed = append(f.agreed, loop.Update{Path: v.Path})
 		return
-	case v.Entry.Same(want.Entry):
+	case v.Entry.Same(want.Entry) && v.Entry.HasAccountsOf(want.Entry):
 		if a := (loop.Ancestor{Entry: want.Entry, Revision: want.Revision, Author: want.Author, Stamp: v.Stamp}); a != v.Was {
 			f.agreed = append(f.agreed, loop.Update{Path: v.Path, Ancestor: &a, Flush: !v.Entry.Same(v.Was.Entry)})
 		}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -25,14 +26,17 @@ const (
 	Step          = "rollout.step"
 	HealthFor     = "rollout.health_for"
 	OnFailure     = "rollout.on_failure"
+	Access        = "access"
+	RootAccess    = "root_access"
+	Touch         = "touch"
 )
 
 // Keys lists all keys.
 func Keys() []string {
-	return []string{Preset, Ignore, DeleteCount, DeletePercent, Canary, Step, HealthFor, OnFailure}
+	return []string{Preset, Ignore, DeleteCount, DeletePercent, Canary, Step, HealthFor, OnFailure, Access, RootAccess, Touch}
 }
 
-// Set has the values of each key that is set. Only Ignore has more than one.
+// Set has the values of each key that is set. Only Ignore and Touch have more than one.
 type Set map[string][]string
 
 // FromProto returns the set of a list of rules.
@@ -80,27 +84,27 @@ func (s Set) clone() Set { return FromProto(s.Proto()) }
 // Edit returns the set after assignments like KEY=VALUE, ignore+=PATTERN and ignore-=PATTERN. The
 // patterns of all ignore=PATTERN replace the list. A new preset brings the patterns that it has in a new tree.
 func (s Set) Edit(assignments []string) (Set, error) {
-	next, replaced := s.clone(), false
+	next, replaced := s.clone(), map[string]bool{}
 	for _, a := range assignments {
 		key, typed, ok := strings.Cut(a, "=")
 		if !ok {
 			return nil, fmt.Errorf("%q: write KEY=VALUE, ignore+=PATTERN or ignore-=PATTERN", a)
 		}
 		name := key
-		if key == Ignore+"+" || key == Ignore+"-" {
-			name = Ignore
+		if list := strings.TrimRight(key, "+-"); isList(list) && len(key) == len(list)+1 {
+			name = list
 		}
 		value, err := parse(name, typed)
 		if err != nil {
 			return nil, err
 		}
 		switch {
-		case name != Ignore, key == Ignore && !replaced:
-			next[name], replaced = []string{value}, replaced || name == Ignore
-		case key == Ignore+"-":
-			next[Ignore] = without(next[Ignore], []string{value})
-		case !slices.Contains(next[Ignore], value):
-			next[Ignore] = append(next[Ignore], value)
+		case !isList(name), key == name && !replaced[name]:
+			next[name], replaced[name] = []string{value}, true
+		case key == name+"-":
+			next[name] = without(next[name], []string{value})
+		case !slices.Contains(next[name], value):
+			next[name] = append(next[name], value)
 		}
 	}
 	if preset := next.Value(Preset); preset != s.Value(Preset) {
@@ -139,8 +143,12 @@ func parse(key, value string) (string, error) {
 		err = errors.New("the value has control characters or is not UTF-8")
 	case key == Preset:
 		_, err = manifest.NewIgnore(value, nil)
-	case key == Ignore:
+	case isList(key):
 		_, err = manifest.NewIgnore("", []string{value})
+	case key == Access:
+		err = checkAccess(value)
+	case key == RootAccess:
+		_, err = access.ParseRoot(value)
 	case key == DeleteCount || key == DeletePercent:
 		value, err = parseLimit(value, key == DeletePercent)
 	default:
@@ -182,8 +190,8 @@ func Diff(before, after Set) []string {
 		was, is := before[key], after[key]
 		switch {
 		case slices.Equal(was, is):
-		case key == Ignore:
-			lines = append(lines, diffPatterns(was, is)...)
+		case isList(key):
+			lines = append(lines, diffPatterns(key, was, is)...)
 		case len(is) == 0:
 			lines = append(lines, fmt.Sprintf("%s: unset (was %s)", key, was[0]))
 		case len(was) == 0:
@@ -195,15 +203,15 @@ func Diff(before, after Set) []string {
 	return lines
 }
 
-func diffPatterns(was, is []string) (lines []string) {
+func diffPatterns(key string, was, is []string) (lines []string) {
 	for _, p := range without(was, is) {
-		lines = append(lines, "ignore: remove "+p)
+		lines = append(lines, key+": remove "+p)
 	}
 	for _, p := range without(is, was) {
-		lines = append(lines, "ignore: add "+p)
+		lines = append(lines, key+": add "+p)
 	}
 	if lines == nil {
-		return []string{"ignore: reorder to " + strings.Join(is, " ")}
+		return []string{key + ": reorder to " + strings.Join(is, " ")}
 	}
 	return lines
 }

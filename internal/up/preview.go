@@ -208,7 +208,7 @@ func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile Igno
 
 // hasContent reports whether a file has the content of an entry, or a link its target.
 func hasContent(file string, e fs.DirEntry, want manifest.Entry) (bool, error) {
-	if e.Type() == fs.ModeSymlink && want.Target != "" {
+	if e.Type() == fs.ModeSymlink && want.LinkTarget() != "" {
 		target, err := os.Readlink(file)
 		return target == want.Target || target == filepath.Join(filepath.Dir(file), want.Target), err
 	}

@@ -43,6 +43,9 @@ type joinLog interface {
 
 // JoinConfig holds the dependencies of the service for joining nodes.
 type JoinConfig struct {
+	// RootAccess returns the field of that name in the answer. It may be nil.
+	RootAccess func() map[string]string
+
 	Log        joinLog
 	Ready      func(context.Context) error // waits until this node knows the cluster's trees
 	TrustedCAs func() []byte               // the CA certificates that the members trust, in PEM
@@ -160,6 +163,9 @@ func (s *joinServer) join(ctx context.Context, req *pb.JoinRequest) (*pb.JoinRes
 		Incarnation: uint64(s.cfg.Log.Incarnation()),
 		ClusterId:   clusterID, CertPem: certPEM, CaPem: caPEM, ClockNs: s.cfg.Now().UnixNano(),
 		Members: s.knownMembers(), Follower: member.GetFollower(), Rules: s.cfg.Rules(), Name: member.GetName(), Predecessor: replaced,
+	}
+	if s.cfg.RootAccess != nil {
+		res.RootAccess = s.cfg.RootAccess()
 	}
 	if s.cfg.ClusterRules != nil {
 		res.ClusterRules = s.cfg.ClusterRules()

@@ -169,6 +169,8 @@ func (p *proposal) entry(path manifest.Path, m *pb.Entry) (manifest.Entry, error
 	e := manifest.Entry{
 		Kind: manifest.Kind(m.GetKind()), Mode: m.GetMode(), Size: m.GetSize(), MTime: m.GetMtimeNs(), Target: string(m.GetTarget()),
 	}
+	e = e.WithAccounts(manifest.Account(m.GetOwner()), manifest.Account(m.GetGroup()))
+	e.ACLMask, e.Touches = uint8(m.GetAclMask()), uint16(m.GetTouches())
 	if e.MTime == 0 {
 		e.MTime = time.Now().UnixNano()
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/proto"
@@ -43,6 +44,9 @@ func (m Tree) Stream(ctx context.Context, req *pb.MaterializeRequest, head *pb.M
 		return err
 	}
 	head.Revision, head.Newest, head.Known = uint64(view.Revision), uint64(newest), min(uint64(newest), head.GetKnown())
+	if log, ok := m.Log.(interface{ Rules() *pb.ClusterRules }); ok {
+		head.RootAccess = rules.Of(log.Rules(), req.GetTree()).Value(rules.RootAccess)
+	}
 	var refs []manifest.BlobRef
 	view.Manifest.All(func(_ manifest.Path, n manifest.Node) bool {
 		head.Entries++

@@ -266,11 +266,11 @@ func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j data
 	for _, t := range res.GetTrees() {
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.GetName(), ID: t.GetId(), Generation: t.GetGeneration()})
 	}
+	if err := makeJoinerRoots(cfg, made.Created, res); err != nil {
+		return err
+	}
 	if o.Again { // the settings exist already, and a person may have edited them
 		file.GatewayRole = cfg.GatewayRole
-		if err := datadir.MakeRoots(made.Created); err != nil {
-			return err
-		}
 		if err := d.WriteNode(file); err != nil {
 			return err
 		}

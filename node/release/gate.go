@@ -359,7 +359,7 @@ func (g *Gate) note(o Outcome, passed *manifest.Manifest) {
 func same(a, b *manifest.Manifest) bool {
 	equal := a.Len() == b.Len()
 	if equal && a != b {
-		manifest.Diff(a, b, func(_ manifest.Path, was, is manifest.Node) { equal = equal && was.Entry.Same(is.Entry) })
+		manifest.Diff(a, b, func(_ manifest.Path, was, is manifest.Node) { equal = equal && was.Entry.Satisfies(is.Entry) })
 	}
 	return equal
 }

@@ -252,6 +252,10 @@ type TreeStatus struct {
 	Operation string `json:"operation,omitempty"`
 	// LacksHooksFor is the kind of gateway that the cluster has recorded, if the tree has no hooks on this node.
 	LacksHooksFor string `json:"lacks_hooks_for,omitempty"`
+	// AccountsLacking names the owners and groups that this node cannot give to files, each with a path.
+	AccountsLacking []string `json:"accounts_lacking,omitempty"`
+	// GroupsLocal names the groups that may read files here and are not replicated, each with a path.
+	GroupsLocal []string `json:"groups_local,omitempty"`
 	// SwitchRisk says what harm a move or a failover would do to the running gateway.
 	SwitchRisk string `json:"switch_risk,omitempty"`
 	// HoldSharedWith names the members that make a hold ineffective, because they have the same directory.

@@ -33,6 +33,9 @@ const InlineFormat = 6
 // would remove its paths from their disks.
 const UntrackFormat = 7
 
+// AccessFormat is the format from which entries have accounts, touches and the mask of an access list.
+const AccessFormat = 7
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32

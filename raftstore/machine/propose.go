@@ -45,6 +45,11 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 		return refuse(CodeUnknownTree, "the cluster has no tree %q; see gatesync status for its trees", c.GetTree())
 	}
 	changes, refused := parse(c.GetChanges())
+	if !s.has(AccessFormat) {
+		for i := range changes {
+			changes[i].New = changes[i].New.Bare()
+		}
+	}
 	if o := s.contentDurable(c, changes); o != nil {
 		return o
 	}
@@ -218,7 +223,7 @@ func (w *changesetApplier) one(c manifest.Change) {
 // inForce reports whether the path already has the entry of the change. Such a
 // change is accepted whatever revision it expects, because it is a retry or two
 // nodes have seen the same write.
-func inForce(now manifest.Node, c manifest.Change) bool { return now.Entry.Same(c.New) }
+func inForce(now manifest.Node, c manifest.Change) bool { return now.Entry.Satisfies(c.New) }
 
 // refusal returns why the change cannot be applied, or 0 if it can.
 func (w *changesetApplier) refusal(now manifest.Node, c manifest.Change) manifest.Reason {

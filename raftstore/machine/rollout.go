@@ -86,7 +86,7 @@ func (s *state) asBefore(t *tree) bool {
 			if ch.old != nil {
 				was = ch.old.Entry
 			}
-			if !seen[ch.path] && !t.nodes.Entry(ch.path).Same(was) {
+			if !seen[ch.path] && !t.nodes.Entry(ch.path).Satisfies(was) {
 				return false
 			}
 			seen[ch.path] = true

@@ -180,7 +180,7 @@ func (l *Loop) stepEnded(w *work, r StepResult) {
 		l.changedDirs.changes++ // also if the ancestor stays, as after a restore
 		l.setAncestor(w, r.Ancestor)
 		delete(l.rewrites, w.path)
-		if c, _ := l.view.Manifest.Get(w.path); c.Entry.Same(w.step.New.Entry) {
+		if c, _ := l.view.Manifest.Get(w.path); w.step.New.Entry.Satisfies(c.Entry) {
 			w.news.pending = 0
 		} else if r.Ancestor != nil && len(w.news.chain) > 0 && w.news.chain[0].old == r.Ancestor.Revision {
 			w.news.pending = max(w.news.pending, w.news.chain[0].revision) // it continues, but the disk has followed the log up to here

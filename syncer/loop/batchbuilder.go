@@ -61,8 +61,8 @@ func (bb *batchBuilder) smallChanges() {
 			break // and no removal is added that a link could lead to
 		}
 		switch w := l.works.get(p); {
-		case l.groups.leadsToNewDir(p, w.obs.Entry.Target, l.now),
-			l.works.linkTargetHas(p, w.obs.Entry.Target, func(w *work) bool { return bb.unproposed(w, &b) }):
+		case l.groups.leadsToNewDir(p, w.obs.Entry.LinkTarget(), l.now),
+			l.works.linkTargetHas(p, w.obs.Entry.LinkTarget(), func(w *work) bool { return bb.unproposed(w, &b) }):
 			bb.keepFor(p)
 		default:
 			bb.take(p, &b)

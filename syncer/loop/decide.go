@@ -65,7 +65,7 @@ func (l *Loop) decide(w *work) {
 	}
 	if merged, ok := f.merge(w); ok {
 		verdict = manifest.Offer
-		if !merged.Same(f.disk) { // the disk gets the merged file, which is then an ordinary edit
+		if !f.disk.Satisfies(merged) { // the disk gets the merged file, which is then an ordinary edit
 			f.merged = &merged
 			l.follow(w, f.sides, "")
 			return
@@ -78,6 +78,7 @@ func (l *Loop) decide(w *work) {
 		l.recordOwnCommit(w, f.committed)
 		return
 	}
+	verdict = l.compareAttributes(w, &f, verdict)
 	if f.approvedHidden() && !f.disk.Same(f.committed.Entry) {
 		verdict = manifest.Offer
 	}
@@ -194,7 +195,7 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 	l.notes.touch(w.path)
 	was, _ := l.anc.Get(w.path)
 	l.changedDirs.entry(w.path, was.Entry.IsDir() || a != nil && a.Entry.IsDir())
-	if a == nil && !was.Entry.Absent() || a != nil && !a.Entry.Same(was.Entry) {
+	if a == nil && !was.Entry.Absent() || a != nil && !was.Entry.Satisfies(a.Entry) {
 		l.changedDirs.changes++
 		delete(l.rewrites, w.path)
 	}

@@ -175,7 +175,7 @@ func OpFor(from, to manifest.Entry) Op {
 		return PutDir
 	case to.Kind == manifest.Symlink:
 		return PutSymlink
-	case from.SameContent(to):
+	case from.SameContent(to) && (to.Touches == 0 || to.Touches == from.Touches):
 		return SetMode
 	}
 	return PutFile

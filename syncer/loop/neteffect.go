@@ -203,7 +203,7 @@ func (e netEffect) incoming() pathSet {
 	l, in := e.l, pathSet{}
 	l.works.each(func(w *work) bool {
 		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) ||
-			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.Target, l.now)
+			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.LinkTarget(), l.now)
 		sent := !l.location.shared() && w.state == proposed
 		if (queued || sent) && e.seenLately(w.path) && !w.again && w.obs.Entry.IsLeaf() && l.view.Manifest.Entry(w.path).Absent() {
 			in.add(w.path)

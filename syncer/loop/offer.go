@@ -261,7 +261,7 @@ func (l *Loop) endProposal(w *work) bool {
 		l.agree(w, Ancestor{}, true)
 	} else {
 		a := Ancestor{Entry: *w.proposal.entry, Revision: w.proposal.revision, Author: l.cfg.Self, Stamp: w.obs.Stamp}
-		if c.Entry.Same(*w.proposal.entry) {
+		if c.Entry.Satisfies(*w.proposal.entry) {
 			a.Revision, a.Author = c.Revision, c.Author
 		}
 		l.agree(w, a, true)
@@ -269,7 +269,7 @@ func (l *Loop) endProposal(w *work) bool {
 	w.missingSince = time.Time{}
 	l.forget(w.path)
 	delete(l.rulings, w.path)
-	if w.news.pending != 0 && c.Entry.Same(*w.proposal.entry) {
+	if w.news.pending != 0 && c.Entry.Satisfies(*w.proposal.entry) {
 		w.news.pending = 0
 	}
 	if w.again {

@@ -132,7 +132,7 @@ func (a *arrangement) placeLink(i int) {
 		a.placeLink(k)
 		p.rank, p.hops = max(p.rank, a.places[k].rank), max(p.hops, a.places[k].hops+1)
 	}
-	to := manifest.LeadsTo(s.Path, s.New.Entry.Target)
+	to := manifest.LeadsTo(s.Path, s.New.Entry.LinkTarget())
 	for dir := to.Dir(); dir != ""; dir = dir.Dir() { // one of these may be a link, too
 		if k, found := a.find(dir); found {
 			after(k)

@@ -102,5 +102,5 @@ func checksum(p manifest.Path, e manifest.Entry) uint64 {
 	b = binary.LittleEndian.AppendUint32(b, uint32(e.Mode))
 	b = append(b, e.Digest[:]...)
 	b = append(append(b, p...), 0)
-	return xxhash.Sum64(append(b, e.Target...))
+	return xxhash.Sum64(append(b, e.LinkTarget()...))
 }

@@ -132,8 +132,8 @@ func (q *stepQueue) releaseDeferred(committed *manifest.Manifest) {
 	waits := func(p manifest.Path) bool {
 		w := q.works.get(p)
 		if w.step.Op == PutSymlink {
-			return q.works.linkTargetPostponed(p, w.step.New.Entry.Target) ||
-				q.works.linkTargetHas(p, w.step.New.Entry.Target, func(to *work) bool {
+			return q.works.linkTargetPostponed(p, w.step.New.Entry.LinkTarget()) ||
+				q.works.linkTargetHas(p, w.step.New.Entry.LinkTarget(), func(to *work) bool {
 					return committed.Entry(to.path).Kind == manifest.File && q.lacks(to.path, committed)
 				})
 		}
@@ -149,7 +149,7 @@ func (q *stepQueue) releaseDeferred(committed *manifest.Manifest) {
 				q.deferred.drop(p)
 				q.small.add(p)
 			} else if old := w.step.Expect.Entry; links && old.Kind == manifest.Symlink {
-				ledTo.add(manifest.LeadsTo(p, old.Target))
+				ledTo.add(manifest.LeadsTo(p, old.LinkTarget()))
 			}
 		}
 	}

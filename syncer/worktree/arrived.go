@@ -17,7 +17,7 @@ type Arrived map[manifest.Path]string
 func (a *applier) stageFile(j *stepJob) (vfs.WFile, error) {
 	e := j.step.New.Entry
 	if file, ok := a.arrived[j.step.Path]; ok && !a.t.cfg.Blobs.Has(e.Digest) {
-		w, err := a.fs.Adopt(j.name, a.t.diskMode(e), file)
+		w, err := a.fs.Adopt(j.name, a.t.modeFor(a.fs, e), file)
 		if !errors.Is(err, errors.ErrUnsupported) {
 			j.adopted, j.filled = err == nil, err == nil
 			return w, err
@@ -27,13 +27,13 @@ func (a *applier) stageFile(j *stepJob) (vfs.WFile, error) {
 		}
 	}
 	if early := a.t.early.take(a.ctx, e.Blob()); early != nil {
-		if w, err := early.Stage(a.fs, j.name, a.t.diskMode(e)); err == nil {
+		if w, err := early.Stage(a.fs, j.name, a.t.modeFor(a.fs, e)); err == nil {
 			j.filled = true
 			return w, nil
 		}
 		early.Discard()
 	}
-	return a.fs.Create(j.name, a.t.diskMode(e))
+	return a.fs.Create(j.name, a.t.modeFor(a.fs, e))
 }
 
 // dropArrived removes the first name of an adopted file that is in the tree now. That changes its

@@ -37,7 +37,7 @@ func (e *encoder) entry(m manifest.Entry) {
 	if m.Absent() {
 		return
 	}
-	e.uint(uint64(m.Mode))
+	e.uint(uint64(m.Mode) | uint64(m.Touches)<<32 | uint64(m.ACLMask)<<48) // the upper half is 0 before log format 7
 	e.int(m.Size)
 	e.int(m.MTime)
 	e.flag(!m.Digest.IsZero())
@@ -134,7 +134,8 @@ func (d *decoder) entry() (m manifest.Entry) {
 	if m.Absent() {
 		return m
 	}
-	m.Mode = uint32(d.upTo(0xffff_ffff))
+	bits := d.upTo(1<<56 - 1)
+	m.Mode, m.Touches, m.ACLMask = uint32(bits), uint16(bits>>32), uint8(bits>>48)
 	m.Size = d.int()
 	m.MTime = d.int()
 	if d.flag() {

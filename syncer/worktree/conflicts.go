@@ -38,7 +38,7 @@ var ErrNoConflict = errors.New("no such conflict; `gatesync conflicts` lists the
 // again after a crash does not make a second one.
 func newConflict(p manifest.Path, lost manifest.Entry, winner manifest.Revision, why string, now time.Time) Conflict {
 	h := blake3.New()
-	fmt.Fprintf(h, "%q %d %s %q %d", string(p), lost.Kind, lost.Digest, lost.Target, winner)
+	fmt.Fprintf(h, "%q %d %s %q %d", string(p), lost.Kind, lost.Digest, lost.LinkTarget(), winner)
 	return Conflict{
 		ID: "x-" + hex.EncodeToString(h.Sum(nil)[:5]), Path: p, Lost: lost, Winner: winner, Time: now.UnixNano(), Why: why,
 	}

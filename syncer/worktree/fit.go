@@ -33,6 +33,7 @@ func (t *Tree) Fit(p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
 	if t.Ignores(p, e.IsDir()) {
 		return unfit("is ignored here (see the tree's preset and ignore globs)")
 	}
+	owner, group := e.Accounts()
 	switch e.Kind {
 	case 0:
 		return manifest.Entry{}, nil
@@ -50,6 +51,9 @@ func (t *Tree) Fit(p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
 		}
 	default:
 		return unfit("is of an unknown " + e.Kind.String())
+	}
+	if t.AccessPolicy().Supported {
+		e = e.WithAccounts(owner, group)
 	}
 	if err := e.Validate(); err != nil {
 		return unfit("is malformed: " + err.Error())

@@ -46,7 +46,7 @@ func (t *Tree) plainMode(st vfs.Stat) uint32 {
 // The daemon cannot take the group's write permission from the gateway's own files. Such a file keeps
 // it, and the next look replicates that.
 func (a *applier) chmod(p manifest.Path, st vfs.Stat, e manifest.Entry) error {
-	err := a.fs.Chmod(p, st, a.t.plainMode(st)&^0o777|a.t.diskMode(e))
+	err := a.t.grant(a.fs, p, st, e, e)
 	if errors.Is(err, fs.ErrPermission) && a.t.groupWrite.Load() && st.Mode&0o777 == e.Mode|groupWrite {
 		return nil
 	}

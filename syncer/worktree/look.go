@@ -47,6 +47,7 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 	}
 	finished := t.dirsClosed.Load()
 	st, open, err := t.firstLook(root, at)
+	defer func() { obs = t.completeLook(obs, st, at) }()
 	if open.file != nil {
 		defer open.file.Close()
 	}
@@ -75,7 +76,7 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 		if st.Size > manifest.MaxSize {
 			return tooLarge(obs, st), false
 		}
-		if t.Unchanged(st, at.Was) {
+		if t.sameVersion(st, at.Was) {
 			obs.Entry = at.Was.Entry
 			return obs, false
 		}
@@ -98,11 +99,25 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 	return obs, false
 }
 
+// completeLook adds the attributes in st to an observation. If they have changed since, an event or a scan finds that.
+func (t *Tree) completeLook(obs loop.Observation, st vfs.Stat, at loop.LookAt) loop.Observation {
+	if obs.Result == loop.Seen && !obs.Ignored {
+		if st.MTime = obs.Stamp.MTime; st.Ino != obs.Stamp.Ino {
+			return busy(obs, "was replaced during the look")
+		}
+		obs.Entry = t.withAttributes(obs.Entry, st, at)
+		t.NoteAccess(at.Path, st, obs.Entry)
+	} else if obs.Result == loop.Gone {
+		t.NoteAccess(at.Path, st, obs.Entry)
+	}
+	return obs
+}
+
 // wasRead reports whether an earlier look has read this version of a file, and the store still
 // has it.
 func (t *Tree) wasRead(st vfs.Stat, read *loop.Observation) bool {
 	return read != nil && read.Entry.Kind == manifest.File &&
-		t.Unchanged(st, loop.Ancestor{Entry: read.Entry, Stamp: read.Stamp}) && t.cfg.Blobs.Has(read.Entry.Digest)
+		t.sameVersion(st, loop.Ancestor{Entry: read.Entry, Stamp: read.Stamp}) && t.cfg.Blobs.Has(read.Entry.Digest)
 }
 
 // newFile is a file that a look has opened before it knew its attributes.

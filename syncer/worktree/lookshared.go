@@ -31,8 +31,9 @@ func (t *Tree) lookShared(ctx context.Context, root vfs.FS, at loop.LookAt, big 
 	if st, err = f.Stat(); err != nil {
 		return unreadable(obs, err), false
 	}
+	defer func() { obs = t.completeLook(obs, st, at) }()
 	settled := at.Want.Absent() || at.Want.Same(at.Was.Entry) // the loop expects nothing new there
-	if settled && t.Unchanged(st, at.Was) {
+	if settled && t.sameVersion(st, at.Was) {
 		obs.Result, obs.Stamp, obs.Entry = loop.Seen, stampOf(st), at.Was.Entry
 		return obs, false
 	}

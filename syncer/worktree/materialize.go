@@ -36,6 +36,8 @@ func GroupLen(steps []loop.Step) int {
 
 // stepJob is one running step.
 type stepJob struct {
+	placedStat vfs.Stat // of the staged file after its move into the tree
+
 	step        loop.Step  // its New is what the path gets
 	merge       *loop.Step // the original step, if that has a merged file
 	name        string     // in the staging directory, "" if nothing is staged
@@ -189,6 +191,7 @@ func (a *applier) step(j *stepJob) {
 	case loop.SetMode:
 		err = a.setMode(j)
 	case loop.Remove:
+		a.t.NoteAccess(j.step.Path, vfs.Stat{}, manifest.Entry{})
 		err = a.remove(j)
 	default:
 		err = fmt.Errorf("unknown step %d", j.step.Op)

@@ -29,7 +29,7 @@ func inVolume(err error) bool { return errors.Is(err, unix.EXDEV) }
 // see half of it. h is the old file, nil if there was none or it is a symlink.
 func (a *applier) putInVolume(j *stepJob, h *openedFile) error {
 	replaces := !j.step.Expect.Entry.Absent()
-	err := a.writable(j.step.Path, func() error { return a.fs.PlaceCopy(j.name, j.step.Path, replaces) })
+	err := a.writable(j.step.Path, func() error { return a.owning(j).PlaceCopy(j.name, j.step.Path, replaces) })
 	if err == nil {
 		a.keepLateEdit(j, h)
 	} else if h != nil && !h.release() && h.lease != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // findRenames marks the jobs that get their file from the removal before them. A file that needs
@@ -89,6 +90,7 @@ func (a *applier) rename(old, next *stepJob) bool {
 	if err == nil && st.Ino != h.st.Ino && a.move(to.Path, from.Path) == nil {
 		return false // another program has just put this file at the old name
 	}
+	a.t.NoteAccess(from.Path, vfs.Stat{}, manifest.Entry{})
 	old.treeChanged, next.treeChanged = true, true
 	old.end(loop.StepDone, nil)
 	if from.Expect.Entry.Mode != to.New.Entry.Mode {

@@ -16,12 +16,13 @@ import (
 // creates staged names, writes and flushes content, and saves the plan. A job
 // that fails ends here.
 func (a *applier) stage() {
+	rootErr := a.t.finishRoot(a.fs)
 	a.findRenames()
 	fill := a.createAll(slices.DeleteFunc(slices.Clone(a.jobs), func(j *stepJob) bool { return j.unstaged }))
 	var planning errgroup.Group
 	plan := a.plan()
 	planning.Go(func() error { return a.t.persistPlan(plan) }) // at the same time as the flush, because both wait for the disk
-	if err := cmp.Or(fill.finish(), planning.Wait()); err != nil {
+	if err := cmp.Or(fill.finish(), planning.Wait(), rootErr); err != nil {
 		for _, j := range a.jobs {
 			if j.outcome == 0 {
 				a.failed(j, fmt.Errorf("prepare: %w", err))

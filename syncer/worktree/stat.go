@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -8,6 +9,11 @@ import (
 
 // Unchanged reports whether the result of stat agrees with the ancestor.
 func (t *Tree) Unchanged(st vfs.Stat, a loop.Ancestor) bool {
+	return t.sameVersion(st, a) && t.keepsAccounts(st, a.Entry)
+}
+
+// sameVersion is Unchanged without regard to the accounts.
+func (t *Tree) sameVersion(st vfs.Stat, a loop.Ancestor) bool {
 	if st.Kind != a.Entry.Kind {
 		return false
 	}
@@ -23,7 +29,7 @@ func (t *Tree) Unchanged(st vfs.Stat, a loop.Ancestor) bool {
 // unchangedBut is Unchanged without regard to a racy stamp.
 func (t *Tree) unchangedBut(st vfs.Stat, a loop.Ancestor) bool {
 	a.Stamp.Racy = false
-	return t.Unchanged(st, a)
+	return t.sameVersion(st, a)
 }
 
 // modeOf returns the replicated mode of a file on disk. If the file has exactly
@@ -34,10 +40,12 @@ func (t *Tree) modeOf(st vfs.Stat, was manifest.Entry) uint32 {
 		return 0o777
 	}
 	mode := t.plainMode(st) & 0o777
-	if st.Kind == was.Kind && mode == was.Mode {
+	granted := mode &^ st.MaskOnly
+	if st.Kind == was.Kind && (mode == was.Mode || granted == was.Mode ||
+		granted == access.Narrow(was.Mode) && t.accounts.substitutes.mayNarrow(access.Group.Of(was))) {
 		return was.Mode
 	}
-	return mode & t.cfg.ModeMask
+	return granted & t.cfg.ModeMask
 }
 
 // dirStamp is the stamp of a directory. It leaves out the times, because every

@@ -60,7 +60,7 @@ func (a *applier) placeNew(j *stepJob) error {
 	j.moveTried = true
 	var st vfs.Stat
 	err := a.writable(j.step.Path, func() (err error) {
-		st, err = a.fs.PlaceNew(j.name, j.step.Path)
+		st, err = a.owning(j).PlaceNew(j.name, j.step.Path)
 		return err
 	})
 	if inVolume(err) {
@@ -87,6 +87,7 @@ func (a *applier) placedAs(j *stepJob, st vfs.Stat) {
 	if j.adopted {
 		st = a.dropArrived(j)
 	}
+	j.placedStat = st
 	stamp := loop.Stamp{Ino: j.ino, Racy: true, Volume: st.Volume}
 	if st.Ino == j.ino && st.MTime == j.mtime && st.Size == j.step.New.Entry.Size {
 		stamp = a.newStamp(st)
@@ -112,6 +113,11 @@ func grainOf(mtime int64) time.Duration {
 }
 
 func (a *applier) done(j *stepJob, stamp loop.Stamp) {
+	stamp, err := a.completeAccess(j, stamp)
+	if err != nil {
+		a.failed(j, err)
+		return
+	}
 	j.ancestor = new(cmp.Or(j.merge, &j.step).Ancestor(stamp))
 	j.end(loop.StepDone, nil)
 }
@@ -131,7 +137,7 @@ func (a *applier) alreadyThere(j *stepJob, st vfs.Stat) bool {
 			return false
 		}
 	case manifest.File:
-		if st.Size != e.Size {
+		if st.Size != e.Size || e.Touches != 0 && e.SameContent(j.step.Expect.Entry) {
 			return false
 		}
 		h, err := a.openExpected(j.step.Path, loop.Ancestor{Entry: e})
@@ -256,7 +262,7 @@ func (a *applier) replace(j *stepJob, st vfs.Stat) error {
 	} else if err := a.expectLink(j, st); err != nil {
 		return err
 	}
-	out, err := "", a.fs.Inherit(j.name, j.step.Path)
+	out, err := "", a.owning(j).Inherit(j.name, j.step.Path)
 	if err == nil {
 		out, err = a.replaceLinked(j, h)
 	}
@@ -404,7 +410,7 @@ func (a *applier) putDir(j *stepJob) error {
 }
 
 func (a *applier) makeDir(j *stepJob) error {
-	err := a.writable(j.step.Path, func() error { return a.fs.Mkdir(j.step.Path, a.t.diskMode(j.step.New.Entry)) })
+	err := a.writable(j.step.Path, func() error { return a.owning(j).Mkdir(j.step.Path, a.t.modeFor(a.fs, j.step.New.Entry)) })
 	if err != nil {
 		return err
 	}

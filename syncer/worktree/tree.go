@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -66,6 +68,9 @@ type Config struct {
 	Ignore   *manifest.Ignore
 	ModeMask uint32 // permission bits that are replicated; 0: DefaultModeMask
 	Reserve  int64  // bytes that stay free on the root's file system
+	// Access returns the rules for accounts and touches. If it is nil, neither is replicated.
+	Access func() access.Policy
+	Owner  vfs.Owner // as in the options of the root; it wins over replicated accounts
 	// Earlier returns the earlier versions of an artifact, newest first. It is set if the
 	// gateway changes artifacts that it refuses, and nil otherwise.
 	Earlier func(manifest.Path) []manifest.Entry
@@ -151,6 +156,7 @@ type Tree struct {
 	quarantine *quarantine
 	rests      *quietTracker
 	early      earlyFiles
+	accounts   accounts
 
 	neverMarked atomic.Bool            // the root has never had a marker of this node
 	groupWrite  atomic.Bool            // of the root that was opened last
@@ -206,12 +212,18 @@ func (t *Tree) openRoot() (vfs.FS, error) {
 	root, err := t.cfg.OpenRoot()
 	if err == nil {
 		t.groupWrite.Store(root.Capabilities().GroupWrite)
+		t.accounts.givable.Clear()
+		t.noteRoot(root)
 	}
 	return root, err
 }
 
 // resume goes on from what the records say, and looks for the root.
 func (t *Tree) resume(known recordState) (out Opened, err error) {
+	t.accounts.uid, t.accounts.gid = uint32(os.Geteuid()), uint32(os.Getegid())
+	if err := t.accounts.substitutes.load(t.records); err != nil {
+		return out, err
+	}
 	if known, err = t.dropOlderIncarnation(known); err != nil {
 		return out, err
 	}

@@ -95,6 +95,7 @@ var level = map[string]int{
 	"internal/reload":     3,
 	"internal/deploy":     3,
 
+	"internal/access":       1,
 	"internal/account":      0,
 	"internal/oldkernel":    0,
 	"internal/booted":       0,

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/internal/systemd"
@@ -115,7 +116,7 @@ func makeDirectories(trees []config.Tree) error {
 		if t.Storage == "direct" {
 			continue
 		}
-		if err := os.MkdirAll(t.Path, 0o755); err != nil {
+		if err := access.EnsureRoot(t.Path); err != nil {
 			return fmt.Errorf("gatesync.yaml was changed, but the directory of tree %s is missing: %w", t.Name, err)
 		}
 	}

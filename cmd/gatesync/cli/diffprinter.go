@@ -113,7 +113,7 @@ type jsonEntry struct {
 }
 
 func newJSONEntry(e manifest.Entry) jsonEntry {
-	j := jsonEntry{Kind: e.Kind.String(), Size: e.Size, Mode: fmt.Sprintf("%04o", e.Mode), Target: e.Target}
+	j := jsonEntry{Kind: e.Kind.String(), Size: e.Size, Mode: fmt.Sprintf("%04o", e.Mode), Target: e.LinkTarget()}
 	if !e.Digest.IsZero() {
 		j.Digest = e.Digest.String()
 	}

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -103,6 +105,11 @@ func (a *app) materialize(ctx context.Context, cfg config.Config, req *pb.Materi
 	m := &materialization{app: a, dir: dir, tree: req.GetTree(), bar: a.newProgress("materialize")}
 	err = a.streamMaterialize(ctx, cfg, req, m.take)
 	m.bar.end()
+	original := m.head.GetRootAccess()
+	if i := slices.IndexFunc(cfg.Trees, func(t config.Tree) bool { return t.Name == req.GetTree() }); i >= 0 {
+		original = cmp.Or(checkout.RootAccess(cfg.Trees[i].Path), original)
+	}
+	err = cmp.Or(err, dir.NoWiderThan(original))
 	if err = m.whole(err); err != nil || len(m.missing) > 0 && !req.GetPartial() {
 		err = errors.Join(err, dir.Abort())
 	} else {

@@ -23,9 +23,9 @@ func TestRulesAreSetPreviewedAndInherited(t *testing.T) {
 	s.want(s.command("rules", "set", "hooks.apply=true"), exitUsage, "is no rule")
 	s.want(s.command("rules", "set", "--tree", "other", "preset=nginx"), exitFailed, "no tree")
 	s.want(s.command("rules", "set", "ignore+=*.bak", "--dry-run"), exitDone, "on gw1: 1 path\n  a.bak\n")
-	s.want(s.command("rules", "log"), exitDone, "no rule has been set")
+	s.want(s.command("rules", "log"), exitDone, "access: group")
 	s.want(s.command("rules", "set", "ignore+=*.bak", "ignore+=*~", "guard.max_delete.count=1", "guard.max_delete.percent=1"),
-		exitDone, "version 1 of the rules is in force on 1 node")
+		exitDone, "version 2 of the rules is in force on 1 node")
 	s.want(s.command("rules", "log"), exitDone, " on gw1\n  guard.max_delete.count: 1\n")
 	s.want(s.command("why", "a.bak"), exitDone, "*.bak")
 

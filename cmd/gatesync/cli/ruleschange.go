@@ -27,7 +27,11 @@ The keys are those of the settings: preset, ignore, guard.max_delete.count,
 guard.max_delete.percent, rollout.canary, rollout.step, rollout.health_for and
 rollout.on_failure. ignore+=PATTERN adds a pattern and ignore-=PATTERN removes one.
 ignore=PATTERN, which can be repeated, replaces all patterns of the cluster. A pattern
-that begins with the tree's directory on a running node is stored without it.`,
+that begins with the tree's directory on a running node is stored without it.
+
+Three keys are rules only. access (mode, group or owner) says what travels with a file.
+touch lists patterns, as ignore does, for which a new modification time travels.
+root_access, like 0750,root:www-data, limits a directory that is created for the tree.`,
 		Example: `  gatesync rules set 'ignore+=*.tmp' --dry-run
   gatesync rules set --tree server guard.max_delete.count=200 rollout.canary=1`,
 	})

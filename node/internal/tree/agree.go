@@ -15,7 +15,7 @@ import (
 
 // agree waits until the cluster knows a tree, and returns the values for the marker of its
 // root. The first node that proposes the tree creates it. All other nodes join it.
-func (n *Node) agree(ctx context.Context, name, preset string) (datadir.TreeFile, error) {
+func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.TreeFile, error) {
 	mine := datadir.TreeFile{Name: name, ID: cluster.NewTreeID(), Generation: 1}
 	if f, ok := n.Record.Tree(name); ok {
 		mine = f
@@ -35,7 +35,7 @@ func (n *Node) agree(ctx context.Context, name, preset string) (datadir.TreeFile
 				Made: t.ID == mine.ID && !mine.Returned, Returned: mine.Returned,
 			}
 			if agreed.Made {
-				if err := n.putFirstRules(ctx, agreed, preset); err != nil {
+				if err := n.putFirstRules(ctx, agreed, preset, path); err != nil {
 					return mine, err
 				}
 			}

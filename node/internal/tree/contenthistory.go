@@ -54,5 +54,5 @@ func (f *contentHistory) keeps(p manifest.Path, e manifest.Entry, oldest manifes
 }
 
 func (f *contentHistory) key(p manifest.Path, e manifest.Entry) uint64 {
-	return maphash.Comparable(f.seed, heldContent{p, e.Kind, e.Size, e.Digest, e.Target})
+	return maphash.Comparable(f.seed, heldContent{p, e.Kind, e.Size, e.Digest, e.LinkTarget()})
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -15,11 +16,12 @@ import (
 
 // putFirstRules commits the rules with which a new tree begins. It retries until the log has them or cannot
 // have them. A rule that an operator has set meanwhile stays.
-func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset string) error {
+func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset, path string) error {
+	root := checkout.RootAccess(path)
 	for {
 		first, present := rules.First(preset), rules.Find(n.Log.Rules().GetTrees(), f.Name)
-		if first == nil {
-			return nil
+		if root != "" {
+			first[rules.RootAccess] = []string{root}
 		}
 		maps.Copy(first, rules.FromProto(present.GetRules()))
 		err := n.putRules(ctx, &pb.PutRules{
@@ -31,7 +33,7 @@ func (n *Node) putFirstRules(ctx context.Context, f datadir.TreeFile, preset str
 		}
 		refused, ok := errors.AsType[*machine.OutcomeError](err)
 		if errors.Is(err, errNoRules) || ok && refused.Code != machine.CodeRules {
-			n.Logger.Warn("a new tree keeps the default deletion limit: set guard.max_delete.count", "tree", f.Name, "err", err)
+			n.Logger.Warn("a new tree begins without rules: set access and guard.max_delete.count", "tree", f.Name, "err", err)
 			return nil
 		}
 		if err := wait.For(ctx, agreePause(nil)); err != nil {

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"syscall"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/internal/operation"
 	"github.com/gatesync/gatesync/internal/pair"
@@ -137,6 +137,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 		Blobs: n.Blobs, Ignore: ignore, Reserve: int64(n.Fixed.FreeReserve),
 		Evidence:  evidenceOf(cmp.Or(n.Fixed.GatewayRole, n.File.GatewayRole), edits),
 		InHistory: p.mounts.InHistory, BootID: n.BootID, Logger: n.Logger,
+		Access: n.accessPolicy(t.Name), Owner: vfs.Owner{UID: uid, GID: gid},
 	}
 	if t.ModeMask != 0 {
 		w.ModeMask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
@@ -146,7 +147,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 	}
 	return relocate.Config{
 		Tree: t, DataDir: n.Fixed.DataDir, Self: n.File.Node, Worktree: w, Launcher: n.Launcher, Carrier: n.Carrier, Logger: n.Logger,
-		RootOptions: vfs.Options{Node: string(n.File.Node), Owner: vfs.Owner{UID: uid, GID: gid}},
+		RootOptions: vfs.Options{Node: string(n.File.Node), Owner: w.Owner},
 	}, nil
 }
 
@@ -207,10 +208,7 @@ func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore)
 
 // makeRoot makes the directory of a tree that is gone, with those above it.
 func makeRoot(path string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	err := os.Mkdir(path, 0o755)
+	err := access.MakeRoot(path)
 	if errors.Is(err, syscall.EROFS) { // the service may write only inside its trees
 		return fmt.Errorf("%w for the daemon: run `sudo mkdir -p %s`, and repeat this command after a few seconds", err, text.Quote(path))
 	}

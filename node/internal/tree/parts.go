@@ -99,7 +99,7 @@ func (p *parts) opensQuickly() (bool, error) {
 func (p *parts) agree(ctx context.Context) (err error) {
 	known := false
 	if p.agreed, known = p.node.Record.Tree(p.name); !known || p.agreed.New {
-		p.agreed, err = p.node.agree(ctx, p.name, p.Settings().Preset)
+		p.agreed, err = p.node.agree(ctx, p.name, p.Settings().Preset, p.Settings().Path)
 	}
 	return err
 }

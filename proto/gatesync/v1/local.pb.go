@@ -3931,6 +3931,7 @@ type MaterializeHead struct {
 	Known         uint64                 `protobuf:"varint,4,opt,name=known,proto3" json:"known,omitempty"`       // newest revision that is certainly committed; later ones may not be
 	Entries       uint64                 `protobuf:"varint,5,opt,name=entries,proto3" json:"entries,omitempty"`
 	Bytes         uint64                 `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	RootAccess    string                 `protobuf:"bytes,860,opt,name=root_access,json=rootAccess,proto3" json:"root_access,omitempty"` // the rule of that name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4005,6 +4006,13 @@ func (x *MaterializeHead) GetBytes() uint64 {
 		return x.Bytes
 	}
 	return 0
+}
+
+func (x *MaterializeHead) GetRootAccess() string {
+	if x != nil {
+		return x.RootAccess
+	}
+	return ""
 }
 
 type MissingContent struct {
@@ -5410,14 +5418,16 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x05entry\x18\x03 \x01(\v2\x15.gatesync.v1.TreeNodeH\x00R\x05entry\x12\x14\n" +
 	"\x04data\x18\x04 \x01(\fH\x00R\x04data\x12\x16\n" +
 	"\x05whole\x18\x05 \x01(\bH\x00R\x05wholeB\x04\n" +
-	"\x02of\"\xa5\x01\n" +
+	"\x02of\"\xc7\x01\n" +
 	"\x0fMaterializeHead\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06newest\x18\x02 \x01(\x04R\x06newest\x12\x18\n" +
 	"\acurrent\x18\x03 \x01(\bR\acurrent\x12\x14\n" +
 	"\x05known\x18\x04 \x01(\x04R\x05known\x12\x18\n" +
 	"\aentries\x18\x05 \x01(\x04R\aentries\x12\x14\n" +
-	"\x05bytes\x18\x06 \x01(\x04R\x05bytes\"N\n" +
+	"\x05bytes\x18\x06 \x01(\x04R\x05bytes\x12 \n" +
+	"\vroot_access\x18\xdc\x06 \x01(\tR\n" +
+	"rootAccess\"N\n" +
 	"\x0eMissingContent\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12(\n" +
 	"\x05entry\x18\x02 \x01(\v2\x12.gatesync.v1.EntryR\x05entry\"B\n" +

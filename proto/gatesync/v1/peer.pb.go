@@ -2328,12 +2328,13 @@ type JoinResponse struct {
 	Members       []*Member              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
 	Trees         []*PutTree             `protobuf:"bytes,5,rep,name=trees,proto3" json:"trees,omitempty"`
 	ClockNs       int64                  `protobuf:"varint,6,opt,name=clock_ns,json=clockNs,proto3" json:"clock_ns,omitempty"`
-	Incarnation   uint64                 `protobuf:"varint,30,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                       // of the cluster; 0 is the first
-	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                             // the joiner becomes an observer
-	Rules         []*TreeRules           `protobuf:"bytes,70,rep,name=rules,proto3" json:"rules,omitempty"`                                    // the rules that most nodes have; missing from older versions
-	Name          string                 `protobuf:"bytes,220,opt,name=name,proto3" json:"name,omitempty"`                                     // of the new member; missing from older versions
-	Predecessor   string                 `protobuf:"bytes,221,opt,name=predecessor,proto3" json:"predecessor,omitempty"`                       // id of the member whose place it has taken
-	ClusterRules  *ClusterRules          `protobuf:"bytes,360,opt,name=cluster_rules,json=clusterRules,proto3" json:"cluster_rules,omitempty"` // the rules in the log, which a joiner does not copy into its settings
+	Incarnation   uint64                 `protobuf:"varint,30,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                                                                                           // of the cluster; 0 is the first
+	Follower      bool                   `protobuf:"varint,60,opt,name=follower,proto3" json:"follower,omitempty"`                                                                                                 // the joiner becomes an observer
+	Rules         []*TreeRules           `protobuf:"bytes,70,rep,name=rules,proto3" json:"rules,omitempty"`                                                                                                        // the rules that most nodes have; missing from older versions
+	Name          string                 `protobuf:"bytes,220,opt,name=name,proto3" json:"name,omitempty"`                                                                                                         // of the new member; missing from older versions
+	Predecessor   string                 `protobuf:"bytes,221,opt,name=predecessor,proto3" json:"predecessor,omitempty"`                                                                                           // id of the member whose place it has taken
+	ClusterRules  *ClusterRules          `protobuf:"bytes,360,opt,name=cluster_rules,json=clusterRules,proto3" json:"cluster_rules,omitempty"`                                                                     // the rules in the log, which a joiner does not copy into its settings
+	RootAccess    map[string]string      `protobuf:"bytes,860,rep,name=root_access,json=rootAccess,proto3" json:"root_access,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by tree: the directory of this member, in the form of the rule of that name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2448,6 +2449,13 @@ func (x *JoinResponse) GetPredecessor() string {
 func (x *JoinResponse) GetClusterRules() *ClusterRules {
 	if x != nil {
 		return x.ClusterRules
+	}
+	return nil
+}
+
+func (x *JoinResponse) GetRootAccess() map[string]string {
+	if x != nil {
+		return x.RootAccess
 	}
 	return nil
 }
@@ -3735,7 +3743,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rroot_clusters\x18\f \x03(\tR\frootClusters\x12\x1a\n" +
 	"\bfollower\x18< \x01(\bR\bfollower\x12\"\n" +
 	"\fdefault_name\x18\xdc\x01 \x01(\tR\vdefaultName\x120\n" +
-	"\x06former\x18\xdd\x01 \x01(\v2\x17.gatesync.v1.FormerNodeR\x06former\"\xba\x03\n" +
+	"\x06former\x18\xdd\x01 \x01(\v2\x17.gatesync.v1.FormerNodeR\x06former\"\xc6\x04\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x19\n" +
@@ -3749,7 +3757,12 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x05rules\x18F \x03(\v2\x16.gatesync.v1.TreeRulesR\x05rules\x12\x13\n" +
 	"\x04name\x18\xdc\x01 \x01(\tR\x04name\x12!\n" +
 	"\vpredecessor\x18\xdd\x01 \x01(\tR\vpredecessor\x12?\n" +
-	"\rcluster_rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\fclusterRules\"M\n" +
+	"\rcluster_rules\x18\xe8\x02 \x01(\v2\x19.gatesync.v1.ClusterRulesR\fclusterRules\x12K\n" +
+	"\vroot_access\x18\xdc\x06 \x03(\v2).gatesync.v1.JoinResponse.RootAccessEntryR\n" +
+	"rootAccess\x1a=\n" +
+	"\x0fRootAccessEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"M\n" +
 	"\x11ChangeRoleRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -3868,7 +3881,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
@@ -3919,18 +3932,19 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*CheckSilentRequest)(nil),    // 46: gatesync.v1.CheckSilentRequest
 	(*CheckSilentResponse)(nil),   // 47: gatesync.v1.CheckSilentResponse
 	nil,                           // 48: gatesync.v1.NodeState.SilentMsEntry
-	(*Member)(nil),                // 49: gatesync.v1.Member
-	(*Command)(nil),               // 50: gatesync.v1.Command
-	(*Outcome)(nil),               // 51: gatesync.v1.Outcome
-	(*PutTree)(nil),               // 52: gatesync.v1.PutTree
-	(*Node)(nil),                  // 53: gatesync.v1.Node
-	(*ClusterRules)(nil),          // 54: gatesync.v1.ClusterRules
+	nil,                           // 49: gatesync.v1.JoinResponse.RootAccessEntry
+	(*Member)(nil),                // 50: gatesync.v1.Member
+	(*Command)(nil),               // 51: gatesync.v1.Command
+	(*Outcome)(nil),               // 52: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 53: gatesync.v1.PutTree
+	(*Node)(nil),                  // 54: gatesync.v1.Node
+	(*ClusterRules)(nil),          // 55: gatesync.v1.ClusterRules
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	49, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	50, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	49, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	50, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	7,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
@@ -3945,57 +3959,58 @@ var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	10, // 15: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
 	12, // 16: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
 	11, // 17: gatesync.v1.GatewayState.failure:type_name -> gatesync.v1.GatewayFailure
-	50, // 18: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	51, // 19: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	51, // 18: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	52, // 19: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
 	7,  // 20: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
 	25, // 21: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	52, // 22: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	53, // 23: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	53, // 22: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	54, // 23: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
 	45, // 24: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
-	49, // 25: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	52, // 26: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	50, // 25: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	53, // 26: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
 	15, // 27: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	54, // 28: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
-	39, // 29: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	41, // 30: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	43, // 31: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	44, // 32: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	42, // 33: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
-	0,  // 34: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	49, // 35: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
-	1,  // 36: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
-	17, // 37: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
-	19, // 38: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	21, // 39: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	23, // 40: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	26, // 41: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	30, // 42: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	32, // 43: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	34, // 44: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	36, // 45: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	8,  // 46: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	46, // 47: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	28, // 48: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	38, // 49: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 50: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	18, // 51: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	20, // 52: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	22, // 53: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	24, // 54: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	27, // 55: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	31, // 56: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	33, // 57: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	35, // 58: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	37, // 59: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	9,  // 60: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	47, // 61: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	29, // 62: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	40, // 63: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	50, // [50:64] is the sub-list for method output_type
-	36, // [36:50] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	55, // 28: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
+	49, // 29: gatesync.v1.JoinResponse.root_access:type_name -> gatesync.v1.JoinResponse.RootAccessEntry
+	39, // 30: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	41, // 31: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	43, // 32: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	44, // 33: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	42, // 34: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	0,  // 35: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
+	50, // 36: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	1,  // 37: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
+	17, // 38: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
+	19, // 39: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
+	21, // 40: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	23, // 41: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	26, // 42: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	30, // 43: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	32, // 44: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	34, // 45: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	36, // 46: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 47: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	46, // 48: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	28, // 49: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	38, // 50: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 51: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	18, // 52: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	20, // 53: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	22, // 54: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	24, // 55: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	27, // 56: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	31, // 57: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	33, // 58: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	35, // 59: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	37, // 60: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 61: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	47, // 62: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	29, // 63: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	40, // 64: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	51, // [51:65] is the sub-list for method output_type
+	37, // [37:51] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_peer_proto_init() }
@@ -4012,7 +4027,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

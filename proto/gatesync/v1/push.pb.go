@@ -24,6 +24,7 @@ const (
 // PushHello is the first message of the pusher.
 type PushHello struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
+	RootUmask   uint32                 `protobuf:"varint,860,opt,name=root_umask,json=rootUmask,proto3" json:"root_umask,omitempty"` // permissions that a root does not get if the push creates it
 	Protocol    uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	Version     string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`    // of the program
 	Token       string                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`        // id of the token, if it has one
@@ -84,6 +85,13 @@ func (x *PushHello) ProtoReflect() protoreflect.Message {
 // Deprecated: Use PushHello.ProtoReflect.Descriptor instead.
 func (*PushHello) Descriptor() ([]byte, []int) {
 	return file_gatesync_v1_push_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *PushHello) GetRootUmask() uint32 {
+	if x != nil {
+		return x.RootUmask
+	}
+	return 0
 }
 
 func (x *PushHello) GetProtocol() uint32 {
@@ -1542,8 +1550,10 @@ var File_gatesync_v1_push_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_push_proto_rawDesc = "" +
 	"\n" +
-	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\xf0\x05\n" +
-	"\tPushHello\x12\x1a\n" +
+	"\x16gatesync/v1/push.proto\x12\vgatesync.v1\x1a\x17gatesync/v1/value.proto\"\x90\x06\n" +
+	"\tPushHello\x12\x1e\n" +
+	"\n" +
+	"root_umask\x18\xdc\x06 \x01(\rR\trootUmask\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05token\x12\x16\n" +

@@ -23,13 +23,18 @@ const (
 
 // Entry is what exists at a path. If the message is absent, nothing exists there.
 type Entry struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          uint32                 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`                      // manifest.Kind
-	Mode          uint32                 `protobuf:"varint,2,opt,name=mode,proto3" json:"mode,omitempty"`                      // permission bits
-	Size          int64                  `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`                      // bytes
-	MtimeNs       int64                  `protobuf:"varint,4,opt,name=mtime_ns,json=mtimeNs,proto3" json:"mtime_ns,omitempty"` // Unix nanoseconds
-	Digest        []byte                 `protobuf:"bytes,5,opt,name=digest,proto3" json:"digest,omitempty"`                   // BLAKE3-256
-	Target        []byte                 `protobuf:"bytes,6,opt,name=target,proto3" json:"target,omitempty"`                   // of a symlink
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Kind    uint32                 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`                      // manifest.Kind
+	Mode    uint32                 `protobuf:"varint,2,opt,name=mode,proto3" json:"mode,omitempty"`                      // permission bits
+	Size    int64                  `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`                      // bytes
+	MtimeNs int64                  `protobuf:"varint,4,opt,name=mtime_ns,json=mtimeNs,proto3" json:"mtime_ns,omitempty"` // Unix nanoseconds
+	Digest  []byte                 `protobuf:"bytes,5,opt,name=digest,proto3" json:"digest,omitempty"`                   // BLAKE3-256
+	Target  []byte                 `protobuf:"bytes,6,opt,name=target,proto3" json:"target,omitempty"`                   // of a symlink
+	// From log format 7 on:
+	Owner         string `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"` // manifest.Account
+	Group         string `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"` // manifest.Account
+	Touches       uint32 `protobuf:"varint,9,opt,name=touches,proto3" json:"touches,omitempty"`
+	AclMask       uint32 `protobuf:"varint,10,opt,name=acl_mask,json=aclMask,proto3" json:"acl_mask,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -104,6 +109,34 @@ func (x *Entry) GetTarget() []byte {
 		return x.Target
 	}
 	return nil
+}
+
+func (x *Entry) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *Entry) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Entry) GetTouches() uint32 {
+	if x != nil {
+		return x.Touches
+	}
+	return 0
+}
+
+func (x *Entry) GetAclMask() uint32 {
+	if x != nil {
+		return x.AclMask
+	}
+	return 0
 }
 
 // Node is an entry with the revision that last changed it, and its author.
@@ -1047,14 +1080,19 @@ var File_gatesync_v1_value_proto protoreflect.FileDescriptor
 
 const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\n" +
-	"\x17gatesync/v1/value.proto\x12\vgatesync.v1\"\x8e\x01\n" +
+	"\x17gatesync/v1/value.proto\x12\vgatesync.v1\"\xef\x01\n" +
 	"\x05Entry\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x12\n" +
 	"\x04mode\x18\x02 \x01(\rR\x04mode\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x03R\x04size\x12\x19\n" +
 	"\bmtime_ns\x18\x04 \x01(\x03R\amtimeNs\x12\x16\n" +
 	"\x06digest\x18\x05 \x01(\fR\x06digest\x12\x16\n" +
-	"\x06target\x18\x06 \x01(\fR\x06target\"d\n" +
+	"\x06target\x18\x06 \x01(\fR\x06target\x12\x14\n" +
+	"\x05owner\x18\a \x01(\tR\x05owner\x12\x14\n" +
+	"\x05group\x18\b \x01(\tR\x05group\x12\x18\n" +
+	"\atouches\x18\t \x01(\rR\atouches\x12\x19\n" +
+	"\bacl_mask\x18\n" +
+	" \x01(\rR\aaclMask\"d\n" +
 	"\x04Node\x12(\n" +
 	"\x05entry\x18\x01 \x01(\v2\x12.gatesync.v1.EntryR\x05entry\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +

@@ -1,0 +1,89 @@
+package access
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Class says whether an account is a user or a group.
+type Class string
+
+// The classes. They are also values of the rule `access`, as ModeOnly is.
+const (
+	Owner    Class = "owner"
+	Group    Class = "group"
+	ModeOnly Class = "mode"
+)
+
+// Of returns the account of this class that an entry names.
+func (c Class) Of(e manifest.Entry) manifest.Account {
+	owner, group := e.Accounts()
+	if c == Owner {
+		return owner
+	}
+	return group
+}
+
+// Policy is what the cluster's rules say about access and times in a tree.
+type Policy struct {
+	Supported bool             // the format of the log has accounts, touches and masks
+	Level     Class            // "" if no rule is set
+	Touch     *manifest.Ignore // matches the files whose touch is replicated; may be nil
+	Root      manifest.Entry   // the original directory of the tree; absent if all users may read it
+}
+
+// Replicates reports whether the accounts of a class travel.
+func (p Policy) Replicates(c Class) bool { return p.Supported && (p.Level == Owner || p.Level == c) }
+
+// Narrow returns the mode for a file that cannot have its group. Group and others keep what both had.
+func Narrow(mode uint32) uint32 {
+	both := mode >> 3 & mode & 0o7
+	return mode&^0o077 | both<<3 | both
+}
+
+// MakeRoot makes the directory of a tree, with those above it. Its sticky bit tells the daemon to give it the
+// access of the original before the first file arrives.
+func MakeRoot(path string) error {
+	if err := os.MkdirAll(filepath.Dir(filepath.Clean(path)), 0o755); err != nil {
+		return err
+	}
+	return os.Mkdir(path, 0o755|fs.ModeSticky)
+}
+
+// EnsureRoot is MakeRoot for a directory that may exist.
+func EnsureRoot(path string) error {
+	if MakeRoot(path) == nil {
+		return nil
+	}
+	return os.MkdirAll(path, 0o755)
+}
+
+// IsNewRoot reports whether a directory with this mode is as MakeRoot has left it.
+func IsNewRoot(mode uint32) bool { return mode&0o1022 == 0o1000 }
+
+// ParseRoot reads a value like "0750,root:www-data". The accounts are optional.
+func ParseRoot(value string) (manifest.Entry, error) {
+	digits, accounts, _ := strings.Cut(value, ",")
+	owner, group, _ := strings.Cut(accounts, ":")
+	mode, err := strconv.ParseUint(digits, 8, 9)
+	e := manifest.Entry{Kind: manifest.Dir, Mode: uint32(mode)}.WithAccounts(manifest.Account(owner), manifest.Account(group))
+	if err != nil || e.Validate() != nil {
+		return manifest.Entry{}, fmt.Errorf("%q is no mode with an owner and a group: write it like 0750,root:www-data", value)
+	}
+	return e, nil
+}
+
+// FormatRoot returns the value that ParseRoot reads, or "" for a directory that all users may read.
+func FormatRoot(mode, uid, gid uint32) string {
+	if mode&0o055 == 0o055 {
+		return ""
+	}
+	var names Names
+	return fmt.Sprintf("%04o,%s:%s", mode&0o777, names.Account(Owner, uid, false), names.Account(Group, gid, false))
+}

@@ -1,0 +1,35 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// AccessPolicy returns what the cluster's rules say about access and times.
+func AccessPolicy(cluster Set) access.Policy {
+	valid := Merge(cluster, nil) // leaves out what is invalid
+	p := access.Policy{Level: access.Class(valid.Value(Access))}
+	p.Root, _ = access.ParseRoot(valid.Value(RootAccess))
+	if valid[Touch] != nil {
+		p.Touch, _ = manifest.NewIgnore("", valid[Touch])
+	}
+	return p
+}
+
+// archives returns the patterns of the files that the gateway of a preset deploys again after a touch.
+func archives(preset string) []string {
+	return map[string][]string{"tomcat": {"*.war"}, "wso2": {"*.car", "*.war", "*.aar"}}[preset]
+}
+
+func checkAccess(value string) error {
+	if !slices.Contains([]access.Class{access.ModeOnly, access.Group, access.Owner}, access.Class(value)) {
+		return fmt.Errorf("%q is unknown: write mode, group or owner", value)
+	}
+	return nil
+}
+
+// isList reports whether a key has a list of patterns.
+func isList(key string) bool { return key == Ignore || key == Touch }

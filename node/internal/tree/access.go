@@ -1,0 +1,30 @@
+package tree
+
+import (
+	"sync/atomic"
+
+	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/rules"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/raftstore/machine"
+)
+
+// accessPolicy returns a function that reads a tree's policy from the log itself, so the policy is never older than
+// a revision. Any goroutine may call it.
+func (n *Node) accessPolicy(tree string) func() access.Policy {
+	type parsed struct {
+		from   *pb.ClusterRules
+		policy access.Policy
+	}
+	var last atomic.Pointer[parsed]
+	return func() access.Policy {
+		all, known := n.Log.Rules(), last.Load()
+		if known == nil || known.from != all {
+			known = &parsed{all, rules.AccessPolicy(rules.Of(all, tree))}
+			last.Store(known)
+		}
+		policy := known.policy
+		policy.Supported = n.Log.Format() >= machine.AccessFormat
+		return policy
+	}
+}

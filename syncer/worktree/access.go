@@ -1,0 +1,255 @@
+package worktree
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// accounts is what a Tree knows about users and groups. Safe for concurrent use.
+type accounts struct {
+	names       access.Names
+	uid, gid    uint32                   // of the daemon
+	root        atomic.Pointer[vfs.Stat] // of the root that was opened last
+	givable     sync.Map                 // localID to bool
+	substitutes substitutes
+	troubles    accessTroubles
+}
+
+type localID struct {
+	class access.Class
+	id    uint32
+}
+
+// pick returns the value for a class.
+func pick[T any](c access.Class, owner, group T) T {
+	if c == access.Owner {
+		return owner
+	}
+	return group
+}
+
+func classes() [2]access.Class { return [2]access.Class{access.Owner, access.Group} }
+
+// AccessPolicy returns the present rules for access and times.
+func (t *Tree) AccessPolicy() access.Policy {
+	if t.cfg.Access == nil {
+		return access.Policy{Level: access.ModeOnly}
+	}
+	return t.cfg.Access()
+}
+
+// isUsual reports whether an id is that of root, the daemon, the tree's directory or the setting `owner`.
+func (t *Tree) isUsual(c access.Class, id uint32) bool {
+	set, root := pick(c, t.cfg.Owner.UID, t.cfg.Owner.GID), t.accounts.root.Load()
+	return id == 0 || id == pick(c, t.accounts.uid, t.accounts.gid) || set != nil && id == *set ||
+		root != nil && id == pick(c, root.UID, root.GID)
+}
+
+// takesNames reports whether this node gives files to the accounts that entries name. A daemon that writes through
+// the gateway's group must keep that group.
+func (t *Tree) takesNames(c access.Class) bool {
+	return pick(c, t.cfg.Owner.UID, t.cfg.Owner.GID) == nil && !t.groupWrite.Load() && t.AccessPolicy().Replicates(c)
+}
+
+// belongsTo reports whether a file has exactly this account.
+func (t *Tree) belongsTo(st vfs.Stat, c access.Class, name manifest.Account) bool {
+	id, known := t.accounts.names.ID(c, name)
+	return known && id == pick(c, st.UID, st.GID)
+}
+
+// accountOf returns the replicated account of a file. It stays that of the ancestor while the file has
+// the id that this node uses for it.
+func (t *Tree) accountOf(c access.Class, st vfs.Stat, was manifest.Entry, policy access.Policy) (name manifest.Account) {
+	id, existed := pick(c, st.UID, st.GID), st.Kind == was.Kind
+	if existed {
+		name = c.Of(was)
+	}
+	if !policy.Replicates(c) {
+		return name
+	}
+	want, known := t.accounts.names.ID(c, name)
+	usual := t.isUsual(c, id)
+	// While a directory service is down, neither the name nor the id is known.
+	unknown := !known && (usual || name.Required() && !t.hasName(c, id))
+	if existed && (known && want == id || unknown || t.accounts.substitutes.has(substitute{c, name, id})) {
+		return name
+	}
+	return t.accounts.names.Account(c, id, usual)
+}
+
+func (t *Tree) hasName(c access.Class, id uint32) bool {
+	return t.accounts.names.Account(c, id, true).Name() != ""
+}
+
+// withAttributes returns the entry that a look has found, with its accounts, its mask and its touches. A new
+// mtime is a touch only on the same inode, because a restored or copied tree must not be deployed again.
+func (t *Tree) withAttributes(e manifest.Entry, st vfs.Stat, at loop.LookAt) manifest.Entry {
+	if e.Kind != manifest.File && e.Kind != manifest.Dir {
+		return e
+	}
+	policy, was := t.AccessPolicy(), at.Was
+	e = e.WithAccounts(t.accountOf(access.Owner, st, was.Entry, policy), t.accountOf(access.Group, st, was.Entry, policy))
+	if e.Touches = 0; e.SameContent(was.Entry) {
+		e.Touches = was.Entry.Touches
+		touched := was.Stamp.CTime != 0 && st.Ino == was.Stamp.Ino && st.MTime != was.Stamp.MTime
+		if touched && policy.Supported && policy.Touch != nil && policy.Touch.Match(at.Path, false) {
+			e.Touches = max(e.Touches+1, 1)
+		}
+	}
+	if policy.Supported {
+		e.ACLMask = uint8(st.MaskOnly)
+	}
+	return e
+}
+
+// keepsAccounts reports whether a file has the accounts of its ancestor.
+func (t *Tree) keepsAccounts(st vfs.Stat, was manifest.Entry) bool {
+	policy := t.AccessPolicy()
+	owner, group := was.Accounts()
+	return st.Kind == manifest.Symlink ||
+		t.accountOf(access.Owner, st, was, policy) == owner && t.accountOf(access.Group, st, was, policy) == group
+}
+
+// idFor returns the id of an account, or nil if this node lacks it or may not give files to it.
+func (t *Tree) idFor(root vfs.FS, c access.Class, name manifest.Account) *uint32 {
+	id, known := t.accounts.names.ID(c, name)
+	if !known {
+		return nil
+	}
+	return t.ifGivable(root, c, id)
+}
+
+func (t *Tree) ifGivable(root vfs.FS, c access.Class, id uint32) *uint32 {
+	can, tried := t.accounts.givable.Load(localID{c, id})
+	if !tried {
+		var err error
+		if can, err = vfs.GranterOf(root).CanGive(pick(c, vfs.Owner{UID: &id}, vfs.Owner{GID: &id})); err == nil {
+			t.accounts.givable.Store(localID{c, id}, can)
+		}
+	}
+	if !can.(bool) {
+		return nil
+	}
+	return &id
+}
+
+// ownerFor returns the ids for an entry that replaces old.
+func (t *Tree) ownerFor(root vfs.FS, e, old manifest.Entry) (o vfs.Owner) {
+	for _, c := range classes() {
+		if c.Of(e) == "" || !t.takesNames(c) {
+			continue
+		}
+		id := t.idFor(root, c, c.Of(e))
+		if top := t.accounts.root.Load(); id == nil && top != nil && c.Of(old).Required() && c.Of(old) != c.Of(e) {
+			// The former account must lose its access.
+			id = cmp.Or(t.ifGivable(root, c, pick(c, top.UID, top.GID)), new(pick(c, t.accounts.uid, t.accounts.gid)))
+		}
+		*pick(c, &o.UID, &o.GID) = id
+	}
+	return o
+}
+
+// modeFor is diskMode without the permissions that would go to a wrong group. On a mount the mode stays,
+// because its other nodes would take another one for an edit.
+func (t *Tree) modeFor(root vfs.FS, e manifest.Entry) uint32 {
+	group := access.Group.Of(e)
+	if group.Required() && t.takesNames(access.Group) && !t.hooks.Shared() && t.idFor(root, access.Group, group) == nil {
+		return access.Narrow(e.Mode)
+	}
+	return t.diskMode(e)
+}
+
+// owning returns the root that gives a new file the accounts of a job.
+func (a *applier) owning(j *stepJob) vfs.FS {
+	if o := a.t.ownerFor(a.fs, j.step.New.Entry, j.step.Expect.Entry); o != (vfs.Owner{}) {
+		return vfs.GranterOf(a.fs).As(o)
+	}
+	return a.fs
+}
+
+// grant gives a path the accounts, the mode and the mask of an entry. Setuid, setgid and sticky stay as they are.
+func (t *Tree) grant(root vfs.FS, p manifest.Path, st vfs.Stat, e, old manifest.Entry) error {
+	mode, mask := t.plainMode(st)&^0o777|t.modeFor(root, e), uint32(e.ACLMask)
+	if (st.Mode&^st.MaskOnly^mode)&0o070 == 0 {
+		mask |= st.MaskOnly
+	}
+	return vfs.GranterOf(root).Grant(p, st, t.ownerFor(root, e, old), mode, mask)
+}
+
+// completeAccess gives the path of a finished step the accounts and the mask that it still lacks, and records
+// the substitutes that remain. It returns the stamp afterwards.
+func (a *applier) completeAccess(j *stepJob, stamp loop.Stamp) (_ loop.Stamp, err error) {
+	t, p, e, st := a.t, j.step.Path, j.step.New.Entry, j.placedStat
+	if e == e.Bare() {
+		return stamp, nil
+	}
+	if st.Kind == 0 || e.ACLMask != 0 {
+		if st, err = a.fs.Lstat(p); err != nil {
+			return stamp, nil //nolint:nilerr // the next look finds out what has happened
+		}
+	}
+	if st.Ino != stamp.Ino {
+		return stamp, nil
+	}
+	o := t.ownerFor(a.fs, e, j.step.Expect.Entry)
+	tooOpen := st.Mode&0o777 == e.Mode && e.Mode&^t.modeFor(a.fs, e) != 0 && !t.belongsTo(st, access.Group, access.Group.Of(e))
+	if o.UID != nil && *o.UID != st.UID || o.GID != nil && *o.GID != st.GID || uint32(e.ACLMask)&^st.MaskOnly != 0 || tooOpen {
+		if err := t.grant(a.fs, p, st, e, j.step.Expect.Entry); err != nil && !errors.Is(err, fs.ErrPermission) {
+			return stamp, err
+		}
+		if st, err = a.fs.Lstat(p); err != nil {
+			return stamp, err
+		}
+		j.treeChanged, stamp.Racy = true, st.Kind == manifest.File
+	}
+	for _, c := range classes() {
+		if name := c.Of(e); name != "" && !t.belongsTo(st, c, name) {
+			err = errors.Join(err, t.accounts.substitutes.add(t.records, substitute{c, name, pick(c, st.UID, st.GID)}))
+		}
+	}
+	t.NoteAccess(p, st, e)
+	return stamp, err
+}
+
+// finishRoot gives a root that gatesync has made the access of the tree's original directory.
+func (t *Tree) finishRoot(root vfs.FS) error {
+	if opened := t.accounts.root.Load(); t.cfg.Access == nil || opened == nil || !access.IsNewRoot(opened.Mode) {
+		return nil
+	}
+	st, err := root.Lstat("")
+	if err != nil {
+		return err
+	}
+	mode, o := st.Mode&^unix.S_ISVTX, vfs.Owner{}
+	if like := t.AccessPolicy().Root; !like.Absent() && access.IsNewRoot(st.Mode) {
+		o.UID = cmp.Or(t.cfg.Owner.UID, t.idFor(root, access.Owner, access.Owner.Of(like)))
+		o.GID = cmp.Or(t.cfg.Owner.GID, t.idFor(root, access.Group, access.Group.Of(like)))
+		if mode &= like.Mode | 0o7700; o.GID == nil && access.Group.Of(like) != "" {
+			mode = access.Narrow(mode)
+		}
+	}
+	if err := vfs.GranterOf(root).Grant("", st, o, mode, 0); err != nil && !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	t.noteRoot(root)
+	return nil
+}
+
+func (t *Tree) noteRoot(root vfs.FS) {
+	if t.cfg.Access == nil {
+		return
+	}
+	if st, err := root.Lstat(""); err == nil {
+		t.accounts.root.Store(&st)
+	}
+}

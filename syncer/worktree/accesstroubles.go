@@ -1,0 +1,79 @@
+package worktree
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// maxAccessTroubles bounds the paths that are remembered. Each scan fills the list again.
+const maxAccessTroubles = 100
+
+// accessTroubles has the paths whose access differs from that on other nodes.
+type accessTroubles struct {
+	mu    sync.Mutex
+	paths map[manifest.Path]accessTrouble
+}
+
+type accessTrouble struct {
+	class access.Class
+	name  manifest.Account
+	local bool // the file has the account only here; otherwise it lacks it here
+}
+
+// NoteAccess remembers whether the access to a path differs from that on other nodes. st is zero if nothing is there.
+func (t *Tree) NoteAccess(p manifest.Path, st vfs.Stat, e manifest.Entry) {
+	trouble, all := t.accessTrouble(st, e), &t.accounts.troubles
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if delete(all.paths, p); trouble.name == "" || len(all.paths) >= maxAccessTroubles {
+		return
+	}
+	if all.paths == nil {
+		all.paths = map[manifest.Path]accessTrouble{}
+	}
+	all.paths[p] = trouble
+}
+
+func (t *Tree) accessTrouble(st vfs.Stat, e manifest.Entry) accessTrouble {
+	if e.Kind != st.Kind || e.Kind != manifest.File && e.Kind != manifest.Dir {
+		return accessTrouble{}
+	}
+	groupMatters := access.Narrow(e.Mode) != e.Mode
+	for _, c := range classes() {
+		if name := c.Of(e); name.Required() && (groupMatters || c == access.Owner) && t.takesNames(c) && !t.belongsTo(st, c, name) {
+			return accessTrouble{class: c, name: name}
+		}
+	}
+	if onlyGroupReads := e.Mode&0o044 == 0o040; onlyGroupReads && !t.isUsual(access.Group, st.GID) {
+		if policy := t.AccessPolicy(); policy.Level != access.ModeOnly && !policy.Replicates(access.Group) {
+			return accessTrouble{access.Group, t.accounts.names.Account(access.Group, st.GID, false), true}
+		}
+	}
+	return accessTrouble{}
+}
+
+// AccessTroubles describes the accounts that files lack on this node, and the groups that files have here and that are
+// not replicated. Each comes with one of its paths.
+func (t *Tree) AccessTroubles() (lacking, local []string) {
+	all, told := &t.accounts.troubles, map[accessTrouble]bool{}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, p := range slices.Sorted(maps.Keys(all.paths)) {
+		trouble := all.paths[p]
+		switch line := fmt.Sprintf("%s %s of %q", trouble.class, trouble.name, string(p)); {
+		case told[trouble]:
+		case trouble.local:
+			local = append(local, line)
+		default:
+			lacking = append(lacking, line)
+		}
+		told[trouble] = true
+	}
+	return lacking, local
+}

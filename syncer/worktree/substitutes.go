@@ -1,0 +1,135 @@
+package worktree
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"slices"
+	"sync"
+
+	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/sealed"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+const metaSubstitutes = "substitutes"
+
+// substitute is an id that files have on this node in place of the account that their entries name.
+type substitute struct {
+	Class access.Class
+	Name  manifest.Account
+	ID    uint32
+}
+
+// substitutes is the recorded list of them. It keeps a look from taking such an id for an edit, also after the account
+// has been created. Safe for concurrent use.
+type substitutes struct {
+	mu   sync.Mutex
+	list []substitute // replaced, never changed
+}
+
+func (s *substitutes) load(r *records) error {
+	return r.db.View(func(tx *sealed.Tx) error {
+		return tx.Bucket(bucketMeta).ForEach(func(key, value []byte) error {
+			if string(key) != metaSubstitutes {
+				return nil
+			}
+			return json.Unmarshal(value, &s.list)
+		})
+	})
+}
+
+func (s *substitutes) all() []substitute {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.list
+}
+
+func (s *substitutes) has(one substitute) bool { return slices.Contains(s.all(), one) }
+
+// mayNarrow reports whether files of this group may have got a narrower mode here.
+func (s *substitutes) mayNarrow(group manifest.Account) bool {
+	return group.Required() && slices.ContainsFunc(s.all(), func(one substitute) bool { return one.Class == access.Group && one.Name == group })
+}
+
+func (s *substitutes) add(r *records, one substitute) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slices.Contains(s.list, one) {
+		return nil
+	}
+	return s.save(r, append(slices.Clone(s.list), one))
+}
+
+func (s *substitutes) remove(r *records, one substitute) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.save(r, slices.DeleteFunc(slices.Clone(s.list), func(other substitute) bool { return other == one }))
+}
+
+func (s *substitutes) save(r *records, list []substitute) error {
+	value, err := json.Marshal(list)
+	if err == nil {
+		err = r.setMeta(map[string][]byte{metaSubstitutes: value})
+	}
+	if err == nil {
+		s.list = list
+	}
+	return err
+}
+
+// RepairAccess looks up all accounts again, and gives files to those that this node can set by now.
+func (t *Tree) RepairAccess() error {
+	t.accounts.names.Forget()
+	g, done, err := t.root.Borrow()
+	if err != nil {
+		return err
+	}
+	defer done()
+	if !t.AccessPolicy().Root.Absent() {
+		err = t.finishRoot(g.FS)
+	}
+	for _, s := range t.accounts.substitutes.all() {
+		if t.hooks.MayWrite() == nil && t.takesNames(s.Class) && t.idFor(g.FS, s.Class, s.Name) != nil {
+			err = errors.Join(err, t.replaceSubstitute(g.FS, s))
+		}
+	}
+	return err
+}
+
+// replaceSubstitute repairs the files that have a substitute. It forgets the substitute if it finds none.
+func (t *Tree) replaceSubstitute(root vfs.FS, s substitute) error {
+	agreed := manifest.New()
+	failed := t.records.db.View(func(tx *sealed.Tx) error {
+		return tx.Bucket(bucketAncestor).ForEach(func(key, value []byte) error {
+			a, err := decodeAncestor(value)
+			if err == nil && s.Class.Of(a.Entry) == s.Name {
+				agreed.Set(manifest.Path(key), a.Node())
+			}
+			return err
+		})
+	})
+	used := false
+	agreed.All(func(p manifest.Path, n manifest.Node) bool {
+		if t.Ignores(p, n.Entry.IsDir()) {
+			return true
+		}
+		st, err := root.Lstat(p)
+		if err == nil && st.Kind == n.Entry.Kind && pick(s.Class, st.UID, st.GID) == s.ID {
+			if used = true; t.modeOf(st, n.Entry) == n.Entry.Mode {
+				err = t.grant(root, p, st, n.Entry, n.Entry)
+				t.hooks.Unseen(p)
+			}
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			failed = cmp.Or(failed, err)
+		}
+		return true
+	})
+	if used || failed != nil {
+		return failed
+	}
+	return t.accounts.substitutes.remove(t.records, s)
+}
