@@ -18,12 +18,18 @@ import (
 	"github.com/gatesync/gatesync/node/status"
 )
 
-// linkedFolders names the folders that look like a part of a tree and are not replicated.
+// linkedFolders names the folders that look like a part of a tree and are not replicated, and such certificates.
 func linkedFolders(cfg config.Config, visited []doctor.Tree) (found []doctor.Finding) {
 	trees := slices.DeleteFunc(slices.Clone(datadir.WithClusterRules(cfg).Trees), func(t config.Tree) bool {
 		return slices.ContainsFunc(visited, func(v doctor.Tree) bool { return v.Name == t.Name && v.Hung != "" })
 	})
 	for _, t := range trees {
+		for _, what := range setup.UnloadedCertificates(t, trees) {
+			found = append(found, doctor.Finding{
+				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what,
+				Remedy: "renew it on each machine, or keep it in a tree that has the `hooks.apply` and `hooks.pid_file` of this one",
+			})
+		}
 		for _, what := range setup.LinkedFolders(t, trees) {
 			found = append(found, doctor.Finding{
 				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what, Remedy: setup.LinkRemedy,

@@ -49,10 +49,11 @@ const (
 // then Next. If Next returns a hook, the user saves the record, runs the hook, calls Observe and
 // Finish, and saves the record again. Observe may be called while a hook runs.
 type Tracker struct {
-	hooks  Hooks
-	record Record
-	disk   loop.Placement // the last one that was known
-	known  bool           // of the last observation
+	hooks   Hooks
+	record  Record
+	disk    loop.Placement // the last one that was known
+	known   bool           // of the last observation
+	blocked string         // see Block
 
 	changedAt time.Time // of the newest generation
 	dueSince  time.Time // of the oldest generation with which no `apply` has begun
@@ -156,9 +157,18 @@ func (t *Tracker) newGeneration(now time.Time) {
 // Waits says why `apply` cannot run although it is due. It returns "" if nothing is in its way.
 // A reload reads the whole directory, so it would load a refused edit or drop held files.
 func (t *Tracker) Waits() string {
-	switch {
-	case t.record.Loaded.Generation == t.record.Placed.Generation, t.hooks.Apply == "":
+	if t.record.Loaded.Generation == t.record.Placed.Generation || t.hooks.Apply == "" {
 		return ""
+	}
+	return cmp.Or(t.Obstacle(), t.blocked)
+}
+
+// Block notes the Obstacle of another tree that the gateway reads, or "".
+func (t *Tracker) Block(why string) { t.blocked = why }
+
+// Obstacle says why the gateway must not read this tree now, or returns "".
+func (t *Tracker) Obstacle() string {
+	switch {
 	case t.disk.Refused != "":
 		return fmt.Sprintf("the check refuses the local edit of %q", t.disk.Refused)
 	case t.disk.Missing > 0:

@@ -10,7 +10,7 @@ import (
 )
 
 // Merge gives the trees of plans the names and options of the typed trees that have the same
-// directory. It returns the other typed trees.
+// directory. It returns the other typed trees, of which those with certificates reload their gateway.
 func Merge(plans []Plan, typed []config.Tree) (others []config.Tree, err error) {
 	others = slices.Clone(typed)
 	var all []config.Tree
@@ -29,6 +29,9 @@ func Merge(plans []Plan, typed []config.Tree) (others []config.Tree, err error) 
 		if slices.ContainsFunc(slices.Concat(all[:i], others), func(o config.Tree) bool { return o.Name == t.Name }) {
 			return nil, fmt.Errorf("two trees are called %s: omit one, or give one another name with --tree NAME=%s", t.Name, t.Path)
 		}
+	}
+	for i := range plans {
+		plans[i].connect(others)
 	}
 	return others, nil
 }
@@ -78,7 +81,7 @@ func Missing(p Plan, trees []config.Tree) (lines []string) {
 
 // HooksFor returns the keys and values that give the hooks of a plan to those trees of a node that have none.
 func (p Plan) HooksFor(trees []config.Tree) (settings [][2]string) {
-	for _, want := range p.Trees {
+	for _, want := range slices.Concat(p.Trees, p.connected) {
 		if at := indexOfPath(trees, want.Path); at >= 0 && !HasHooks(trees[at]) {
 			settings = append(settings, Additions(trees[at], want)...)
 		}

@@ -78,18 +78,13 @@ func (m Machine) findNginx(ctx context.Context, dir string, o Options) (Plan, er
 	if err != nil && !o.DryRun {
 		return Plan{}, err
 	}
-	conf := parseNginx(string(text), func(pattern string) (texts []string) {
-		files, _ := filepath.Glob(absolute(filepath.Dir(f.used.conf), pattern)) // the check reports a bad pattern
-		for _, file := range files {
-			texts = append(texts, contentOf(file))
-		}
-		return texts
-	}, 0)
+	conf := parseNginx(string(text), nginxIncludes(filepath.Dir(f.used.conf)), 0)
 	for _, d := range named(conf, "pid") {
 		f.used.pid = absolute(f.used.prefix, d.words[1])
 	}
 	f.logs, f.running, f.endpoints = nginxLogs(conf, f.used.prefix), ProbePID(f.used.pid) == nil, endpoints(ctx, nginxURLs(conf), o)
 	p := planNginx(f, o)
+	p.certificates = nginxCertificates(conf, p.Dir)
 	if !o.DryRun {
 		p.warnOfCheck(m.tryCheck(ctx, p.Trees[0], f.unit))
 	}
@@ -131,4 +126,15 @@ func planNginx(f nginxFacts, o Options) Plan {
 		},
 	}}
 	return p
+}
+
+// nginxIncludes returns the reader of the includes of a configuration in dir.
+func nginxIncludes(dir string) func(string) []string {
+	return func(pattern string) (texts []string) {
+		files, _ := filepath.Glob(absolute(dir, pattern)) // the check reports a bad pattern
+		for _, file := range files {
+			texts = append(texts, contentOf(file))
+		}
+		return texts
+	}
 }

@@ -52,6 +52,9 @@ type Plan struct {
 	Role     string   // the setting gateway_role, if it is not the default
 	Notes    []string // explain a choice
 	Warnings []string // name something that the operator should change
+
+	certificates []string      // the files that the configuration names
+	connected    []config.Tree // other trees that reload this gateway
 }
 
 func (p *Plan) note(format string, args ...any) {

@@ -57,6 +57,8 @@ type Config struct {
 	// Pass commits that all nodes may take a revision of a rollout with AuthorFirst.
 	Pass   func(context.Context, manifest.Revision) error
 	Logger *slog.Logger
+	// Shared is the same for all Gates of a node, which find each other in it. It may be nil.
+	Shared *sync.Map
 }
 
 // Syncer is the tree behind a Gate.

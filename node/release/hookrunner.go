@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -52,8 +53,9 @@ type hookRunner struct {
 	saving sync.Mutex
 	saved  gateway.Record
 
-	mu      sync.Mutex
-	tracker *gateway.Tracker
+	mu        sync.Mutex
+	tracker   *gateway.Tracker
+	splitPair string // why apply waits for a key or a certificate
 }
 
 func newHookRunner(cfg Config) *hookRunner {
@@ -64,6 +66,7 @@ func newHookRunner(cfg Config) *hookRunner {
 	if cfg.AuthorFirst && cfg.Hooks.Check != "" { // a burst has gathered during the check and the author's reload
 		hooks.Quiet = time.Millisecond
 	}
+	cfg.Shared = cmp.Or(cfg.Shared, new(sync.Map))
 	r := &hookRunner{
 		cfg: cfg, wake: wait.NewSignal(), started: make(chan struct{}), observing: make(chan struct{}, 1),
 		mount: vfs.NewGate(cfg.Path), saved: cfg.Record, tracker: gateway.New(hooks, cfg.Record),
@@ -81,13 +84,16 @@ func (r *hookRunner) with(fn func(*gateway.Tracker)) {
 
 // state returns the record, and why apply cannot run.
 func (r *hookRunner) state() (record gateway.Record, waits string) {
-	r.with(func(t *gateway.Tracker) { record, waits = t.Record(), t.Waits() })
+	r.with(func(t *gateway.Tracker) { record, waits = t.Record(), cmp.Or(t.Waits(), r.splitPair) })
 	return record, waits
 }
 
 // run works until ctx ends. It keeps observing the tree while a hook runs.
 func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 	defer context.AfterFunc(ctx, r.mount.Hurry)()
+	r.cfg.Shared.Store(r, nil)
+	defer r.cfg.Shared.Delete(r)
+	pairs := pairWatch{loaded: r.readHalves()}
 	r.disk = d
 	close(r.started)
 	released, stop := g.Watch() // a rollout can begin or end without a change of the files
@@ -102,14 +108,29 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 			return
 		}
 		onTrial, joins := g.onTrial(), g.awaitsJoin()
+		before, _ := r.state()
+		split := r.awaitsPair(&pairs)
 		var hook gateway.Hook
 		var askAt time.Time
 		r.with(func(t *gateway.Tracker) {
+			if t.Record().Placed.Generation != before.Placed.Generation { // the pairs were read too early
+				r.wake.Send()
+				return
+			}
+			if split {
+				return
+			}
 			if g.Deployment() == nil && !r.paused.Load() && !joins { // under the lock, so that awaitIdle sees a hook that has begun before
 				hook, askAt = t.Next(time.Now(), onTrial)
 			}
 		})
 		r.changed.Send()
+		if hook == gateway.Apply {
+			pairs = pairWatch{loaded: r.readHalves()}
+		}
+		if _, waits := r.state(); askAt.IsZero() && (split || waits != "") { // the cause may be outside of this tree's events
+			askAt = time.Now().Add(time.Second)
+		}
 		if hook != "" {
 			running.Go(func() { r.execute(ctx, hook) })
 		}
@@ -158,7 +179,11 @@ func (r *hookRunner) observe(ctx context.Context) error {
 	}
 	r.notePurge(placement)
 	placement.Changes += r.reports.Load()
-	r.with(func(t *gateway.Tracker) { t.Observe(time.Now(), placement) })
+	obstacle := r.siblingObstacle()
+	r.with(func(t *gateway.Tracker) {
+		t.Observe(time.Now(), placement)
+		t.Block(obstacle)
+	})
 	return nil
 }
 
@@ -192,6 +217,7 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 func (r *hookRunner) runHook(ctx context.Context, hook gateway.Hook) (o Outcome, switched bool) {
 	var watch *reload.Watch
 	if hook == gateway.Apply {
+		defer r.lockReload()()
 		words, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
 		// It may read the gateway's configuration. If that hangs, so does the hook.
 		watch, _ = vfs.Pass(r.mount, "read", func() (*reload.Watch, error) {

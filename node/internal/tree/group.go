@@ -65,6 +65,8 @@ type Node struct {
 	// Newest returns the settings with the newest rules of the cluster, and those rules. Configure may not have
 	// got them yet. It may be nil.
 	Newest func() (config.Config, *pb.ClusterRules)
+
+	gates *sync.Map // see release.Config.Shared
 }
 
 // Group has the supervisors of a node's trees.
@@ -78,7 +80,10 @@ type Group struct {
 }
 
 // NewGroup returns a Group without trees.
-func NewGroup(n Node) *Group { return &Group{node: n, added: wait.NewSignal()} }
+func NewGroup(n Node) *Group {
+	n.gates = new(sync.Map)
+	return &Group{node: n, added: wait.NewSignal()}
+}
 
 // Start passes a function to run for each tree of cfg, which supervises it until its context ends. Trees
 // that cannot delay the start of the node are open when Start returns.

@@ -200,7 +200,7 @@ func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore)
 	return release.New(release.Config{
 		HookSocket: hookSocket, Launcher: n.Launcher, Record: record, SaveRecord: p.files.SaveGateway, Hold: hold, SaveHold: p.files.SaveHold,
 		Self: string(n.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
-		AuthorFirst: t.Rollout.AuthorFirst, OthersServe: p.othersServe, Pass: p.pass,
+		AuthorFirst: t.Rollout.AuthorFirst, OthersServe: p.othersServe, Pass: p.pass, Shared: n.gates,
 		Log: n.Counted, Has: n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
 		Content: func(d manifest.Digest) (io.ReadCloser, error) { return n.Blobs.Open(d) },
 	}), nil

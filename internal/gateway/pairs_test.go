@@ -1,0 +1,30 @@
+package gateway
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+func TestSplitPair(t *testing.T) {
+	files := func(key, cert string) map[string]Half {
+		return map[string]Half{"key": {true, key}, "cert": {false, cert}, "old/key": {true, "a"}, "old/cert": {false, "a"}}
+	}
+	for _, c := range [][3]string{{"a", "a", ""}, {"b", "a", "key"}, {"a", "b", "cert"}, {"b", "b", ""}} {
+		if got, _ := SplitPair(files("a", "a"), files(c[0], c[1])); got != c[2] {
+			t.Errorf("key %s and certificate %s: %q waits, want %q", c[0], c[1], got, c[2])
+		}
+	}
+}
+
+func TestAnotherTreeBlocksApply(t *testing.T) {
+	tracker, now := New(Hooks{Apply: "reload"}, Record{}), time.Unix(1, 0)
+	tracker.Observe(now, loop.Placement{Known: true, Changes: 1})
+	for _, c := range [][2]string{{"a refused edit", ""}, {"", "apply"}} {
+		tracker.Block(c[0])
+		if hook, _ := tracker.Next(now.Add(time.Hour), false); string(hook) != c[1] {
+			t.Errorf("with the obstacle %q, the hook is %q, want %q", c[0], hook, c[1])
+		}
+	}
+}
