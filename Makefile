@@ -75,6 +75,7 @@ packages: ## .deb, .rpm, SBOM and checksums for this machine, in bin/packages; A
 # The container engine that runs here.
 ENGINE      ?= $(or $(shell docker info >/dev/null 2>&1 && echo docker),podman)
 image: build ## a container image, with docker or podman
+	sh dist/container/image-root.sh bin
 	$(ENGINE) build -t gatesync -t gatesync:$$(cat VERSION) -f dist/container/Dockerfile bin
 
 demo: build ## three nodes on this machine with real files

@@ -28,9 +28,11 @@ type Config struct {
 	Advertise string `yaml:"advertise"`
 	HTTP      string `yaml:"http"`
 	// HTTPToken lets browsers on other machines see the status page. It is a secret.
-	HTTPToken string   `yaml:"http_token"`
-	Seeds     []string `yaml:"seeds"`
-	Trees     []Tree   `yaml:"trees"`
+	HTTPToken string `yaml:"http_token"`
+	// HTTPTokenAlways makes browsers on this machine need the token, too.
+	HTTPTokenAlways bool     `yaml:"http_token_always"`
+	Seeds           []string `yaml:"seeds"`
+	Trees           []Tree   `yaml:"trees"`
 	// Share is a directory on a mount that other members have too. Content is
 	// exchanged over it while it works. Without one all content is pushed.
 	Share string `yaml:"share"`

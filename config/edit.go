@@ -5,6 +5,7 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/internal/atomicfile"
+	"github.com/gatesync/gatesync/internal/smallfile"
 )
 
 // editFile replaces a file, so that a crash leaves the old or the new one. It keeps the mode, and
@@ -14,7 +15,7 @@ func editFile(path string, edit func([]byte) ([]byte, error)) error {
 	if err != nil {
 		return err
 	}
-	old, err := os.ReadFile(path)
+	old, err := smallfile.Read(path, smallfile.Settings)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"strings"
 	"syscall"
+
+	"github.com/gatesync/gatesync/internal/smallfile"
 )
 
 // EnvPrefix begins every variable that sets a key.
@@ -66,7 +68,7 @@ func Load(dataDir string, src Source) (Config, error) {
 // Explain is Load, and also says where each value comes from.
 func Explain(dataDir string, src Source) (Config, []Setting, error) {
 	file := Path(dataDir)
-	b, err := os.ReadFile(file)
+	b, err := smallfile.Read(file, smallfile.Settings)
 	if errors.Is(err, fs.ErrPermission) {
 		return Config{}, nil, fmt.Errorf("read the settings: %w: run the command with sudo, or as the daemon's user", err)
 	}

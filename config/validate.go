@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/redact"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -40,7 +41,7 @@ func (c Config) Validate() error {
 type valueErrors []error
 
 func (f *valueErrors) bad(key, value, reason string) {
-	*f = append(*f, &ValueError{Key: key, Value: value, Reason: reason})
+	*f = append(*f, &ValueError{Key: key, Value: redact.Passwords(value), Reason: reason})
 }
 
 // word checks a value that has to be one of a few words.
@@ -79,6 +80,9 @@ func (c Config) checkAddresses(f *valueErrors) {
 	}
 	if c.HTTP != "" {
 		f.address("http", c.HTTP)
+	}
+	if c.HTTPTokenAlways && c.HTTPToken == "" {
+		f.bad("http_token_always", "true", "needs a password: set http_token")
 	}
 	if n := len(c.HTTPToken); n > 0 && n < shortestToken {
 		f.bad("http_token", strings.Repeat("•", n), "can be guessed: use a random one, like that of `openssl rand -hex 16`")

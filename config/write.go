@@ -34,6 +34,8 @@ listen: {{q .Listen}}
 {{if .HTTPUnset}}# http: 127.0.0.1:7947{{else}}http: {{q .HTTP}}{{end}}
 # The status page is shown to browsers on this machine. Others need this password.
 {{if .HTTPToken}}http_token: {{q .HTTPToken}}{{else}}# http_token: ""{{end}}
+# Behind a proxy on this machine, demand the password from every browser.
+{{if .HTTPTokenAlways}}http_token_always: true{{else}}# http_token_always: false{{end}}
 
 # The directories that are kept the same on every node.
 {{if .Trees}}trees:{{range .Trees}}

@@ -8,6 +8,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/notify"
+	"github.com/gatesync/gatesync/node/status"
 )
 
 // wireNotifier builds the notifier. A node without a receiver has one too, because the sender polls every member.
@@ -20,6 +21,8 @@ func (n *servers) wireNotifier() {
 			return notify.Settings{Receiver: c.Notify, After: cmp.Or(c.NotifyAfter, config.Default().NotifyAfter).Std()}
 		},
 	})
+	n.report.NotifyFailure = n.notifier.Failure
+	n.report.AddPart(func(s *status.Status) { s.NotifyFailure = n.notifier.Failure() })
 	n.notifier.ServeMembers(n.server.GRPC())
 }
 

@@ -107,7 +107,10 @@ func (n *servers) openDoors() (err error) {
 	service, links := n.localService(), newPageService()
 	if n.cfg.HTTP != "" {
 		n.page = n.statusPage(service)
-		n.settings.follow(func(c config.Config) { n.page.SetToken(c.HTTPToken) })
+		n.settings.follow(func(c config.Config) {
+			n.page.SetToken(c.HTTPToken)
+			n.page.SetTokenAlways(c.HTTPTokenAlways)
+		})
 		console := page.NewConsole(n.page, links.sessions, n.file.Name, n.router.Client)
 		cfg := web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger}
 		n.web, err = listenHTTP(cfg, n.cfg.HTTPUnset)

@@ -15,6 +15,7 @@ import (
 func (n *servers) statusPage(service pb.LocalServer) *page.Page {
 	source := &pageSource{service: service, report: n.report, log: n.log}
 	p := page.New(overview.Gatherer{Source: source, Advise: n.opts.Advise}, n.cfg.HTTPToken)
+	p.SetTokenAlways(n.cfg.HTTPTokenAlways)
 	p.Browse(pageCluster{n, service})
 	return p
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/redact"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/web/page"
 )
@@ -110,7 +111,11 @@ func routes(source Source) *http.ServeMux {
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if why := source.Unready(); len(why) > 0 {
-			answer(w, http.StatusServiceUnavailable, strings.Join(why, "\n")+"\n")
+			var text strings.Builder
+			for _, reason := range why {
+				text.WriteString(redact.HookOutput(reason) + "\n")
+			}
+			answer(w, http.StatusServiceUnavailable, text.String())
 			return
 		}
 		text := "ready\n"

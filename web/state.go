@@ -38,6 +38,8 @@ type State struct {
 	// Format is the format that the log uses. NewestFormat is the newest one that this
 	// node understands.
 	Format, NewestFormat uint32
+	// NotifyFailing is set if the last notification of this node was not delivered.
+	NotifyFailing bool
 }
 
 // Tree is the state of one tree.

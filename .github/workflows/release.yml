@@ -48,6 +48,7 @@ jobs:
           image=gatesync:$(cat VERSION)
           for arch in $ARCHS; do
             install -D "bin/packages/gatesync-linux-$arch" "bin/image-$arch/gatesync"
+            sh dist/container/image-root.sh "bin/image-$arch"
             docker build --platform "linux/$arch" --tag "$image" --file dist/container/Dockerfile "bin/image-$arch"
             docker save "$image" | gzip -n >"bin/packages/gatesync-image-$arch.tar.gz"
           done

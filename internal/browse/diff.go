@@ -43,6 +43,9 @@ func Compare(p manifest.Path, old, new history.Side) Diff {
 		d.Skipped = err.Error()
 	}
 	out := parse(d.Text)
+	if out.Lines, err = foldKeys(out.Lines, old, new); err != nil {
+		out.Facts = append(out.Facts, "the content is not shown: "+reason(err))
+	}
 	out.Facts = append(d.Facts(), out.Facts...)
 	for _, m := range d.Members {
 		switch name := text.Name(m.Name); {

@@ -97,6 +97,7 @@ const (
 	CertificateExpired     Code = "certificate-expired"
 	CertificateExpiring    Code = "certificate-expiring"
 	CAExpiring             Code = "ca-expiring"
+	NotifyFailing          Code = "notify-failing"
 	CARotationWaits        Code = "ca-rotation-waits"
 )
 

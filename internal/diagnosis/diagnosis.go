@@ -47,6 +47,7 @@ func Diagnose(s status.Status, now time.Time) []Finding {
 	}
 	d.cluster()
 	d.certificates()
+	d.notifications()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(urgency(b.Severity), urgency(a.Severity)) })
 	return d.findings
 }

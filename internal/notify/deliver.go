@@ -74,7 +74,7 @@ func post(ctx context.Context, address string, body []byte) error {
 	}
 	_ = res.Body.Close() // the body is not quoted, because it may repeat the URL
 	if res.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook answered %d %s", res.StatusCode, http.StatusText(res.StatusCode))
+		return answerError{res.StatusCode, retryAfter(res.Header.Get("Retry-After"), time.Now())}
 	}
 	return nil
 }

@@ -57,20 +57,42 @@ type Message struct {
 	Findings []Event `json:"findings"`
 }
 
-// maxText is the size in bytes after which the text describes no further event. Chat servers refuse or cut long texts.
-const maxText = 3000
+const (
+	// maxText bounds the escaped text in bytes. Discord has the lowest limit, 2,000 characters.
+	maxText = 2000
+	// briefText takes its place after a receiver has refused the content of a message.
+	briefText = 400
+)
 
-func newMessage(v View, events []Event) Message {
-	all := "gatesync cluster " + v.Cluster
-	for i, e := range events {
-		next := "\n" + text.Lines(e.describe())
-		if i > 0 && len(all)+len(next) > maxText {
-			all += fmt.Sprintf("\nand %d more; `gatesync notify` lists the findings that last", len(events)-i)
-			break
+func newMessage(v View, events []Event) Message { return messageWithin(v, events, maxText) }
+
+// messageWithin shortens the longest descriptions until the text fits, and then leaves out the last ones.
+func messageWithin(v View, events []Event, limit int) Message {
+	const shortest = 160
+	each, shown := limit, min(len(events), limit/20)
+	for {
+		all := "gatesync cluster " + v.Cluster
+		for _, e := range events[:shown] {
+			all += "\n" + shorten(text.Lines(e.describe()), each)
 		}
-		all += next
+		if shown < len(events) {
+			all += fmt.Sprintf("\nand %d more; `gatesync notify` lists the findings that last", len(events)-shown)
+		}
+		switch {
+		case len(forChat(all)) <= limit || shown == 0:
+			return Message{Text: all, Cluster: v.Cluster, Sender: v.Name, Findings: events}
+		case each > shortest:
+			each -= each / 8
+		default:
+			shown--
+		}
 	}
-	return Message{Text: all, Cluster: v.Cluster, Sender: v.Name, Findings: events}
+}
+func shorten(s string, size int) string {
+	if len(s) <= size {
+		return s
+	}
+	return strings.ToValidUTF8(s[:size], "") + "…"
 }
 
 func testMessage(v View) Message {
@@ -82,8 +104,15 @@ func testMessage(v View) Message {
 
 var groupMention = regexp.MustCompile(`(?i)@(all|channel|everyone|here)\b`)
 
+// markup matches what a chat server may format outside of a code block.
+var markup = regexp.MustCompile(`[*_~|@#[\\]|://|www\.|:\w+:`)
+
 // forChat escapes a text, so that a file name cannot become a link or alert a whole channel.
 func forChat(s string) string {
 	s = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(s)
+	s = strings.NewReplacer("](", "]\u200b(", "``", "`\u200b`\u200b").Replace(s)
+	if head, rest, ok := strings.Cut(s, "\n"); ok && markup.MatchString(rest) {
+		s = head + "\n```\n" + rest + "\n```"
+	}
 	return groupMention.ReplaceAllString(s, "@\u200b$1")
 }

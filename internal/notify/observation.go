@@ -69,7 +69,7 @@ type observation struct {
 
 // add records a finding that the node reporter has made.
 func (o observation) add(f diagnosis.Finding, reporter string) {
-	if f.Severity == diagnosis.Note {
+	if f.Severity == diagnosis.Note || f.Code == diagnosis.NotifyFailing {
 		return
 	}
 	s := Subject{Finding: f}

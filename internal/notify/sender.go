@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -34,6 +33,8 @@ type sender struct {
 	waiting  changes
 	failures int
 	retryAt  time.Time
+	failed   map[string]attempts // by key
+	refused  bool                // the last failure was due to the content
 }
 
 // Run sends notifications whenever it is this node's turn, until ctx ends.
@@ -96,11 +97,11 @@ func (s *sender) round(ctx context.Context, settings Settings, interval time.Dur
 	}
 	s.waiting = s.ledger.advance(seen, waiting, settings.After, time.Now())
 	events := s.ledger.unsent()
-	due := len(events) > 0 && !time.Now().Before(s.retryAt)
+	due := s.isDue(events)
 	s.sending = due
 	s.mu.Unlock()
 	if due {
-		req.From = s.send(ctx, newMessage(v, events), interval)
+		req.From = s.send(ctx, nextMessage(v, events, s.failed), interval)
 		s.pollAll(ctx, v.Others, req)
 	}
 }
@@ -114,6 +115,7 @@ func (s *sender) stand(ctx context.Context, receiver string) (v View, self *Cand
 	defer s.mu.Unlock()
 	if receiver != s.receiver {
 		s.receiver, s.failures, s.retryAt, s.failure, s.failedAt = receiver, 0, time.Time{}, "", 0
+		clear(s.failed)
 	}
 	s.own = nil
 	if receiver != "" && !v.Removed {
@@ -140,10 +142,7 @@ func (s *sender) send(ctx context.Context, m Message, interval time.Duration) Ca
 		s.ledger.markSent(m.Findings)
 		s.failures, s.failure = 0, ""
 	} else {
-		s.retryAt, s.failure = time.Now().Add(backoff.Delay(interval/2, maxRetryInterval, s.failures)), err.Error()
-		if s.failures++; s.failures%maxFailures == 0 {
-			s.failedAt = time.Now().UnixNano()
-		}
+		s.recordFailure(m, err, interval)
 	}
 	s.own = &Candidate{ID: s.cfg.Self, Name: m.Sender, FailedAt: s.failedAt, Failure: s.failure}
 	return *s.own

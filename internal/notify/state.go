@@ -44,7 +44,13 @@ func (n *Notifier) State() State {
 // Test makes one attempt to send a test message to the receiver of this node.
 func (n *Notifier) Test(ctx context.Context) error {
 	if receiver := n.cfg.Settings().Receiver; receiver != "" {
-		return deliver(ctx, receiver, testMessage(n.cfg.View(ctx)))
+		err := deliver(ctx, receiver, testMessage(n.cfg.View(ctx)))
+		if err == nil {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			n.failure = ""
+		}
+		return err
 	}
 	if sender := n.State().Sender; sender != "" {
 		return fmt.Errorf("this node has no receiver: run the test on %s, which sends the notifications of the cluster", sender)

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/smallfile"
 )
 
 var (
@@ -85,7 +87,7 @@ func below(dir, name string) string {
 
 // readPID returns the number in a pid file, or 0.
 func readPID(file string) int {
-	text, _ := os.ReadFile(file)
+	text, _ := smallfile.Read(file, smallfile.PID)
 	line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
 	pid, _ := strconv.Atoi(line)
 	return pid

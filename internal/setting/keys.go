@@ -23,7 +23,8 @@ type Table map[Effect][]string
 func Node() Table {
 	return Table{
 		Live: {
-			"http_token", "limit", "voters", "members_max", "reap_after", "leave_on_stop", "forget_after", "notify", "notify_after",
+			"http_token", "http_token_always",
+			"limit", "voters", "members_max", "reap_after", "leave_on_stop", "forget_after", "notify", "notify_after",
 			"history.keep", "history.revisions", "ready.max_lag", "ready.without_quorum", "log.level",
 			"guard.max_delete.count", "guard.max_delete.percent",
 		},

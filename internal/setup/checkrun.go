@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/gatesync/gatesync/internal/smallfile"
 )
 
 // CheckRun is one run of a check hook, under the conditions that nginx or HAProxy has now.
@@ -56,7 +58,8 @@ func (m Machine) AsGateway(ctx context.Context, c CheckRun, unitName, pidFile st
 var haproxyInternal = regexp.MustCompile(`^(HAPROXY_(MWORKER.*|PROCESSES|CFGFILES|(MASTER_)?CLI|LOAD_SUCCESS|STARTUP.*)|NOTIFY_SOCKET)$`)
 
 func (m Machine) startOfProcess(pidFile string) gatewayStart {
-	pid := submatch(`^\s*(\d+)`, contentOf(pidFile))
+	content, _ := smallfile.Read(pidFile, smallfile.PID) // an unreadable file names no process
+	pid := submatch(`^\s*(\d+)`, string(content))
 	if pid == "" {
 		return gatewayStart{}
 	}

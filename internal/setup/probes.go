@@ -6,10 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/gatesync/gatesync/internal/smallfile"
 )
 
 // ProbeHTTP returns an error unless a URL answers with a status below 500.
@@ -39,7 +40,7 @@ func statusOf(ctx context.Context, url string) (int, error) {
 
 // ProbePID returns an error unless the process in the first line of a pid file exists. It needs no right over that process.
 func ProbePID(file string) error {
-	content, err := os.ReadFile(file)
+	content, err := smallfile.Read(file, smallfile.PID)
 	if err != nil {
 		return err
 	}

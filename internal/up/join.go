@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/smallfile"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
@@ -24,7 +24,7 @@ func (o Options) token() (string, error) {
 	if o.Join.Token != "" || o.TokenFile == "" {
 		return o.Join.Token, nil
 	}
-	b, err := os.ReadFile(o.TokenFile)
+	b, err := smallfile.Read(o.TokenFile, smallfile.Token)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("--token-file: %w", err)
 	}

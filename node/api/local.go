@@ -157,7 +157,7 @@ func (s *localService) noQuorum() error {
 func (s *localService) Settings(_ context.Context, req *pb.SettingsRequest) (*pb.SettingsResponse, error) {
 	if req.GetConfigOnly() && !req.GetReload() && s.cfg.Rules != nil {
 		cfg := s.cfg.Rules.Settings()
-		cfg.HTTPToken, cfg.Notify = "", ""
+		cfg.HTTPToken, cfg.HTTPTokenAlways, cfg.Notify = "", false, ""
 		b, err := json.Marshal(cfg)
 		return &pb.SettingsResponse{Config: b}, err
 	}

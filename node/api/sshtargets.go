@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/smallfile"
 	"github.com/gatesync/gatesync/node/datadir"
 )
 
@@ -90,7 +91,7 @@ func (s *SSHTargets) load(targets func() []cluster.Target) []string {
 // moveToSettings writes the list into the settings and removes its own file. It keeps a list
 // that an operator has written into the settings since the start.
 func (s *SSHTargets) moveToSettings() error {
-	text, err := os.ReadFile(config.Path(string(s.dir)))
+	text, err := smallfile.Read(config.Path(string(s.dir)), smallfile.Settings)
 	if err != nil {
 		return err
 	}

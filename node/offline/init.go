@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/share"
 	"github.com/gatesync/gatesync/internal/logformat"
+	"github.com/gatesync/gatesync/internal/smallfile"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -162,7 +163,7 @@ func writeSettings(cfg config.Config) error {
 	if err != nil {
 		return err
 	}
-	have, err := os.ReadFile(config.Path(cfg.DataDir))
+	have, err := smallfile.Read(config.Path(cfg.DataDir), smallfile.Settings)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/redact"
 )
 
 // get asks a URL. Any status below 400 is a success. A redirect is an answer, and is not followed.
@@ -11,7 +13,7 @@ func get(ctx context.Context, url string, limit time.Duration) (o Outcome) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	o.At = time.Now()
-	defer func() { o.Seconds = time.Since(o.At).Seconds() }()
+	defer func() { o.Seconds, o.Why = time.Since(o.At).Seconds(), redact.Passwords(o.Why) }()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		o.Why = err.Error()

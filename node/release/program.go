@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/redact"
 	"github.com/gatesync/gatesync/internal/sandbox"
 )
 
@@ -108,5 +109,5 @@ func (t *tail) String() string {
 			return -1
 		}
 		return r
-	}, strings.ToValidUTF8(string(t.buf), "\uFFFD")))
+	}, strings.ToValidUTF8(redact.Passwords(string(t.buf)), "\uFFFD")))
 }

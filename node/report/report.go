@@ -29,6 +29,9 @@ import (
 
 // Report reads the parts of a node and reports their state. It changes none of them.
 type Report struct {
+	// NotifyFailure returns why the last notification was not delivered. It may be nil.
+	NotifyFailure func() string
+
 	Version  string
 	Started  time.Time
 	Visit    bool // the node runs for one command only

@@ -48,6 +48,8 @@ type Status struct {
 	Carriers []CarrierStatus `json:"carriers"`
 	// MemoryTrouble says that the daemon may use too little memory for its files.
 	MemoryTrouble string `json:"memory_trouble,omitempty"`
+	// NotifyFailure says why the last notification of this node was not delivered.
+	NotifyFailure string `json:"notify_failure,omitempty"`
 	HTTP          string `json:"http,omitempty"`
 	// Tolerance is how many more voters may fail before nothing can be committed. It is
 	// negative if nothing can be committed now.

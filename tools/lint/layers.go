@@ -21,6 +21,8 @@ var level = map[string]int{
 	"testkit":             0,
 	"xmlmeaning":          0,
 	"internal/backoff":    0,
+	"internal/redact":     0,
+	"internal/smallfile":  0,
 	"internal/atomicfile": 0,
 	"internal/fullpath":   0,
 	"internal/tempname":   0,

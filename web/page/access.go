@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/remote"
@@ -36,7 +37,7 @@ func (p *Page) operator(r *http.Request) (remote.Actor, bool) {
 
 // mayRead reports whether a request may read names and states.
 func (p *Page) mayRead(r *http.Request) bool {
-	if _, ok := signedInWith(r); ok || fromHere(r) {
+	if _, ok := signedInWith(r); ok || fromHere(r) && !p.tokenAlways.Load() {
 		return true
 	}
 	token := *p.token.Load()
@@ -68,11 +69,18 @@ func (p *Page) admits(w http.ResponseWriter, r *http.Request) bool {
 // foreign web page may resolve its own name to 127.0.0.1, and a proxy may forward remote
 // requests.
 func fromHere(r *http.Request) bool {
-	if r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != "" {
+	if !r.ProtoAtLeast(1, 1) { // a bare proxy_pass of nginx
 		return false
+	}
+	for name := range r.Header {
+		if forwardingHeader.MatchString(name) {
+			return false
+		}
 	}
 	return loopback(r.RemoteAddr) && loopback(r.Host)
 }
+
+var forwardingHeader = regexp.MustCompile(`(?i)forwarded|^via$|(real|client|connecting)-?ip$|^x-(original|envoy|proxy|varnish|scheme)`)
 
 func loopback(hostport string) bool {
 	host, _, err := net.SplitHostPort(hostport)

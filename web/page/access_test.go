@@ -44,3 +44,22 @@ func TestWhoSeesThePage(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalProxyNeedsTheToken(t *testing.T) {
+	for name, proxy := range map[string]func(*page.Page, *http.Request){
+		"HTTP/1.0": func(_ *page.Page, r *http.Request) { r.ProtoMinor = 0 },
+		"header":   func(_ *page.Page, r *http.Request) { r.Header.Set("X-Real-IP", "10.0.0.9") },
+		"setting":  func(p *page.Page, _ *http.Request) { p.SetTokenAlways(true) },
+	} {
+		for password, want := range map[string]int{"": 401, "a long secret": 200} {
+			p, w := page.New(healthy().gatherer(), "a long secret"), httptest.NewRecorder()
+			r := httptest.NewRequest(http.MethodGet, "http://localhost/", nil)
+			r.RemoteAddr = "127.0.0.1:5"
+			r.SetBasicAuth("x", password)
+			proxy(p, r)
+			if p.Document(w, r); w.Code != want {
+				t.Errorf("%s: %d, want %d", name, w.Code, want)
+			}
+		}
+	}
+}

@@ -44,7 +44,6 @@ const (
 
 // Page is the handler of / and /events.
 type Page struct {
-	gatherer overview.Gatherer
 	source   browse.Source // of the views; may be nil
 	template *template.Template
 	policy   string
@@ -52,6 +51,14 @@ type Page struct {
 	stopping chan struct{}
 	stop     sync.Once
 	node     atomic.Pointer[status.NodeStatus] // as of the last look, for the header
+
+	tokenAlways         atomic.Bool
+	visitors, operators audience
+}
+
+// audience has the overview for the browsers with a session, or for those without one.
+type audience struct {
+	gatherer overview.Gatherer
 
 	mu    sync.Mutex
 	until time.Time // look is good enough until then
@@ -64,16 +71,21 @@ type Page struct {
 func New(g overview.Gatherer, token string) *Page {
 	t := Templates(markup)
 	p := &Page{
-		gatherer: g, template: t, stopping: make(chan struct{}),
+		template: t, stopping: make(chan struct{}),
 		policy: "default-src 'none'; img-src data:; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; style-src " +
 			sourceHash(styles) + "; script-src " + sourceHash(script),
 	}
+	p.operators.gatherer = g
+	p.visitors.gatherer = overview.Gatherer{Source: publicNode{g.Source}, Advise: g.Advise}
 	p.SetToken(token)
 	return p
 }
 
 // SetToken replaces the token.
 func (p *Page) SetToken(token string) { p.token.Store(&token) }
+
+// SetTokenAlways sets whether browsers on this machine need the token, too.
+func (p *Page) SetTokenAlways(always bool) { p.tokenAlways.Store(always) }
 
 // sourceHash names an inline style or script in a Content-Security-Policy.
 func sourceHash(text string) string {
@@ -154,26 +166,30 @@ func (p *Page) Events(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// current returns the present parts of the page. All browsers share one look at the node,
+// current returns the present parts of the page. The browsers of an audience share one look at the node,
 // and a node that needs long for an answer is asked less often.
 func (p *Page) current(ctx context.Context) (map[string]string, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if time.Now().Before(p.until) {
-		return p.look, p.err
+	a := &p.visitors
+	if ctx.Value(signedInKey{}) != nil {
+		a = &p.operators
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if time.Now().Before(a.until) {
+		return a.look, a.err
 	}
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), gatherTimeout) // the answer is for others, too
 	defer cancel()
 	var o *overview.Overview
-	if o, p.err = p.gatherer.Gather(ctx); p.err == nil {
+	if o, a.err = a.gatherer.Gather(ctx); a.err == nil {
 		node := o.Status.Node
 		p.node.Store(&node)
-		p.look, p.err = p.render(o)
+		a.look, a.err = p.render(o)
 	}
 	now := time.Now()
-	p.until = now.Add(max(refreshInterval-50*time.Millisecond, pauseFactor*now.Sub(begun)))
-	return p.look, p.err
+	a.until = now.Add(max(refreshInterval-50*time.Millisecond, pauseFactor*now.Sub(begun)))
+	return a.look, a.err
 }
 
 // facts is the data of the templates.

@@ -58,9 +58,12 @@ func (p *Page) serve(w http.ResponseWriter, r *http.Request, t *template.Templat
 	ctx, cancel := context.WithTimeout(r.Context(), gatherTimeout)
 	defer cancel()
 	at := &visit{
-		browser: browse.Browser{Source: p.source}, node: p.gatherer.Source, url: r.URL, query: r.URL.Query(), names: map[string]string{},
+		browser: browse.Browser{Source: p.source}, node: p.operators.gatherer.Source,
+		url: r.URL, query: r.URL.Query(), names: map[string]string{},
 	}
-	_, at.Operator = p.operator(r)
+	if _, at.Operator = p.operator(r); !at.Operator {
+		at.browser.Source, at.node = publicCluster{p.source}, publicNode{at.node}
+	}
 	for _, m := range p.source.Members() {
 		at.names[m.ID] = m.Name
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/smallfile"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/internal/treestate"
@@ -23,7 +24,7 @@ import (
 // changeSettings makes an edit of the settings file, and has a running daemon apply it. An edit that
 // cannot work is undone.
 func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.Settings, running bool, err error) {
-	text, _ := os.ReadFile(config.Path(a.dataDir)) // edit reports a file that cannot be read
+	text, _ := smallfile.Read(config.Path(a.dataDir), smallfile.Settings) // edit reports a file that cannot be read
 	before, beforeKeys, invalid := config.Explain(a.dataDir, config.Source{})
 	if err := edit(); err != nil {
 		return s, false, err

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/smallfile"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
@@ -135,7 +135,7 @@ number. Without FILE, check the settings file of this node.`,
 		if len(args) > 0 {
 			file = args[0]
 		}
-		content, err := os.ReadFile(file)
+		content, err := smallfile.Read(file, smallfile.Settings)
 		if err != nil {
 			return err
 		}

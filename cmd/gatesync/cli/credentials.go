@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/smallfile"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
@@ -23,25 +25,24 @@ import (
 
 const (
 	// maxCredentialFile bounds what is read of a file with a token or a secret, in bytes.
-	maxCredentialFile = 16 << 10
+	maxCredentialFile = smallfile.Token
 	// secretFormatInterval is the time between attempts to set a secret while older members run.
 	secretFormatInterval = 5 * time.Second
 )
 
 // readCredential returns the token or the secret in a file.
 func readCredential(path string) (string, error) {
-	f, err := os.Open(path)
+	b, err := smallfile.Read(path, maxCredentialFile)
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = f.Close() }()
-	return decodeCredential(f)
+	return decodeCredential(bytes.NewReader(b))
 }
 
 // decodeCredential reads a token or a secret as editors and shells save it, so that it means
 // the same as in a variable.
 func decodeCredential(r io.Reader) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxCredentialFile))
+	b, err := smallfile.ReadAll(r, "the input", maxCredentialFile)
 	if err != nil {
 		return "", err
 	}

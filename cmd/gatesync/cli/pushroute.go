@@ -3,12 +3,12 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/push"
+	"github.com/gatesync/gatesync/internal/smallfile"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -87,7 +87,7 @@ func (f *pushFlags) parseToken() (transport.Token, error) {
 	text := f.token
 	if n := len(f.tokenFiles); n > 0 && f.tokenFiles[n-1] != "" {
 		file := f.tokenFiles[n-1]
-		b, err := os.ReadFile(file)
+		b, err := smallfile.Read(file, smallfile.Token)
 		if err != nil {
 			return transport.Token{}, err
 		}

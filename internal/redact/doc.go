@@ -1,0 +1,2 @@
+// Package redact removes secrets from messages.
+package redact

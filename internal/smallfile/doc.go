@@ -1,0 +1,2 @@
+// Package smallfile reads files that have a size limit.
+package smallfile
