@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"encoding/json"
 	"regexp"
 	"strings"
 )
@@ -30,4 +31,18 @@ func HookOutput(s string) string {
 		s = s[:at[1]] + Hidden
 	}
 	return Passwords(s)
+}
+
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// PasswordsInJSON applies Passwords to each string of a JSON document.
+func PasswordsInJSON(document []byte) []byte {
+	return jsonString.ReplaceAllFunc(document, func(quoted []byte) []byte {
+		var s string
+		if json.Unmarshal(quoted, &s) != nil {
+			return quoted
+		}
+		b, _ := json.Marshal(Passwords(s)) // a string can always be encoded
+		return b
+	})
 }

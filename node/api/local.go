@@ -154,17 +154,17 @@ func (s *localService) noQuorum() error {
 }
 
 // Settings returns the settings that are in force.
-func (s *localService) Settings(_ context.Context, req *pb.SettingsRequest) (*pb.SettingsResponse, error) {
+func (s *localService) Settings(ctx context.Context, req *pb.SettingsRequest) (*pb.SettingsResponse, error) {
 	if req.GetConfigOnly() && !req.GetReload() && s.cfg.Rules != nil {
 		cfg := s.cfg.Rules.Settings()
 		cfg.HTTPToken, cfg.HTTPTokenAlways, cfg.Notify = "", false, ""
-		b, err := json.Marshal(cfg)
+		b, err := settingsJSON(ctx, cfg)
 		return &pb.SettingsResponse{Config: b}, err
 	}
 	r, err := s.cfg.Settings(req.GetReload())
 	if err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(r)
+	b, err := settingsJSON(ctx, r)
 	return &pb.SettingsResponse{Json: b}, err
 }
