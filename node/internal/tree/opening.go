@@ -36,6 +36,7 @@ var errStrayed = errors.New("the gateway's path was switched between the mount a
 // not delay other trees.
 func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	n, first := p.node, p.Current() == nil
+	t, ruledUpTo := p.withNewestIgnore(t, first)
 	common, err := p.configure(t)
 	if err != nil {
 		return nil, fmt.Errorf("tree %s: %w", t.Name, err)
@@ -78,7 +79,7 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	if n.Newest != nil && !n.DryRun {
 		_, common := n.Newest()
 		settings.Loop.ClusterIgnore = rules.Ignored(rules.Of(common, t.Name))
-		settings.Log = &ruledLog{Log: released, opened: t, newest: n.Newest, read: n.Members.LogRead}
+		settings.Log = &ruledLog{Log: released, opened: t, upTo: ruledUpTo, newest: n.Newest, read: n.Members.LogRead}
 	}
 	if released.HasHooks() {
 		settings.Alone = func() bool {

@@ -20,11 +20,26 @@ var errNewRules = errors.New("the ignore rules have changed, and the tree is abo
 type ruledLog struct {
 	syncer.Log
 	opened config.Tree
+	upTo   manifest.Revision                        // the rules of opened were the newest at this revision
 	newest func() (config.Config, *pb.ClusterRules) // Node.Newest
 	read   func() bool                              // reports whether the log has caught up since the start
 
 	mu   sync.Mutex
 	last manifest.View // that View has returned
+}
+
+// withNewestIgnore returns the settings for an opening, and a revision at which their ignore rules were the newest.
+// A move or a failover waits for its opening to work, so that must not wait for the reconfiguration behind it.
+func (p *parts) withNewestIgnore(t config.Tree, first bool) (config.Tree, manifest.Revision) {
+	if first || p.node.Newest == nil {
+		return t, 0
+	}
+	rev := p.node.Log.Revision()
+	cfg, _ := p.node.Newest()
+	if newest, kept := find(cfg, t.Name); kept {
+		t.Preset, t.Ignore = newest.Preset, newest.Ignore
+	}
+	return t, rev
 }
 
 // newRules returns the newest rules, or nil if the opening has them.
@@ -46,7 +61,8 @@ func (l *ruledLog) View(tree string) (manifest.View, bool) {
 	if !ok {
 		return v, false
 	}
-	if ignore := l.newRules(); ignore == nil || l.last.Manifest != nil && !changesIgnored(l.last.Manifest, v.Manifest, ignore) {
+	ignore := l.newRules()
+	if ignore == nil || v.Revision <= l.upTo || l.last.Manifest != nil && !changesIgnored(l.last.Manifest, v.Manifest, ignore) {
 		l.last = v
 	}
 	return l.last, l.last.Manifest != nil
