@@ -26,7 +26,7 @@ func (c *cluster) runAsService(n *node, gateway int, trees ...string) {
 		return errors.Join(os.MkdirAll(filepath.Dir(dir), 0o755), os.Mkdir(dir, 0o700), os.Chown(dir, user, user))
 	}
 	// So far, only root may enter the first two directories.
-	err := errors.Join(os.Chmod(c.dir, 0o755), os.Chmod(filepath.Dir(gatesync), 0o755), own(n.data, daemon))
+	err := errors.Join(os.Chmod(c.dir, 0o755), letOthersEnter(filepath.Dir(gatesync)), own(n.data, daemon))
 	for _, tree := range trees {
 		err = errors.Join(err, own(tree, gateway))
 	}
@@ -71,4 +71,13 @@ func TestDaemonWithAUserOfItsOwn(t *testing.T) {
 	arrives(to, "key.pem", "first", 0o640)
 	write(to, "key.pem", "second", 0o640)
 	arrives(from, "key.pem", "second", 0o640)
+}
+
+// letOthersEnter keeps the other bits of a directory's mode, because GATESYNC_BIN may lie anywhere.
+func letOthersEnter(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	return os.Chmod(dir, info.Mode()|0o011)
 }
