@@ -81,7 +81,7 @@ func (t *Tree) accountOf(c access.Class, st vfs.Stat, was manifest.Entry, policy
 	usual := t.isUsual(c, id)
 	// While a directory service is down, neither the name nor the id is known.
 	unknown := !known && (usual || name.Required() && !t.hasName(c, id))
-	if existed && (known && want == id || unknown || t.accounts.substitutes.has(substitute{c, name, id})) {
+	if existed && (known && want == id || unknown || t.accounts.substitutes.has(c, name, id)) {
 		return name
 	}
 	return t.accounts.names.Account(c, id, usual)
@@ -214,7 +214,8 @@ func (a *applier) completeAccess(j *stepJob, stamp loop.Stamp) (_ loop.Stamp, er
 	}
 	for _, c := range classes() {
 		if name := c.Of(e); name != "" && !t.belongsTo(st, c, name) {
-			err = errors.Join(err, t.accounts.substitutes.add(t.records, substitute{c, name, pick(c, st.UID, st.GID)}))
+			narrowed := c == access.Group && name.Required() && e.Mode&^(st.Mode&^st.MaskOnly) != 0
+			err = errors.Join(err, t.accounts.substitutes.add(t.records, substitute{c, name, pick(c, st.UID, st.GID), narrowed}))
 		}
 	}
 	t.NoteAccess(p, st, e)

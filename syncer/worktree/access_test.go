@@ -90,6 +90,15 @@ func TestReceiverDecidesOnTheGroup(t *testing.T) {
 	}
 }
 
+func TestClosingAPathIsAnEditWhereTheSettingChoosesTheGroup(t *testing.T) {
+	a := openAccessTree(t, vfs.Owner{GID: new(uint32(7))})
+	e := a.receive("54321")
+	a.must(os.Chmod(filepath.Join(a.dir, "d"), 0o700))
+	if seen, _ := a.look("d", e); seen.Mode != 0o700 || !seen.HasAccountsOf(e) {
+		t.Errorf("a look finds %#v", seen)
+	}
+}
+
 func TestGroupIsRepairedOnceItCanBeSet(t *testing.T) {
 	a := openAccessTree(t, vfs.Owner{})
 	a.tree.accounts.givable.Store(localID{access.Group, 54321}, false)

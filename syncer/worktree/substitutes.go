@@ -18,9 +18,10 @@ const metaSubstitutes = "substitutes"
 
 // substitute is an id that files have on this node in place of the account that their entries name.
 type substitute struct {
-	Class access.Class
-	Name  manifest.Account
-	ID    uint32
+	Class    access.Class
+	Name     manifest.Account
+	ID       uint32
+	Narrowed bool // the files have got a narrower mode because of it
 }
 
 // substitutes is the recorded list of them. It keeps a look from taking such an id for an edit, also after the account
@@ -47,11 +48,13 @@ func (s *substitutes) all() []substitute {
 	return s.list
 }
 
-func (s *substitutes) has(one substitute) bool { return slices.Contains(s.all(), one) }
+func (s *substitutes) has(c access.Class, name manifest.Account, id uint32) bool {
+	return slices.ContainsFunc(s.all(), func(one substitute) bool { return one.Class == c && one.Name == name && one.ID == id })
+}
 
 // mayNarrow reports whether files of this group may have got a narrower mode here.
 func (s *substitutes) mayNarrow(group manifest.Account) bool {
-	return group.Required() && slices.ContainsFunc(s.all(), func(one substitute) bool { return one.Class == access.Group && one.Name == group })
+	return slices.ContainsFunc(s.all(), func(one substitute) bool { return one.Narrowed && one.Name == group })
 }
 
 func (s *substitutes) add(r *records, one substitute) error {
