@@ -310,6 +310,7 @@ func (s *folderScan) entry(p manifest.Path, l dirEntry, files *[]pendingFile) er
 		return nil
 	}
 	e := manifest.Entry{Mode: l.mode & 0o777, MTime: l.stamp.MTime}
+	e.Mode &^= vfs.MaskOnlyAt(s.f.root.Name()+"/"+string(p), e.Mode)
 	switch l.mode & unix.S_IFMT {
 	case unix.S_IFDIR:
 		e.Kind, e.MTime = manifest.Dir, 0
