@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"io/fs"
 	"net/url"
 	"path/filepath"
 	"strings"
@@ -34,6 +35,10 @@ type Hooks struct {
 	PIDFile string `yaml:"pid_file"`
 	// Privileged is true if the hooks keep the daemon's rights over files.
 	Privileged bool `yaml:"privileged"`
+	// SharedWith names the tree whose Check, Apply and Health also serve this one.
+	SharedWith string `yaml:"shared_with"`
+	// ReloadOn has patterns of ignored files whose edits make Apply run, separated by spaces.
+	ReloadOn string `yaml:"reload_on"`
 }
 
 // CopyDir stands in a command for the directory that it is about.
@@ -71,6 +76,14 @@ func checkHooks(f *valueErrors, key string, h Hooks) {
 	}
 	if h.PIDFile != "" && !filepath.IsAbs(h.PIDFile) {
 		f.bad(key+"pid_file", h.PIDFile, "is not an absolute path: write it like /run/nginx.pid")
+	}
+	if h.SharedWith != "" && cmp.Or(h.Check, h.Apply, h.Health) != "" {
+		f.bad(key+"shared_with", h.SharedWith, "replaces check, apply and health: remove those from this tree")
+	}
+	for pattern := range strings.FieldsSeq(h.ReloadOn) {
+		if _, err := filepath.Match(pattern, ""); err != nil || !fs.ValidPath(pattern) {
+			f.bad(key+"reload_on", pattern, "is not a pattern relative to the tree: write it like local/*.conf")
+		}
 	}
 	if h.HealthAfter < 0 {
 		f.bad(key+"health_after", h.HealthAfter.String(), "is negative")

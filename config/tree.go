@@ -11,7 +11,7 @@ import (
 
 // ParseTree reads the --tree flag:
 // NAME=PATH[,preset=P][,ignore=GLOB]…[,storage=S][,write=W][,edits=E][,nudge=true]
-// [,standby=DIR][,standby_after=D][,standby_return=D][,link=PATH].
+// [,standby=DIR][,standby_after=D][,standby_return=D][,link=PATH][,shared_with=TREE].
 // A relative path belongs to the working directory.
 func ParseTree(s string) (Tree, error) {
 	parts := splitOptions(s)
@@ -26,6 +26,10 @@ func ParseTree(s string) (Tree, error) {
 	t := Tree{Name: name, Path: abs}
 	for _, opt := range parts[1:] {
 		k, v, _ := strings.Cut(opt, "=")
+		if k == "shared_with" {
+			t.Hooks.SharedWith = v
+			continue
+		}
 		if known := setting.TreeOptions(); !slices.Contains(known, k) {
 			return Tree{}, fmt.Errorf("--tree %q: %w", s, &UnknownKeyError{Key: k, Nearest: nearest(k, known, "")})
 		}

@@ -6,6 +6,7 @@ import "strings"
 func (h Hooks) Settings() (lines []string) {
 	for _, s := range [][2]string{
 		{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}, {"switch", h.Switch}, {"pid_file", h.PIDFile},
+		{"shared_with", h.SharedWith}, {"reload_on", h.ReloadOn},
 	} {
 		if s[1] != "" {
 			lines = append(lines, s[0]+": "+quote(s[1]))

@@ -27,7 +27,7 @@ func linkedFolders(cfg config.Config, visited []doctor.Tree) (found []doctor.Fin
 		for _, what := range setup.UnloadedCertificates(t, trees) {
 			found = append(found, doctor.Finding{
 				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what,
-				Remedy: "renew it on each machine, or keep it in a tree that has the `hooks.apply` and `hooks.pid_file` of this one",
+				Remedy: "renew it on each machine, or keep it in a tree with `hooks.shared_with: " + t.Name + "`",
 			})
 		}
 		for _, what := range setup.LinkedFolders(t, trees) {

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"maps"
+	"path"
 	"slices"
 )
 
@@ -49,6 +50,9 @@ func ParseHalf(text []byte) Half {
 
 // SplitPair returns a changed file that matches none of its former partners, and an unchanged one of these, or two empty strings.
 func SplitPair(before, now map[string]Half) (changed, partner string) {
+	if maps.Equal(before, now) {
+		return "", ""
+	}
 	paths := slices.Sorted(maps.Keys(before))
 	for _, p := range paths {
 		if now[p] == before[p] || now[p] == (Half{}) {
@@ -60,7 +64,9 @@ func SplitPair(before, now map[string]Half) (changed, partner string) {
 				continue
 			}
 			if followed = followed || now[other].Public == now[p].Public; now[other] == before[other] {
-				unchanged = other
+				if unchanged = other; other == path.Join(path.Dir(p), "fullchain.pem") { // certbot writes it last, and gateways read it
+					return p, other
+				}
 			}
 		}
 		if unchanged != "" && !followed {

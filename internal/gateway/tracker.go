@@ -163,6 +163,11 @@ func (t *Tracker) Waits() string {
 	return cmp.Or(t.Obstacle(), t.blocked)
 }
 
+// SetHealthTimes replaces Hooks.HealthAfter and Hooks.HealthTimeout.
+func (t *Tracker) SetHealthTimes(after, timeout time.Duration) {
+	t.hooks.HealthAfter, t.hooks.HealthTimeout = after, timeout
+}
+
 // Block notes the Obstacle of another tree that the gateway reads, or "".
 func (t *Tracker) Block(why string) { t.blocked = why }
 

@@ -42,7 +42,7 @@ func Tree() Table {
 		Reopen: {
 			"name", "path", "preset", "ignore", "storage", "write", "edits", "nudge", "mode_mask", "owner", "link", "standby",
 			"hooks.check", "hooks.apply", "hooks.health", "hooks.switch", "hooks.timeout", "hooks.health_within", "hooks.health_after",
-			"hooks.health_every", "hooks.pid_file", "hooks.privileged", "rollout.author_first",
+			"hooks.health_every", "hooks.pid_file", "hooks.privileged", "hooks.shared_with", "hooks.reload_on", "rollout.author_first",
 		},
 	}
 }

@@ -1,7 +1,9 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,22 +23,79 @@ func nginxCertificates(conf []directive, dir string) (files []string) {
 	return files
 }
 
+// haproxyCertificates returns the certificates, keys and their directories that a configuration in dir names without variables.
+func haproxyCertificates(conf, dir string) (files []string) {
+	bases := map[string]string{}
+	add := func(base, file string) {
+		if file != "" && !strings.ContainsAny(file, "$@") {
+			files = append(files, absolute(cmp.Or(bases[base], dir), file))
+		}
+	}
+	for line := range strings.Lines(conf) {
+		line, _, _ = strings.Cut(line, "#")
+		words := strings.Fields(line)
+		for i := 1; i < len(words); i++ {
+			switch key, value := words[i-1], strings.Trim(words[i], `"'`); {
+			case key == "crt-base", key == "ca-base", key == "key-base":
+				bases[key] = absolute(dir, value)
+			case key == "crt", key == "key" && words[0] == "load":
+				add(key+"-base", value)
+			case key == "ca-file", key == "crl-file":
+				add("ca-base", value)
+			case key == "crt-list":
+				add("", value)
+				for entry := range strings.Lines(contentOf(absolute(dir, value))) {
+					entry, _, _ = strings.Cut(entry, "#")
+					add("crt-base", cmp.Or(strings.Fields(entry)...))
+				}
+			}
+		}
+	}
+	return files
+}
+
+// certificatesOf returns the certificates that the configuration in a gateway's tree names.
+func certificatesOf(t config.Tree) []string {
+	switch KindOf(t) {
+	case "nginx":
+		return nginxCertificates(parseNginx("include nginx.conf;", nginxIncludes(t.Path), 0), t.Path)
+	case "haproxy":
+		read := nginxIncludes(t.Path)
+		return haproxyCertificates(strings.Join(slices.Concat(read("*.cfg"), read("conf.d/*.cfg")), "\n"), t.Path)
+	}
+	return nil
+}
+
+// Connected returns a tree without hooks with those of the gateway whose certificates it has. Other trees stay as they are.
+// So do the trees of older set-ups, which lack rollout.author_first.
+func Connected(t config.Tree, all []config.Tree) config.Tree {
+	for _, main := range all {
+		if kind := KindOf(main); !HasHooks(t) && main.Rollout.AuthorFirst && (kind == "nginx" || kind == "haproxy") &&
+			hasCertificates(t, certificatesOf(main)) {
+			t.Hooks.SharedWith = main.Name
+		}
+	}
+	return t
+}
+
+func hasCertificates(t config.Tree, named []string) bool {
+	return t.Preset == "certbot" || slices.ContainsFunc(named, func(file string) bool { return hasFile(t, file) })
+}
+
 func hasFile(t config.Tree, file string) bool {
 	_, named := below(t.Path, file)
 	_, linked := below(resolved(t.Path), resolved(file))
 	return named || linked
 }
 
-// connect gives the gateway's reload to the trees without hooks that have its certificates, and proposes the missing trees.
+// connect gives the gateway's hooks to the trees without hooks that have its certificates, and proposes the missing trees.
 func (p *Plan) connect(others []config.Tree) {
 	if len(p.Trees) == 0 || p.Trees[0].Hooks.Apply == "" {
 		return
 	}
-	h := p.Trees[0].Hooks
 	for i, t := range others {
-		named := slices.ContainsFunc(p.certificates, func(file string) bool { return hasFile(t, file) })
-		if !HasHooks(t) && (named || t.Preset == "certbot") {
-			others[i].Hooks = config.Hooks{Apply: h.Apply, PIDFile: h.PIDFile, Timeout: h.Timeout}
+		if !HasHooks(t) && hasCertificates(t, p.certificates) {
+			others[i].Hooks = config.Hooks{SharedWith: p.Trees[0].Name}
 			p.connected = append(p.connected, others[i])
 			p.note("tree %s is for certificates, so its changes reload %s, too", t.Name, p.Kind)
 		}
@@ -44,6 +103,9 @@ func (p *Plan) connect(others []config.Tree) {
 	var proposed []string
 	for _, file := range p.certificates {
 		dir, preset := filepath.Dir(file), ""
+		if info, err := os.Stat(file); err == nil && info.IsDir() {
+			dir = filepath.Clean(file)
+		}
 		if above := filepath.Dir(dir); filepath.Base(above) == "live" {
 			dir, preset = filepath.Dir(above), ",preset=certbot"
 		}
@@ -55,18 +117,14 @@ func (p *Plan) connect(others []config.Tree) {
 	}
 }
 
-// UnloadedCertificates describes the files that the nginx of a tree names, and whose renewal on another node would not reach it.
+// UnloadedCertificates describes the files that the gateway of a tree names, and whose renewal on another node would not reach it.
 func UnloadedCertificates(t config.Tree, all []config.Tree) (found []string) {
-	if KindOf(t) != "nginx" {
-		return nil
-	}
-	conf := parseNginx("include nginx.conf;", nginxIncludes(t.Path), 0)
-	for _, file := range slices.Compact(slices.Sorted(slices.Values(nginxCertificates(conf, t.Path)))) {
+	for _, file := range slices.Compact(slices.Sorted(slices.Values(certificatesOf(t)))) {
 		switch i := slices.IndexFunc(all, func(o config.Tree) bool { return hasFile(o, file) }); {
 		case i < 0:
-			found = append(found, fmt.Sprintf("nginx reads %q, which is in no tree", file))
-		case all[i].Hooks.Apply == "":
-			found = append(found, fmt.Sprintf("nginx reads %q, but tree %s reloads nothing", file, all[i].Name))
+			found = append(found, fmt.Sprintf("%s reads %q, which is in no tree", t.Preset, file))
+		case all[i].Hooks.Apply == "" && all[i].Hooks.SharedWith != t.Name:
+			found = append(found, fmt.Sprintf("%s reads %q, but tree %s reloads nothing", t.Preset, file, all[i].Name))
 		}
 	}
 	return found

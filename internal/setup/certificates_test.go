@@ -1,10 +1,29 @@
 package setup
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
 )
+
+func TestHAProxyCertificates(t *testing.T) {
+	got := haproxyCertificates("crt-base /tls\nbind :443 ssl crt a.pem crt /b ca-file @system-ca crt $X # crt c\n", "/x")
+	if !slices.Equal(got, []string{"/tls/a.pem", "/b"}) {
+		t.Errorf("found %q", got)
+	}
+}
+
+func TestJoinFlagsKeepTreesConnected(t *testing.T) {
+	main := config.Tree{Name: "nginx", Path: t.TempDir(), Preset: "nginx", Hooks: config.Hooks{Apply: "reload"}}
+	for preset, want := range map[string]string{"certbot": "nginx", "plain": ""} {
+		tree := Connected(config.Tree{Name: "certs", Path: "/x", Preset: preset}, []config.Tree{WithSafeguards(main)})
+		flags, complete := Machine{}.JoinFlags(t.Context(), []config.Tree{tree})
+		if got, err := config.ParseTree(flags[0][1]); err != nil || !complete || got.Hooks.SharedWith != want {
+			t.Errorf("preset %s: flags %q, complete %v, error %v", preset, flags, complete, err)
+		}
+	}
+}
 
 func TestMergeConnectsOnlyTreesWithCertificates(t *testing.T) {
 	plans := []Plan{{
@@ -20,9 +39,9 @@ func TestMergeConnectsOnlyTreesWithCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []string{"reload", "reload", "own", ""} {
-		if got := others[i].Hooks.Apply; got != want {
-			t.Errorf("tree %s has apply %q, want %q", others[i].Name, got, want)
+	for i, want := range []string{"nginx", "nginx", "own", ""} {
+		if got := others[i].Hooks.Apply + others[i].Hooks.SharedWith; got != want {
+			t.Errorf("tree %s has the hooks %q, want %q", others[i].Name, got, want)
 		}
 	}
 }

@@ -135,6 +135,7 @@ func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, 
 	f.conf = parseHAProxy(text.String())
 	f.running, f.endpoints = ProbePID(f.pidFile()) == nil, endpoints(ctx, f.conf.urls, o)
 	p := planHAProxy(f, o)
+	p.certificates = haproxyCertificates(text.String(), f.dir)
 	if !o.DryRun {
 		p.warnOfCheck(m.tryCheck(ctx, p.Trees[0], f.unit))
 	}

@@ -19,11 +19,13 @@ func IsKind(kind string) bool {
 }
 
 // HasHooks reports whether a tree has a hook that checks, reloads or watches a gateway.
-func HasHooks(t config.Tree) bool { return cmp.Or(t.Hooks.Check, t.Hooks.Apply, t.Hooks.Health) != "" }
+func HasHooks(t config.Tree) bool {
+	return cmp.Or(t.Hooks.Check, t.Hooks.Apply, t.Hooks.Health, t.Hooks.SharedWith) != ""
+}
 
 // KindOf returns the kind of gateway for which a tree has hooks, or "".
 func KindOf(t config.Tree) string {
-	if HasHooks(t) && IsKind(t.Preset) {
+	if HasHooks(t) && t.Hooks.SharedWith == "" && IsKind(t.Preset) {
 		return t.Preset
 	}
 	return ""
@@ -107,9 +109,13 @@ func (m Machine) JoinFlags(ctx context.Context, trees []config.Tree) (flags [][2
 				}
 			}
 		}
-		complete = complete && (found.Name != "" || t.Hooks == config.Hooks{})
+		complete = complete && (found.Name != "" || t.Hooks == config.Hooks{SharedWith: t.Hooks.SharedWith})
 		if found.Name != t.Name {
-			flags = append(flags, [2]string{"--tree", t.Name + "=" + t.Path + ",preset=" + cmp.Or(t.Preset, "plain")})
+			tree := t.Name + "=" + t.Path + ",preset=" + cmp.Or(t.Preset, "plain")
+			if t.Hooks.SharedWith != "" {
+				tree += ",shared_with=" + t.Hooks.SharedWith
+			}
+			flags = append(flags, [2]string{"--tree", tree})
 		}
 	}
 	if health != "" && len(gateways) == 1 {

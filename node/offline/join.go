@@ -141,6 +141,11 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 		if mayGoBack(res, j.Node, safeguardsFormat) { // `gatesync doctor` names them
 			for i := range cfg.Trees {
 				cfg.Trees[i].Rollout.AuthorFirst, cfg.Trees[i].Hooks.HealthEvery = false, 0
+				for _, main := range cfg.Trees {
+					if h := &cfg.Trees[i].Hooks; h.SharedWith == main.Name {
+						h.SharedWith, h.Apply, h.PIDFile = "", main.Hooks.Apply, main.Hooks.PIDFile
+					}
+				}
 			}
 		}
 		cfg.OmitGatewayRole = mayGoBack(res, j.Node, config.GatewayRoleFormat)

@@ -26,7 +26,11 @@ func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (p
 	if onlyChallenges(changes) {
 		return changes, "", nil
 	}
-	if pass, why, err = g.checkEdits(ctx, changes, refused); why != "" || err != nil || !g.triesEdits() {
+	with, why := g.holdsHalf(time.Now(), changes, refused)
+	if why != "" {
+		return nil, why, nil
+	}
+	if pass, why, err = g.checkEdits(ctx, changes, with); why != "" || err != nil || !g.triesEdits() {
 		return pass, why, err
 	}
 	if why, err = g.whyUntried(ctx, pass); why != "" && g.cfg.OthersServe() {
@@ -59,10 +63,10 @@ func (g *Gate) whyUntried(ctx context.Context, edits []manifest.Change) (string,
 	}
 	record, _ := r.state()
 	probe := gateway.Run{OK: true}
-	if g.cfg.Hooks.Health != "" {
-		probe = r.probe(ctx)
+	if r.commands().cfg.Hooks.Health != "" {
+		probe = r.commands().probe(ctx)
 	} else {
-		probe.Process = r.process(ctx)
+		probe.Process = r.commands().process(ctx)
 	}
 	switch {
 	case probe.Process == gateway.Stopped:

@@ -192,6 +192,9 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 	}
 	refused = slices.DeleteFunc(slices.Clone(refused), func(c manifest.Change) bool { return now[c.Path] })
 	if g.judge == nil {
+		if why, err = g.checkShared(ctx); why != "" || err != nil {
+			return nil, why, err
+		}
 		return append(refused, changes...), "", nil
 	}
 	for _, pass := range [][]manifest.Change{append(refused, changes...), changes} {
@@ -203,6 +206,7 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 		}
 		if o.OK {
 			g.note(o, with)
+			g.awaitSiblings(ctx)
 			return pass, "", nil
 		}
 		why = o.refusal()
@@ -222,6 +226,7 @@ func (g *Gate) Permit(ctx context.Context, changes []manifest.Change) error {
 	if g.judge == nil {
 		return nil
 	}
+	g.awaitSiblings(ctx)
 	newest, _ := g.Log.View(g.cfg.Tree)
 	with := changed(newest.Manifest, changes)
 	o, err := g.tryOwn(ctx, with)

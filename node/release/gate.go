@@ -80,6 +80,8 @@ type Gate struct {
 	refusing wait.Broadcast         // sent when a view is refused
 	holder   atomic.Pointer[holder] // set by Run
 	joining  atomic.Bool            // clearJoin has not ended
+	yielding atomic.Int32           // counts the edits that wait for the main tree
+	pairs    pairWatch
 
 	mu       sync.Mutex
 	released manifest.View      // with a judge; no Manifest: none was yet
@@ -107,14 +109,14 @@ func New(cfg Config) *Gate {
 	if cfg.Hooks.Check != "" {
 		g.judge = newJudge(cfg)
 	}
-	if cfg.Hooks.Apply != "" || cfg.Hooks.Health != "" {
+	if cfg.Hooks.Apply != "" || cfg.Hooks.Health != "" || cfg.Hooks.SharedWith != "" {
 		g.hooks = newHookRunner(cfg)
 	}
 	return g
 }
 
 // Checks reports whether Check has to judge edits before they are proposed.
-func (g *Gate) Checks() bool { return g.judge != nil || g.triesEdits() }
+func (g *Gate) Checks() bool { return g.judge != nil || g.triesEdits() || g.cfg.Hooks.SharedWith != "" }
 
 // View returns the newest released view.
 func (g *Gate) View(string) (manifest.View, bool) {
@@ -171,6 +173,9 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	if g.hooks != nil {
 		wg.Go(func() { g.hooks.run(ctx, g, g.placerOf(s)) })
 		wg.Go(func() { g.vouch(ctx) })
+		if g.cfg.Hooks.ReloadOn != "" {
+			wg.Go(func() { g.watchIgnored(ctx) })
+		}
 	}
 	if g.judge == nil {
 		return
@@ -303,6 +308,7 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 		g.release(newest)
 		return true
 	}
+	g.awaitSiblings(ctx)
 	o, err := g.try(ctx, newest.Manifest)
 	if ctx.Err() != nil {
 		return true

@@ -50,6 +50,11 @@ type hookRunner struct {
 
 	observing chan struct{} // has a token while no observation is under way, so that they arrive in order
 
+	main                  atomic.Pointer[hookRunner] // of the tree that hooks.shared_with names, as it was last seen
+	reloading             sync.Mutex                 // held while this tree's apply runs for any tree
+	reloaded              atomic.Pointer[sharedReload]
+	mainClosed, gathering stopwatch
+
 	saving sync.Mutex
 	saved  gateway.Record
 
@@ -65,6 +70,9 @@ func newHookRunner(cfg Config) *hookRunner {
 	}
 	if cfg.AuthorFirst && cfg.Hooks.Check != "" { // a burst has gathered during the check and the author's reload
 		hooks.Quiet = time.Millisecond
+	}
+	if name := cfg.Hooks.SharedWith; name != "" {
+		hooks.Apply, hooks.Health, hooks.Quiet = "apply of "+name, "health of "+name, sharedQuiet
 	}
 	cfg.Shared = cmp.Or(cfg.Shared, new(sync.Map))
 	r := &hookRunner{
@@ -91,10 +99,9 @@ func (r *hookRunner) state() (record gateway.Record, waits string) {
 // run works until ctx ends. It keeps observing the tree while a hook runs.
 func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 	defer context.AfterFunc(ctx, r.mount.Hurry)()
-	r.cfg.Shared.Store(r, nil)
-	defer r.cfg.Shared.Delete(r)
-	pairs := pairWatch{loaded: r.readHalves()}
 	r.disk = d
+	r.cfg.Shared.Store(g, nil)
+	defer r.cfg.Shared.Delete(g)
 	close(r.started)
 	released, stop := g.Watch() // a rollout can begin or end without a change of the files
 	defer stop()
@@ -109,7 +116,7 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 		}
 		onTrial, joins := g.onTrial(), g.awaitsJoin()
 		before, _ := r.state()
-		split := r.awaitsPair(&pairs)
+		delayed := r.delaysHooks(ctx, g)
 		var hook gateway.Hook
 		var askAt time.Time
 		r.with(func(t *gateway.Tracker) {
@@ -117,7 +124,7 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 				r.wake.Send()
 				return
 			}
-			if split {
+			if delayed {
 				return
 			}
 			if g.Deployment() == nil && !r.paused.Load() && !joins { // under the lock, so that awaitIdle sees a hook that has begun before
@@ -125,11 +132,10 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 			}
 		})
 		r.changed.Send()
-		if hook == gateway.Apply {
-			pairs = pairWatch{loaded: r.readHalves()}
-		}
-		if _, waits := r.state(); askAt.IsZero() && (split || waits != "") { // the cause may be outside of this tree's events
+		if _, waits := r.state(); askAt.IsZero() && waits != "" { // the cause may be outside of this tree's events
 			askAt = time.Now().Add(time.Second)
+		} else if delayed {
+			askAt = time.Now().Add(5 * observeInterval)
 		}
 		if hook != "" {
 			running.Go(func() { r.execute(ctx, hook) })
@@ -179,8 +185,14 @@ func (r *hookRunner) observe(ctx context.Context) error {
 	}
 	r.notePurge(placement)
 	placement.Changes += r.reports.Load()
-	obstacle := r.siblingObstacle()
+	obstacle, main := r.siblingObstacle(), r.mainTree()
 	r.with(func(t *gateway.Tracker) {
+		if main != nil {
+			t.SetHealthTimes(main.cfg.Hooks.HealthAfter.Std(), main.cfg.Hooks.Patience())
+			if placement.Known && placement.Checksum != t.Record().Checksum {
+				main.again.Send() // its check may have missed a file of this tree
+			}
+		}
 		t.Observe(time.Now(), placement)
 		t.Block(obstacle)
 	})
@@ -191,7 +203,7 @@ func (r *hookRunner) observe(ctx context.Context) error {
 // hook runs again at the next start.
 func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	r.save()
-	run := r.attempt(ctx, hook)
+	run := r.attemptShared(ctx, hook)
 	if hook == gateway.Apply && !run.OK && run.Process != gateway.Stopped && r.cfg.Hooks.Check != "" {
 		r.findRefusedEdits(ctx)
 	}
@@ -210,6 +222,12 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	r.save()
 	r.changed.Send()
 	r.wake.Send()
+	for _, o := range r.siblings() {
+		if run.OK && o.cfg.Hooks.SharedWith != "" { // it has no health_every to see the gateway start
+			o.hooks.noticeStart(ctx)
+		}
+		o.hooks.wake.Send()
+	}
 }
 
 // runHook runs a hook. If apply reloads a master that can be watched, it ends when the master has
@@ -217,7 +235,6 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 func (r *hookRunner) runHook(ctx context.Context, hook gateway.Hook) (o Outcome, switched bool) {
 	var watch *reload.Watch
 	if hook == gateway.Apply {
-		defer r.lockReload()()
 		words, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
 		// It may read the gateway's configuration. If that hangs, so does the hook.
 		watch, _ = vfs.Pass(r.mount, "read", func() (*reload.Watch, error) {

@@ -3,104 +3,142 @@ package release
 import (
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path"
 	"slices"
-	"syscall"
+	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/vfs"
 )
 
 const (
-	pairTimeout     = time.Minute     // how long apply waits for the second file of a pair
-	pairReportDelay = 5 * time.Second // a shorter wait is a part of an ordinary renewal
-	maxPairSearch   = 10000           // entries of a tree
+	pairTimeout     = time.Minute     // how long one file of a pair waits for the other
+	pairReportDelay = 5 * time.Second // a shorter wait of apply is a part of an ordinary renewal
 	maxPEMSize      = 64 << 10
+	maxPEMLinks     = 8 // in a row
 )
 
-// pairWatch delays apply between a new key and its certificate. It belongs to hookRunner.run.
-type pairWatch struct {
-	loaded map[string]gateway.Half // at the start, or at the last apply
-	since  time.Time               // zero: no pair is split
+// pemIndex has the keys and certificates of a manifest. It reads only changed content, and never the tree.
+type pemIndex struct {
+	of     *manifest.Manifest
+	paths  map[manifest.Path]manifest.Digest // the content to which each led when it was read
+	halves map[string]gateway.Half           // is replaced, never changed
+	stale  bool
 }
 
-// delays reports whether apply must wait, and returns the text for the status.
-func (w *pairWatch) delays(now time.Time, disk map[string]gateway.Half) (delayed bool, why string) {
-	changed, partner := gateway.SplitPair(w.loaded, disk)
-	if changed == "" {
-		w.since = time.Time{}
+// update returns the keys and certificates of m, which may be nil.
+func (x *pemIndex) update(m *manifest.Manifest, content func(manifest.Digest) (io.ReadCloser, error)) map[string]gateway.Half {
+	if x.of == nil {
+		x.of, x.paths = manifest.New(), map[manifest.Path]manifest.Digest{}
+	}
+	if m != nil && m != x.of {
+		manifest.Diff(x.of, m, func(p manifest.Path, _, _ manifest.Node) {
+			if slices.Contains([]string{".pem", ".key", ".crt", ".cer", ".cert"}, path.Ext(string(p))) {
+				x.paths[p], x.stale = manifest.Digest{}, true
+			}
+		})
+		x.of = m
+	}
+	if !x.stale {
+		return x.halves
+	}
+	before := x.halves
+	x.halves, x.stale = map[string]gateway.Half{}, false
+	for p, read := range x.paths {
+		switch e := linkedEntry(x.of, p); {
+		case x.of.Entry(p).Absent():
+			delete(x.paths, p)
+		case !e.HasContent() || e.Size == 0 || e.Size > maxPEMSize:
+			x.paths[p] = manifest.Digest{}
+		case e.Digest == read:
+			x.halves[string(p)] = before[string(p)]
+		default:
+			if half, err := readHalf(e.Digest, content); err == nil {
+				x.paths[p], x.halves[string(p)] = e.Digest, half
+			} else { // the content may still be on its way
+				x.paths[p], x.stale = manifest.Digest{}, true
+			}
+		}
+	}
+	return x.halves
+}
+
+func linkedEntry(m *manifest.Manifest, p manifest.Path) manifest.Entry {
+	for i := 0; i < maxPEMLinks && m.Entry(p).Kind == manifest.Symlink; i++ {
+		p = manifest.Path(path.Join(string(p.Dir()), m.Entry(p).LinkTarget()))
+	}
+	return m.Entry(p)
+}
+
+func readHalf(d manifest.Digest, content func(manifest.Digest) (io.ReadCloser, error)) (gateway.Half, error) {
+	blob, err := content(d)
+	if err != nil {
+		return gateway.Half{}, err
+	}
+	defer blob.Close()
+	text, err := io.ReadAll(blob)
+	return gateway.ParseHalf(text), err
+}
+
+// pairWatch keeps a key and its certificate together.
+type pairWatch struct {
+	mu          sync.Mutex
+	index       pemIndex
+	loaded      map[string]gateway.Half // the last state that apply was free to load
+	edited      gateway.Half            // the local edit that waits
+	edit, apply stopwatch
+}
+
+// whySplit describes a pair of which only one file has changed, or returns "".
+func whySplit(before, now map[string]gateway.Half) string {
+	if changed, partner := gateway.SplitPair(before, now); changed != "" {
+		return fmt.Sprintf("%q no longer matches %q, which gets a minute to follow", changed, partner)
+	}
+	return ""
+}
+
+// holdsHalf says why new edits must wait for the other file of a pair, or returns the refused edits that may go with them.
+func (g *Gate) holdsHalf(now time.Time, changes, refused []manifest.Change) (with []manifest.Change, why string) {
+	view, _ := g.View(g.cfg.Tree)
+	w := &g.pairs
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := w.index.update(view.Manifest, g.cfg.Content)
+	if len(before) < 2 {
+		return refused, ""
+	}
+	all := w.index.update(changed(view.Manifest, slices.Concat(refused, changes)), g.cfg.Content)
+	half, _ := gateway.SplitPair(before, all)
+	if all[half] != w.edited {
+		w.edited, w.edit = all[half], stopwatch{}
+	}
+	if half == "" || w.edit.lasted(now, true) >= pairTimeout {
+		return refused, ""
+	}
+	return nil, whySplit(before, w.index.update(changed(view.Manifest, changes), g.cfg.Content))
+}
+
+// awaitsPair reports whether apply must wait for a key or a certificate, and returns the text for the status.
+func (g *Gate) awaitsPair() (delayed bool, why string) {
+	if g.hooks.commands().cfg.Hooks.Apply == "" {
 		return false, ""
 	}
-	if w.since.IsZero() {
-		w.since = now
+	w := &g.pairs
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	record, _ := g.hooks.state()
+	view, _ := g.View(g.cfg.Tree)
+	now := w.index.update(view.Manifest, g.cfg.Content)
+	placed := record.Placed.Revision >= view.Revision
+	why = whySplit(w.loaded, now)
+	split := why != "" || !placed && !w.apply.since.IsZero() // the second file must also reach the disk
+	waited := w.apply.lasted(time.Now(), split)
+	if delayed = split && waited < pairTimeout; !delayed && (placed || split || w.loaded == nil) {
+		w.loaded, w.apply = now, stopwatch{}
 	}
-	waited := now.Sub(w.since)
-	if delayed = waited < pairTimeout; delayed && waited >= pairReportDelay {
-		why = fmt.Sprintf("%q no longer matches %q, which gets a minute to follow", changed, partner)
+	if !delayed || waited < pairReportDelay {
+		why = ""
 	}
 	return delayed, why
-}
-
-// awaitsPair reports whether apply is due and must wait for a key or a certificate.
-func (r *hookRunner) awaitsPair(w *pairWatch) (delayed bool) {
-	why := ""
-	if record, _ := r.state(); len(w.loaded) > 1 && record.Loaded.Generation < record.Placed.Generation {
-		delayed, why = w.delays(time.Now(), r.readHalves())
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.splitPair = why
-	return delayed
-}
-
-// readHalves returns the keys and certificates of the tree. A file that cannot be read delays nothing.
-func (r *hookRunner) readHalves() map[string]gateway.Half {
-	if r.cfg.Hooks.Apply == "" {
-		return nil
-	}
-	halves, err := vfs.Pass(r.mount, "read", func() (map[string]gateway.Half, error) {
-		root, err := os.OpenRoot(r.cfg.Path)
-		if err != nil {
-			return nil, err
-		}
-		defer root.Close()
-		found, seen := map[string]gateway.Half{}, 0
-		return found, fs.WalkDir(os.DirFS(r.cfg.Path), ".", func(name string, e fs.DirEntry, _ error) error {
-			switch seen++; {
-			case seen > maxPairSearch:
-				return fs.SkipAll
-			case name == string(manifest.MarkerDir) && e.IsDir():
-				return fs.SkipDir
-			case slices.Contains([]string{".pem", ".key", ".crt", ".cer", ".cert"}, path.Ext(name)):
-				if half := readHalf(root, name); half.Public != "" {
-					found[name] = half
-				}
-			}
-			return nil
-		})
-	}, nil)
-	if err != nil {
-		return nil
-	}
-	return halves
-}
-
-func readHalf(root *os.Root, name string) (none gateway.Half) {
-	if info, err := root.Stat(name); err != nil || !info.Mode().IsRegular() || info.Size() > maxPEMSize {
-		return none
-	}
-	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return none
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxPEMSize))
-	if err != nil {
-		return none
-	}
-	return gateway.ParseHalf(text)
 }

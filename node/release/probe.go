@@ -87,7 +87,8 @@ func listens(ctx context.Context, address string) gateway.Process {
 
 // noticeStart makes failed hooks due at once if the gateway was stopped and runs now.
 func (r *hookRunner) noticeStart(ctx context.Context) {
-	if record, _ := r.state(); record.Failure.Process == gateway.Stopped && !record.Busy() && r.process(ctx) == gateway.Running {
+	if record, _ := r.state(); record.Failure.Process == gateway.Stopped && !record.Busy() &&
+		r.commands().process(ctx) == gateway.Running {
 		r.with(func(t *gateway.Tracker) { t.Retry(time.Now()) })
 	}
 }

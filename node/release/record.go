@@ -111,10 +111,10 @@ func (g *Gate) RunAgain() (hooks []string) {
 	failed := false
 	g.hooks.with(func(t *gateway.Tracker) { failed = t.Retry(time.Now()) })
 	g.hooks.wake.Send()
-	if failed && g.cfg.Hooks.Apply != "" {
+	if failed && g.hooks.commands().cfg.Hooks.Apply != "" {
 		hooks = append(hooks, string(gateway.Apply))
 	}
-	if failed && g.cfg.Hooks.Health != "" {
+	if failed && g.hooks.commands().cfg.Hooks.Health != "" {
 		hooks = append(hooks, string(gateway.Health))
 	}
 	return hooks

@@ -36,6 +36,9 @@ func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, m
 			}
 			cfg.Trees[i], cfg.GatewayRole, f.plans = p.Trees[0], cmp.Or(cfg.GatewayRole, p.Role), append(f.plans, p)
 		}
+		for i, t := range cfg.Trees {
+			cfg.Trees[i] = setup.Connected(t, cfg.Trees)
+		}
 		a.printPlans(f.plans, cfg.GatewayRole)
 		a.warnOfLinks(cfg.Trees)
 	}
@@ -45,7 +48,10 @@ func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, m
 func (a *app) withOwnHooks(ctx context.Context, t config.Tree, all []status.ClusterTree) (config.Tree, bool) {
 	i := slices.IndexFunc(all, func(c status.ClusterTree) bool { return c.Name == t.Name && setup.IsKind(c.Gateway) })
 	if i < 0 {
-		return t, false
+		if cfg, err := a.configInForce(ctx); err == nil { // adding the tree reports settings that cannot be read
+			t = setup.Connected(t, datadir.WithClusterRules(cfg).Trees)
+		}
+		return t, setup.HasHooks(t)
 	}
 	m, o := (&gatewayFlags{service: config.HasService(a.dataDir)}).machine(a)
 	p, err := m.Equip(ctx, all[i].Gateway, t, o)

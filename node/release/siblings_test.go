@@ -1,0 +1,115 @@
+package release
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/testkit/poll"
+)
+
+// beginBeside runs a gate with one file beside others, and waits for its hooks.
+func beginBeside(t *testing.T, shared *sync.Map, name string, hooks config.Hooks) (*Gate, *fakeLog) {
+	t.Helper()
+	ignore, err := manifest.NewIgnore("", []string{"local"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := newLog()
+	log.commit("other", "a", "one")
+	hooks.Timeout = config.Duration(time.Hour)
+	g := New(Config{
+		Self: "me", Tree: name, Path: t.TempDir(), Hooks: hooks, Copy: filepath.Join(t.TempDir(), "check", name), Log: log, Shared: shared,
+		Content: log.open, Has: log.has, Fetch: log.fetch, Ignore: ignore, Logger: slog.New(slog.DiscardHandler),
+	})
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { g.Run(ctx, disk{1}) })
+	t.Cleanup(func() { stop(); running.Wait() })
+	poll.Until(t, name+" is healthy", func() bool { return g.Status().Healthy == 1 })
+	return g, log
+}
+
+func TestTreesShareOneCheckAndOneReload(t *testing.T) {
+	shared, bad := new(sync.Map), filepath.Join(t.TempDir(), "bad")
+	hooks := config.Hooks{Check: "test ! -e " + bad, Apply: "true"}
+	site, siteLog := beginBeside(t, shared, "site", hooks)
+	certs, log := beginBeside(t, shared, "certs", config.Hooks{SharedWith: "site"})
+	if other, _ := beginBeside(t, shared, "other", hooks); len(other.hooks.siblings()) > 0 {
+		t.Error("equal hooks have connected two trees")
+	}
+	site.hooks.reloading.Lock()
+	log.commit("other", "a", "two")
+	siteLog.commit("other", "a", "two")
+	func() {
+		defer site.hooks.reloading.Unlock()
+		poll.Until(t, "both are placed", func() bool { return site.Status().Placed == 2 && certs.Status().Placed == 2 })
+	}()
+	poll.Until(t, "both are healthy", func() bool { return site.Status().Healthy == 2 && certs.Status().Healthy == 2 })
+	if !site.Status().Apply.At.Equal(certs.Status().Apply.At) {
+		t.Error("each tree has reloaded")
+	}
+	for _, refuses := range []bool{false, true} {
+		if _, why, err := certs.Check(t.Context(), []manifest.Change{log.edit("b", "b")}, nil); err != nil || (why != "") != refuses {
+			t.Errorf("refusal %q and error %v; want a refusal: %v", why, err, refuses)
+		}
+		if err := os.WriteFile(bad, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func newPEMPair(t *testing.T) (key, cert string) {
+	t.Helper()
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	k, keyErr := x509.MarshalPKCS8PrivateKey(private)
+	c, certErr := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, private)
+	if err := errors.Join(err, keyErr, certErr); err != nil {
+		t.Fatal(err)
+	}
+	text := func(kind string, der []byte) string {
+		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	}
+	return text("PRIVATE KEY", k), text("CERTIFICATE", c)
+}
+
+func TestHalfAPairWaitsOnItsAuthor(t *testing.T) {
+	log := newLog()
+	oldKey, oldCert := newPEMPair(t)
+	key, cert := newPEMPair(t)
+	log.commit("me", "a.key", oldKey)
+	log.commit("me", "a.crt", oldCert)
+	g, half := New(Config{Log: log, Content: log.open}), []manifest.Change{log.edit("a.key", key)}
+	for _, c := range []struct {
+		name    string
+		after   time.Duration
+		edit    manifest.Change
+		refused []manifest.Change
+		with    int
+		waits   bool
+	}{
+		{"the same key", 0, log.edit("a.crt", oldCert+"\n"), nil, 0, false},
+		{"a new key", 0, half[0], nil, 0, true},
+		{"another file", 0, log.edit("b", "b"), half, 0, false},
+		{"the timeout", pairTimeout, half[0], nil, 0, false},
+		{"the next half", pairTimeout, log.edit("a.crt", cert), nil, 0, true},
+		{"both", pairTimeout, log.edit("a.crt", cert), half, 1, false},
+	} {
+		with, why := g.holdsHalf(time.Unix(1, 0).Add(c.after), []manifest.Change{c.edit}, c.refused)
+		if len(with) != c.with || strings.Contains(why, "no longer matches") != c.waits {
+			t.Errorf("%s: goes with %d edits, waits because %q", c.name, len(with), why)
+		}
+	}
+}
