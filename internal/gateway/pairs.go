@@ -69,7 +69,11 @@ func SplitPair(before, now map[string]Half) (changed, partner string) {
 				}
 			}
 		}
-		if unchanged != "" && !followed {
+		// A file that catches up with its directory does not wait for an old copy in an archive.
+		caughtUp := path.Dir(unchanged) != path.Dir(p) && slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(other string) bool {
+			return now[other] == Half{!now[p].IsKey, now[p].Public} && path.Dir(other) == path.Dir(p)
+		})
+		if unchanged != "" && !followed && !caughtUp {
 			return p, unchanged
 		}
 	}

@@ -16,6 +16,9 @@ func TestSplitPair(t *testing.T) {
 			t.Errorf("key %s and certificate %s: %q waits, want %q", c[0], c[1], got, c[2])
 		}
 	}
+	if got, other := SplitPair(files("b", "a"), files("b", "b")); got != "" {
+		t.Errorf("%q completes its pair, but waits for %q", got, other)
+	}
 }
 
 func TestAnotherTreeBlocksApply(t *testing.T) {
