@@ -60,6 +60,7 @@ func TestReloadableKeysAreTakenOver(t *testing.T) {
 		"leave_on_stop": "true", "forget_after": "2h", "history.keep": "5d", "history.revisions": "500",
 		"ready.max_lag": "9s", "ready.without_quorum": "drain", "log.level": "debug",
 		"guard.max_delete.count": "7", "guard.max_delete.percent": "70", "notify": "http://127.0.0.1:1/", "notify_after": "7m",
+		"http_token_always": "true",
 	}
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "gatesync.yaml"), []byte("name: gw1\n"), 0o600); err != nil {

@@ -200,7 +200,7 @@ func TestWaitNoticesAMemberThatFreezes(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		begun := time.Now()
-		_, err := s.waitOne(ctx, m.ID, 7)
+		_, err := s.waitOne(ctx, m.ID, &pb.AppliedRequest{Revision: 7})
 		if took := time.Since(begun); !errors.Is(err, errSilent) || took <= answerTimeout || took > 2*answerTimeout {
 			t.Errorf("%v after %s", err, took)
 		}

@@ -62,7 +62,8 @@ func (l *ruledLog) View(tree string) (manifest.View, bool) {
 		return v, false
 	}
 	ignore := l.newRules()
-	if ignore == nil || v.Revision <= l.upTo || l.last.Manifest != nil && !changesIgnored(l.last.Manifest, v.Manifest, ignore) {
+	if ignore == nil || l.last.Manifest == nil && v.Revision <= l.upTo ||
+		l.last.Manifest != nil && !changesIgnored(l.last.Manifest, v.Manifest, ignore) {
 		l.last = v
 	}
 	return l.last, l.last.Manifest != nil
