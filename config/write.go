@@ -41,7 +41,8 @@ listen: {{q .Listen}}
 {{if .Trees}}trees:{{range .Trees}}
   - name: {{q .Name}}
     path: {{q .Path}}
-    preset: {{if .Preset}}{{q .Preset}}{{else}}plain{{end}}   # the gateway: certbot, envoy, haproxy, nginx, plain, tomcat, wso2{{if .Ignore}}
+    preset: {{if .Preset}}{{q .Preset}}{{else}}plain{{end}}   # the gateway: certbot, envoy, haproxy, nginx, plain, tomcat, wso2
+    {{- if .Ignore}}
     ignore:{{range .Ignore}}
       - {{q .}}{{end}}{{else}}
     # ignore: ["*.tmp", "!keep.tmp", "logs/"]   # as in .gitignore; quotation marks are needed{{end}}
@@ -60,7 +61,8 @@ listen: {{q .Listen}}
     # hooks: {check: "nginx -t -c {dir}/nginx.conf", apply: "nginx -s reload"}   # programs that run around changes{{end}}
     {{if .Rollout.AuthorFirst}}rollout:
       author_first: true   # other nodes take a change when this gateway is healthy with it{{else -}}
-    # rollout: {canary: 1, step: 25%}   # changes of this node go to a few nodes first{{end}}{{end}}{{else}}trees: []   # none: this node is a witness{{end}}
+    # rollout: {canary: 1, step: 25%}   # changes of this node go to a few nodes first{{end}}
+{{- end}}{{else}}trees: []   # none: this node is a witness{{end}}
 
 # A directory on a mount (NFS) that other members name too. Content is exchanged
 # over it while it works, and is pushed otherwise. Nothing is kept in it.

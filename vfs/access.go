@@ -83,7 +83,7 @@ func (r *Root) Grant(p manifest.Path, expect Stat, o Owner, mode, mask uint32) e
 		if err != nil {
 			return err
 		}
-		defer unix.Close(fd)
+		defer func() { _ = unix.Close(fd) }() // nothing was written through it
 		st, err := fstat(fd)
 		if err != nil || !st.SameFile(expect) {
 			return cmp.Or(err, ErrChanged)

@@ -217,7 +217,8 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 		after = t.Record()
 	})
 	if why := failure(after); why != "" && why != failure(before) {
-		r.cfg.Logger.Warn("a hook has failed", "tree", r.cfg.Tree, "hook", hook, "revision", after.Ended().Revision, "why", outcomeOf(&run).text())
+		r.cfg.Logger.Warn("a hook has failed", "tree", r.cfg.Tree, "hook", hook, "revision", after.Ended().Revision,
+			"why", outcomeOf(&run).text())
 	}
 	r.save()
 	r.changed.Send()

@@ -35,7 +35,8 @@ func (s *state) putLock(p *pb.PutLock) *pb.Outcome {
 	case own && p.GetAction() == pb.PutLock_RELEASE:
 		s.locks, now = slices.Concat(s.locks[:at], rest), nil
 	case takes && !taken && len(s.locks) >= maxLocks:
-		return refuse(CodeTooLarge, "the cluster has %d locks, such as %q: take and release those of dead holders", maxLocks, s.locks[0].GetName())
+		return refuse(CodeTooLarge, "the cluster has %d locks, such as %q: take and release those of dead holders",
+			maxLocks, s.locks[0].GetName())
 	case own, takes && (!taken || proto.Equal(now, p.GetExpired())):
 		if !own || asked.GetRenewals() > now.GetRenewals() { // a request may arrive late, or twice
 			now = asked
