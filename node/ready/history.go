@@ -16,6 +16,8 @@ type History struct {
 	words   []leaderReport // ascending
 	reached map[string]time.Time
 	failing map[string]time.Time // since when
+	// beforeImport has the applied revision of each tree whose first import was held, until the tree has written it.
+	beforeImport map[string]manifest.Revision
 }
 
 // leaderReport records the newest revision that a leader had committed up to a certain time.
@@ -29,7 +31,9 @@ const maxLeaderReports = 4096
 
 // NewHistory returns the history of a daemon that started at this time.
 func NewHistory(started time.Time) *History {
-	return &History{started: started, reached: map[string]time.Time{}, failing: map[string]time.Time{}}
+	return &History{
+		started: started, reached: map[string]time.Time{}, failing: map[string]time.Time{}, beforeImport: map[string]manifest.Revision{},
+	}
 }
 
 // Told records that a leader said at this time which revision is the newest.
@@ -80,6 +84,14 @@ func (h *History) Tree(t Tree, applied, newest manifest.Revision, now time.Time)
 	current, t.Reached = h.reached[t.Name]
 	if t.Lacks = applied < newest; t.Lacks && t.Reached {
 		t.Behind = max(0, now.Sub(current))
+	}
+	switch before, awaits := h.beforeImport[t.Name]; {
+	case t.ImportHeldOn != "":
+		h.beforeImport[t.Name] = applied
+	case awaits && t.Lacks:
+		t.Reached = false
+	case applied > before:
+		delete(h.beforeImport, t.Name)
 	}
 	switch since, was := h.failing[t.Name]; {
 	case t.Failing == 0:
