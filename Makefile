@@ -109,7 +109,7 @@ test-core: ## the race detector on the packages that coordinate, the upgrade fro
 
 test-rest: ## the race detector on the other packages, the other scenarios and NFS guests, faults that need root
 	@{ $(call START_GUESTS,-skip '$(CORE_NFS)') \
-	   $(if $(ALSO),$(GOTEST) -timeout 30m -skip '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
+	   $(if $(ALSO),$(GOTEST) -p 1 -timeout 60m -skip '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
 	   $(RACETEST) -parallel $(WAITING) -timeout 30m $(TESTFLAGS) $(CONCURRENT); \
 	   $(GOTEST) -tags gatesync_nextformat $(TESTFLAGS) -run '$(NEXT)' ./raftstore/...; \
 	   $(GOTEST) -timeout 90m -parallel $(WAITING) -skip '$(FIRST)|$(CORE)$(if $(WITHOUT),|$(WITHOUT))' $(TESTFLAGS) ./integration; \

@@ -58,6 +58,7 @@ backend gateways
   option httpchk GET /readyz
   option redispatch 1
   retry-on all-retryable-errors
+  timeout check 5s
   default-server check inter 200ms fall 1 rise 1
 `)
 	for i, n := range b.nodes {
