@@ -2,6 +2,7 @@ package syncer
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -24,14 +25,10 @@ const (
 // check passes a batch to the tree's check. If that refuses it, or cannot judge, check
 // posts the answer and returns false.
 func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
-	if s.cfg.Check == nil {
+	if s.cfg.Check == nil && !s.onMount() {
 		return true
 	}
-	refused, err := ask(ctx, s, (*loop.Loop).Unchecked)
-	if err != nil {
-		return false // ctx has ended
-	}
-	pass, why, err := s.cfg.Check(ctx, e.Changes, refused)
+	pass, why, err := s.passing(ctx, *e)
 	if ctx.Err() != nil {
 		return false
 	}
@@ -41,6 +38,36 @@ func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
 	}
 	e.Changes = pass
 	return true
+}
+
+// passing returns the changes to propose for a batch. If some must be withheld, the others are checked again without them.
+func (s *Syncer) passing(ctx context.Context, e loop.Propose) (pass []manifest.Change, why string, err error) {
+	rest, err := s.readRest()
+	if err != nil {
+		return nil, "", err
+	}
+	refused, err := ask(ctx, s, (*loop.Loop).Unchecked)
+	if err != nil {
+		return nil, "", err
+	}
+	for changes := e.Changes; ; {
+		if pass = changes; s.cfg.Check != nil {
+			if pass, why, err = s.cfg.Check(ctx, changes, refused); why != "" || err != nil {
+				return nil, why, err
+			}
+		}
+		passed := pass // the loop may read it after ctx has ended
+		held, err := ask(ctx, s, func(l *loop.Loop) map[manifest.Path]loop.Note { return l.ToWithhold(passed, rest.Has) })
+		if len(held) == 0 {
+			return pass, "", err
+		}
+		s.inbox.post(loop.Withheld{Batch: e.Batch, Notes: held})
+		isHeld := func(c manifest.Change) bool { return held[c.Path].Guard != "" }
+		changes, refused = slices.DeleteFunc(slices.Clone(changes), isHeld), slices.DeleteFunc(slices.Clone(refused), isHeld)
+		if len(changes) == 0 {
+			return nil, "all of its changes are held", nil
+		}
+	}
 }
 
 // ignoredChanged tells the loop of a tree with a check that an ignored file has changed.

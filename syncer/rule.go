@@ -73,7 +73,11 @@ func (s *Syncer) Rule(ctx context.Context, verb loop.Verb, paths ...manifest.Pat
 		}
 		ruled++
 	}
-	n, err := s.postRuling(ctx, loop.Ruling{Verb: verb, Paths: paths})
+	ruling := loop.Ruling{Verb: verb, Paths: paths}
+	if err := s.writeRest(ctx, ruling); err != nil { // that must not prevent a repair
+		s.logger.Warn("cannot tell the other nodes of the shared tree which changes stay held", "err", err)
+	}
+	n, err := s.postRuling(ctx, ruling)
 	if err != nil {
 		return 0, err
 	}

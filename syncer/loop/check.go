@@ -105,8 +105,14 @@ func (r *refusals) needsApproval(p manifest.Path, tree *readOnlyEdits) bool {
 
 // refusedByCheck holds a path whose proposal the check has refused.
 func (l *Loop) refusedByCheck(w *work, why string) {
+	l.holdProposal(w, Note{Guard: GuardCheck, Why: l.refusalReason(w, why)})
+}
+
+// holdProposal ends the proposal of a path with a note.
+func (l *Loop) holdProposal(w *work, n Note) {
 	c, _ := l.view.Manifest.Get(w.path)
-	l.note(w.path, Note{Guard: GuardCheck, Why: l.refusalReason(w, why), Entry: *w.proposal.entry, Base: c.Revision})
+	n.Entry, n.Base = *w.proposal.entry, c.Revision
+	l.note(w.path, n)
 	l.refusals.looked(w.obs)
 	l.refusals.keepApproval(w.path, l.rulings)
 	w.trouble.tries, w.trouble.why, w.proposal.failed, w.proposal.asParent = 0, "", false, false

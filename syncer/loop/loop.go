@@ -194,6 +194,8 @@ func (l *Loop) take(ev Event) {
 		l.looked(ev)
 	case Committed:
 		l.committed(ev)
+	case Withheld:
+		l.withheld(ev)
 	case Proposed:
 		l.proposed(ev)
 	case Fetched:

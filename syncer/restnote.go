@@ -1,0 +1,70 @@
+package syncer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// restNote is the note beside a shared tree that lists what a restore has left. A node that was off
+// during the restore finds only that part of the damage, which may pass its guards.
+const restNote = "rest"
+
+// writeRest updates the note for a decision. It runs first, so that no node finds restored files without the note.
+func (s *Syncer) writeRest(ctx context.Context, r loop.Ruling) error {
+	if at, _ := s.mounts.current(); s.cfg.Mounts == nil || at.Mount == "" && !at.Unknown {
+		return nil
+	}
+	rest, err := ask(ctx, s, func(l *loop.Loop) *repair.Rest {
+		changes, alters := l.RestAfter(r)
+		if !alters {
+			return nil
+		}
+		rest := repair.RestOf(changes)
+		return &rest
+	})
+	if rest == nil {
+		return err
+	}
+	g, done, err := s.tree.Root().Borrow()
+	if err != nil {
+		return err
+	}
+	defer done()
+	if len(rest.Changes) == 0 {
+		return g.FS.RemoveNote(restNote)
+	}
+	b, err := json.Marshal(rest)
+	if err != nil {
+		return err
+	}
+	return g.FS.WriteNote(restNote, b)
+}
+
+// readRest returns what a restore has left in a shared tree.
+func (s *Syncer) readRest() (rest repair.Rest, err error) {
+	if !s.onMount() {
+		return rest, nil
+	}
+	g, done, err := s.tree.Root().Borrow()
+	if err != nil {
+		return rest, err
+	}
+	defer done()
+	b, err := g.FS.ReadNote(restNote)
+	if errors.Is(err, fs.ErrNotExist) {
+		return rest, nil
+	}
+	if err != nil {
+		return rest, fmt.Errorf("read what a restore has left: %w", err)
+	}
+	if err := json.Unmarshal(b, &rest); err != nil {
+		s.logger.Warn("the note about what a restore has left is damaged", "err", err)
+	}
+	return rest, nil
+}
