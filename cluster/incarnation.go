@@ -29,7 +29,7 @@ func (i Incarnation) Number() uint64 {
 func (i Incarnation) Next() Incarnation {
 	var tail [4]byte
 	_, _ = rand.Read(tail[:]) // never fails (crypto/rand)
-	tail[0] |= 0x10           // lower tails mark a recovery without an operator
+	tail[0] |= 0x80           // lower tails mark a recovery without an operator
 	return Incarnation((i.Number()+1)<<incarnationTail | uint64(binary.BigEndian.Uint32(tail[:])))
 }
 

@@ -133,7 +133,7 @@ func TestPromise_NoSinglePoint_ShrunkPairSurvivesStops(t *testing.T) {
 	}
 }
 
-// A member that has missed the growth of its pair takes the vote while it hears no other node. The majority keeps its writes.
+// A member that has missed the growth of its pair takes the vote while it hears no other node. The majority wins.
 func TestPromise_NoLoss_TakeoverWithOutdatedVoters(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
@@ -154,21 +154,23 @@ func TestPromise_NoLoss_TakeoverWithOutdatedVoters(t *testing.T) {
 	rebuilt := c.add()
 	rebuilt.addr = voter.addr
 	rebuilt.must("join", append([]string{outdated.addr, "--token", token}, c.joinFlags(rebuilt)...)...)
+	rebuilt.start()
+	c.spreads(outdated, "minority")
 	third.launch()
+	eventually(t, time.Minute, "a node without a leader reports the takeover", func() error {
+		if got := third.ask("status"); !strings.Contains(got.stdout, "has missed a change of the voters") {
+			return fmt.Errorf("%+v", got)
+		}
+		return nil
+	})
 	fourth.launch()
-	for _, n := range []*node{third, fourth} {
-		eventually(t, time.Minute, "the majority reports the takeover", func() error {
-			if got := n.ask("status"); !strings.Contains(got.stdout, "has missed a change of the voters") {
-				return fmt.Errorf("%+v", got)
-			}
-			return nil
-		})
+	for _, n := range c.running() {
+		n.waitForFile("spread/majority.xml", "written by "+third.name+" at majority\n")
 	}
-	outdated.kill()
+	eventually(t, time.Minute, "the write of the pair is a conflict", func() error {
+		return outdated.keeps("spread/minority.xml", "written by "+outdated.name+" at minority\n")
+	})
 	c.spreads(fourth, "later")
-	if err := checkFile(fourth.tree, "spread/majority.xml", "written by "+third.name+" at majority\n"); err != nil {
-		t.Error(err)
-	}
 }
 
 // With cluster_wins, a restarted survivor returns to its own log, and then loads new edits.

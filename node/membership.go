@@ -70,6 +70,7 @@ func (n *membership) start(s *stages) {
 	if n.opts.Visit {
 		return
 	}
+	s.run("arbiter", time.Second, n.arbiter.run).flushes()
 	if n.opts.Credential != nil {
 		s.run("rejoin", time.Second, n.rejoin).flushes()
 	}

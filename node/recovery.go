@@ -17,8 +17,8 @@ import (
 // recoveryError stops a node that Serve then makes the only voter of the next incarnation.
 type recoveryError struct {
 	why      string
-	token    *pb.PutToken   // of the joiner that has caused it; may be nil
-	replaced cluster.NodeID // the lost voter; "" if an operator has decided
+	token    *pb.PutToken        // of the joiner that has caused it; may be nil
+	takeover cluster.Incarnation // 0 if an operator has decided
 }
 
 func (e *recoveryError) Error() string { return e.why }
@@ -39,7 +39,7 @@ func completeRecovery(cfg config.Config, o Options, stopped error) {
 	if !errors.As(stopped, &due) {
 		return
 	}
-	done, err := offline.RecoverClosed(cfg, due.token, due.replaced)
+	done, err := offline.RecoverClosed(cfg, due.token, due.takeover)
 	if err != nil {
 		loggerOf(o).Error("cannot recover the cluster", "err", err)
 		return

@@ -15,7 +15,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/backoff"
-	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/internal/periodic"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
@@ -121,12 +120,11 @@ func (n *storage) removedAt(ctx context.Context, address string) bool {
 }
 
 // outgrewOutsider reports whether this node should wait for its own leader, and not join a pair's takeover.
-// Its own vote does not prolong that wait, because a removed node may still have one in its log.
 func (n *storage) outgrewOutsider(leaderless time.Duration) bool {
-	servers, err := n.log.Servers()
-	view := pair.View{Incarnation: n.file.CurrentIncarnation(), Servers: servers, Leaderless: leaderless}
-	return err == nil && n.log.Format() >= pair.TakeoverFormat &&
-		slices.ContainsFunc(n.otherClusters.Outsiders(), func(o peers.Outsider) bool { return view.Outgrew(o.Incarnation, o.Node) })
+	view, err := n.pairView()
+	return err == nil && slices.ContainsFunc(n.otherClusters.Outsiders(), func(o peers.Outsider) bool {
+		return o.Incarnation == n.file.Overruled || view.Outgrew(o.Incarnation, leaderless)
+	})
 }
 
 // distrusted reports whether the members have another CA, so that this node cannot work with them

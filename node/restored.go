@@ -53,18 +53,27 @@ func (n *storage) mayConnect(id cluster.NodeID) bool { return n.members.Is(id) |
 // PKI could sign none, and the restored log may not know the member.
 func (n *storage) refused(err error) {
 	var other *transport.IncarnationError
-	if errors.As(err, &other) && other.Newer() && n.lineage.awaits(other.Node) {
+	switch {
+	case !errors.As(err, &other):
+		n.life.Refused(err)
+	case other.Theirs == n.file.Overruled:
+	case other.Newer() && n.lineage.awaits(other.Node):
 		n.lineage.Load().Recovered(other)
-		return
+	default:
+		n.arbiter.met(other.Theirs)
+		n.life.Refused(err)
 	}
-	n.life.Refused(err)
 }
 
 // guardLineage stops the node when its log, or that of the only voter, went back.
 func (n *membership) guardLineage(ctx context.Context) error {
 	err := n.lineage.Load().Run(ctx, n.peers)
 	if restored := (*lineage.VoterRestoredError)(nil); errors.As(err, &restored) {
-		return &recoveryError{why: err.Error(), replaced: restored.Voter}
+		view, err := n.pairView()
+		if err != nil {
+			return err
+		}
+		return &recoveryError{why: restored.Error(), takeover: view.Takeover()}
 	}
 	var newer *transport.IncarnationError
 	if !errors.As(err, &newer) {

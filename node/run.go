@@ -97,7 +97,7 @@ func rejoins(err error) bool {
 	var admitted *admittedError
 	var recovery *recoveryError
 	return errors.As(err, &admitted) || errors.As(err, &recovery) || errors.As(err, &restored) ||
-		errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned)
+		errors.As(err, &yield) || errors.As(err, &rebuild) || errors.Is(err, members.ErrReturned) || errors.Is(err, errOverruled)
 }
 
 // start starts all parts. Run stops them in the reverse order. Parts that write to the data

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,6 +51,7 @@ type storage struct {
 	otherClusters peers.OtherClusters
 	listCheck     peers.ListCheck
 	lineage       lateLineage
+	arbiter       *arbiter
 	instances     *transport.Instances
 	server        *transport.Server
 	began         raftstore.Peeked // what the log on disk said at the start
@@ -181,7 +184,7 @@ func (n *storage) takeDataDir() (instance transport.Instance, err error) {
 			"`gatesync rotate-ca` replaces the key")
 	}
 	before := n.file.CurrentIncarnation()
-	if n.file.YieldTo <= before { // otherwise the node gives up its log, so its format does not matter
+	if n.file.YieldTo == 0 { // otherwise the node gives up its log, so its format does not matter
 		if n.began, err = raftstore.Peek(n.dir.Raft()); err != nil { // a newer log is refused before anything is written
 			return instance, err
 		}
@@ -214,13 +217,16 @@ func (n *storage) loadIdentity() (err error) {
 
 // listen opens the one port for everything between nodes.
 func (n *storage) listen(instance transport.Instance) (err error) {
-	n.instances = transport.NewInstances(n.file.Node, instance, n.seen.Runs(), n.seen.SaveSoon)
+	n.arbiter = &arbiter{node: n, returns: make(chan cluster.Incarnation, 1)}
+	runs := n.seen.Runs()
+	maps.DeleteFunc(runs, func(_ cluster.NodeID, k transport.Known) bool { return k.Incarnation > instance.Incarnation }) // overruled
+	n.instances = transport.NewInstances(n.file.Node, instance, runs, n.seen.SaveSoon)
 	n.server, err = transport.Listen(transport.Config{
 		Listen: n.cfg.Listen, Identity: n.identity, ClusterID: n.file.Cluster, Self: n.file.Node,
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: logformat.Max, Active: n.format.Active, Outdated: n.format.Outdated},
-		Instance: instance, Instances: n.instances, Refused: n.refused, Proof: n.life.Proof, Outsider: n.otherClusters.Met,
-		MemoryBudget: n.memory.budget.budget, History: &n.lineage,
+		Instance: instance, Instances: n.instances, Refused: n.refused, Proof: n.life.Proof, Outsider: n.metOutsider,
+		MemoryBudget: n.memory.budget.budget, History: &n.lineage, Arbiter: n.arbiter,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	})
 	if err != nil {
@@ -266,7 +272,7 @@ func (n *storage) openLog() (err error) {
 // for content. So metadata can still be written when there is no room for content.
 func logReserve(cfg config.Config) int64 { return max(1, int64(cfg.FreeReserve)/8) }
 
-// announceAddress saves the address and the name of this node if they have changed.
+// announceAddress saves the address, the name and the seeds of this node if they have changed.
 func (n *storage) announceAddress() error {
 	addr, _, err := datadir.AddressToward(n.cfg, n.server.Addr().String(), n.file.Address, n.cfg.Seeds)
 	if err != nil {
@@ -277,7 +283,11 @@ func (n *storage) announceAddress() error {
 		n.file.Address, n.file.Name = addr, n.cfg.Name
 		n.file.Epoch++
 	}
-	if moved || !n.file.HasLog {
+	newSeeds := !n.opts.Visit && (n.file.Seeds == nil || !slices.Equal(n.file.Seeds, n.cfg.Seeds))
+	if newSeeds {
+		n.file.Seeds = append([]string{}, n.cfg.Seeds...)
+	}
+	if moved || newSeeds || !n.file.HasLog {
 		n.file.HasLog = true // it is open
 		if err := n.dir.WriteNode(n.file); err != nil {
 			return err

@@ -75,8 +75,16 @@ func (s *survivor) consider(ctx context.Context, check credentialCheck) error {
 	if !isPair || !votes || !valid || log.Machine.Format() < machine.UnattendedFormat || !s.replaced(ctx, voter, key) {
 		return nil
 	}
+	if address := pair.Unknown(ctx, log.Machine.Members(), n.cfg.Seeds); address != "" {
+		return fmt.Errorf("this member does not know %s, so the cluster may have grown without it. Start that node, "+
+			"take it off the list, or run `gatesync recover` on %s: %w", cluster.Excerpt(address), n.file.Name, cluster.ErrNoQuorum)
+	}
+	view, err := n.pairView()
+	if err != nil {
+		return err
+	}
 	why := "an empty machine with a valid credential answers at the address of " + voter.Name
-	n.recoverAfter(ctx, &recoveryError{why: why, token: token, replaced: voter.ID})
+	n.recoverAfter(ctx, &recoveryError{why: why, token: token, takeover: view.Takeover()})
 	return fmt.Errorf("this member takes the vote of %s over; try again in a moment: %w", voter.Name, cluster.ErrNoQuorum)
 }
 

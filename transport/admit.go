@@ -24,6 +24,8 @@ type incomingConn struct {
 	proof    string
 	note     string // the caller's, see History
 	answer   string // this node's note
+
+	overrules bool // the caller names this node's incarnation, see Arbiter
 }
 
 // admit does the handshake of one connection and passes the connection to its
@@ -74,6 +76,7 @@ func (s *Server) shake(ctx context.Context, raw net.Conn) (*incomingConn, error)
 	choose := conf.GetConfigForClient
 	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		in.note = parseNote(hello.SupportedProtos)
+		in.overrules = slices.Contains(hello.SupportedProtos, overruleName(s.cfg.Instance.incarnation()))
 		return choose(hello)
 	}
 	c := tls.Server(raw, conf)
@@ -104,7 +107,11 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 	// The present CAs count, because a caller can make the handshake last as long
 	// as it likes.
 	m := s.cfg.Identity.now.Load()
-	if v, err = s.judge(in.peerConn, in.raw.RemoteAddr().String(), m, in.presented); v != verdictOK {
+	v, err = s.judge(in.peerConn, in.raw.RemoteAddr().String(), m, in.presented)
+	if in.overrules && (v == verdictOK || v == verdictNotMember) {
+		overruled(s.cfg.Arbiter, in.peer, in.is)
+	}
+	if v != verdictOK {
 		if v == verdictNotMember && in.peer != "" { // this node's log may have lost the caller's admission
 			if err := s.sameHistory(in); err != nil {
 				return verdictHistory, "", err
@@ -127,7 +134,7 @@ func (s *Server) weigh(in *incomingConn) (v verdict, other string, err error) {
 // continues.
 func (s *Server) greet(in *incomingConn, v verdict, other string, why error) bool {
 	g := greeting{Verdict: v, Clock: s.cfg.Now().UnixNano(), Cluster: s.cfg.ClusterID, Node: s.cfg.Self, Instance: s.cfg.Instance, Other: other, Proof: s.cfg.Proof()}
-	g.Note = in.answer
+	g.Note, g.Overrules = in.answer, overrules(s.cfg.Arbiter)
 	s.cfg.Formats.tell(&g)
 	err := writeGreeting(in.Conn, g)
 	if err == nil && v == verdictOK {

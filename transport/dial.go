@@ -37,6 +37,7 @@ type dialer struct {
 	instances *Instances                                        // may be nil
 	refused   func(error)                                       // told what a member says of this very node; may be nil
 	outsider  func(cluster.NodeID, string, cluster.Incarnation) // see Config.Outsider
+	arbiter   Arbiter                                           // may be nil
 	history   History                                           // may be nil
 }
 
@@ -49,6 +50,9 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	var chain []*x509.Certificate
 	conf := clientConfig(proto)
 	conf.NextProtos = append(introduction(proto, d.self, d.proof), d.noteFor(want)...)
+	if in := overrules(d.arbiter); in != 0 {
+		conf.NextProtos = append(conf.NextProtos, overruleName(in))
+	}
 	conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &m.cert, nil }
 	conf.VerifyConnection = func(cs tls.ConnectionState) (err error) {
 		if cs.NegotiatedProtocol != proto {
@@ -64,7 +68,11 @@ func (d dialer) dial(ctx context.Context, addr, proto string, want cluster.NodeI
 	if err != nil {
 		return nil, g, err
 	}
-	if err := d.judge(addr, m, chain, g); err != nil {
+	err = d.judge(addr, m, chain, g)
+	if (err == nil || errors.Is(err, cluster.ErrNotMember)) && g.Cluster == d.clusterID && g.Overrules == d.self.incarnation() {
+		overruled(d.arbiter, peer, g.Instance)
+	}
+	if err != nil {
 		if errors.Is(err, cluster.ErrNotMember) && g.Cluster == d.clusterID {
 			d.noteOutsider(g.Node, addr, g.Instance)
 		}

@@ -48,6 +48,8 @@ type greeting struct {
 	Proof string `json:"proof,omitempty"`
 	// Note is about the server's log, see History.
 	Note string `json:"note,omitempty"`
+	// Overrules is an incarnation whose nodes should return, see Arbiter.
+	Overrules cluster.Incarnation `json:"overrules,omitempty"`
 }
 
 const maxGreeting = 1024

@@ -61,6 +61,7 @@ type Config struct {
 	Outsider func(id cluster.NodeID, addr string, in cluster.Incarnation)
 	// History compares the logs of both ends in each handshake. It may be nil.
 	History History
+	Arbiter Arbiter      // may be nil
 	Log     *slog.Logger // nil: silent
 	// Now is the clock that certificates are judged by; nil: the system's.
 	Now func() time.Time

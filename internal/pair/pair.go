@@ -44,3 +44,21 @@ func CallerKey(ctx context.Context) string {
 	}
 	return ""
 }
+
+// absentHeader carries the addresses of a joiner's list that do not answer.
+const absentHeader = "gatesync-absent-bin"
+
+// WithAbsent returns a context whose calls also name a listed address that does not answer.
+func WithAbsent(ctx context.Context, address string) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, absentHeader, address)
+}
+
+// Unknown returns an absent address of an incoming call that is neither a member's nor a seed, or "".
+func Unknown(ctx context.Context, members []cluster.Member, seeds []string) string {
+	for _, address := range metadata.ValueFromIncomingContext(ctx, absentHeader) {
+		if !slices.Contains(seeds, address) && !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Address == address }) {
+			return address
+		}
+	}
+	return ""
+}

@@ -164,6 +164,11 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 	case canJoin && len(members) > 0:
 		if len(members) == 1 { // with more, a member that believes in a pair has an outdated log
 			ctx = pair.WithKey(ctx, m.standby.addressKey)
+			for _, s := range seats {
+				if s.err != nil && !s.self && !s.grouped { // the addresses of a group change
+					ctx = pair.WithAbsent(ctx, s.address)
+				}
+			}
 		}
 		made, retry, err := joinAny(ctx, m.settings(seats), o, members)
 		if retry || err != nil && m.tokenRenewed(ctx, token) {

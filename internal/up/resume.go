@@ -87,9 +87,7 @@ func refuseClone(ctx context.Context, o Options, former []string) error {
 		return nil
 	}
 	return fmt.Errorf("%s belongs to cluster %s, which has neither the list %s nor this secret. "+
-		"This machine seems to be a clone, so it does not connect.\n"+
-		"For another cluster, remove %[1]s and the .gatesync directory in each tree, and run this command again. The trees keep their files.\n"+
-		"To stay in cluster %[2]s, start once with the former list or the former secret", string(d), id, strings.Join(o.Members, ","))
+		cloneAdvice+" or the former secret", string(d), id, strings.Join(o.Members, ","))
 }
 
 func overlap(a, b []string) bool {

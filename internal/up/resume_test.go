@@ -42,6 +42,17 @@ func TestResumeRefusesOnlyAClone(t *testing.T) {
 	if err := resume(first, other); err != nil {
 		t.Errorf("another secret alone: %v", err)
 	}
+	run := func(seeds []string, secret transport.Secret) error {
+		o := Options{Config: cfg, Join: offline.JoinOptions{Secret: secret}}
+		o.Config.Seeds = seeds
+		return CheckRun(t.Context(), o)
+	}
+	if err := errors.Join(run(first, other), run(second, own)); err != nil {
+		t.Errorf("run with one change: %v", err)
+	}
+	if err := run(second, other); err == nil || !strings.Contains(err.Error(), "clone") {
+		t.Errorf("run with other seeds and another secret: %v", err)
+	}
 	for range 2 {
 		if err := resume(second, other); err == nil || !strings.Contains(err.Error(), "clone") {
 			t.Errorf("another list and secret: %v", err)

@@ -28,9 +28,13 @@ type NodeFile struct {
 	Trees   []TreeFile `json:"trees"`
 
 	// Incarnation is the incarnation of the cluster to which this node belongs; if absent,
-	// the first one. YieldTo is a newer one in which the node rejoins at its next start.
+	// the first one. YieldTo is another one in which the node rejoins at its next start.
 	Incarnation cluster.Incarnation `json:"incarnation,omitempty"`
 	YieldTo     cluster.Incarnation `json:"yield_to,omitempty"`
+	// Overruled is a pair's takeover that this node has left for the former incarnation, and never follows again.
+	Overruled cluster.Incarnation `json:"overruled,omitempty"`
+	// Seeds are those of the daemon's last start. They are nil if that is unknown.
+	Seeds []string `json:"seeds,omitzero"`
 	// Starts counts the starts of this data directory.
 	Starts uint64 `json:"starts,omitempty"`
 	// HasLog is set once the node has opened its log. From then on the log must exist.

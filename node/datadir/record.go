@@ -58,7 +58,7 @@ func (r *Record) SaveStore(id string) error {
 	})
 }
 
-// Yield saves that this node gives up its log and rejoins in a newer incarnation.
+// Yield saves that this node gives up its log and rejoins in another incarnation.
 func (r *Record) Yield(to cluster.Incarnation) error {
 	return r.change(func(f *NodeFile) { f.YieldTo = to })
 }

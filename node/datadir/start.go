@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/raftstore"
+	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -19,7 +20,7 @@ func (d Dir) Begin(logger *slog.Logger) (f NodeFile, is transport.Instance, err 
 	if f, err = d.ReadNode(); err != nil {
 		return f, is, err
 	}
-	if f.YieldTo > f.CurrentIncarnation() {
+	if f.YieldTo != 0 {
 		if err := d.setAside(&f, logger); err != nil {
 			return f, is, fmt.Errorf("give up the log of incarnation %s: %w", f.CurrentIncarnation(), err)
 		}
@@ -76,13 +77,24 @@ func (d Dir) LostIdentity(files transport.Files) error {
 // setAside prepares a node to rejoin after the cluster was recovered without it. It renames
 // the log and keeps the blobs. The cluster has to agree on the trees again.
 func (d Dir) setAside(f *NodeFile, logger *slog.Logger) error {
+	what := "the cluster was recovered without this node"
+	if f.YieldTo < f.CurrentIncarnation() {
+		what, f.Overruled = "the majority has overruled this node's incarnation", f.Incarnation
+		errs := []error{d.forgetCommitted()}
+		for _, t := range f.Trees { // a tree drops only the records of a lower generation by itself
+			errs = append(errs, worktree.ForgetAgreement(d.Records(t.Name)))
+		}
+		if err := errors.Join(errs...); err != nil {
+			return err
+		}
+	}
 	aside := d.OldRaft(f.YieldTo)
 	if f.HasLog || raftstore.Exists(d.Raft()) {
 		if err := MoveAside(d.Raft(), aside); err != nil {
 			return err
 		}
 	}
-	logger.Warn("the cluster was recovered without this node: it archives its old log and rejoins as a non-voter; "+
+	logger.Warn(what+": it archives its old log and rejoins as a non-voter; "+
 		"files that only this node has are saved as conflicts (`gatesync conflicts`)",
 		"incarnation", f.YieldTo.String(), "old_log", aside)
 	f.Incarnation, f.YieldTo = f.YieldTo, 0

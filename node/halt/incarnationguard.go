@@ -182,7 +182,7 @@ func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 	}.doubt()
 	if life != nil && l.outgrew(life, alone) {
 		err = fmt.Errorf("%s at %s has missed a change of the voters and continues as a second cluster, so this node keeps its log. "+
-			"On each node of that cluster, %s", life.Node, life.Addr, cluster.JoinAgain)
+			"That cluster returns once this one has a majority. If it stays, then on each of its nodes, %s", life.Node, life.Addr, cluster.JoinAgain)
 		l.note(from, "its refusal of this node", err)
 		l.doubted.Store(&claim{at: time.Now(), text: err.Error()})
 		return nil
@@ -200,10 +200,8 @@ func (l *IncarnationGuard) believed(err error, alone time.Duration) error {
 
 // outgrew reports whether a newer incarnation rests on outdated voters.
 func (l *IncarnationGuard) outgrew(e *transport.IncarnationError, alone time.Duration) bool {
-	log := l.log.Load()
-	servers, err := log.Servers()
-	view := pair.View{Self: l.file.Node, Incarnation: e.Ours, Servers: servers, Leaderless: alone}
-	return err == nil && log.Format() >= pair.TakeoverFormat && view.Outgrew(e.Theirs, e.Node)
+	view, err := pair.ViewOf(l.log.Load(), l.file.Node, e.Ours, l.atStart.Format)
+	return err == nil && view.Outgrew(e.Theirs, alone)
 }
 
 // NewLife is the former name of NewIncarnationGuard.

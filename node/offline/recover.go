@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/pair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -78,7 +78,7 @@ func (r *Recovery) readLog() (err error) {
 	if r.file, err = r.dir.ReadNode(); err != nil {
 		return err
 	}
-	if r.file.YieldTo > r.file.CurrentIncarnation() {
+	if r.file.YieldTo != 0 {
 		return fmt.Errorf("the cluster was recovered on another node already: start this node's daemon, it rejoins by itself")
 	}
 	if !raftstore.Exists(r.dir.Raft()) {
@@ -180,16 +180,12 @@ func (r *Recovery) Do() (Recovered, error) {
 	if err := r.Facts.Needless(); err != nil {
 		return Recovered{}, err
 	}
-	return r.begin(nil, "")
+	return r.begin(nil, 0)
 }
 
 // begin writes the log of the next incarnation, in which only the token keep is valid. keep may be nil.
-func (r *Recovery) begin(keep *pb.PutToken, replaced cluster.NodeID) (Recovered, error) {
-	current := max(r.file.CurrentIncarnation(), r.log.Machine.Incarnation())
-	next := current.Next()
-	if replaced != "" {
-		next = pair.Takeover(current, replaced)
-	}
+func (r *Recovery) begin(keep *pb.PutToken, takeover cluster.Incarnation) (Recovered, error) {
+	next := cmp.Or(takeover, max(r.file.CurrentIncarnation(), r.log.Machine.Incarnation()).Next())
 	begin := &pb.BeginIncarnation{Incarnation: uint64(next)}
 	if err := r.log.Machine.Begin(begin, string(r.file.Node), time.Now().UnixNano()); err != nil {
 		return Recovered{}, err

@@ -31,9 +31,9 @@ func (n RunningNode) RecoveryFacts(ctx context.Context, cfg config.Config) (Reco
 }
 
 // RecoverClosed recovers a node that its daemon has just closed for that. It asks no member, because the daemon
-// has done so while it still answered its load balancer. keep is a token that stays valid, or nil. replaced is the
-// voter whose vote the node takes by itself, or "" if an operator has decided.
-func RecoverClosed(cfg config.Config, keep *pb.PutToken, replaced cluster.NodeID) (_ Recovered, err error) {
+// has done so while it still answered its load balancer. keep is a token that stays valid, or nil. takeover is the
+// incarnation with which the node takes the vote by itself, or 0 if an operator has decided.
+func RecoverClosed(cfg config.Config, keep *pb.PutToken, takeover cluster.Incarnation) (_ Recovered, err error) {
 	r := &Recovery{dir: datadir.Dir(cfg.DataDir), Now: time.Now}
 	if r.lock, err = r.dir.LockWhenFree(); err != nil {
 		return Recovered{}, err
@@ -42,5 +42,5 @@ func RecoverClosed(cfg config.Config, keep *pb.PutToken, replaced cluster.NodeID
 	if err := r.readLog(); err != nil {
 		return Recovered{}, err
 	}
-	return r.begin(keep, replaced)
+	return r.begin(keep, takeover)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/systemd"
+	"github.com/gatesync/gatesync/internal/up"
 	"github.com/gatesync/gatesync/node"
 )
 
@@ -32,7 +33,9 @@ GATESYNC_* variables override gatesync.yaml, and flags override both.
 
 Nodes connect to each other at their last known addresses. If all addresses have
 changed at once, give each node the new address of one member, with --seed or under
-` + "`seeds`" + ` in gatesync.yaml.`,
+` + "`seeds`" + ` in gatesync.yaml. A node with only new seeds is taken for a clone and does not
+start if GATESYNC_SECRET or GATESYNC_SECRET_FILE has another secret, or if its address
+is new and the seeds lead only to another cluster.`,
 		Example: `  gatesync run --data-dir /var/lib/gatesync
   GATESYNC_LOG_LEVEL=debug gatesync run --data-dir /var/lib/gatesync --http 127.0.0.1:9000`,
 		Args: noArgs,
@@ -62,9 +65,28 @@ changed at once, give each node the new address of one member, with --seed or un
 		if len(seeds) > 0 {
 			flags["seeds"] = strings.Join(seeds, ",")
 		}
+		if err := a.refuseClone(cmd.Context(), flags); err != nil {
+			return err
+		}
 		return a.serve(cmd, flags, nil)
 	}
 	return cmd
+}
+
+// refuseClone checks the seeds, and the variables with which `up` would get its list and its secret.
+func (a *app) refuseClone(ctx context.Context, flags map[string]string) error {
+	cfg, err := a.load(flags)
+	if err != nil {
+		return nil // the start of the daemon reports bad settings
+	}
+	o := up.Options{Config: cfg}
+	if f := new(upFlags); f.complete(a, nil) == nil { // the daemon needs neither, so a bad value is only no evidence
+		o.Members = f.members
+	}
+	if secret, err := a.joinSecret(""); err == nil {
+		o.Join.Secret = secret
+	}
+	return up.CheckRun(ctx, o)
 }
 
 // serve runs the daemon until the command is interrupted. flags holds the keys that flags
