@@ -187,6 +187,23 @@ func TestAuthorFirstWithSimultaneousEdits(t *testing.T) {
 	}
 }
 
+func TestAuthorFirstWithThreeBusyWriters(t *testing.T) {
+	t.Parallel()
+	c := authorsFirst(t, 3)
+	tick := time.Tick(50 * time.Millisecond)
+	for i := range 200 {
+		for _, n := range c.nodes {
+			write(t, n.tree, n.name+"-"+strconv.Itoa(i), "1")
+		}
+		<-tick
+	}
+	ended := time.Now()
+	for _, n := range c.nodes {
+		c.rolledOut(n.name+"-199", "1")
+	}
+	t.Logf("the last edits took %s", time.Since(ended))
+}
+
 func TestAuthorFirstInAResync(t *testing.T) {
 	t.Parallel()
 	c := authorsFirst(t, 3)

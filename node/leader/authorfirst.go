@@ -86,6 +86,8 @@ func (g Gateway) trouble() (why string, grace time.Duration) {
 		return g.Failed, failureGracePeriod
 	case g.Held || g.Waits != "":
 		return "its gateway cannot load the change: " + cmp.Or(g.Waits, "other files are held there"), stopGracePeriod
+	case g.Healthy: // its node would have ended the rollout
+		return "its gateway is healthy only with files that the cluster does not have", stopGracePeriod
 	}
 	return "", 0
 }

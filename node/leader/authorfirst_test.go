@@ -27,6 +27,8 @@ func TestWhichGatewayDecidesARollout(t *testing.T) {
 		want               machine.RolloutAction
 	}{
 		{edit, "well", "well", time.Hour, 0},
+		{edit, "healthy", "well", failureGracePeriod, 0},
+		{edit, "healthy", "well", stopGracePeriod, machine.RolloutReturn},
 		{edit, "fails", "well", time.Second, 0},
 		{edit, "fails", "well", failureGracePeriod, machine.RolloutReturn},
 		{edit, "fails", "stopped", failureGracePeriod, machine.RolloutReturn},
@@ -74,7 +76,7 @@ func TestAWaitingEditGoesToItsAuthor(t *testing.T) {
 		}
 		gateways := []Gateway{{ID: "a", Alive: true, hooked: true}, {ID: "b", Alive: true, hooked: true, failedBefore: failing}}
 		step := tr.next(r, tr.observe(r, []cluster.Member{{ID: "a"}, {ID: "b"}}, gateways, now, now), now)
-		if step.Action != machine.RolloutRelease || !slices.Equal(step.Nodes, []string{"b"}) || step.upTo != 4 {
+		if step.Action != machine.RolloutRelease || !slices.Equal(step.Nodes, []string{"b"}) || step.upTo != 2 {
 			t.Errorf("failing %t: %+v", failing, step)
 		}
 	}

@@ -21,7 +21,7 @@ type trial struct {
 	reverts  []revert                     // oldest first
 	authored map[string]manifest.Revision // the newest revision that each node has made
 	edited   map[string]manifest.Revision // the same for edits in its tree
-	// firstEdits is the node with the first edit, and its newest one. A turn for each edit would not keep up with busy nodes.
+	// firstEdits is the node with the first edit, and its last one before an edit of another node.
 	firstEdits manifest.ReleasedNode
 
 	names   map[string]string             // of the members, by id
@@ -70,7 +70,7 @@ func (t *trial) note(commits []manifest.Commit, newest manifest.Revision) {
 		default:
 			t.authored[c.ID.Node] = c.Revision
 			if c.Origin.Kind != manifest.FromAPI {
-				if t.edited[c.ID.Node] = c.Revision; len(t.edited) == 1 || c.ID.Node == t.firstEdits.Node {
+				if t.edited[c.ID.Node] = c.Revision; len(t.edited) == 1 {
 					t.firstEdits = manifest.ReleasedNode{Node: c.ID.Node, UpTo: c.Revision}
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/deploy"
@@ -70,7 +71,7 @@ func (g *Gate) awaitRollout(ctx context.Context) error {
 		if r == nil {
 			return errors.New("a rollout has just reached this node")
 		}
-		if r.Rules.AuthorFirst && r.Base > first.Base {
+		if r.Rules.AuthorFirst && r.Base > first.Base && !g.isQueued(r) {
 			return nil // another node writes all the time, so this one takes its turn
 		}
 		select {
@@ -79,6 +80,13 @@ func (g *Gate) awaitRollout(ctx context.Context) error {
 		case <-ch:
 		}
 	}
+}
+
+// isQueued reports whether a commit of this node waits for its turn. Further edits gather on the disk meanwhile, so
+// the queue is no longer than the list of nodes.
+func (g *Gate) isQueued(r *manifest.Rollout) bool {
+	commits, _ := g.Log.Since(g.cfg.Tree, r.UpTo(g.cfg.Self))
+	return r.Rules.AuthorFirst && slices.ContainsFunc(commits, func(c manifest.Commit) bool { return c.ID.Node == g.cfg.Self })
 }
 
 // Health is the state of a gateway that the leader needs to continue a rollout.
