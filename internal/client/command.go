@@ -184,9 +184,19 @@ func (j job) stop(sig syscall.Signal) {
 	}
 }
 
-// signal sends a signal to the processes of the job, and reports whether there are any. It leaves out
-// programs that have left the session, as servers do.
-func (j job) signal(sig syscall.Signal) (found bool) {
+// signal sends a signal to the processes of the job, and reports whether there are any. The command gets
+// it first, because a shell whose child has ended would run its next line.
+func (j job) signal(sig syscall.Signal) bool {
+	children := j.children()
+	found := !errors.Is(j.command.Signal(sig), os.ErrProcessDone)
+	for _, pid := range children {
+		found = unix.Kill(pid, sig) == nil || found
+	}
+	return found
+}
+
+// children leaves out programs that have left the session, as servers do.
+func (j job) children() (pids []int) {
 	session, _ := unix.Getsid(0)
 	entries, _ := os.ReadDir("/proc") // without /proc only the command gets the signal
 	for _, e := range entries {
@@ -198,11 +208,11 @@ func (j job) signal(sig syscall.Signal) (found bool) {
 			continue
 		}
 		environ, _ := os.ReadFile("/proc/" + e.Name() + "/environ") // the process may have ended
-		if bytes.Contains(environ, []byte(j.marker+"\x00")) && unix.Kill(pid, sig) == nil {
-			found = true
+		if bytes.Contains(environ, []byte(j.marker+"\x00")) {
+			pids = append(pids, pid)
 		}
 	}
-	return !errors.Is(j.command.Signal(sig), os.ErrProcessDone) || found
+	return pids
 }
 
 // inForeground reports whether the terminal sends its signals to the process group of this process.
