@@ -26,6 +26,8 @@ const (
 	bringName = manifest.CopyPrefix + "move"
 	// clockMargin is how far the clock of a file system may be behind this machine's.
 	clockMargin = 2 * time.Second
+	// clockTick is the same for a local one.
+	clockTick = 20 * time.Millisecond
 )
 
 // sourceDir is a directory from which local files are brought along.

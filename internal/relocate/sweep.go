@@ -195,7 +195,11 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 	if s.place.Followed && !m.hidden(dir) {
 		source, to := sourceDir{dir: dir, gate: gate}, m.State().Directory
 		source.info, _ = vfs.Pass(gate, "stat", func() (fs.FileInfo, error) { return os.Stat(dir) }, nil)
-		policy, before := bringPolicy{newer: true, changed: cmp.Or(s.place.Brought, s.place.Left).Add(-clockMargin)}, res.Local
+		margin := clockTick // a wider one brings files again that were deleted after the move
+		if s.place.Remote {
+			margin = clockMargin
+		}
+		policy, before := bringPolicy{newer: true, changed: cmp.Or(s.place.Brought, s.place.Left).Add(-margin)}, res.Local
 		if brought := m.bring(ctx, source, to, m.gate(ctx, to), policy, res); res.Local > before && !brought.IsZero() {
 			s.place.Brought = brought
 		}
