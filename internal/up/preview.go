@@ -116,6 +116,8 @@ func previewVia(ctx context.Context, o Options, via string, compile IgnoreOnDisk
 		}
 		if o.Join.Adopt || !known {
 			p.Held, p.Replicated = p.Replicated, p.Held
+		} else if cfg.ClusterWins {
+			p.Replaced, p.Held = append(p.Replaced, p.Held...), []manifest.Path{}
 		}
 		all = append(all, p)
 	}
@@ -174,7 +176,14 @@ func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile Igno
 	if err != nil {
 		return preview, err
 	}
-	root := filepath.Clean(t.Path) + "/" // it may be a link
+	dirs := map[manifest.Path]bool{} // of the cluster
+	for p := range files {
+		for dir := p.Dir(); dir != "" && !dirs[dir]; dir = dir.Dir() {
+			dirs[dir] = true
+		}
+	}
+	displaced := map[manifest.Path]bool{} // local directories that a file replaces
+	root := filepath.Clean(t.Path) + "/"  // it may be a link
 	err = filepath.WalkDir(root, func(file string, e fs.DirEntry, err error) error {
 		p := manifest.Path(strings.TrimPrefix(file, root))
 		want, listed := files[p]
@@ -186,6 +195,8 @@ func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile Igno
 			if e.IsDir() {
 				return fs.SkipDir
 			}
+		case e.IsDir():
+			displaced[p] = listed || displaced[p.Dir()]
 		case listed:
 			delete(files, p)
 			same, err := hasContent(file, e, want)
@@ -193,7 +204,10 @@ func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile Igno
 				preview.Replaced = append(preview.Replaced, p)
 			}
 			return err
-		case !e.IsDir():
+		case leadsOut(t.Path, p, e):
+		case dirs[p], displaced[p.Dir()]:
+			preview.Replaced = append(preview.Replaced, p)
+		default:
 			preview.Held = append(preview.Held, p)
 		}
 		return nil
@@ -204,6 +218,15 @@ func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile Igno
 		}
 	}
 	return preview, err
+}
+
+// leadsOut reports whether a path is a link out of its tree. A node keeps such a link, and does not replicate it.
+func leadsOut(tree string, p manifest.Path, e fs.DirEntry) bool {
+	if e.Type() != fs.ModeSymlink {
+		return false
+	}
+	target, err := os.Readlink(filepath.Join(tree, string(p)))
+	return err == nil && manifest.CheckLink(p, manifest.RelativeTarget(tree, p, target)) != nil
 }
 
 // hasContent reports whether a file has the content of an entry, or a link its target.
