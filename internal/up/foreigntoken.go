@@ -15,6 +15,9 @@ type tokenFacts struct {
 	newList      bool // the node has not been started with one of the listed addresses before
 	ownAnswers   bool // a listed address answers as the node's cluster
 	otherAnswers bool // a listed address answers as another cluster, with the CA of the token
+	ownRefuses   bool // a member of the node's cluster lacks the CA of the token
+	ownAccepts   bool // a member of the node's cluster has that CA, so this node has missed a rotation
+	noFormerCA   bool // the node still trusts its first CA, so it has never started with a token of a former one
 }
 
 // foreign reports whether the token is of another cluster. The CA alone does not tell, because a
@@ -23,7 +26,25 @@ func (f tokenFacts) foreign() bool {
 	if f.trusted {
 		return f.otherAnswers && !f.ownAnswers
 	}
-	return f.otherAnswers || f.newList && !f.ownAnswers
+	return f.otherAnswers || f.newList && !f.ownAnswers || f.noFormerCA && f.ownRefuses && !f.ownAccepts
+}
+
+// ask adds what the node at an address shows. own is the id of this node's cluster.
+func (f *tokenFacts) ask(ctx context.Context, address, own string, tok transport.Token) {
+	at, err := transport.ClusterAt(ctx, address)
+	if err != nil {
+		return
+	}
+	conn, err := transport.DialJoin(ctx, address, tok)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	if at != own {
+		f.otherAnswers = f.otherAnswers || err == nil
+		return
+	}
+	var otherCA *transport.FingerprintError
+	f.ownAnswers, f.ownAccepts, f.ownRefuses = true, f.ownAccepts || err == nil, f.ownRefuses || errors.As(err, &otherCA)
 }
 
 // refuseForeignToken returns an error if the token asks for another cluster than the node's.
@@ -43,20 +64,16 @@ func refuseForeignToken(ctx context.Context, o Options, former []string) error {
 		fmt.Fprintf(o.Progress, "warning: this node stays in cluster %s, and does not use the token: %v\n", node.Cluster, parseErr)
 		return nil
 	}
+	f.noFormerCA = id.Trusts(node.FirstCA) && o.Join.Secret.IsZero() // a node with a secret has joined whatever its token was
 	for _, address := range o.Members {
-		if at, err := transport.ClusterAt(ctx, address); err != nil || at == node.Cluster {
-			f.ownAnswers = f.ownAnswers || err == nil
-		} else if conn, err := transport.DialJoin(ctx, address, tok); err == nil {
-			f.otherAnswers = true
-			_ = conn.Close() // nothing was sent
-		}
+		f.ask(ctx, address, node.Cluster, tok)
 	}
 	if f.foreign() {
 		return fmt.Errorf("the token is of another cluster: this node belongs to cluster %s, and nothing was changed.\n"+
 			"To join the other cluster, stop the daemon, remove %s and the .gatesync directory in each tree, and run this command again. "+
 			"The trees keep their files.\nTo stay, omit the token", node.Cluster, o.Config.DataDir)
 	}
-	if !f.trusted {
+	if !f.trusted && !f.ownAccepts {
 		fmt.Fprintf(o.Progress, "warning: the token is of another cluster or of a former CA; this node stays in cluster %s\n", node.Cluster)
 	}
 	return nil

@@ -59,6 +59,8 @@ type NodeFile struct {
 	Standby bool         `json:"standby,omitempty"`
 	// TakenName is the name in the settings, if another member had it when the node returned.
 	TakenName string `json:"taken_name,omitempty"`
+	// FirstCA is the fingerprint of the cluster's CA when init or a first join made the node. It may be absent.
+	FirstCA string `json:"first_ca,omitempty"`
 }
 
 // TreeFile holds the values that the marker of a tree's root must have.

@@ -100,6 +100,9 @@ func InitWithSecret(_ context.Context, cfg config.Config, secret transport.Secre
 		return made, fmt.Errorf("begin the cluster's log: %w", err)
 	}
 	file := datadir.NodeFile{Node: made.Node, Name: cfg.Name, Cluster: made.Cluster, Address: addr, Epoch: 1, HasLog: true, Store: store}
+	if file.FirstCA, err = transport.Fingerprint(caPEM); err != nil {
+		return made, err
+	}
 	for _, t := range cfg.Trees {
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.Name, ID: cluster.NewTreeID(), Generation: 1, Made: true, New: true})
 	}

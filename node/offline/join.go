@@ -155,7 +155,7 @@ func joinOnce(ctx context.Context, cfg config.Config, o JoinOptions) (made Made,
 			}
 		}
 	}
-	return made, completeJoin(d, cfg, res, j, made, o)
+	return made, completeJoin(d, cfg, res, j, made, tok.Fingerprint, o)
 }
 
 // safeguardsFormat is the log format of the first release that knows rollout.author_first and hooks.health_every.
@@ -251,7 +251,7 @@ func askToJoin(ctx context.Context, via string, tok transport.Token, req *pb.Joi
 }
 
 // completeJoin stores the cluster's answer. It writes node.json last.
-func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j datadir.Joining, made Made, o JoinOptions) error {
+func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j datadir.Joining, made Made, ca string, o JoinOptions) error {
 	if !cfg.TLS.Own() {
 		if err := transport.WriteIdentity(datadir.IdentityFiles(cfg), res.GetCaPem(), res.GetCertPem(), j.Key); err != nil {
 			return err
@@ -270,6 +270,9 @@ func completeJoin(d datadir.Dir, cfg config.Config, res *pb.JoinResponse, j data
 	file := datadir.NodeFile{Node: j.Node, Name: cfg.Name, Cluster: res.GetClusterId(), Address: made.Address, Epoch: 1, Joiner: true, Adopt: o.Adopt, Incarnation: cluster.Incarnation(res.GetIncarnation()), Follower: res.GetFollower()}
 	for _, t := range res.GetTrees() {
 		file.Trees = append(file.Trees, datadir.TreeFile{Name: t.GetName(), ID: t.GetId(), Generation: t.GetGeneration()})
+	}
+	if !o.Again {
+		file.FirstCA = ca
 	}
 	if err := makeJoinerRoots(cfg, made.Created, res); err != nil {
 		return err
