@@ -110,6 +110,7 @@ func TestPromise_NoSinglePoint_AuthorFirstWithAStoppedGateway(t *testing.T) {
 	author, other := c.nodes[0], c.nodes[1]
 	author.stopGateway()
 	author.finds("health-failed", "")
+	author.waitForStatus(time.Minute, "Start the gateway")
 	author.waitReadyz(http.StatusOK)
 	if a := author.publishSite("published"); a.code != 0 {
 		t.Fatalf("publish without a running gateway: %+v", a)

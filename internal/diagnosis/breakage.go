@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -43,4 +44,20 @@ func Span(b status.Breakage) string {
 		return fmt.Sprintf("%d..%d", b.From, b.To)
 	}
 	return strconv.FormatUint(b.To, 10)
+}
+
+// preferRevert replaces the retry of failed hooks if a change of another tree has broken this gateway.
+// The trees of a gateway fail together.
+func (d *diagnoser) preferRevert() {
+	for _, t := range d.status.Trees {
+		if t.Breakage == nil || !slices.Contains(t.Breakage.Broken, d.status.Node.Name) {
+			continue
+		}
+		for i, f := range d.findings {
+			if (f.Code == ApplyFailed || f.Code == HealthFailed) && strings.HasPrefix(f.Command, runRetry) {
+				f.Command, f.Advice = failedChanges(t)[0].Command, "This command undoes the change of tree "+t.Name+" that broke this gateway."
+				d.findings[i] = Localize(f, d.status.Data.Path)
+			}
+		}
+	}
 }

@@ -40,6 +40,7 @@ func Diagnose(s status.Status, now time.Time) []Finding {
 	for _, t := range s.Trees {
 		d.tree(t)
 	}
+	d.preferRevert()
 	d.content()
 	d.readiness()
 	if s.Node.Role != RoleRemoved { // otherwise its view of the others is old

@@ -57,21 +57,23 @@ func hooks(t status.TreeStatus) (out []Finding) {
 		})
 	}
 	if r.Apply != nil && !r.Apply.OK {
-		out = append(out, failedHook(ApplyFailed, "apply", r.Apply, out))
+		out = append(out, failedHook(ApplyFailed, "apply", r.Apply, r.Stopped, out))
 	}
 	if r.Health != nil && !r.Health.OK {
-		out = append(out, failedHook(HealthFailed, "health", r.Health, out))
+		out = append(out, failedHook(HealthFailed, "health", r.Health, r.Stopped, out))
 	}
 	return out
 }
 
-// failedHook takes its advice from an earlier finding that has the cause, because a retry cannot help then.
-func failedHook(code Code, name string, o *release.Outcome, earlier []Finding) Finding {
+// failedHook advises a retry only if the gateway runs and no earlier finding has the cause.
+func failedHook(code Code, name string, o *release.Outcome, stopped bool, earlier []Finding) Finding {
 	f := Finding{
 		Code: code, Severity: Problem, Title: fmt.Sprintf("%s has failed after revision %d", name, o.Revision),
 		Detail: indented(o.Why + "\n" + o.Output), Command: runRetry, Advice: "This command runs the hook again.",
 	}
-	if i := slices.IndexFunc(earlier, func(e Finding) bool { return e.Code == GatewaysBroken || e.Code == EditsUntried }); i >= 0 {
+	if stopped {
+		f.Command, f.Advice = "", "Start the gateway, because it does not run. The hook then runs again by itself."
+	} else if i := slices.IndexFunc(earlier, func(e Finding) bool { return e.Code == GatewaysBroken || e.Code == EditsUntried }); i >= 0 {
 		f.Command, f.Advice = earlier[i].Command, earlier[i].Advice
 	}
 	return f

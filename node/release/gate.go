@@ -394,6 +394,8 @@ type Status struct {
 	Busy bool `json:"busy,omitempty"`
 	// Waits says why apply cannot run although it is due.
 	Waits string `json:"waits,omitempty"`
+	// Stopped is true if the gateway did not run when the newest hook failed.
+	Stopped bool `json:"stopped,omitempty"`
 }
 
 // Status never waits for a program.
@@ -407,6 +409,7 @@ func (g *Gate) Status() (s Status) {
 	if g.hooks != nil {
 		r, waits := g.hooks.state()
 		s.Apply, s.Health, s.Busy, s.Waits = outcomeOf(r.Apply), outcomeOf(r.Health), r.Busy(), waits
+		s.Stopped = isStopped(r)
 		s.Placed, s.Loaded, s.Healthy = uint64(r.Placed.Revision), uint64(r.Loaded.Revision), uint64(r.Healthy.Revision)
 	}
 	return s

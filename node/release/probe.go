@@ -92,3 +92,12 @@ func (r *hookRunner) noticeStart(ctx context.Context) {
 		r.with(func(t *gateway.Tracker) { t.Retry(time.Now()) })
 	}
 }
+
+// isStopped reports whether the newest run of a hook has found the gateway stopped.
+func isStopped(r gateway.Record) bool {
+	newest := r.Apply
+	if newest == nil || r.Health != nil && r.Health.At.After(newest.At) {
+		newest = r.Health
+	}
+	return newest != nil && newest.Process == gateway.Stopped
+}
