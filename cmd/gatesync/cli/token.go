@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -77,8 +78,8 @@ standard error. --json prints both.`,
 	return a.jsonFlag(cmd)
 }
 
-// withGateways gives a join command --gateway in place of --tree, for the trees that this flag finds here, and the files
-// of an own PKI. note says if the new node will lack hooks. Settings that cannot be read change nothing.
+// withGateways gives a join command --gateway in place of --tree, for the trees that this flag finds here, the files
+// of an own PKI, and --http. note says what the new node will lack. Settings that cannot be read change nothing.
 func (a *app) withGateways(ctx context.Context, line string) (changed, note string) {
 	cfg, err := a.configInForce(ctx)
 	if err != nil {
@@ -93,13 +94,27 @@ func (a *app) withGateways(ctx context.Context, line string) (changed, note stri
 	if cfg.TLS.Own() {
 		flags = append(flags, [][2]string{{"--tls-ca", cfg.TLS.CA}, {"--tls-cert", cfg.TLS.Cert}, {"--tls-key", cfg.TLS.Key}}...)
 	}
-	for _, flag := range flags {
+	httpFlags, note := httpForJoiner(cfg.HTTP)
+	for _, flag := range append(flags, httpFlags...) {
 		line += " " + flag[0] + " " + text.Quote(flag[1])
 	}
 	if !complete {
-		note = "\nIt does not get this node's hooks. For a known gateway, use --gateway in place of --tree."
+		note += "\nIt does not get this node's hooks. For a known gateway, use --gateway in place of --tree."
 	}
 	return line, note
+}
+
+// httpForJoiner returns the flag with which a load balancer reaches the new node's /readyz as it reaches this node's.
+// An address of this machine cannot be copied, so it gives a note.
+func httpForJoiner(listen string) (flags [][2]string, note string) {
+	host, port, err := net.SplitHostPort(listen)
+	switch ip := net.ParseIP(host); {
+	case err != nil, host == "localhost", ip.IsLoopback():
+		return nil, ""
+	case host == "", ip.IsUnspecified():
+		return [][2]string{{"--http", listen}}, ""
+	}
+	return nil, "\nFor the load balancer, add --http ADDRESS:" + port + " with an address of the new machine."
 }
 
 // joinLine returns the command with which another machine joins. It assumes that the
