@@ -55,9 +55,10 @@ func mountScratch(c Confinement) error {
 	return nil
 }
 
-// isProgram reports whether a file beside the logs may be the gateway or one of its modules.
-func isProgram(name string, info fs.FileInfo) bool {
-	return filepath.Ext(name) == ".so" || info.Mode()&0o100 != 0 && !strings.Contains(filepath.Base(name), "log")
+// isInput reports whether a file beside the logs may be the gateway, or something that the gateway loads.
+func isInput(name string, info fs.FileInfo) bool {
+	loaded := []string{".so", ".conf", ".cfg", ".map", ".lst", ".acl", ".pem", ".crt", ".crl", ".mmdb", ".dat", ".lua", ".js"}
+	return slices.Contains(loaded, filepath.Ext(name)) || info.Mode()&0o100 != 0 && !strings.Contains(filepath.Base(name), "log")
 }
 
 // hideLargeFiles makes an empty file in upper for each large file in dir.
@@ -69,7 +70,7 @@ func hideLargeFiles(dir, upper string) error {
 		if d.IsDir() && strings.Count(name, "/") >= maxLogDepth {
 			return fs.SkipDir
 		}
-		if info, err := d.Info(); err != nil || !info.Mode().IsRegular() || info.Size() <= maxCopiedLog || isProgram(name, info) {
+		if info, err := d.Info(); err != nil || !info.Mode().IsRegular() || info.Size() <= maxCopiedLog || isInput(name, info) {
 			return nil
 		}
 		empty := filepath.Join(upper, name)

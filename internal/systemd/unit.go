@@ -89,9 +89,18 @@ func HandOver(dir, name string) error {
 	if owner, ok := info.Sys().(*syscall.Stat_t); ok && int(owner.Uid) == uid {
 		return nil
 	}
-	return filepath.WalkDir(locate(dir).Real, func(path string, _ fs.DirEntry, err error) error {
-		return errors.Join(err, os.Lchown(path, uid, gid))
+	dir = locate(dir).Real
+	last := filepath.Join(dir, "node.json") // so that the next call completes an interrupted one
+	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || path == last {
+			return err
+		}
+		return os.Lchown(path, uid, gid)
 	})
+	if err != nil {
+		return err
+	}
+	return os.Lchown(last, uid, gid)
 }
 
 // Program returns the path of gatesync in the installed unit.

@@ -18,6 +18,9 @@ import (
 // joinInterval is the pause between two questions to a tree that joins.
 const joinInterval = 100 * time.Millisecond
 
+// joinAttempts is how often the files are tried if the check cannot run. The hooks wait meanwhile.
+const joinAttempts = 6
+
 // mayJoin reports whether a gateway that reloads has yet to load the cluster's files for the first time.
 func (g *Gate) mayJoin(floor manifest.Revision) bool {
 	return g.cfg.Hooks.Apply != "" && (floor == 0 || g.cfg.AuthorFirst && g.cfg.Record.Loaded.Generation == 0)
@@ -36,19 +39,23 @@ func (g *Gate) awaitsJoin() bool {
 func (g *Gate) clearJoin(ctx context.Context, tree holder) {
 	defer g.hooks.wake.Send()
 	defer g.joining.Store(false)
-	for {
+	for failures := 0; ; {
 		s, err := tree.LoopStatus(ctx)
 		joined := err == nil && s.Scanned && !s.Joiner
 		if joined && len(s.Noted[loop.GuardJoiner]) == 0 {
 			return
 		}
 		if joined && g.awaitsJoin() {
-			if err := g.saveClashing(ctx, tree, heldIn(s)); err != nil && ctx.Err() == nil {
-				g.cfg.Logger.Warn("cannot check the files that were here before the join", "tree", g.cfg.Tree, "err", err)
+			err := g.saveClashing(ctx, tree, heldIn(s))
+			if err == nil || ctx.Err() != nil {
+				return
 			}
-			return
+			if failures++; failures == joinAttempts {
+				g.cfg.Logger.Warn("cannot check the files that were here before the join", "tree", g.cfg.Tree, "err", err)
+				return
+			}
 		}
-		if wait.For(ctx, joinInterval) != nil {
+		if wait.For(ctx, joinInterval<<failures) != nil {
 			return
 		}
 	}
