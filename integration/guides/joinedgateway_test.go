@@ -33,3 +33,29 @@ func TestJoinersHealthFitsTheClustersFiles(t *testing.T) {
 	h.Must(t, "mkdir -p /etc/nginx")
 	h.Await(t, "gatesync restore && gatesync wait && nginx -t")
 }
+
+func TestHealthIsChosenAgainWithoutTheService(t *testing.T) {
+	t.Parallel()
+	network := booted.Start(t, 3)
+	content, err := os.ReadFile(debianPackage)
+	if err := errors.Join(err, os.WriteFile(filepath.Join(network.Shared, "gatesync.deb"), content, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	const install, gs = "dpkg -i /shared/gatesync.deb; systemctl start nginx; ", "gatesync --data-dir /root/node "
+	first, second, third := network.Hosts[0], network.Hosts[1], network.Hosts[2]
+	first.Must(t, "echo 'server { listen 81; return 200; }' >/etc/nginx/sites-available/default; "+
+		install+"gatesync up --service --gateway nginx --http 0.0.0.0:7947")
+	first.Await(t, "gatesync wait")
+	first.Must(t, "gatesync token 2>&1 | grep -e '--gateway nginx.* --http 0.0.0.0:7947'")
+	member := first.Address + " --gateway nginx --token " + strings.TrimSpace(first.Must(t, "gatesync token --uses 2 2>/dev/null"))
+	const chosen = gs + "config get trees.nginx.hooks.health | grep -x http://127.0.0.1:81/"
+	second.Must(t, install+"systemd-run "+gs+"up "+member)
+	second.Await(t, chosen)
+
+	third.Must(t, install+gs+"join "+member+"; systemctl stop nginx; systemd-run "+gs+"run")
+	third.Await(t, "grep 'listen 81' /etc/nginx/sites-available/default")
+	third.Await(t, "("+gs+"status || true) | grep 'Start the gateway'")
+	third.Await(t, "systemctl start nginx")
+	third.Await(t, chosen)
+	first.Await(t, "gatesync wait")
+}

@@ -58,9 +58,9 @@ func haproxyCertificates(conf, dir string) (files []string) {
 func certificatesOf(t config.Tree) []string {
 	switch KindOf(t) {
 	case "nginx":
-		return nginxCertificates(parseNginx("include nginx.conf;", nginxIncludes(t.Path), 0), t.Path)
+		return nginxCertificates(parseNginx("include nginx.conf;", globReader(t.Path), 0), t.Path)
 	case "haproxy":
-		read := nginxIncludes(t.Path)
+		read := globReader(t.Path)
 		return haproxyCertificates(strings.Join(slices.Concat(read("*.cfg"), read("conf.d/*.cfg")), "\n"), t.Path)
 	}
 	return nil

@@ -48,6 +48,9 @@ func (m Machine) AsGateway(ctx context.Context, c CheckRun, unitName, pidFile st
 		u := m.unit(ctx, unitName)
 		start = gatewayStart{args: u.args, env: u.env, dir: cmp.Or(u.dir, "/"), root: u.user == "" || u.user == "root" || u.user == "0"}
 	}
+	if gatewayOf(start.args) == "" && len(start.args) > 0 && c.RunsGateway() { // the unit starts a wrapper
+		c = c.with(gatewayStart{args: c.Args[:1], env: start.env}) // the environment of a root process cannot be read
+	}
 	if gatewayOf(start.args) == "" && pidFile != "" {
 		start = m.startOfProcess(pidFile)
 	}

@@ -55,3 +55,18 @@ func TestProbeSynapseCoversCARsUserStoresAndTenants(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckGetsTheEnvironmentOfAUnitWithAWrapper(t *testing.T) {
+	root := install(t, map[string]string{
+		"systemctl": "#!/bin/sh\necho 'LoadState=loaded\nEnvironment=A=1 B=1\nEnvironmentFiles=@/env/* (ignore_errors=yes)\n" +
+			"ExecStart={ argv[]=/bin/wrapper ; ignore_errors=no }'",
+		"env/1": "B=2\r\n#A=3\nexport A=4\nC = say \"hi\"\n",
+		"env/2": "D=\"a \\\"b\\\" \\d\"\nE='two\nlines'\nF=one\\\nline",
+	})
+	m, check := Machine{Environ: []string{"PATH=" + root}}, CheckRun{Args: []string{"haproxy", "-c", "-f", "/copy/a"}}
+	run := m.AsGateway(t.Context(), check, "haproxy", "")
+	const want = "A=1|B=2|C=say \"hi\"|D=a \"b\" \\d|E=two\nlines|F=oneline|haproxy|-c|-f|/copy/a"
+	if got := strings.Join(append(run.Env, run.Args...), "|"); got != want {
+		t.Errorf("got %q", got)
+	}
+}

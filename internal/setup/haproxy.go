@@ -89,6 +89,17 @@ func haproxyFiles(path string) []string {
 	return []string{path}
 }
 
+// haproxyText returns the configuration that a command line names.
+func haproxyText(args []string) string {
+	var text strings.Builder
+	for _, path := range optionValues(args, "-f") {
+		for _, file := range haproxyFiles(path) {
+			text.WriteString(contentOf(file) + "\n")
+		}
+	}
+	return text.String()
+}
+
 // findHAProxy plans for the HAProxy whose configuration is in dir, or for the usual one.
 func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, error) {
 	f := haproxyFacts{unit: m.unit(ctx, "haproxy")}
@@ -126,16 +137,11 @@ func (m Machine) findHAProxy(ctx context.Context, dir string, o Options) (Plan, 
 		return Plan{}, fmt.Errorf("%s has no haproxy.cfg: name its directory, like --gateway haproxy=/etc/haproxy", dirs[0])
 	}
 	f.args, f.dir = starts[i][1:], cmp.Or(dir, filepath.Dir(mainFile(starts[i])))
-	var text strings.Builder
-	for _, path := range optionValues(f.args, "-f") {
-		for _, file := range haproxyFiles(path) {
-			text.WriteString(contentOf(file) + "\n")
-		}
-	}
-	f.conf = parseHAProxy(text.String())
+	text := haproxyText(f.args)
+	f.conf = parseHAProxy(text)
 	f.running, f.endpoints = ProbePID(f.pidFile()) == nil, endpoints(ctx, f.conf.urls, o)
 	p := planHAProxy(f, o)
-	p.certificates = haproxyCertificates(text.String(), f.dir)
+	p.certificates = haproxyCertificates(text, f.dir)
 	if !o.DryRun {
 		p.warnOfCheck(m.tryCheck(ctx, p.Trees[0], f.unit))
 	}

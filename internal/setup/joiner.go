@@ -80,16 +80,24 @@ func (m Machine) Equip(ctx context.Context, kind string, t config.Tree, o Option
 	return p, nil
 }
 
-// HealthNow returns the health hook for the present files of a tree of a plan. They are the cluster's, so no program among them runs.
-func (m Machine) HealthNow(ctx context.Context, p Plan, t config.Tree, o Options) (string, error) {
-	if o.Health != "" {
-		return t.Hooks.Health, nil
+// HealthNow returns the health hook for the present files of nginx or HAProxy, which the tree's check names. It runs no program.
+func HealthNow(ctx context.Context, t config.Tree, o Options) string {
+	words, _ := config.CommandWords(t.Hooks.Check) // validated, or empty
+	var urls []string
+	switch args := config.CommandArgs(words, t.Path); gatewayOf(args) {
+	case "nginx":
+		conf := cmp.Or(optionValues(args, "-c")...)
+		urls = nginxURLs(parseNginx(contentOf(conf), globReader(filepath.Dir(conf)), 0))
+	case "haproxy":
+		urls = parseHAProxy(haproxyText(args)).urls
+	default:
+		return t.Hooks.Health
 	}
-	now, err := m.Equip(ctx, p.Kind, t, o)
-	if err != nil {
-		return "", err
+	pidFile := t.Hooks.PIDFile
+	if apply, _ := config.CommandWords(t.Hooks.Apply); pidFile == "" { // an HAProxy without a master
+		pidFile = cmp.Or(optionValues(apply, "-p")...)
 	}
-	return cmp.Or(now.Trees[0].Hooks.Health, t.Hooks.Health), nil
+	return cmp.Or(new(Plan).healthHook(endpoints(ctx, urls, o), pidFile, o), t.Hooks.Health)
 }
 
 // JoinFlags returns the flags that give an equal machine these trees. complete is set if it also gets hooks for all that have some.

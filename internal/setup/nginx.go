@@ -78,7 +78,7 @@ func (m Machine) findNginx(ctx context.Context, dir string, o Options) (Plan, er
 	if err != nil && !o.DryRun {
 		return Plan{}, err
 	}
-	conf := parseNginx(string(text), nginxIncludes(filepath.Dir(f.used.conf)), 0)
+	conf := parseNginx(string(text), globReader(filepath.Dir(f.used.conf)), 0)
 	for _, d := range named(conf, "pid") {
 		f.used.pid = absolute(f.used.prefix, d.words[1])
 	}
@@ -128,8 +128,8 @@ func planNginx(f nginxFacts, o Options) Plan {
 	return p
 }
 
-// nginxIncludes returns the reader of the includes of a configuration in dir.
-func nginxIncludes(dir string) func(string) []string {
+// globReader returns a function that reads the files of a pattern. A relative pattern belongs to dir.
+func globReader(dir string) func(string) []string {
 	return func(pattern string) (texts []string) {
 		files, _ := filepath.Glob(absolute(dir, pattern)) // the check reports a bad pattern
 		for _, file := range files {

@@ -2,74 +2,161 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/setup"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
 
+// A joiner chooses its health hooks for files that the join replaces. So the join records them as provisional, and the
+// daemon chooses again when the gateway has loaded the cluster's files. That may be several starts later.
+
 const (
-	firstLoadTimeout  = 30 * time.Second
-	firstLoadInterval = 100 * time.Millisecond
+	provisionalFile      = "provisional-health.json"
+	firstLoadTimeout     = 30 * time.Second
+	firstLoadInterval    = 100 * time.Millisecond
+	maxFirstLoadInterval = time.Second
 )
 
-// finishJoin waits until a joiner's gateways have loaded the cluster's files, and then chooses their health hooks again.
-// The first choice was made for the files that the join has replaced.
-func (a *app) finishJoin(ctx context.Context, f *gatewayFlags) error {
-	var settings [][2]string
-	m, o := f.machine(a)
+// provisionalHealth has the provisional hooks, by the name of the tree.
+type provisionalHealth map[string]string
+
+// provisional returns the health hooks that depend on the files of their trees.
+func (f *gatewayFlags) provisional() provisionalHealth {
+	hooks := provisionalHealth{}
 	for _, p := range f.plans {
 		for _, t := range p.Trees {
-			if t.Hooks.Apply == "" {
-				continue
-			}
-			if err := a.awaitFirstLoad(ctx, t.Name); err != nil {
-				fmt.Fprintf(a.Stderr, "warning: tree %s: the gateway has not loaded the cluster's files yet; see `gatesync status`\n", t.Name)
-				continue
-			}
-			health, err := m.HealthNow(ctx, p, t, o)
-			if err != nil {
-				fmt.Fprintf(a.Stderr, "warning: tree %s: health may not fit the cluster's files: %s\n", t.Name, text.Printable(err.Error()))
-			} else if health != t.Hooks.Health {
-				fmt.Fprintf(a.Stdout, "tree %s has the cluster's files, so health is now: %s\n", t.Name, text.Printable(health))
-				settings = append(settings, [2]string{"trees." + t.Name + ".hooks.health", health})
+			if t.Hooks.Apply != "" && f.health == "" {
+				hooks[t.Name] = t.Hooks.Health
 			}
 		}
 	}
-	if len(settings) == 0 {
-		return ctx.Err()
-	}
-	if err := config.SetAll(a.dataDir, settings); err != nil {
-		return err
-	}
-	_, err := a.settings(ctx, true)
-	return err
+	return hooks
 }
 
-func (a *app) awaitFirstLoad(ctx context.Context, tree string) error {
-	ctx, cancel := context.WithTimeout(ctx, firstLoadTimeout)
-	defer cancel()
-	return a.withLocal(ctx, func(c pb.LocalClient) error {
-		for {
-			s, err := client.Status(ctx, c)
-			if err != nil || slices.ContainsFunc(s.Trees, func(t status.TreeStatus) bool { return t.Name == tree && firstLoadEnded(t) }) {
-				return err
-			}
-			if err := wait.For(ctx, firstLoadInterval); err != nil {
-				return err
+func (a *app) readProvisional() (hooks provisionalHealth, err error) {
+	if err = datadir.ReadJSON(datadir.Dir(a.dataDir).Path(provisionalFile), &hooks); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return hooks, err
+}
+
+func (a *app) saveProvisional(hooks provisionalHealth) error {
+	path := datadir.Dir(a.dataDir).Path(provisionalFile)
+	if len(hooks) > 0 {
+		return datadir.WriteJSON(path, hooks)
+	}
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// settleHealth replaces the provisional hooks of this process's daemon. After an error, the next start tries again.
+func (a *app) settleHealth(ctx context.Context, logger *slog.Logger) error {
+	hooks, err := a.readProvisional()
+	if err != nil || len(hooks) == 0 {
+		return err
+	}
+	return a.pollTrees(ctx, func(trees []status.TreeStatus) (bool, error) {
+		for _, t := range trees {
+			if first, ok := hooks[t.Name]; ok && t.Release != nil && t.Release.Loaded > 0 && t.Release.Loaded >= t.Release.Placed {
+				if err := a.replaceHealth(ctx, t.Name, first, logger); err != nil {
+					return false, err
+				}
+				delete(hooks, t.Name)
+				if err := a.saveProvisional(hooks); err != nil {
+					return false, err
+				}
 			}
 		}
+		return len(hooks) == 0, nil
 	})
 }
 
-// firstLoadEnded reports whether apply has run with the cluster's files, or waiting for that cannot help.
-func firstLoadEnded(t status.TreeStatus) bool {
+// replaceHealth chooses the health hook of a tree, unless an operator has replaced the first one.
+func (a *app) replaceHealth(ctx context.Context, tree, first string, logger *slog.Logger) error {
+	untouched := func(t config.Tree) bool { return t.Name == tree && t.Hooks.Health == first }
+	cfg, err := a.load(nil)
+	i := slices.IndexFunc(cfg.Trees, untouched)
+	if err != nil || i < 0 {
+		return err
+	}
+	_, o := (&gatewayFlags{service: config.HasService(a.dataDir)}).machine(a)
+	health := setup.HealthNow(ctx, cfg.Trees[i], o)
+	if health == first || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if cfg, err = a.load(nil); err != nil || !slices.ContainsFunc(cfg.Trees, untouched) { // the gateway may have answered slowly
+		return err
+	}
+	if err := config.Set(a.dataDir, "trees."+tree+".hooks.health", health); err != nil {
+		return err
+	}
+	logger.Info("the gateway has loaded the cluster's files, so health was chosen again", "tree", tree, "health", health)
+	_, err = a.settings(ctx, true)
+	return err
+}
+
+// finishJoin waits until the service has loaded the cluster's files and has replaced the provisional hooks, and prints the new ones.
+func (a *app) finishJoin(ctx context.Context, before config.Config, first provisionalHealth) error {
+	limited, cancel := context.WithTimeout(ctx, firstLoadTimeout)
+	defer cancel()
+	err := a.pollTrees(limited, func(trees []status.TreeStatus) (bool, error) {
+		left, err := a.readProvisional()
+		return !slices.ContainsFunc(before.Trees, func(t config.Tree) bool {
+			_, provisional := left[t.Name]
+			return t.Hooks.Apply != "" &&
+				!slices.ContainsFunc(trees, func(s status.TreeStatus) bool { return s.Name == t.Name && firstLoadEnded(s, provisional) })
+		}), err
+	})
+	if err != nil && ctx.Err() == nil {
+		fmt.Fprintln(a.Stderr, "warning: the gateway has not loaded the cluster's files yet; see `gatesync status`")
+	}
+	cfg, err := a.load(nil)
+	for _, t := range cfg.Trees {
+		if was, ok := first[t.Name]; ok && was != t.Hooks.Health {
+			fmt.Fprintf(a.Stdout, "tree %s has the cluster's files, so health is now: %s\n", t.Name, text.Printable(t.Hooks.Health))
+		}
+	}
+	return errors.Join(err, ctx.Err())
+}
+
+// firstLoadEnded reports whether a tree has loaded the cluster's files and has its final health hook, or waiting cannot help.
+func firstLoadEnded(t status.TreeStatus, provisional bool) bool {
 	r := t.Release
-	return r != nil && (r.Loaded > 0 || r.Refused != nil || r.Apply != nil && r.Apply.Revision > 0)
+	return r != nil && (r.Loaded > 0 && !provisional || r.Refused != nil || r.Apply != nil && r.Apply.Revision > 0 && !r.Apply.OK)
+}
+
+// pollTrees gives the daemon's trees to a function until that is done or fails. A daemon that does not answer is asked again.
+func (a *app) pollTrees(ctx context.Context, step func([]status.TreeStatus) (done bool, err error)) error {
+	pause := backoff.Backoff{First: firstLoadInterval, Max: maxFirstLoadInterval}
+	for {
+		var s status.Status
+		err := a.withLocal(ctx, func(c pb.LocalClient) (err error) {
+			s, err = client.Status(ctx, c)
+			return err
+		})
+		if err == nil {
+			if done, err := step(s.Trees); done || err != nil {
+				return err
+			}
+		}
+		if err := wait.For(ctx, pause.Next()); err != nil {
+			return err
+		}
+	}
 }

@@ -109,7 +109,7 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
 	return node.Serve(cmd.Context(), cfg, node.Options{
 		Version: a.Version, Log: logger, Reload: a.daemon.reload, Settings: settings, LogLevel: level, Credential: credential,
-		Supervise: a.withTrial(a.supervisor(cfg), logger), Launcher: a.Launcher,
+		Supervise: a.withSetup(a.supervisor(cfg), logger), Launcher: a.Launcher,
 	})
 }
 

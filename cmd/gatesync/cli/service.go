@@ -41,6 +41,7 @@ func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 		fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
 		return a.tryDaemon(ctx)
 	}
+	provisional, _ := a.readProvisional() // the daemon reports a damaged file
 	if err := systemd.Install(ctx, layout); err != nil {
 		return err
 	}
@@ -58,13 +59,13 @@ func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 	if a.offerSecret(offer, f.secret); offer.Err() != nil {
 		fmt.Fprintln(a.Stderr, "the cluster has not confirmed this node's secret: `gatesync secret` shows whether it has one")
 	}
-	if err := a.tryDaemon(ctx); err != nil {
-		return err
-	}
-	if f.joined {
-		if err := a.finishJoin(ctx, &f.gatewayFlags); err != nil {
+	if f.joined || len(provisional) > 0 {
+		if err := a.finishJoin(ctx, cfg, provisional); err != nil {
 			return err
 		}
+	}
+	if err := a.tryDaemon(ctx); err != nil {
+		return err
 	}
 	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())

@@ -39,19 +39,27 @@ func (a *app) tryDaemon(ctx context.Context) error {
 	})
 }
 
-// withTrial adds the trial of a new set-up to supervise, which may be nil.
-func (a *app) withTrial(supervise superviseFunc, logger *slog.Logger) superviseFunc {
-	if !a.daemon.trial {
+// withSetup adds the last steps of a new set-up to supervise, which may be nil: the trial, and the choice of health.
+func (a *app) withSetup(supervise superviseFunc, logger *slog.Logger) superviseFunc {
+	if hooks, err := a.readProvisional(); !a.daemon.trial && len(hooks) == 0 && err == nil {
 		return supervise
+	}
+	finish := func(ctx context.Context) {
+		if a.daemon.trial {
+			a.logTrial(ctx, logger)
+		}
+		if err := a.settleHealth(ctx, logger); err != nil && ctx.Err() == nil {
+			logger.Warn("health may not fit the cluster's files", "err", err)
+		}
 	}
 	return func(ctx context.Context, stuck func() []string) error {
 		if supervise == nil {
-			a.logTrial(ctx, logger)
+			finish(ctx)
 			return nil
 		}
 		ctx, stop := context.WithCancel(ctx)
 		var trying sync.WaitGroup
-		trying.Go(func() { a.logTrial(ctx, logger) })
+		trying.Go(func() { finish(ctx) })
 		defer trying.Wait()
 		defer stop()
 		return supervise(ctx, stuck)
