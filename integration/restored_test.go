@@ -16,11 +16,9 @@ func TestPromise_NoLoss_RestoredMachine(t *testing.T) {
 		witness  bool
 		early    bool                        // the snapshot is older than the other member
 		follower bool                        // the restored node did not lead
-		moved    bool                        // it has a new address
 		stop     func(restored, other *node) // nil: the others keep running
 	}{
 		"voter of two":       {nodes: 2},
-		"at a new address":   {nodes: 2, moved: true},
 		"non-voter of two":   {nodes: 2, follower: true},
 		"both crashed":       {nodes: 2, stop: func(restored, other *node) { other.kill(); restored.kill() }},
 		"voter stops first":  {nodes: 2, stop: func(restored, other *node) { restored.term(); other.term() }},
@@ -68,11 +66,6 @@ func TestPromise_NoLoss_RestoredMachine(t *testing.T) {
 				tc.stop(restored, other)
 			}
 			disks.restore()
-			if tc.moved {
-				other.waitLeaderless()
-				restored.addr = freeAddr(t)
-				restored.vars = append(restored.vars, "GATESYNC_LISTEN="+restored.addr, "GATESYNC_ADVERTISE="+restored.addr)
-			}
 			write(t, restored.tree, "own.xml", "own")
 			restored.launch()
 			if tc.stop != nil { // its counters pass those of the intact log
@@ -114,25 +107,20 @@ func TestPromise_Order_OldCopyOfTheOnlyVoter(t *testing.T) {
 	voter.start()
 	c.spreads(voter, "tuesday")
 	copied.wantRefused("another daemon with this node's identity", "--listen", copied.addr)
-	voter.kill()
-	other.waitLeaderless()
-	voter.start()
-	c.spreads(other, "wednesday")
-	second.wantRefused("another daemon with this node's identity", "--listen", second.addr)
-	if leader := c.leader(30 * time.Second); leader != voter {
-		t.Errorf("%s has taken the vote", leader.name)
-	}
-}
-
-func (n *node) waitLeaderless() {
-	n.t.Helper()
-	eventually(n.t, time.Minute, n.name+" hears no leader", func() error {
-		s, err := n.status()
+	voter.kill() // to the other member, a cut link looks the same
+	eventually(t, time.Minute, "the other member hears no leader", func() error {
+		s, err := other.status()
 		if err == nil && s.Leader != "" {
 			return errors.New("it has one")
 		}
 		return err
 	})
+	second.wantRefused("another daemon with this node's identity", "--listen", second.addr)
+	voter.start()
+	c.spreads(other, "wednesday")
+	if leader := c.leader(30 * time.Second); leader != voter {
+		t.Errorf("%s has taken the vote", leader.name)
+	}
 }
 
 // `run` refuses a machine with a new address whose new seeds lead to another cluster. Either change alone passes.

@@ -24,12 +24,8 @@ import (
 // The cluster may also have grown while this node was offline.
 const SurveyDelay = 3 * time.Second
 
-// movedDelay replaces SurveyDelay if the restored log calls from another address. It may be a copy, whose
-// original gets this time to answer.
-const movedDelay = 30 * time.Second
-
-// noteTTL is how long a note counts as evidence.
-const noteTTL = 10 * time.Second
+// ledTTL is how long a note counts as evidence of a leader.
+const ledTTL = 10 * time.Second
 
 // RestoredError stops a node whose log went back. After Prepare the members accept it again.
 type RestoredError struct {
@@ -91,7 +87,7 @@ type Guard struct {
 	recovered atomic.Pointer[transport.IncarnationError]
 	led       atomic.Pointer[time.Time] // when a node other than the only voter last said that it hears a leader
 	lostTo    sync.Map                  // the ids of the members whose entry this node lacks
-	lostBy    sync.Map                  // the ids of the members that lack this node's entry, with the time of their note
+	lostBy    sync.Map                  // the ids of the members that lack this node's entry
 }
 
 func checksum(address string) uint32 { return crc32.ChecksumIEEE([]byte(address)) }
@@ -177,7 +173,7 @@ func (g *Guard) Hear(peer cluster.NodeID, text string, refused bool) error {
 
 func include(set *sync.Map, id cluster.NodeID, in bool) {
 	if in {
-		set.Store(id, time.Now())
+		set.Store(id, nil)
 	} else {
 		set.Delete(id)
 	}
@@ -192,7 +188,7 @@ func (g *Guard) AwaitsRecoveryBy(peer cluster.NodeID) bool {
 // LedElsewhere reports whether a third node has just said that it hears a leader.
 func (g *Guard) LedElsewhere() bool {
 	at := g.led.Load()
-	return at != nil && time.Since(*at) < noteTTL
+	return at != nil && time.Since(*at) < ledTTL
 }
 
 // Recovered records that the awaited recovery has happened.
@@ -213,15 +209,9 @@ func (g *Guard) Run(ctx context.Context, heard *peers.Heartbeats) error {
 			g.lostBy.Clear()
 		}
 		voter, others := g.onlyVoter()
-		noted, _ := g.lostBy.Load(voter)
-		at, lost := noted.(time.Time)
-		delay := SurveyDelay
-		if !answersAsRestored(heard, voter) {
-			delay, lost = movedDelay, lost && time.Since(at) < noteTTL && !heard.Alive(voter) && !g.LedElsewhere()
-		}
-		if !lost || g.Visit || g.outranked(heard, others) {
+		if _, lost := g.lostBy.Load(voter); !lost || g.Visit || !answersAsRestored(heard, voter) || g.outranked(heard, others) {
 			intact = time.Now()
-		} else if time.Since(intact) >= delay {
+		} else if time.Since(intact) >= SurveyDelay {
 			return &VoterRestoredError{Voter: voter}
 		}
 		return nil

@@ -44,7 +44,7 @@ const (
 func (n note) judge(f facts) action {
 	lost := f.lacks && !f.rebuilding
 	older := f.run.Start <= n.Start || f.run.Last < n.ReachedIndex || f.run.Term < n.ReachedTerm
-	copied := lost && n.OnlyVoter && f.address != n.Address && n.Led
+	copied := lost && n.OnlyVoter && f.address != n.Address
 	switch {
 	case copied && f.refused:
 		return proceed

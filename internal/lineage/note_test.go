@@ -25,14 +25,8 @@ func TestJudge(t *testing.T) {
 		"the copy has caught up":         {true, facts{run: next, onlyVoter: true, lacks: true, address: 1}, askAgain},
 		"the original is alive":          {false, facts{run: next, refused: true}, proceed},
 	} {
-		if got := (note{OnlyVoter: tc.trusted, Led: true, Start: 2, ReachedTerm: 2, ReachedIndex: 10}).judge(tc.f); got != tc.want {
+		if got := (note{OnlyVoter: tc.trusted, Start: 2, ReachedTerm: 2, ReachedIndex: 10}).judge(tc.f); got != tc.want {
 			t.Errorf("%s: action %d, want %d", name, got, tc.want)
 		}
-	}
-}
-
-func TestMovedVoterWaitsWhileItsOriginalIsSilent(t *testing.T) {
-	if got := (note{OnlyVoter: true}).judge(facts{onlyVoter: true, lacks: true, refused: true, address: 1}); got != awaitRecovery {
-		t.Errorf("action %d", got)
 	}
 }
