@@ -86,7 +86,7 @@ func (g *Gate) awaitRollout(ctx context.Context) error {
 // the queue is no longer than the list of nodes.
 func (g *Gate) isQueued(r *manifest.Rollout) bool {
 	commits, _ := g.Log.Since(g.cfg.Tree, r.UpTo(g.cfg.Self))
-	return r.Rules.AuthorFirst && slices.ContainsFunc(commits, func(c manifest.Commit) bool { return c.ID.Node == g.cfg.Self })
+	return slices.ContainsFunc(commits, func(c manifest.Commit) bool { return c.ID.Node == g.cfg.Self })
 }
 
 // Health is the state of a gateway that the leader needs to continue a rollout.
