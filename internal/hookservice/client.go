@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"syscall"
 
 	"github.com/gatesync/gatesync/internal/sandbox"
 )
@@ -21,6 +22,7 @@ var ErrNotAllowed = errors.New("run `sudo gatesync up --service` to allow it")
 // Client asks the service. It is safe for concurrent use.
 type Client struct {
 	Socket string // "": this daemon is not the systemd service
+	Spare  *Spare
 }
 
 // Installed reports whether there is a service to ask.
@@ -49,10 +51,23 @@ func (c Client) Reload(ctx context.Context, args []string, output io.Writer) (sa
 }
 
 func (c Client) ask(ctx context.Context, req request, output io.Writer) (sandbox.Result, error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", c.Socket)
+	if conn := c.Spare.renew(ctx, c.Socket); conn != nil {
+		early := req
+		early.Spare = true
+		// Its unit may have been rewritten or stopped since it started. Nothing has run then.
+		if result, err := exchange(ctx, conn, early, output); !errors.Is(err, ErrNotAllowed) && !errors.Is(err, syscall.EPIPE) {
+			return result, err
+		}
+	}
+	conn, err := dial(ctx, c.Socket)
 	if err != nil {
 		return sandbox.Result{}, broken(err)
 	}
+	return exchange(ctx, conn, req, output)
+}
+
+// exchange sends a request, reads the replies, and closes the connection.
+func exchange(ctx context.Context, conn net.Conn, req request, output io.Writer) (sandbox.Result, error) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the reads below report it
 	if err := gob.NewEncoder(conn).Encode(req); err != nil {

@@ -19,6 +19,8 @@ type request struct {
 	Scratch []string
 	// AtTree is that of sandbox.Command.
 	AtTree bool
+	// Spare means that the service has started earlier, and that a new one is asked if it refuses.
+	Spare bool
 }
 
 // reply is a piece of the program's output, or the last message, which has Done.

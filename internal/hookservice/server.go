@@ -32,8 +32,11 @@ func Serve(ctx context.Context, conn *net.UnixConn, p Policy) error {
 	if err != nil {
 		return err
 	}
+	defer context.AfterFunc(ctx, func() { _ = conn.CloseRead() })() // systemd can stop a service that waits
 	var req request
-	if err := gob.NewDecoder(io.LimitReader(conn, maxRequest)).Decode(&req); err != nil {
+	if err := gob.NewDecoder(io.LimitReader(conn, maxRequest)).Decode(&req); errors.Is(err, io.EOF) || ctx.Err() != nil {
+		return nil // an unused Spare
+	} else if err != nil {
 		return fmt.Errorf("cannot read the request: %w", err)
 	}
 	out := gob.NewEncoder(conn)
@@ -78,6 +81,9 @@ func (p Policy) command(req request, peer unix.Ucred) (c sandbox.Command, refusa
 	}
 	if slices.Contains(p.Places[req.Tree], req.Path) {
 		path = req.Path
+	}
+	if req.Spare && path != req.Path {
+		return c, "the service knows another directory of this tree"
 	}
 	copied := filepath.Join(p.DataDir, "check", req.Tree)
 	return sandbox.Command{

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/gatesync/gatesync/internal/smallfile"
 )
@@ -18,7 +19,8 @@ type CheckRun struct {
 	Args, Env  []string
 	Tree, Copy string // the tree's directory, and that of the files to check
 
-	asRoot bool // Args test the configuration of a master that is root
+	asRoot bool   // Args test the configuration of a master that is root
+	build  string // the output of `nginx -V`, or "" if the check is no nginx that can run
 }
 
 // gatewayStart is how a gateway is started. The zero value means that this is unknown.
@@ -43,6 +45,11 @@ func (c CheckRun) RunsGateway() bool { return gatewayOf(c.Args) != "" }
 // AsGateway gives a check the environment and the arguments of the gateway. They come from the gateway's
 // systemd unit, or else from the process in its pid file. Both names may be empty.
 func (m Machine) AsGateway(ctx context.Context, c CheckRun, unitName, pidFile string) CheckRun {
+	var build string
+	var beside sync.WaitGroup
+	if args := c.Args; gatewayOf(args) == "nginx" {
+		beside.Go(func() { build, _ = run(ctx, args[0], "-V") }) // the check itself reports why
+	}
 	var start gatewayStart
 	if unitName != "" {
 		u := m.unit(ctx, unitName)
@@ -54,6 +61,8 @@ func (m Machine) AsGateway(ctx context.Context, c CheckRun, unitName, pidFile st
 	if gatewayOf(start.args) == "" && pidFile != "" {
 		start = m.startOfProcess(pidFile)
 	}
+	beside.Wait()
+	c.build = build
 	return c.with(start)
 }
 

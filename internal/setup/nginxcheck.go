@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -51,19 +52,10 @@ func (w *Writes) addBuilt(shown string) {
 	}
 }
 
-// nginxBuild returns the output of `nginx -V`, or "" if the check is no nginx that can run.
-func (c CheckRun) nginxBuild(ctx context.Context) string {
-	if gatewayOf(c.Args) != "nginx" {
-		return ""
-	}
-	shown, _ := run(ctx, c.Args[0], "-V") // the check itself reports why
-	return shown
-}
-
 // Writable returns the directories in which the check must be able to write. w has the paths of the tree's files.
-func (c CheckRun) Writable(ctx context.Context, w Writes) (logs, others []string) {
+func (c CheckRun) Writable(w Writes) (logs, others []string) {
 	prefix := ""
-	if shown := c.nginxBuild(ctx); shown != "" {
+	if shown := c.build; shown != "" {
 		prefix = builtPaths(shown).with(c.Args).prefix
 		w.addBuilt(shown)
 		w.Read([]byte(cmp.Or(optionValues(c.Args, "-g")...)))
@@ -81,7 +73,7 @@ func (c CheckRun) Writable(ctx context.Context, w Writes) (logs, others []string
 	return parents(w.Logs), parents(append(missing, w.Files...))
 }
 
-// RootRefusal returns the error line that nginx would print as root for files that have passed the check, or "".
+// RootRefusal returns the error line that nginx would print as root for files that pass the check, or "".
 // As any other user, nginx skips the directive `user`.
 func (m Machine) RootRefusal(ctx context.Context, c CheckRun) string {
 	if !c.asRoot {
@@ -91,9 +83,9 @@ func (m Machine) RootRefusal(ctx context.Context, c CheckRun) string {
 	if rel, ok := below(c.Copy, conf); ok {
 		conf = filepath.Join(c.Tree, rel)
 	} else {
-		conf = builtPaths(c.nginxBuild(ctx)).with(c.Args).conf
+		conf = builtPaths(c.build).with(c.Args).conf
 	}
-	for i, u := range c.users(filepath.Dir(conf), conf, 0) {
+	for i, u := range c.users(ctx, filepath.Dir(conf), conf, 0) {
 		switch {
 		case i > 0:
 			return `nginx: [emerg] "user" directive is duplicate in ` + u.file
@@ -109,20 +101,23 @@ func (m Machine) RootRefusal(ctx context.Context, c CheckRun) string {
 type userDirective struct{ user, group, file string }
 
 // users returns the directives `user` of the files that match a pattern. It follows only includes outside of blocks.
-func (c CheckRun) users(dir, pattern string, depth int) (found []userDirective) {
+func (c CheckRun) users(ctx context.Context, dir, pattern string, depth int) (found []userDirective) {
 	pattern, _ = c.copied(absolute(dir, pattern))
-	files, _ := filepath.Glob(pattern) // nginx has accepted the pattern
+	files, _ := filepath.Glob(pattern) // the check reports a bad pattern
 	for _, file := range files {
 		if strings.HasPrefix(filepath.Base(file), ".") && !strings.HasPrefix(filepath.Base(pattern), ".") {
 			continue // as glob(3) does
+		}
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+			continue // reading a pipe would never end
 		}
 		conf := parseNginx(contentOf(file), nil, maxIncludeDepth)
 		for _, d := range named(conf, "user") {
 			found = append(found, userDirective{d.words[1], d.words[len(d.words)-1], strings.Replace(file, c.Copy, c.Tree, 1)})
 		}
 		for _, d := range named(conf, "include") {
-			if depth < maxIncludeDepth {
-				found = append(found, c.users(dir, d.words[1], depth+1)...)
+			if depth < maxIncludeDepth && ctx.Err() == nil {
+				found = append(found, c.users(ctx, dir, d.words[1], depth+1)...)
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/config"
@@ -46,7 +47,7 @@ var errNamespaceBreaks = fmt.Errorf("%w: the check fails in a user namespace", s
 func newCheckStarter(cfg Config) *checkStarter {
 	return &checkStarter{
 		cfg: cfg, mount: vfs.NewGate(cfg.Path), view: sandbox.View{Tree: cfg.Path, Copy: cfg.Copy},
-		service: hookservice.Client{Socket: cfg.HookSocket}, references: references{path: cfg.Path},
+		service: hookservice.Client{Socket: cfg.HookSocket, Spare: cfg.spare}, references: references{path: cfg.Path},
 	}
 }
 
@@ -62,11 +63,17 @@ func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (
 	if err != nil {
 		return sandbox.Result{}, err
 	}
+	var line string
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	beside.Go(func() { line = machine.RootRefusal(ctx, run) })
 	result, err := s.run(ctx, run, output)
 	if err != nil || result.Exit != "" {
 		return result, err
 	}
-	if line := machine.RootRefusal(ctx, run); line != "" {
+	if beside.Wait(); line != "" {
 		output.reset()
 		result.Exit = "exit status 1"
 		_, err = io.WriteString(output, line)
@@ -93,7 +100,7 @@ func (s *checkStarter) inView(ctx context.Context, run setup.CheckRun, output io
 	if s.service.Installed() && !s.cfg.Hooks.Privileged {
 		s.references.update(s.checked, s.cfg.Content)
 		check := hookservice.Check{Tree: s.cfg.Tree, Path: s.cfg.Path, Args: run.Args, Env: run.Env, AtTree: run.RunsGateway()}
-		check.Logs, check.Scratch = run.Writable(ctx, s.references.writes())
+		check.Logs, check.Scratch = run.Writable(s.references.writes())
 		return s.service.Check(ctx, check, output)
 	}
 	c := sandbox.Command{

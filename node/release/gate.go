@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/internal/gateway"
+	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -59,6 +60,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Shared is the same for all Gates of a node, which find each other in it. It may be nil.
 	Shared *sync.Map
+
+	spare *hookservice.Spare // set by New
 }
 
 // Syncer is the tree behind a Gate.
@@ -105,6 +108,7 @@ type Refused struct {
 
 // New returns a Gate. The settings have been validated.
 func New(cfg Config) *Gate {
+	cfg.spare = &hookservice.Spare{}
 	g := &Gate{Log: cfg.Log, cfg: cfg, again: wait.NewSignal(), hold: cfg.Hold}
 	if cfg.Hooks.Check != "" {
 		g.judge = newJudge(cfg)
@@ -160,6 +164,7 @@ func (g *Gate) Watch() (<-chan struct{}, func()) {
 
 // Run releases views and runs the hooks that follow a change, until ctx ends.
 func (g *Gate) Run(ctx context.Context, s Syncer) {
+	defer g.cfg.spare.Close()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	if tree, ok := s.(holder); ok && g.judge != nil && g.judge.own == nil {

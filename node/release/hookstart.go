@@ -13,7 +13,7 @@ import (
 // hookStarter returns the starter of apply and health. Under the service they lose the daemon's
 // rights over files, and the hook service runs systemctl for them.
 func hookStarter(cfg Config) starter {
-	service := hookservice.Client{Socket: cfg.HookSocket}
+	service := hookservice.Client{Socket: cfg.HookSocket, Spare: cfg.spare}
 	return func(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
 		c := sandbox.Command{
 			Args: args, Dir: cfg.Path, Env: os.Environ(),
