@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -165,7 +167,23 @@ func (c Client) Deploy(ctx context.Context, dataDir string, command Command, o D
 	if err := c.awaitDaemon(ctx); err != nil {
 		return Result{}, fmt.Errorf("nothing was committed: %w\n%s", err, putBackAtStart)
 	}
+	committing, stop := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { releaseIfRevoked(committing, lock) })
+	defer watching.Wait()
+	defer stop()
 	return c.CommitDeploy(ctx, o)
+}
+
+// releaseIfRevoked closes the lock if the deployment is aborted before ctx ends. A daemon that refuses
+// a commit waits for the lock before it puts the tree back.
+func releaseIfRevoked(ctx context.Context, lock *os.File) {
+	for wait.For(ctx, superviseInterval) == nil {
+		if deploy.Revoked(lock) {
+			_ = lock.Close() // nothing was written to it
+			return
+		}
+	}
 }
 
 const putBackAtStart = "the daemon does not answer; it puts the tree back when it runs again"
