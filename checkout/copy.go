@@ -2,7 +2,6 @@ package checkout
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -116,15 +115,8 @@ func (c *Copy) change(to *manifest.Manifest, links map[manifest.Path]string, con
 			news = append(news, p)
 		}
 	})
-	for i := len(gone) - 1; i >= 0; i-- { // a directory after what is in it
-		if err := c.root.Remove(string(gone[i])); err != nil {
-			return err
-		}
-	}
-	for _, p := range news {
-		if err := c.put(p, to.Entry(p), content); err != nil {
-			return fmt.Errorf("%s: %w", p, err)
-		}
+	if err := c.replace(is, to, gone, news, content); err != nil {
+		return err
 	}
 	for p, target := range links {
 		if c.links[p] != target {
@@ -139,9 +131,6 @@ func (c *Copy) change(to *manifest.Manifest, links map[manifest.Path]string, con
 }
 
 func (c *Copy) put(p manifest.Path, e manifest.Entry, content func(manifest.Digest) (io.ReadCloser, error)) error {
-	if err := e.ValidateAt(p); err != nil {
-		return err
-	}
 	switch e.Kind {
 	case manifest.Dir: // it must stay writable for the next update
 		err := c.root.Mkdir(string(p), modeOf(e))

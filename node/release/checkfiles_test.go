@@ -50,11 +50,11 @@ func TestTheWorkOfACheckDependsOnTheChange(t *testing.T) {
 			if o := try(log.edit("1.xml", "<new/>")); !o.OK || opened < 1 || opened > 2 || hook == users && o.Output != "1.xml" {
 				t.Errorf("%s with %d files: %d were read: %+v", hook, files, opened, o)
 			}
-			if hook == users {
-				continue
-			}
 			if o := try(manifest.Change{Path: "1.xml"}, log.edit("moved.xml", "<new/>")); !o.OK || opened > 0 {
 				t.Errorf("a move: %d files were read: %+v", opened, o)
+			}
+			if hook == users {
+				continue
 			}
 			if o := try(log.edit("2.xml", "<cut")); o.OK || !strings.HasPrefix(o.Output, "2.xml: ") {
 				t.Errorf("a broken file: %+v", o)
@@ -62,6 +62,17 @@ func TestTheWorkOfACheckDependsOnTheChange(t *testing.T) {
 			if _, err := os.Stat(j.cfg.Copy); err == nil {
 				t.Error("the tree was copied")
 			}
+		}
+	}
+}
+
+func TestReferencesFollowAMovedFile(t *testing.T) {
+	const site = "include /etc/gateway/common;"
+	log, r := newLog(), references{path: "/etc/gateway"}
+	for _, p := range []manifest.Path{"b", "a", "c"} {
+		r.update(changed(nil, []manifest.Change{log.edit(p, site)}), log.open)
+		if got := r.firstToTree(); got != p {
+			t.Errorf("%q names the tree, want %q", got, p)
 		}
 	}
 }

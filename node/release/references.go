@@ -28,18 +28,28 @@ func (r *references) update(m *manifest.Manifest, content func(manifest.Digest) 
 	if r.read == nil {
 		r.read, r.files = manifest.New(), map[manifest.Path]fileReferences{}
 	}
-	complete := true
-	manifest.Diff(r.read, m, func(p manifest.Path, _, is manifest.Node) {
-		delete(r.files, p)
-		if !is.Entry.HasContent() || is.Entry.Size > maxConfigSize {
-			return
+	var changes []manifest.Change
+	known := map[manifest.Digest]fileReferences{} // content that has only moved is not read again
+	manifest.Diff(r.read, m, func(p manifest.Path, was, is manifest.Node) {
+		if was.Entry.HasContent() {
+			known[was.Entry.Digest] = r.files[p]
 		}
-		text, err := readAll(content(is.Entry.Digest))
-		complete = complete && err == nil
-		if found := referencesIn(text, r.path); found.tree || len(found.Logs)+len(found.Files)+len(found.Dirs) > 0 {
-			r.files[p] = found
+		delete(r.files, p)
+		if is.Entry.HasContent() && is.Entry.Size <= maxConfigSize {
+			changes = append(changes, manifest.Change{Path: p, New: is.Entry})
 		}
 	})
+	complete := true
+	for _, c := range changes {
+		found, moved := known[c.New.Digest]
+		if !moved {
+			text, err := readAll(content(c.New.Digest))
+			found, complete = referencesIn(text, r.path), complete && err == nil
+		}
+		if found.tree || len(found.Logs)+len(found.Files)+len(found.Dirs) > 0 {
+			r.files[c.Path] = found
+		}
+	}
 	if r.read = m; !complete {
 		r.read = manifest.New()
 	}
