@@ -203,7 +203,7 @@ func list(gate *vfs.Gate, root *os.Root, dir manifest.Path) (map[string]entry, e
 			if strings.HasPrefix(d.Name(), manifest.MarkerDir) || manifest.SillyRenamed(p) || p == "lost+found" {
 				continue
 			}
-			if info, err := root.Lstat(string(p)); err == nil {
+			if info, err := d.Info(); err == nil { // a listing in a root has read it already
 				e := entry{FileInfo: info}
 				if info.Mode()&fs.ModeSymlink != 0 {
 					e.target, _ = root.Readlink(string(p))

@@ -33,11 +33,12 @@ type Mover interface {
 
 // TreeFacts is what the node knows about a tree without touching its directory.
 type TreeFacts struct {
-	Revision  manifest.Revision // changes when the tree does
-	HasFiles  bool              // the cluster has entries in it
-	Rejected  bool              // its directory is held as unknown or emptied
-	Deploying bool              // `gatesync deploy` is changing it
-	Moving    bool              // `gatesync move` is running
+	Revision  manifest.Revision  // of the cluster, so other trees change it too
+	Manifest  *manifest.Manifest // nil if it is unknown
+	HasFiles  bool               // the cluster has entries in it
+	Rejected  bool               // its directory is held as unknown or emptied
+	Deploying bool               // `gatesync deploy` is changing it
+	Moving    bool               // `gatesync move` is running
 }
 
 // Status describes a Guard at one moment.
@@ -85,6 +86,7 @@ type watch struct {
 	known   sample    // the last healthy sample of the directory in use
 	moved   time.Time // relocate.State.Since, as of the last step
 	job     *job      // nil if none runs
+	changed lastChange
 	updates pacer
 	collect pacer
 	trouble [jobKinds]string
@@ -152,6 +154,8 @@ func (g *Guard) step(ctx context.Context) {
 	}
 	g.reapJob()
 	at, tree := g.owner.Mover().State(), g.owner.Facts()
+	g.changed = g.changed.next(tree)
+	tree.Revision = g.changed.revision
 	if !at.Since.Equal(g.moved) {
 		g.moved, g.known, g.updates, g.collect, g.trouble = at.Since, sample{}, pacer{}, pacer{}, [jobKinds]string{}
 	}

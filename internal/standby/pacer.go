@@ -44,3 +44,18 @@ func (p pacer) due(now time.Time, revision manifest.Revision) bool {
 	}
 	return now.Sub(p.ended) >= pause
 }
+
+// lastChange is the revision at which a change of the tree was last seen. Revisions of other trees
+// leave it as it is, so they cause no comparison of the copy.
+type lastChange struct {
+	revision manifest.Revision
+	tree     *manifest.Manifest
+}
+
+// next compares no entries, because an update may have copied a file that was added and deleted between two steps.
+func (c lastChange) next(now TreeFacts) lastChange {
+	if c.tree != nil && c.tree == now.Manifest {
+		return c
+	}
+	return lastChange{now.Revision, now.Manifest}
+}

@@ -264,7 +264,7 @@ func (p *parts) Mover() standby.Mover {
 func (p *parts) Facts() (f standby.TreeFacts) {
 	t := p.Current()
 	view, known := t.Release.View(p.name)
-	f.Revision, f.HasFiles = view.Revision, known && view.Manifest.Len() > 0
+	f.Revision, f.Manifest, f.HasFiles = view.Revision, view.Manifest, known && view.Manifest.Len() > 0
 	_, f.Rejected = t.Syncer.Worktree().Root().State()
 	r := t.Release.Deployment()
 	f.Deploying = r != nil && r.Phase != deploy.Aborting
