@@ -108,3 +108,31 @@ func TestTouchTravelsForListedPatterns(t *testing.T) {
 		}
 	}
 }
+
+func TestDaemonWithoutRootSetsOnlyItsOwnGroups(t *testing.T) {
+	t.Parallel()
+	needRoot(t, "util-linux:setpriv")
+	const user, group = 61001, 61005
+	c := emptyCluster(t)
+	c.place = func(n *node) {
+		c.runAsService(n, user, n.tree)
+		groups := "--groups=61005"
+		if n.name == "gw3" {
+			groups = "--clear-groups"
+		}
+		n.enter = []string{"setpriv", "--reuid=61001", "--regid=61001", groups, "--pdeathsig=KILL"}
+	}
+	c.boot(3)
+	member, outsider := c.nodes[1], c.nodes[2]
+	c.nodes[0].putAs(t, "htpasswd", user, group)
+	member.waitAccess("htpasswd", "61001:61005 640")
+	outsider.waitAccess("htpasswd", "61001:61001 600")
+	for _, n := range c.nodes {
+		eventually(t, 30*time.Second, "only the node outside the group warns", func() error {
+			if out := n.ask("status", "--json").stdout; strings.Contains(out, `"accounts_lacking"`) != (n == outsider) {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
+}

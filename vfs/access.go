@@ -91,6 +91,11 @@ func (r *Root) Grant(p manifest.Path, expect Stat, o Owner, mode, mask uint32) e
 		if uid, gid := o.of(st); st.Kind == manifest.File && (uid != st.UID || gid != st.GID) {
 			mode &^= unix.S_ISUID | unix.S_ISGID // they were meant for other accounts
 		}
+		if _, gid := o.of(st); gid != st.GID { // the new group must never have the permissions of the old one
+			if err := chmodat(dirfd, name, st, st.Mode&(mode|0o7700)); err != nil {
+				return err
+			}
+		}
 		if err := chown(fd, st, o, st); err != nil {
 			return err
 		}

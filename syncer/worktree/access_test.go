@@ -71,10 +71,11 @@ func TestReceiverDecidesOnTheGroup(t *testing.T) {
 		gid, mode uint32
 		findings  int
 	}{
-		"known":             {group: "54321", gid: 54321, mode: 0o750},
-		"lacking":           {group: "no-such-group", mode: 0o700, findings: 1},
-		"lacking, ordinary": {group: "~no-such-group", mode: 0o750},
-		"setting wins":      {group: "54321", setting: new(uint32(7)), gid: 7, mode: 0o750},
+		"known":              {group: "54321", gid: 54321, mode: 0o750},
+		"lacking":            {group: "no-such-group", mode: 0o700, findings: 1},
+		"lacking, ordinary":  {group: "~no-such-group", mode: 0o750, findings: 1},
+		"nameless, ordinary": {group: "~", mode: 0o750},
+		"setting wins":       {group: "54321", setting: new(uint32(7)), gid: 7, mode: 0o750},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := openAccessTree(t, vfs.Owner{GID: c.setting})
@@ -129,5 +130,21 @@ func TestMaskIsNotTheGroupsPermission(t *testing.T) {
 	}
 	if seen, _ := a.look("d", manifest.Entry{}); seen.Mode != 0o710 || seen.ACLMask != 0o060 {
 		t.Errorf("a look finds %#v", seen)
+	}
+}
+
+func TestRootThatLacksItsGroupIsAFinding(t *testing.T) {
+	a := openAccessTree(t, vfs.Owner{})
+	like, err := access.ParseRoot("0750,root:no-such-group")
+	a.must(err)
+	g, done, err := a.tree.root.Borrow()
+	a.must(err)
+	defer done()
+	for mode, want := range map[os.FileMode]int{0o700: 1, 0o750: 0} {
+		a.must(os.Chmod(a.dir, mode))
+		a.must(a.tree.noteRootAccess(g.FS, like))
+		if lacking, _ := a.tree.AccessTroubles(); len(lacking) != want {
+			t.Errorf("findings with mode %o: %q", mode, lacking)
+		}
 	}
 }

@@ -28,7 +28,32 @@ type accessTrouble struct {
 
 // NoteAccess remembers whether the access to a path differs from that on other nodes. st is zero if nothing is there.
 func (t *Tree) NoteAccess(p manifest.Path, st vfs.Stat, e manifest.Entry) {
-	trouble, all := t.accessTrouble(st, e), &t.accounts.troubles
+	t.accounts.troubles.set(p, t.accessTrouble(st, e))
+}
+
+// noteRootAccess remembers whether the root is closed to the group that reads the tree's original directory.
+func (t *Tree) noteRootAccess(root vfs.FS, like manifest.Entry) error {
+	var trouble accessTrouble
+	if group := access.Group.Of(like); needsGroup(like) && t.takesNames(access.Group) {
+		st, err := root.Lstat("")
+		if err != nil {
+			return err
+		}
+		if st.Mode&0o055 == 0 && !t.belongsTo(st, access.Group, group) {
+			trouble = accessTrouble{class: access.Group, name: group}
+		}
+	}
+	t.accounts.troubles.set(".", trouble)
+	return nil
+}
+
+// needsGroup reports whether a named group other than root may read an entry and others may not.
+func needsGroup(e manifest.Entry) bool {
+	name := access.Group.Of(e).Name()
+	return e.Mode&0o044 == 0o040 && name != "" && name != "root"
+}
+
+func (all *accessTroubles) set(p manifest.Path, trouble accessTrouble) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if delete(all.paths, p); trouble.name == "" || len(all.paths) >= maxAccessTroubles {
@@ -46,7 +71,9 @@ func (t *Tree) accessTrouble(st vfs.Stat, e manifest.Entry) accessTrouble {
 	}
 	groupMatters := access.Narrow(e.Mode) != e.Mode
 	for _, c := range classes() {
-		if name := c.Of(e); name.Required() && (groupMatters || c == access.Owner) && t.takesNames(c) && !t.belongsTo(st, c, name) {
+		name := c.Of(e)
+		matters := name.Required() && (groupMatters || c == access.Owner) || c == access.Group && needsGroup(e)
+		if matters && t.takesNames(c) && !t.belongsTo(st, c, name) {
 			return accessTrouble{class: c, name: name}
 		}
 	}
@@ -66,7 +93,7 @@ func (t *Tree) AccessTroubles() (lacking, local []string) {
 	defer all.mu.Unlock()
 	for _, p := range slices.Sorted(maps.Keys(all.paths)) {
 		trouble := all.paths[p]
-		switch line := fmt.Sprintf("%s %s of %q", trouble.class, trouble.name, string(p)); {
+		switch line := fmt.Sprintf("%s %s of %q", trouble.class, trouble.name.Name(), string(p)); {
 		case told[trouble]:
 		case trouble.local:
 			local = append(local, line)

@@ -94,6 +94,7 @@ func (t *Tree) RepairAccess() error {
 	if !t.AccessPolicy().Root.Absent() {
 		err = t.finishRoot(g.FS)
 	}
+	err = errors.Join(err, t.noteRootAccess(g.FS, t.AccessPolicy().Root))
 	for _, s := range t.accounts.substitutes.all() {
 		if t.hooks.MayWrite() == nil && t.takesNames(s.Class) && t.idFor(g.FS, s.Class, s.Name) != nil {
 			err = errors.Join(err, t.replaceSubstitute(g.FS, s))
