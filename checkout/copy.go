@@ -80,6 +80,7 @@ func (c *Copy) Lacks(to *manifest.Manifest, fn func(manifest.BlobRef)) {
 // Update makes the copy equal to a tree. links are further names, with the absolute path
 // that each one leads to: files that the gateway reads and that are not replicated. After an
 // error the copy is empty, and the next attempt makes all of it.
+// A link into another tree is written only if links has it.
 func (c *Copy) Update(to *manifest.Manifest, links map[manifest.Path]string, content func(manifest.Digest) (io.ReadCloser, error)) error {
 	err := c.change(to, links, content)
 	if err != nil {
@@ -108,10 +109,10 @@ func (c *Copy) change(to *manifest.Manifest, links map[manifest.Path]string, con
 		if was.Entry.Same(is.Entry) {
 			return
 		}
-		if !was.Entry.Absent() && !(was.Entry.IsDir() && is.Entry.IsDir()) {
+		if !was.Entry.Absent() && !was.Entry.IsTreeLink() && !(was.Entry.IsDir() && is.Entry.IsDir()) {
 			gone = append(gone, p)
 		}
-		if !is.Entry.Absent() {
+		if !is.Entry.Absent() && !is.Entry.IsTreeLink() {
 			news = append(news, p)
 		}
 	})

@@ -49,6 +49,9 @@ func (e *ContentError) Error() string {
 // Dir is a directory that is being filled. Call Open, Put for each entry, and then
 // Commit or Abort.
 type Dir struct {
+	// LocalTarget returns where a link leads on this machine. If it is nil or fails, the link keeps its replicated target.
+	LocalTarget func(manifest.Entry) (string, error)
+
 	path  string
 	made  bool // it did not exist
 	root  *os.Root
@@ -130,6 +133,11 @@ func (d *Dir) Put(p manifest.Path, e manifest.Entry, content io.Reader) error {
 		d.dirs = append(d.dirs, dirMode{p, give(&d.names, e, func(uid, gid int) error { return d.stage.Lchown(string(p), uid, gid) })})
 		return nil
 	case manifest.Symlink:
+		if d.LocalTarget != nil {
+			if target, unconnected := d.LocalTarget(e); unconnected == nil {
+				e.Target = target
+			}
+		}
 		return d.stage.Symlink(e.Target, string(p))
 	}
 	err := d.putFile(p, e, content)

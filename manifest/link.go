@@ -67,9 +67,26 @@ func (e Entry) IsLinkOut(p Path) bool {
 	return strings.HasPrefix(path.Join(string(p.Dir()), e.Target)+"/", "../")
 }
 
+// TreeLinkPrefix begins the replicated target of a link into another tree. The tree's name and a path in it follow.
+const TreeLinkPrefix = "/" + MarkerDir + "/trees/"
+
+// IsTreeLink reports whether e is a well-formed link into another tree.
+func (e Entry) IsTreeLink() bool {
+	rest, ok := strings.CutPrefix(e.LinkTarget(), TreeLinkPrefix)
+	if !ok || path.Clean(e.Target) != e.Target || len(e.Target) > MaxPath {
+		return false
+	}
+	_, p, hasPath := strings.Cut(rest, "/")
+	_, err := ParsePath(p)
+	return !hasPath || err == nil
+}
+
 // LeadsTo returns the path that a symlink at p with this target names, "" for the root.
-// CheckLink has accepted the target.
+// ValidateAt has accepted the link. For a link into another tree, the result is a path that no tree has.
 func LeadsTo(p Path, target string) Path {
+	if strings.HasPrefix(target, TreeLinkPrefix) {
+		return MarkerDir
+	}
 	if to := path.Join(string(p.Dir()), target); to != "." {
 		return Path(to)
 	}
@@ -102,7 +119,7 @@ func (e Entry) ValidateAt(p Path) error {
 	if err := e.Validate(); err != nil {
 		return fmt.Errorf("path %q: %w", string(p), err)
 	}
-	if e.Kind == Symlink {
+	if e.Kind == Symlink && !e.IsTreeLink() {
 		if err := CheckLink(p, e.Target); err != nil {
 			return fmt.Errorf("path %q: %w", string(p), err)
 		}

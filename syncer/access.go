@@ -2,6 +2,7 @@ package syncer
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/periodic"
@@ -10,8 +11,9 @@ import (
 // accessInterval is how soon a new account or a new rule `access` takes effect on files that do not change.
 const accessInterval = 10 * time.Second
 
-// followAccess applies new accounts of this machine and a changed rule `access` until ctx ends.
+// followAccess applies new accounts of this machine, a changed rule `access` and changed connections between trees until ctx ends.
 func (s *Syncer) followAccess(ctx context.Context) {
+	connected := s.cfg.Connected()
 	for was := s.tree.AccessPolicy(); s.cfg.Access != nil; {
 		select {
 		case <-ctx.Done():
@@ -21,8 +23,9 @@ func (s *Syncer) followAccess(ctx context.Context) {
 		if err := s.tree.RepairAccess(); err != nil {
 			s.cfg.Logger.Debug("cannot give files to their accounts", "tree", s.cfg.Tree, "err", err)
 		}
-		if is := s.tree.AccessPolicy(); is.Level != was.Level || is.Supported != was.Supported {
-			was = is
+		is, dirs := s.tree.AccessPolicy(), s.cfg.Connected()
+		if is.Level != was.Level || is.Supported != was.Supported || !slices.Equal(dirs, connected) {
+			was, connected = is, dirs
 			s.scanner.request("")
 		}
 	}

@@ -354,7 +354,7 @@ func (w *walk) list(dir manifest.Path) error {
 		}
 		w.missingUpTo(p)
 		known := w.more && w.path == p
-		if !known || !w.s.tree.Unchanged(e.Stat, w.anc) {
+		if !known || !w.s.tree.Unchanged(e.Stat, w.anc) || w.anc.Entry.IsTreeLink() { // the other tree may have moved
 			w.hint(p)
 		} else {
 			w.s.tree.NoteAccess(p, e.Stat, w.anc.Entry)

@@ -317,6 +317,11 @@ func (x *treePush) read() error {
 			x.want.Delete(p)
 			return true
 		}
+		if e.IsTreeLink() {
+			x.want.Delete(p)
+			left = append(left, Line{p, WhatFailed, "is a link into another tree: create it on the target, and ignore it there", e.Size})
+			return true
+		}
 		if e.Kind != manifest.Symlink {
 			if e.Mode &= x.to.GetModeMask() & 0o777; e.Mode == 0 {
 				odd[p] = whyNoMode

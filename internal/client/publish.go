@@ -38,6 +38,7 @@ type publisher struct {
 	daemon  Client
 	in      Location // the tree, with the paths to delete
 	files   []sourceFile
+	skipped []sourceFile // the links out of the tree that this node has already
 	mirrors []sourceFile // the directories in which Delete applies
 }
 
@@ -105,13 +106,14 @@ func (p *publisher) readLinks(ctx context.Context) error {
 			f.target = manifest.RelativeTarget(dirs[i].path, f.path, f.target)
 			local, _ := os.Readlink(filepath.Join(dirs[i].path, string(f.path))) // "" if there is none
 			if local == f.target && (manifest.Entry{Kind: manifest.Symlink, Target: local}).IsLinkOut(f.path) {
+				p.skipped = append(p.skipped, f)
 				continue
 			}
 		}
 		files = append(files, f)
 	}
-	if left := len(p.files) - len(files); left > 0 {
-		p.daemon.Notice(fmt.Sprintf("skipped %s out of the tree; such links stay on their node", text.Plural(left, "link")))
+	if left := len(p.skipped); left > 0 {
+		p.daemon.Notice(fmt.Sprintf("skipped %s out of the tree; this node has the same", text.Plural(left, "link")))
 	}
 	p.files = files
 	return nil
@@ -230,7 +232,14 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	for _, dir := range p.mirrors {
 		clearFolder(want, dir.path)
 	}
-	for _, f := range p.files {
+	files := slices.Clone(p.files)
+	for _, f := range p.skipped {
+		if e := is.Entry(f.path); e.IsTreeLink() { // the source has it, so Delete must keep it
+			f.target = e.Target
+			files = append(files, f)
+		}
+	}
+	for _, f := range files {
 		if err := f.put(is, want); err != nil {
 			return nil, err
 		}

@@ -77,6 +77,7 @@ type bringer struct {
 	ignores   func(p manifest.Path, isDir bool) bool
 	save      func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error // as a conflict
 	committed func(manifest.Path) bool
+	treeLink  func(manifest.Path) bool // reports whether a link into another tree is committed there
 	res       *Result
 	failures  int
 	found     listing
@@ -90,6 +91,7 @@ func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *v
 	b := &bringer{bringPolicy: policy, source: source, toGate: gate, ignores: tree.Ignores, res: res}
 	view, known := m.owner.Current().Release.View(m.cfg.Tree.Name)
 	b.committed = func(p manifest.Path) bool { return !known || !view.Manifest.Entry(p).Absent() }
+	b.treeLink = func(p manifest.Path) bool { return known && view.Manifest.Entry(p).IsTreeLink() }
 	b.save = func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error {
 		return m.saveFile(gate, root, p, e, whyBoth, res)
 	}
@@ -262,7 +264,7 @@ func (b *bringer) note(p manifest.Path, err error) {
 // local reports whether an entry is not replicated.
 func (b *bringer) local(p manifest.Path, e entry) bool {
 	return b.ignores(p, e.IsDir()) || !e.IsDir() && !e.Mode().IsRegular() &&
-		(e.target == "" || manifest.CheckLink(p, manifest.RelativeTarget(b.source.dir, p, e.target)) != nil)
+		(e.target == "" || manifest.CheckLink(p, manifest.RelativeTarget(b.source.dir, p, e.target)) != nil && !b.treeLink(p))
 }
 
 // entry brings one entry if that is due, and reports whether the destination has one of its kind afterwards.

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/proto"
@@ -110,7 +111,7 @@ func previewVia(ctx context.Context, o Options, via string, compile IgnoreOnDisk
 				return nil, err
 			}
 		}
-		p, err := compare(t, files, compile)
+		p, err := compare(t, treelink.Connected(cfg.Trees, t.Name), files, compile)
 		if err != nil {
 			return nil, fmt.Errorf("%w: tree %s: %w", ErrNoListing, t.Name, err)
 		}
@@ -169,7 +170,7 @@ func (l lister) files(ctx context.Context, t *config.Tree) (map[manifest.Path]ma
 }
 
 // compare sorts the files of a directory by what the cluster has. It changes files.
-func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile IgnoreOnDisk) (Preview, error) {
+func compare(t config.Tree, connected treelink.Dirs, files map[manifest.Path]manifest.Entry, compile IgnoreOnDisk) (Preview, error) {
 	none := []manifest.Path{}
 	preview := Preview{t.Name, t.Path, none, none, none, none}
 	ignore, err := compile(t.Path, t.Preset, t.Ignore)
@@ -199,12 +200,12 @@ func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile Igno
 			displaced[p] = listed || displaced[p.Dir()]
 		case listed:
 			delete(files, p)
-			same, err := hasContent(file, e, want)
+			same, err := hasContent(file, e, want, connected)
 			if !same {
 				preview.Replaced = append(preview.Replaced, p)
 			}
 			return err
-		case leadsOut(t.Path, p, e):
+		case leadsOut(t.Path, p, e, connected):
 		case dirs[p], displaced[p.Dir()]:
 			preview.Replaced = append(preview.Replaced, p)
 		default:
@@ -220,19 +221,21 @@ func compare(t config.Tree, files map[manifest.Path]manifest.Entry, compile Igno
 	return preview, err
 }
 
-// leadsOut reports whether a path is a link out of its tree. A node keeps such a link, and does not replicate it.
-func leadsOut(tree string, p manifest.Path, e fs.DirEntry) bool {
+// leadsOut reports whether a path is a link out of the connected trees. A node keeps such a link, and does not replicate it.
+func leadsOut(tree string, p manifest.Path, e fs.DirEntry, connected treelink.Dirs) bool {
 	if e.Type() != fs.ModeSymlink {
 		return false
 	}
 	target, err := os.Readlink(filepath.Join(tree, string(p)))
-	return err == nil && manifest.CheckLink(p, manifest.RelativeTarget(tree, p, target)) != nil
+	return err == nil && manifest.CheckLink(p, manifest.RelativeTarget(tree, p, target)) != nil &&
+		connected.Replicated(filepath.Join(tree, string(p.Dir())), target) == ""
 }
 
 // hasContent reports whether a file has the content of an entry, or a link its target.
-func hasContent(file string, e fs.DirEntry, want manifest.Entry) (bool, error) {
+func hasContent(file string, e fs.DirEntry, want manifest.Entry, connected treelink.Dirs) (bool, error) {
 	if e.Type() == fs.ModeSymlink && want.LinkTarget() != "" {
 		target, err := os.Readlink(file)
+		target = cmp.Or(connected.Replicated(filepath.Dir(file), target), target)
 		return target == want.Target || target == filepath.Join(filepath.Dir(file), want.Target), err
 	}
 	if !e.Type().IsRegular() || want.Kind != manifest.File {

@@ -91,6 +91,8 @@ func obstacle(p manifest.Path, n loop.Note, verb loop.Verb) string {
 		return fmt.Sprintf("%q is in the way (%s): restore that path, with everything below it", p, n.Why)
 	case verb == loop.Restore && n.Guard == loop.GuardUnfit:
 		return fmt.Sprintf("%q %s: delete it first, and the files of the cluster stay held until you restore them", p, n.Why)
+	case n.Guard == loop.GuardUnlinked:
+		return fmt.Sprintf("%q %s: connect the trees, or name the link under `ignore`", p, n.Why)
 	case n.Guard == loop.GuardUnfit:
 		return fmt.Sprintf("%q %s, which cannot be replicated: change or delete it, or name it under `ignore` of the tree in gatesync.yaml", p, n.Why)
 	}

@@ -23,7 +23,14 @@ func (s *localService) newestOfPaths(ctx context.Context, req *pb.WaitRequest) (
 	if err != nil {
 		return 0, err
 	}
-	if err := t.Follow(ctx, func(ctx context.Context, t *trees.Tree) error { return t.Syncer.WaitPaths(ctx, paths, 0, true) }); err != nil {
+	var st loop.Status
+	err = t.Follow(ctx, func(ctx context.Context, t *trees.Tree) (err error) {
+		if err = t.Syncer.WaitPaths(ctx, paths, 0, true); err == nil {
+			st, err = t.Syncer.LoopStatus(ctx)
+		}
+		return err
+	})
+	if err != nil {
 		return 0, err
 	}
 	if err := s.cfg.Log.Barrier(ctx); err != nil {
@@ -31,8 +38,11 @@ func (s *localService) newestOfPaths(ctx context.Context, req *pb.WaitRequest) (
 	}
 	view, _ := s.cfg.Log.View(req.GetTree())
 	for _, p := range paths {
+		if err := behindLink(p, view.Manifest, st.LocalLinks); err != nil {
+			return 0, err
+		}
 		switch n, _ := view.Manifest.Get(p); {
-		case t.Ignore.Match(p, n.Entry.IsDir()):
+		case t.Ignore.Match(p, n.Entry.IsDir()), t.Ignore.Match(p, true) && t.Syncer.Worktree().HasDir(p):
 			return 0, fmt.Errorf("%q is ignored, so it stays on this node", p)
 		case n.Entry.IsLeaf():
 			rev = max(rev, n.Revision)
@@ -41,6 +51,19 @@ func (s *localService) newestOfPaths(ctx context.Context, req *pb.WaitRequest) (
 		}
 	}
 	return rev, nil
+}
+
+// behindLink returns an error if a link keeps p from being replicated with its tree.
+func behindLink(p manifest.Path, committed *manifest.Manifest, local map[manifest.Path]bool) error {
+	for at := p; at != ""; at = at.Dir() {
+		switch {
+		case local[at]:
+			return fmt.Errorf("%q is a link out of the tree, so it stays on this node", at)
+		case at != p && committed.Entry(at).IsTreeLink():
+			return fmt.Errorf("%q is a link into another tree: name the file by its path in that tree", at)
+		}
+	}
+	return nil
 }
 
 // appliedPaths waits until this node's gateway has some paths as of a revision. It returns the state of their tree,

@@ -39,7 +39,7 @@ func newJudge(cfg Config) *checker {
 	words, _ := config.CommandWords(cfg.Hooks.Check) // validated
 	j := &checker{cfg: cfg, starter: newCheckStarter(cfg), turn: make(chan struct{}, 1)}
 	j.program = program{words: words, dir: cfg.Copy, limit: cfg.Hooks.Limit(), start: j.starter.start}
-	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore}
+	j.local = localFiles{path: cfg.Path, original: j.starter.view.Original(), ignore: cfg.Ignore, linked: cfg.Linked}
 	j.mount, j.starter.cfg.Content = j.starter.mount, j.content
 	j.shown, j.own = newUnignored(cfg.Ignore), setup.OwnCheck(words, cfg.Copy)
 	j.turn <- struct{}{}

@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/internal/backoff"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hookservice"
+	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -43,6 +44,8 @@ type Config struct {
 	Has     func(manifest.Digest) bool
 	Fetch   func(ctx context.Context, blobs []manifest.BlobRef, bases manifest.Bases, done func(manifest.Digest, error)) error
 	Ignore  *manifest.Ignore
+	// Linked returns the trees into which replicated links can lead. It may be nil.
+	Linked func() treelink.Dirs
 	// Hold is the one that was saved last, or nil.
 	Hold     *Hold
 	SaveHold func(*Hold) error

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -19,12 +20,14 @@ import (
 // replicated: ignored files, such as keys, and links that lead out of the tree. It reads a
 // directory again only after names in it have changed. One goroutine at a time uses it.
 type localFiles struct {
-	path     string // of the tree
-	original string // leads to the tree also while the copy covers its path
-	ignore   *manifest.Ignore
-	dirs     map[manifest.Path]localNames
-	last     *manifest.Manifest
-	lastDirs []manifest.Path // the directories of last, in order
+	path      string // of the tree
+	original  string // leads to the tree also while the copy covers its path
+	ignore    *manifest.Ignore
+	dirs      map[manifest.Path]localNames
+	last      *manifest.Manifest
+	lastDirs  []manifest.Path      // the directories of last, in order
+	lastLinks []manifest.Path      // the links of last into other trees
+	linked    func() treelink.Dirs // may be nil
 }
 
 // localNames are the names in one directory that are not replicated.
@@ -43,9 +46,13 @@ type dirStamp struct {
 // change could have the same time if the clock of the file system is coarse.
 const minCacheAge = 2 * time.Second
 
-// links returns the names for the copy, with the path that each one leads to.
+// links returns the names for the copy, with the path that each one leads to. They include the links of m into other trees.
 func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, error) {
 	links, dirs := map[manifest.Path]string{}, make(map[manifest.Path]localNames, len(l.dirs))
+	var trees treelink.Dirs
+	if l.linked != nil {
+		trees = l.linked()
+	}
 	add := func(dir manifest.Path) error {
 		if _, parentRead := dirs[dir.Dir()]; dir != "" && !parentRead {
 			return nil
@@ -55,7 +62,9 @@ func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, erro
 			return nil // it is new, it replaces a file or a link, or the check could not read it either
 		}
 		for name, target := range is.targets {
-			if p := dir.Join(name); m.Entry(p).Absent() { // else it is copied
+			p := dir.Join(name)
+			replicated := trees.Replicated("", target) != "" && !l.ignore.Match(p, false)
+			if m.Entry(p).Absent() && !replicated { // else m decides
 				links[p] = target
 			}
 		}
@@ -66,15 +75,26 @@ func (l *localFiles) links(m *manifest.Manifest) (map[manifest.Path]string, erro
 	for _, dir := range l.dirsOf(m) {
 		err = errors.Join(err, add(dir))
 	}
+	for _, p := range l.lastLinks {
+		if target, unconnected := trees.Local(m.Entry(p)); unconnected == nil {
+			links[p] = target
+		} else if own := dirs[p.Dir()].targets[p.Base()]; own != "" {
+			links[p] = own
+		}
+	}
 	l.dirs = dirs
 	return links, err
 }
 
-// dirsOf returns the directories of a tree. It visits only the paths that have changed since the last call.
+// dirsOf returns the directories of a tree, and updates lastLinks. It visits only the paths that have changed since the last call.
 func (l *localFiles) dirsOf(m *manifest.Manifest) []manifest.Path {
 	var added []manifest.Path
+	l.lastLinks = slices.DeleteFunc(slices.Clone(l.lastLinks), func(p manifest.Path) bool { return !m.Entry(p).IsTreeLink() })
 	removed := map[manifest.Path]bool{}
 	manifest.Diff(cmp.Or(l.last, manifest.New()), m, func(p manifest.Path, was, is manifest.Node) {
+		if is.Entry.IsTreeLink() && !was.Entry.IsTreeLink() {
+			l.lastLinks = append(l.lastLinks, p)
+		}
 		if was.Entry.IsDir() && !is.Entry.IsDir() {
 			removed[p] = true
 		} else if is.Entry.IsDir() && !was.Entry.IsDir() {

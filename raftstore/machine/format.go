@@ -36,6 +36,9 @@ const UntrackFormat = 7
 // AccessFormat is the format from which entries have accounts, touches and the mask of an access list.
 const AccessFormat = 7
 
+// treeLinkFormat is the format from which a link may lead into another tree.
+const treeLinkFormat = AccessFormat
+
 // feature is a change of the machine's behaviour. Its value is the number of the
 // format that introduces it.
 type feature uint32

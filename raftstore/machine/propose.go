@@ -44,7 +44,7 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 	if !ok {
 		return refuse(CodeUnknownTree, "the cluster has no tree %q; see gatesync status for its trees", c.GetTree())
 	}
-	changes, refused := parse(c.GetChanges())
+	changes, refused := parse(c.GetChanges(), s.has(treeLinkFormat))
 	if !s.has(AccessFormat) {
 		for i := range changes {
 			changes[i].New = changes[i].New.Bare()
@@ -107,7 +107,7 @@ func originOf(c *pb.Changeset) manifest.Origin {
 // apply: first deletions, from the deepest path up, then new entries, from the
 // top down. A path that is malformed, or is named a second time, is refused
 // alone.
-func parse(in []*pb.Change) (changes []manifest.Change, refused []manifest.Refusal) {
+func parse(in []*pb.Change, treeLinks bool) (changes []manifest.Change, refused []manifest.Refusal) {
 	seen := make(map[manifest.Path]bool, len(in))
 	changes = make([]manifest.Change, 0, len(in))
 	for _, c := range in {
@@ -121,7 +121,7 @@ func parse(in []*pb.Change) (changes []manifest.Change, refused []manifest.Refus
 		if err == nil {
 			err = entry.ValidateAt(path)
 		}
-		if err != nil {
+		if err != nil || entry.IsTreeLink() && !treeLinks {
 			refused = append(refused, manifest.Refusal{Path: path, Reason: manifest.Malformed})
 			continue
 		}

@@ -324,6 +324,7 @@ const (
 	GuardRecords    Guard = "records"        // the records that knew whether it is newer were damaged
 	GuardUnread     Guard = "unread"         // a directory could not be read when the node joined; new files below it are held
 	GuardUnreadLost Guard = "unread-records" // … or when its records were damaged; files that differ below it are held
+	GuardUnlinked   Guard = "unlinked"       // the committed link leads into a tree that is not connected here
 	GuardUnfit      Guard = "unfit"          // cannot be replicated
 	GuardVolume     Guard = "volume"         // another file system is mounted on the directory than before
 	GuardHidden     Guard = "hidden"         // differs below a path with one of the two guards above, or because of a mounted file

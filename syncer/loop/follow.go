@@ -18,6 +18,12 @@ func (l *Loop) follow(w *work, s sides, why string) {
 		l.finish(w)
 		return
 	}
+	if s.committed.Entry.IsTreeLink() && l.cfg.LocalTarget != nil {
+		if _, err := l.cfg.LocalTarget(s.committed.Entry); err != nil {
+			l.holdBack(w, GuardUnlinked, err.Error(), s.disk) // a failing step would take the gateway out of service
+			return
+		}
+	}
 	switch {
 	case s.committed.Entry.Absent() && s.disk.IsDir() && w.proposal.asParent && !l.replacedAbove(w.path):
 		// Another node deleted the directory, and this node has a new file in it.

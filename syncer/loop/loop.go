@@ -42,6 +42,8 @@ type Config struct {
 	// Former reports whether a path held some content in an earlier revision, as far
 	// as the history goes back. It reads the log. It may be nil.
 	Former func(manifest.Path, manifest.Entry) bool
+	// LocalTarget returns where a link into another tree leads on this node, or why it cannot be written. It may be nil.
+	LocalTarget func(manifest.Entry) (string, error)
 	// Order is how the gateway wants files to come and go.
 	Order manifest.Order
 	// Ignore has the paths that belong to this node, and ClusterIgnore those that the cluster's rules

@@ -45,10 +45,11 @@ func (t *Tree) Fit(p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
 	case manifest.Dir:
 		e = manifest.Entry{Kind: manifest.Dir, Mode: t.fitMode(e.Mode, defaultDirMode), MTime: e.MTime}
 	case manifest.Symlink:
-		e.Mode, e.Size, e.Digest = 0o777, int64(len(e.Target)), manifest.DigestOf([]byte(e.Target))
-		if err := manifest.CheckLink(p, e.Target); err != nil {
+		target, err := t.fitLink(p, e)
+		if err != nil {
 			return unfit(err.Error())
 		}
+		e.Mode, e.Target, e.Size, e.Digest = 0o777, target, int64(len(target)), manifest.DigestOf([]byte(target))
 	default:
 		return unfit("is of an unknown " + e.Kind.String())
 	}
@@ -64,6 +65,17 @@ func (t *Tree) Fit(p manifest.Path, e manifest.Entry) (manifest.Entry, error) {
 // Ignores reports whether the rules of the tree leave out a path. It may be called from any
 // goroutine.
 func (t *Tree) Ignores(p manifest.Path, isDir bool) bool { return t.cfg.Ignore.Match(p, isDir) }
+
+// HasDir reports whether the disk is known to have a directory at p. It may be called from any goroutine.
+func (t *Tree) HasDir(p manifest.Path) bool {
+	g, done, err := t.root.Borrow()
+	if err != nil {
+		return false
+	}
+	defer done()
+	st, err := g.FS.Lstat(p)
+	return err == nil && st.Kind == manifest.Dir
+}
 
 func (t *Tree) fitMode(mode, usual uint32) uint32 {
 	if mode == 0 {

@@ -71,7 +71,7 @@ func (t *Tree) lookAt(ctx context.Context, root vfs.FS, at loop.LookAt, big bool
 			return busy(obs, "a step has changed its mode for a moment"), false
 		}
 	case manifest.Symlink:
-		obs = t.lookLink(root, obs)
+		obs = t.lookLink(root, obs, at.Was.Entry)
 	case manifest.File:
 		if st.Size > manifest.MaxSize {
 			return tooLarge(obs, st), false
@@ -176,8 +176,8 @@ func busy(obs loop.Observation, why string) loop.Observation {
 	return loop.Observation{Path: obs.Path, Result: loop.Busy, Why: why}
 }
 
-// lookLink reads a symlink. Only links that stay inside the tree are replicated.
-func (t *Tree) lookLink(root vfs.FS, obs loop.Observation) loop.Observation {
+// lookLink reads a symlink. Only links that stay inside the tree or lead into a connected one are replicated.
+func (t *Tree) lookLink(root vfs.FS, obs loop.Observation, was manifest.Entry) loop.Observation {
 	target, err := root.Readlink(obs.Path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, vfs.ErrNotSymlink) {
 		return busy(obs, "changed during the look")
@@ -186,10 +186,15 @@ func (t *Tree) lookLink(root vfs.FS, obs loop.Observation) loop.Observation {
 		return unreadable(obs, err)
 	}
 	target = t.linkTarget(root, obs.Path, target)
+	unfit := manifest.CheckLink(obs.Path, target)
+	// The ancestor proves the format while a starting node still reads its log.
+	if to := t.treeLink(root, obs.Path, target); to != "" && (t.AccessPolicy().Supported || was.IsTreeLink()) {
+		target, unfit = to, nil
+	}
 	obs.Entry.Target, obs.Entry.Size = target, int64(len(target))
 	obs.Entry.Digest = manifest.DigestOf([]byte(target))
-	if err := manifest.CheckLink(obs.Path, target); err != nil {
-		obs.Result, obs.Why = loop.Unfit, err.Error()
+	if unfit != nil {
+		obs.Result, obs.Why = loop.Unfit, unfit.Error()
 	}
 	return obs
 }

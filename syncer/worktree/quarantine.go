@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -179,6 +180,9 @@ func (t *Tree) captureStaged(ctx context.Context, root vfs.FS, d displacedFile) 
 	switch st.Kind {
 	case manifest.Symlink:
 		lost.Target, err = root.ReadlinkStaged(d.name)
+		if t.AccessPolicy().Supported {
+			lost.Target = cmp.Or(t.treeLink(root, d.path, lost.Target), lost.Target)
+		}
 		lost.Size, lost.Digest = int64(len(lost.Target)), manifest.DigestOf([]byte(lost.Target))
 		return lost, err
 	case manifest.File:

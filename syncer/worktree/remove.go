@@ -111,7 +111,7 @@ func (a *applier) takeOut(j *stepJob) (gone bool, err error) {
 		differs = differences(h.st, st)
 		unsure = h.lease == nil
 	case st.Kind == manifest.Symlink:
-		if target, err := a.fs.ReadlinkStaged(j.name); err != nil || a.t.linkTarget(a.fs, j.step.Path, target) != j.step.Expect.Entry.Target {
+		if target, err := a.fs.ReadlinkStaged(j.name); err != nil || !a.t.sameLink(a.fs, j.step.Path, target, j.step.Expect.Entry) {
 			differs = fmt.Sprintf("its target is %q, not %q (%v)", target, j.step.Expect.Entry.Target, err)
 		}
 	default:

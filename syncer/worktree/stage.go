@@ -89,8 +89,12 @@ func (a *applier) create(j *stepJob, fill *fillPool) error {
 		j.ino = w.Ino()
 		fill.add(j, w)
 	case loop.PutSymlink:
+		target, err := a.t.connected().Local(j.step.New.Entry)
+		if err != nil {
+			return err
+		}
 		j.name = a.t.stagedName()
-		if err := a.fs.StageLink(j.name, j.step.New.Entry.Target); err != nil {
+		if err := a.fs.StageLink(j.name, target); err != nil {
 			return err
 		}
 		st, err := a.fs.StatStaged(j.name)

@@ -133,7 +133,7 @@ func (a *applier) alreadyThere(j *stepJob, st vfs.Stat) bool {
 	stamp := stampOf(st)
 	switch st.Kind {
 	case manifest.Symlink:
-		if target, err := a.fs.Readlink(j.step.Path); err != nil || a.t.linkTarget(a.fs, j.step.Path, target) != e.Target {
+		if target, err := a.fs.Readlink(j.step.Path); err != nil || !a.t.sameLink(a.fs, j.step.Path, target, e) {
 			return false
 		}
 	case manifest.File:
@@ -324,7 +324,7 @@ func (a *applier) isExpected(j *stepJob, h *openedFile, st vfs.Stat, name string
 		return false
 	}
 	target, err := a.fs.ReadlinkStaged(name)
-	return err == nil && a.t.linkTarget(a.fs, j.step.Path, target) == j.step.Expect.Entry.Target
+	return err == nil && a.t.sameLink(a.fs, j.step.Path, target, j.step.Expect.Entry)
 }
 
 // judgeDisplaced judges the displaced file, which has the staged name out.
@@ -373,7 +373,7 @@ func (a *applier) expectLink(j *stepJob, st vfs.Stat) error {
 	if err != nil {
 		return err
 	}
-	if a.t.linkTarget(a.fs, j.step.Path, target) != j.step.Expect.Entry.Target {
+	if !a.t.sameLink(a.fs, j.step.Path, target, j.step.Expect.Entry) {
 		return vfs.ErrChanged
 	}
 	return nil

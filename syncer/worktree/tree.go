@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
@@ -68,6 +69,8 @@ type Config struct {
 	Ignore   *manifest.Ignore
 	ModeMask uint32 // permission bits that are replicated; 0: DefaultModeMask
 	Reserve  int64  // bytes that stay free on the root's file system
+	// Connected returns the trees into which links may lead. It may be nil.
+	Connected func() treelink.Dirs
 	// Access returns the rules for accounts and touches. If it is nil, neither is replicated.
 	Access func() access.Policy
 	Owner  vfs.Owner // as in the options of the root; it wins over replicated accounts

@@ -153,7 +153,7 @@ func (t *Tree) prepareRoot(ctx context.Context, root vfs.FS, other bool) error {
 		if err := t.records.db.View(func(tx *sealed.Tx) (err error) { stranded, err = readUncommitted(tx, unsaved); return err }); err != nil {
 			return err
 		}
-		maps.DeleteFunc(stranded, func(p manifest.Path, e manifest.Entry) bool { return hasContent(ctx, root, p, e) })
+		maps.DeleteFunc(stranded, func(p manifest.Path, e manifest.Entry) bool { return t.hasContent(ctx, root, p, e) })
 		if _, err := t.saveStranded(stranded); err != nil {
 			return err
 		}
@@ -162,14 +162,14 @@ func (t *Tree) prepareRoot(ctx context.Context, root vfs.FS, other bool) error {
 }
 
 // hasContent reports whether a path can be read, and has the content of a file or the target of a link.
-func hasContent(ctx context.Context, root vfs.FS, p manifest.Path, e manifest.Entry) bool {
+func (t *Tree) hasContent(ctx context.Context, root vfs.FS, p manifest.Path, e manifest.Entry) bool {
 	st, err := root.Lstat(p)
 	if err != nil || st.Kind != e.Kind {
 		return false
 	}
 	if e.Kind == manifest.Symlink {
 		target, err := root.Readlink(p)
-		return err == nil && target == e.Target
+		return err == nil && t.sameLink(root, p, target, e)
 	}
 	f, err := root.OpenFresh(p)
 	if err != nil {

@@ -97,6 +97,7 @@ var level = map[string]int{
 	"internal/reload":     3,
 	"internal/deploy":     3,
 
+	"internal/treelink":     2,
 	"internal/access":       1,
 	"internal/account":      0,
 	"internal/oldkernel":    0,

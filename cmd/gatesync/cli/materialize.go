@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
@@ -102,6 +103,7 @@ func (a *app) materialize(ctx context.Context, cfg config.Config, req *pb.Materi
 	if err != nil {
 		return err
 	}
+	dir.LocalTarget = treelink.Connected(cfg.Trees, req.GetTree()).Local
 	m := &materialization{app: a, dir: dir, tree: req.GetTree(), bar: a.newProgress("materialize")}
 	err = a.streamMaterialize(ctx, cfg, req, m.take)
 	m.bar.end()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/treelink"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 )
@@ -27,4 +28,12 @@ func (n *Node) accessPolicy(tree string) func() access.Policy {
 		policy.Supported = n.Log.Format() >= machine.AccessFormat
 		return policy
 	}
+}
+
+// linkedTrees returns the trees into which the replicated links of a tree can lead.
+func (n *Node) linkedTrees(tree string) treelink.Dirs {
+	if n.Log.Format() < machine.AccessFormat {
+		return nil
+	}
+	return treelink.Connected(n.Trees.Wanted(), tree)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/release"
@@ -139,6 +140,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 		Evidence:  evidenceOf(cmp.Or(n.Fixed.GatewayRole, n.File.GatewayRole), edits),
 		InHistory: p.mounts.InHistory, BootID: n.BootID, Logger: n.Logger,
 		Access: n.accessPolicy(t.Name), Owner: vfs.Owner{UID: uid, GID: gid},
+		Connected: func() treelink.Dirs { return treelink.Connected(n.Trees.Wanted(), t.Name) },
 	}
 	if t.ModeMask != 0 {
 		w.ModeMask = worktree.DefaultModeMask &^ uint32(t.ModeMask)
@@ -204,6 +206,7 @@ func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore)
 		AuthorFirst: t.Rollout.AuthorFirst, OthersServe: p.othersServe, Pass: p.pass, Shared: n.gates,
 		Log: n.Counted, Has: n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
 		Content: func(d manifest.Digest) (io.ReadCloser, error) { return n.Blobs.Open(d) },
+		Linked:  func() treelink.Dirs { return n.linkedTrees(t.Name) },
 	}), nil
 }
 

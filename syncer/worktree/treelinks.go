@@ -1,0 +1,54 @@
+package worktree
+
+import (
+	"cmp"
+	"path/filepath"
+
+	"github.com/gatesync/gatesync/internal/treelink"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// treeLink returns the replicated target of a link into a connected tree, and "" for any other link.
+func (t *Tree) treeLink(root vfs.FS, p manifest.Path, target string) string {
+	dirs, top := t.connected(), root.Path()
+	if len(dirs) == 0 || manifest.CheckLink(p, target) == nil {
+		return ""
+	}
+	if !filepath.IsAbs(target) {
+		var err error
+		if top, err = filepath.EvalSymlinks(top); err != nil {
+			return ""
+		}
+	}
+	return dirs.Replicated(filepath.Join(top, string(p.Dir())), target)
+}
+
+func (t *Tree) connected() treelink.Dirs {
+	if t.cfg.Connected == nil {
+		return nil
+	}
+	return t.cfg.Connected()
+}
+
+// sameLink reports whether a link on the disk with this target is the link e.
+func (t *Tree) sameLink(root vfs.FS, p manifest.Path, target string, e manifest.Entry) bool {
+	return t.linkTarget(root, p, target) == e.Target || e.IsTreeLink() && t.treeLink(root, p, target) == e.Target
+}
+
+// fitLink returns the replicated target of a link that did not come from this tree's disk.
+func (t *Tree) fitLink(p manifest.Path, e manifest.Entry) (string, error) {
+	leadsOut := manifest.CheckLink(p, e.Target)
+	if leadsOut == nil || !t.AccessPolicy().Supported {
+		return e.Target, leadsOut
+	}
+	if g, done, err := t.root.Borrow(); err == nil {
+		defer done()
+		e.Target = cmp.Or(t.treeLink(g.FS, p, e.Target), e.Target)
+	}
+	if !e.IsTreeLink() {
+		return "", leadsOut
+	}
+	_, err := t.connected().Local(e)
+	return e.Target, err
+}
