@@ -120,6 +120,12 @@ func (c Config) checkTree(f *valueErrors, i int) {
 		f.bad(key+"owner", t.Owner, "cannot be used: "+err.Error())
 	}
 	checkHooks(f, key+"hooks.", t.Hooks)
+	serves := func(main Tree) bool {
+		return main.Name == t.Hooks.SharedWith && main.Hooks.SharedWith == ""
+	}
+	if t.Hooks.SharedWith != "" && !slices.ContainsFunc(c.Trees, serves) {
+		f.bad(key+"hooks.shared_with", t.Hooks.SharedWith, "is no other tree of this node: name the one that has the hooks")
+	}
 	checkRollout(f, key+"rollout.", t.Rollout)
 	for n, glob := range t.Ignore {
 		if _, err := manifest.NewIgnore("", []string{glob}); err != nil {

@@ -25,10 +25,14 @@ const (
 // check passes a batch to the tree's check. If that refuses it, or cannot judge, check
 // posts the answer and returns false.
 func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
-	if s.cfg.Check == nil && !s.onMount() {
+	judge := s.cfg.Check
+	if judge == nil && s.cfg.CheckFor != nil {
+		judge = s.cfg.CheckFor(e.Changes)
+	}
+	if judge == nil && !s.onMount() {
 		return true
 	}
-	pass, why, err := s.passing(ctx, *e)
+	pass, why, err := s.passing(ctx, *e, judge)
 	if ctx.Err() != nil {
 		return false
 	}
@@ -41,7 +45,7 @@ func (s *Syncer) check(ctx context.Context, e *loop.Propose) bool {
 }
 
 // passing returns the changes to propose for a batch. If some must be withheld, the others are checked again without them.
-func (s *Syncer) passing(ctx context.Context, e loop.Propose) (pass []manifest.Change, why string, err error) {
+func (s *Syncer) passing(ctx context.Context, e loop.Propose, judge Check) (pass []manifest.Change, why string, err error) {
 	rest, err := s.readRest()
 	if err != nil {
 		return nil, "", err
@@ -51,8 +55,8 @@ func (s *Syncer) passing(ctx context.Context, e loop.Propose) (pass []manifest.C
 		return nil, "", err
 	}
 	for changes := e.Changes; ; {
-		if pass = changes; s.cfg.Check != nil {
-			if pass, why, err = s.cfg.Check(ctx, changes, refused); why != "" || err != nil {
+		if pass = changes; judge != nil {
+			if pass, why, err = judge(ctx, changes, refused); why != "" || err != nil {
 				return nil, why, err
 			}
 		}

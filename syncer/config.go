@@ -55,6 +55,8 @@ type Config struct {
 	PutAndSend func(r io.Reader, size int64) (manifest.BlobRef, error)
 	// Check judges changes before they are proposed. nil: all pass.
 	Check Check
+	// CheckFor returns the check for one batch of a tree without Check, or nil. It may be nil.
+	CheckFor func([]manifest.Change) Check
 	// Alone reports whether edits cannot be committed now, and the gateway should load them anyway. It may be nil.
 	Alone func() bool
 	// VoterFull is like Alone, but each batch gets a short try, because a nearly full voter commits small ones.

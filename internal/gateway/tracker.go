@@ -160,7 +160,7 @@ func (t *Tracker) Waits() string {
 	if t.record.Loaded.Generation == t.record.Placed.Generation || t.hooks.Apply == "" {
 		return ""
 	}
-	return cmp.Or(t.Obstacle(), t.blocked)
+	return cmp.Or(Obstacle(t.disk), t.blocked)
 }
 
 // SetHealthTimes replaces Hooks.HealthAfter and Hooks.HealthTimeout.
@@ -171,13 +171,13 @@ func (t *Tracker) SetHealthTimes(after, timeout time.Duration) {
 // Block notes the Obstacle of another tree that the gateway reads, or "".
 func (t *Tracker) Block(why string) { t.blocked = why }
 
-// Obstacle says why the gateway must not read this tree now, or returns "".
-func (t *Tracker) Obstacle() string {
+// Obstacle says why the gateway must not read a tree now, or returns "".
+func Obstacle(disk loop.Placement) string {
 	switch {
-	case t.disk.Refused != "":
-		return fmt.Sprintf("the check refuses the local edit of %q", t.disk.Refused)
-	case t.disk.Missing > 0:
-		return fmt.Sprintf("the tree lacks %d paths whose deletion is held", t.disk.Missing)
+	case disk.Refused != "":
+		return fmt.Sprintf("the check refuses the local edit of %q", disk.Refused)
+	case disk.Missing > 0:
+		return fmt.Sprintf("the tree lacks %d paths whose deletion is held", disk.Missing)
 	}
 	return ""
 }

@@ -37,11 +37,14 @@ type Check struct {
 	Args, Env     []string
 	Logs, Scratch []string
 	AtTree        bool
+
+	BesideTree, BesidePath string
 }
 
 // Check runs a tree's check on the copy in the data directory. Its results are those of sandbox.Run.
 func (c Client) Check(ctx context.Context, k Check, output io.Writer) (sandbox.Result, error) {
 	req := request{Check: true, Tree: k.Tree, Path: k.Path, Args: k.Args, Env: k.Env, Logs: k.Logs, Scratch: k.Scratch, AtTree: k.AtTree}
+	req.BesideTree, req.BesidePath = k.BesideTree, k.BesidePath
 	return c.ask(ctx, req, output)
 }
 

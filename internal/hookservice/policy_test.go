@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/sandbox"
 )
 
 func policy() Policy {
@@ -76,5 +77,18 @@ func TestUnitQuotesPaths(t *testing.T) {
 	want := `"--tree" "app=/srv/50%% \"$$x" "--tree" "bound=/opt/conf" "--tree" "site=/etc/nginx" "--allow" "reload nginx.service"`
 	if !strings.Contains(unit, want) {
 		t.Error(unit)
+	}
+}
+
+func TestACheckSeesASecondTreeOnlyAtItsKnownPath(t *testing.T) {
+	p := Policy{DataDir: "/data", Trees: map[string]string{"site": "/site", "certs": "/certs"}}
+	req := request{Check: true, Tree: "site", BesideTree: "certs", BesidePath: "/elsewhere"}
+	c, refusal := p.command(req, unix.Ucred{})
+	if refusal != "" || *c.View.Beside != (sandbox.View{Tree: "/certs", Copy: "/data/check/certs"}) {
+		t.Errorf("%+v, %q", c.View, refusal)
+	}
+	req.BesideTree = "unknown"
+	if _, refusal := p.command(req, unix.Ucred{}); refusal == "" {
+		t.Error("an unknown tree is shown")
 	}
 }

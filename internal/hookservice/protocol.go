@@ -9,6 +9,8 @@ type request struct {
 	Tree  string
 	// Path is where the tree is now. It counts only if it is one of the tree's listed places.
 	Path string
+	// BesideTree and BesidePath name a second tree whose copy the check sees. They may be empty.
+	BesideTree, BesidePath string
 	// SwitchTo asks for the switch hook of Tree, with this directory.
 	SwitchTo string
 	// Args is empty to ask whether a check could run.

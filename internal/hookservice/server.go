@@ -75,25 +75,36 @@ func (p Policy) command(req request, peer unix.Ucred) (c sandbox.Command, refusa
 		}
 		return sandbox.Command{Args: append([]string{"systemctl"}, strings.Fields(reload)...), Env: os.Environ()}, ""
 	}
-	path, ok := p.Trees[req.Tree]
-	if !ok {
-		return c, "the service does not know this tree yet"
+	view, refusal := p.view(req.Tree, req.Path, req.Spare)
+	if refusal == "" && req.BesideTree != "" {
+		view.Beside, refusal = p.view(req.BesideTree, req.BesidePath, req.Spare)
 	}
-	if slices.Contains(p.Places[req.Tree], req.Path) {
-		path = req.Path
+	if refusal != "" {
+		return c, refusal
 	}
-	if req.Spare && path != req.Path {
-		return c, "the service knows another directory of this tree"
-	}
-	copied := filepath.Join(p.DataDir, "check", req.Tree)
 	return sandbox.Command{
-		Launcher: sandbox.Self, Args: req.Args, Env: req.Env, Dir: copied, View: &sandbox.View{Tree: path, Copy: copied}, AtTree: req.AtTree,
+		Launcher: sandbox.Self, Args: req.Args, Env: req.Env, Dir: view.Copy, View: view, AtTree: req.AtTree,
 		Confinement: &sandbox.Confinement{
 			UID: peer.Uid, GID: peer.Gid, Hide: p.DataDir,
 			Scratch: coverable(req.Scratch, "/run", "/tmp", "/var/tmp", "/var/cache", "/var/lib/nginx"),
 			Logs:    coverable(req.Logs, "/var/log"),
 		},
 	}, ""
+}
+
+// view returns where the copy of a tree is shown, or why that is not allowed.
+func (p Policy) view(tree, asked string, spare bool) (v *sandbox.View, refusal string) {
+	path, ok := p.Trees[tree]
+	if !ok {
+		return nil, "the service does not know this tree yet"
+	}
+	if slices.Contains(p.Places[tree], asked) {
+		path = asked
+	}
+	if spare && path != asked {
+		return nil, "the service knows another directory of this tree"
+	}
+	return &sandbox.View{Tree: path, Copy: filepath.Join(p.DataDir, "check", tree)}, ""
 }
 
 // coverable returns the usual directories and those of dirs that an overlay can cover, parents first.

@@ -9,7 +9,7 @@ import (
 
 // First returns the cluster's rules with which a new tree begins.
 func First(preset string) Set {
-	first := Set{Access: {string(access.Group)}, Touch: archives(preset)}
+	first := Set{Access: {string(access.Group)}, Touch: archives(preset), Pairs: {PairsWait}}
 	if count := loss.PresetCount(preset); count > 0 {
 		first[DeleteCount] = []string{strconv.Itoa(count)}
 	}

@@ -57,11 +57,15 @@ func Merge(cluster, own Set) Set {
 }
 
 // Effective returns the settings of a node with the cluster's rules below its own. It does not change cfg.
+// A tree with hooks.shared_with also gets rollout.author_first from the tree that it names.
 func Effective(cfg config.Config, all *pb.ClusterRules) config.Config {
 	cfg.Trees = slices.Clone(cfg.Trees)
 	for i, t := range cfg.Trees {
 		if cluster := Of(all, t.Name); len(cluster) > 0 {
 			cfg.Trees[i] = withRules(t, cfg.Guard, Merge(cluster, Own(cfg.Guard, t)))
+		}
+		if slices.ContainsFunc(cfg.Trees, func(main config.Tree) bool { return main.Name == t.Hooks.SharedWith && main.Rollout.AuthorFirst }) {
+			cfg.Trees[i].Rollout.AuthorFirst = true
 		}
 	}
 	return cfg

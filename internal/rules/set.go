@@ -29,11 +29,15 @@ const (
 	Access        = "access"
 	RootAccess    = "root_access"
 	Touch         = "touch"
+	Pairs         = "pairs"
 )
+
+// PairsWait is the value of Pairs with which a key waits for its certificate on the node where it was written.
+const PairsWait = "wait"
 
 // Keys lists all keys.
 func Keys() []string {
-	return []string{Preset, Ignore, DeleteCount, DeletePercent, Canary, Step, HealthFor, OnFailure, Access, RootAccess, Touch}
+	return []string{Preset, Ignore, DeleteCount, DeletePercent, Canary, Step, HealthFor, OnFailure, Access, RootAccess, Touch, Pairs}
 }
 
 // Set has the values of each key that is set. Only Ignore and Touch have more than one.
@@ -147,6 +151,10 @@ func parse(key, value string) (string, error) {
 		_, err = manifest.NewIgnore("", []string{value})
 	case key == Access:
 		err = checkAccess(value)
+	case key == Pairs:
+		if value != PairsWait {
+			err = fmt.Errorf("%q is unknown: write wait, or run `gatesync rules unset pairs`", value)
+		}
 	case key == RootAccess:
 		_, err = access.ParseRoot(value)
 	case key == DeleteCount || key == DeletePercent:

@@ -39,6 +39,8 @@ type Command struct {
 // View shows a copy of a tree at the tree's own path. All paths are absolute.
 type View struct {
 	Tree, Copy string
+	// Beside is shown too, unless it is nil. Its copy is in the same directory.
+	Beside *View
 }
 
 // Confinement runs a program as an ordinary user who can read every file and bind every port.

@@ -51,14 +51,21 @@ func mountView(v View, c *Confinement) error {
 	if err := mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return err
 	}
-	copied, err := pin(v.Copy)
-	if err != nil {
-		return err
-	}
-	tree, err := pin(v.Tree)
-	treeExists := !errors.Is(err, fs.ErrNotExist) // without it there is nothing to cover
-	if err != nil && treeExists {
-		return err
+	var binds [][2]string // source and target
+	for at := &v; at != nil; at = at.Beside {
+		copied, err := pin(at.Copy)
+		if err != nil {
+			return err
+		}
+		if c != nil {
+			binds = append(binds, [2]string{copied, at.Copy})
+		}
+		switch tree, err := pin(at.Tree); {
+		case err == nil:
+			binds = append(binds, [2]string{tree, at.Original()}, [2]string{copied, at.Tree})
+		case !errors.Is(err, fs.ErrNotExist): // without the tree there is nothing to cover
+			return err
+		}
 	}
 	covered := filepath.Dir(v.Original())
 	if c != nil {
@@ -70,18 +77,12 @@ func mountView(v View, c *Confinement) error {
 	if err := mount("tmpfs", covered, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=755"); err != nil {
 		return err
 	}
-	if c != nil {
-		if err := bind(copied, v.Copy); err != nil {
+	for _, b := range binds {
+		if err := bind(b[0], b[1]); err != nil {
 			return err
 		}
 	}
-	if !treeExists {
-		return nil
-	}
-	if err := bind(tree, v.Original()); err != nil {
-		return err
-	}
-	return bind(copied, v.Tree)
+	return nil
 }
 
 // atTree implements Command.AtTree, after mountView.

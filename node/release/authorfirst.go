@@ -30,8 +30,21 @@ func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (p
 	if why != "" {
 		return nil, why, nil
 	}
-	if pass, why, err = g.checkEdits(ctx, changes, with); why != "" || err != nil || !g.triesEdits() {
+	var written *period
+	if g.hasSiblings() {
+		written = g.writtenIn(slices.Concat(changes, with))
+		g.proposing.Store(written)
+		defer func() {
+			if why != "" || err != nil {
+				g.proposing.CompareAndSwap(written, nil)
+			}
+		}()
+	}
+	if pass, why, err = g.checkEdits(ctx, changes, with); why != "" || err != nil {
 		return pass, why, err
+	}
+	if g.awaitEarlier(ctx, written); !g.triesEdits() {
+		return pass, "", nil
 	}
 	if why, err = g.whyUntried(ctx, pass); why != "" && g.cfg.OthersServe() {
 		return nil, repair.Untried + why, nil
@@ -61,6 +74,9 @@ func (g *Gate) whyUntried(ctx context.Context, edits []manifest.Change) (string,
 	case disk.Missing > 0:
 		return "it is not reloaded while deletions are held", nil
 	}
+	if why := r.siblingObstacle(ctx); why != "" {
+		return "it is not reloaded while " + why, nil
+	}
 	record, _ := r.state()
 	probe := gateway.Run{OK: true}
 	if r.commands().cfg.Hooks.Health != "" {
@@ -86,6 +102,7 @@ func (g *Gate) vouch(ctx context.Context) {
 	var since time.Time // of the present rollout
 	var base manifest.Revision
 	var offered gateway.Files
+	var announced uint64 // the generation with which the other trees were checked
 	for {
 		next := g.hooks.changed.Next() // also after each change of the log
 		var again <-chan time.Time
@@ -106,6 +123,10 @@ func (g *Gate) vouch(ctx context.Context) {
 			g.offerUntried(ctx)
 		}
 		offered = healthy
+		if record, _ := g.hooks.state(); record.Placed.Generation > announced {
+			announced = record.Placed.Generation
+			g.recheckSiblings(ctx)
+		}
 		select {
 		case <-ctx.Done():
 			return

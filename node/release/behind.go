@@ -15,6 +15,7 @@ const (
 	causeDeployment
 	causeHold
 	causeRollout
+	causeOrder
 	causeCheck
 )
 
@@ -22,7 +23,7 @@ const (
 type reason struct {
 	cause    cause
 	revision uint64 // of the hold or the rollout, or the first one that the check refuses
-	detail   string // the phase of the deployment, or what the check has said
+	detail   string // the phase of the deployment, the awaited tree, or what the check has said
 }
 
 // reasons lists why the tree is behind, in the order in which a revision meets them. The caller holds the lock.
@@ -34,6 +35,9 @@ func (g *Gate) reasons() (all []reason) {
 	}
 	if r := g.waits(); r != nil {
 		all = append(all, reason{cause: causeRollout, revision: uint64(r.Newest)})
+	}
+	if g.follows != "" {
+		all = append(all, reason{cause: causeOrder, detail: "it waits for an earlier change of tree " + g.follows})
 	}
 	if g.refused != nil {
 		all = append(all, reason{cause: causeCheck, revision: g.refused.Revision, detail: g.refused.Why})
@@ -80,6 +84,8 @@ func (g *Gate) Lacks(p manifest.Path) string {
 		return ""
 	}
 	switch r.cause {
+	case causeOrder:
+		return r.detail
 	case causeDeployment:
 		return r.detail + " there, and changes of other nodes wait for its end"
 	case causeHold:

@@ -48,16 +48,26 @@ func newJudge(cfg Config) *checker {
 
 // try checks a tree that follows another one, with some held paths. With an error, nothing was judged.
 func (j *checker) try(ctx context.Context, from, m *manifest.Manifest, held heldPaths) (Outcome, error) {
+	if j.own == nil {
+		return j.withCopy(ctx, m, held, func() (Outcome, error) { return j.runProgram(ctx, changedPaths(from, m), nil) })
+	}
 	select {
 	case <-ctx.Done():
 		return Outcome{}, ctx.Err()
 	case <-j.turn:
 	}
 	defer func() { j.turn <- struct{}{} }()
-	if j.own != nil {
-		return j.tryFiles(ctx, from, m)
+	return j.tryFiles(ctx, from, m)
+}
+
+// withCopy calls run while the copy has a tree with some held paths.
+func (j *checker) withCopy(ctx context.Context, m *manifest.Manifest, held heldPaths, run func() (Outcome, error)) (Outcome, error) {
+	select {
+	case <-ctx.Done():
+		return Outcome{}, ctx.Err()
+	case <-j.turn:
 	}
-	j.starter.env = changedPaths(from, m)
+	defer func() { j.turn <- struct{}{} }()
 	m, err := j.withHeld(m, held)
 	if err != nil {
 		return Outcome{At: time.Now(), Why: err.Error()}, err
@@ -72,6 +82,13 @@ func (j *checker) try(ctx context.Context, from, m *manifest.Manifest, held held
 		return Outcome{At: time.Now(), Why: err.Error()}, err
 	}
 	j.starter.checked = m
+	return run()
+}
+
+// runProgram runs the check on the copy, and on that of another tree unless beside is nil. The caller has the turns of both.
+func (j *checker) runProgram(ctx context.Context, env []string, beside *checkStarter) (Outcome, error) {
+	j.starter.env, j.starter.beside = env, beside
+	defer func() { j.starter.beside = nil }()
 	o, err := j.program.run(ctx)
 	o.Output = errorsFirst(o.Output)
 	return o, err
@@ -191,11 +208,15 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 		now[c.Path] = true
 	}
 	refused = slices.DeleteFunc(slices.Clone(refused), func(c manifest.Change) bool { return now[c.Path] })
-	if g.judge == nil {
+	if g.cfg.Hooks.Check == "" {
 		if why, err = g.checkShared(ctx); why != "" || err != nil {
 			return nil, why, err
 		}
-		return append(refused, changes...), "", nil
+		pass = slices.Concat(refused, changes)
+		if g.judge != nil {
+			g.note(Outcome{OK: true, At: time.Now()}, changed(view.Manifest, pass))
+		}
+		return pass, "", nil
 	}
 	for _, pass := range [][]manifest.Change{append(refused, changes...), changes} {
 		with := changed(view.Manifest, pass)
@@ -206,7 +227,6 @@ func (g *Gate) checkEdits(ctx context.Context, changes, refused []manifest.Chang
 		}
 		if o.OK {
 			g.note(o, with)
-			g.awaitSiblings(ctx)
 			return pass, "", nil
 		}
 		why = o.refusal()
@@ -238,7 +258,9 @@ func (g *Gate) Permit(ctx context.Context, changes []manifest.Change) error {
 	case !o.OK:
 		return fmt.Errorf("%w: %s", ErrRefused, o.refusal())
 	}
-	g.note(o, with)
+	if g.cfg.Hooks.SharedWith == "" { // otherwise the main tree may change before the files are placed
+		g.note(o, with)
+	}
 	return nil
 }
 

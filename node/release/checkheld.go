@@ -77,6 +77,9 @@ func (g *Gate) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
 	view, _ := g.View(g.cfg.Tree)
 	from := cmp.Or(view.Manifest, manifest.New())
 	held = held.after(from, m)
+	if g.cfg.Hooks.SharedWith != "" {
+		return g.tryBeside(ctx, from, m, held)
+	}
 	o, err := g.judge.try(ctx, from, m, held)
 	if err != nil || o.OK || len(held) == 0 || g.cfg.AuthorFirst {
 		return o, err
@@ -90,7 +93,7 @@ func (g *Gate) try(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
 // tryOwn is try for a change of this node. That must also pass without the held files, because the other nodes lack them.
 func (g *Gate) tryOwn(ctx context.Context, m *manifest.Manifest) (Outcome, error) {
 	o, err := g.try(ctx, m)
-	if err != nil || !o.OK {
+	if err != nil || !o.OK || g.cfg.Hooks.SharedWith != "" {
 		return o, err
 	}
 	view, _ := g.View(g.cfg.Tree)

@@ -29,6 +29,7 @@ type checkStarter struct {
 	mount      *vfs.Gate          // for reads in the tree
 	checked    *manifest.Manifest // what the copy contains
 	env        []string           // further variables for the next run
+	beside     *checkStarter      // of another tree whose copy the next run sees, or nil
 	namespace  namespaceEffect
 	warning    atomic.Pointer[string]
 }
@@ -83,6 +84,9 @@ func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (
 
 func (s *checkStarter) run(ctx context.Context, run setup.CheckRun, output *tail) (sandbox.Result, error) {
 	result, err := s.inView(ctx, run, output)
+	if s.beside != nil && lacksView(err) {
+		return result, errNotShown
+	}
 	if ctx.Err() != nil || !s.judge(err) {
 		return result, err
 	}
@@ -101,11 +105,18 @@ func (s *checkStarter) inView(ctx context.Context, run setup.CheckRun, output io
 		s.references.update(s.checked, s.cfg.Content)
 		check := hookservice.Check{Tree: s.cfg.Tree, Path: s.cfg.Path, Args: run.Args, Env: run.Env, AtTree: run.RunsGateway()}
 		check.Logs, check.Scratch = run.Writable(s.references.writes())
+		if s.beside != nil {
+			check.BesideTree, check.BesidePath = s.beside.cfg.Tree, s.beside.cfg.Path
+		}
 		return s.service.Check(ctx, check, output)
+	}
+	view := s.view
+	if s.beside != nil {
+		view.Beside = &s.beside.view
 	}
 	c := sandbox.Command{
 		Args: run.Args, Dir: s.cfg.Copy, Env: run.Env,
-		Launcher: s.cfg.Launcher, View: &s.view, AtTree: run.RunsGateway(), UserNamespace: !sandbox.CanMount(),
+		Launcher: s.cfg.Launcher, View: &view, AtTree: run.RunsGateway(), UserNamespace: !sandbox.CanMount(),
 	}
 	if s.namespace == effectBreaks {
 		return sandbox.Result{}, errNamespaceBreaks
@@ -144,7 +155,7 @@ func effectOn(ctx context.Context, c sandbox.Command, result sandbox.Result) nam
 // updates the warning.
 func (s *checkStarter) judge(err error) (without bool) {
 	warning := ""
-	if without = errors.Is(err, sandbox.ErrUnavailable) || errors.Is(err, hookservice.ErrNotAllowed); without {
+	if without = lacksView(err); without {
 		s.references.update(s.checked, s.cfg.Content)
 		if how := howCheckReadsTree(s.cfg.Hooks.Check, s.cfg.Path, s.references.firstToTree()); how != "" {
 			warning = fmt.Sprintf("%s, and the change cannot be shown at that path (%v)", how, err)
@@ -154,6 +165,10 @@ func (s *checkStarter) judge(err error) (without bool) {
 		s.cfg.Logger.Warn("the check reads the tree instead of the change", "tree", s.cfg.Tree, "why", warning)
 	}
 	return without
+}
+
+func lacksView(err error) bool {
+	return errors.Is(err, sandbox.ErrUnavailable) || errors.Is(err, hookservice.ErrNotAllowed)
 }
 
 // howCheckReadsTree returns "" if the check reads only the copy. file is one that names the tree's path.

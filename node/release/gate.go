@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/internal/hookservice"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -63,6 +65,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Shared is the same for all Gates of a node, which find each other in it. It may be nil.
 	Shared *sync.Map
+	// Pairs reports whether half of a pair waits on the node where it was written. It may be nil.
+	Pairs func() bool
 
 	spare *hookservice.Spare // set by New
 }
@@ -78,7 +82,7 @@ type Syncer interface {
 type Gate struct {
 	Log
 	cfg    Config
-	judge  *checker    // nil: the settings have no check
+	judge  *checker    // nil: the settings have neither check nor shared_with
 	hooks  *hookRunner // nil: the settings have neither apply nor health
 	again  wait.Signal
 	opened wait.Broadcast // sent when a newer view was released
@@ -88,6 +92,12 @@ type Gate struct {
 	joining  atomic.Bool            // clearJoin has not ended
 	yielding atomic.Int32           // counts the edits that wait for the main tree
 	pairs    pairWatch
+	mount    *vfs.Gate // for reads in the tree
+
+	progress  atomic.Pointer[progress]
+	proposing atomic.Pointer[period] // of the newest edits between Check and the end of Propose
+	reordered wait.Signal            // sent when the progress of another tree has changed
+	advancing atomic.Bool            // a committed revision is being checked
 
 	mu       sync.Mutex
 	released manifest.View      // with a judge; no Manifest: none was yet
@@ -95,8 +105,11 @@ type Gate struct {
 	failed   *manifest.Manifest // … that it has refused last, while refused is set
 	refused  *Refused
 	checked  *Outcome
-	hold     *Hold         // nil: the tree is not held
-	last     manifest.View // the newest one that a hold or a rollout allows, if the log is beyond it
+	hold     *Hold             // nil: the tree is not held
+	last     manifest.View     // the newest one that a hold or a rollout allows, if the log is beyond it
+	ordered  manifest.Revision // no commit up to this one waits for another tree
+	follows  string            // the tree for which later ones wait
+	editedIn *Hold             // the last hold that has kept an edit from the log
 }
 
 // Refused describes the newest committed content that a tree's check refuses.
@@ -113,17 +126,24 @@ type Refused struct {
 func New(cfg Config) *Gate {
 	cfg.spare = &hookservice.Spare{}
 	g := &Gate{Log: cfg.Log, cfg: cfg, again: wait.NewSignal(), hold: cfg.Hold}
-	if cfg.Hooks.Check != "" {
+	g.mount, g.reordered, g.pairs.opened = vfs.NewGate(cfg.Path), wait.NewSignal(), time.Now()
+	if cfg.Hooks.Check != "" || cfg.Hooks.SharedWith != "" {
 		g.judge = newJudge(cfg)
 	}
 	if cfg.Hooks.Apply != "" || cfg.Hooks.Health != "" || cfg.Hooks.SharedWith != "" {
 		g.hooks = newHookRunner(cfg)
+		g.hooks.gate = g
 	}
 	return g
 }
 
 // Checks reports whether Check has to judge edits before they are proposed.
-func (g *Gate) Checks() bool { return g.judge != nil || g.triesEdits() || g.cfg.Hooks.SharedWith != "" }
+func (g *Gate) Checks() bool { return g.judge != nil || g.triesEdits() }
+
+// Examines reports whether Check has to judge some edits although Checks is false.
+func (g *Gate) Examines(edits []manifest.Change) bool {
+	return g.hasSiblings() || slices.ContainsFunc(edits, func(c manifest.Change) bool { return isPEMName(c.Path) }) && g.holdsPairs()
+}
 
 // View returns the newest released view.
 func (g *Gate) View(string) (manifest.View, bool) {
@@ -168,6 +188,7 @@ func (g *Gate) Watch() (<-chan struct{}, func()) {
 // Run releases views and runs the hooks that follow a change, until ctx ends.
 func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer g.cfg.spare.Close()
+	context.AfterFunc(ctx, g.mount.Hurry) // Run may return before ctx ends
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	if tree, ok := s.(holder); ok && g.judge != nil && g.judge.own == nil {
@@ -195,7 +216,7 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	begun, retries, again := false, 0, false
 	for {
 		if !begun {
-			if begun = g.begin(s.Floor()); begun {
+			if begun = g.begin(s.Floor()); begun && g.cfg.Hooks.SharedWith == "" {
 				newest, _ := g.Log.View(g.cfg.Tree)
 				g.judge.probe(ctx, newest.Manifest)
 			}
@@ -211,6 +232,7 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 		case <-ctx.Done():
 			return
 		case <-ch:
+		case <-g.reordered:
 		case <-g.again:
 			again, retries = true, 0
 		case <-retry:
@@ -312,11 +334,13 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 	if from.Manifest == nil {
 		from.Manifest = manifest.New() // a cluster without files has nothing to check
 	}
-	if same(from.Manifest, newest.Manifest) || passed != nil && same(passed, newest.Manifest) {
+	if same(from.Manifest, newest.Manifest) || passed != nil && same(passed, newest.Manifest) || g.challengesSince(from.Revision) {
 		g.release(newest)
 		return true
 	}
-	g.awaitSiblings(ctx)
+	g.advancing.Store(true)
+	defer g.advancing.Store(false)
+	g.awaitStarting(ctx)
 	o, err := g.try(ctx, newest.Manifest)
 	if ctx.Err() != nil {
 		return true
@@ -336,6 +360,7 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 		from = unchecked
 	}
 	g.refuse(o, newest, from)
+	g.announceRefusal()
 	if err == nil {
 		g.showOwn(ctx, newest, from)
 	}

@@ -70,11 +70,11 @@ func (g *Gate) setHold(h *Hold) error {
 	return nil
 }
 
-// newest returns the newest view of the log that a hold and a rollout allow. The caller holds
+// newest returns the newest view of the log that a hold, a rollout and the other trees allow. The caller holds
 // the lock.
 func (g *Gate) newest() (manifest.View, bool) {
 	v, ok := g.Log.View(g.cfg.Tree)
-	upTo := min(v.ReleasedTo(g.cfg.Self), g.limit(v.Revision))
+	upTo := g.inOrder(v, min(v.ReleasedTo(g.cfg.Self), g.limit(v.Revision)))
 	if !ok || upTo >= v.Revision {
 		return v, ok
 	}

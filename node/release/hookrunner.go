@@ -39,6 +39,7 @@ type placer interface {
 // hookRunner runs apply and health when its tracker says so, and saves the tracker's record.
 type hookRunner struct {
 	cfg     Config
+	gate    *Gate
 	wake    wait.Signal
 	changed wait.Broadcast // sent when the record may have changed
 	started chan struct{}  // closed once disk is set
@@ -53,6 +54,7 @@ type hookRunner struct {
 	main                  atomic.Pointer[hookRunner] // of the tree that hooks.shared_with names, as it was last seen
 	reloading             sync.Mutex                 // held while this tree's apply runs for any tree
 	reloaded              atomic.Pointer[sharedReload]
+	unchecked             atomic.Bool // see checkBeforeReload
 	mainClosed, gathering stopwatch
 
 	saving sync.Mutex
@@ -101,6 +103,7 @@ func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 	defer context.AfterFunc(ctx, r.mount.Hurry)()
 	r.disk = d
 	r.cfg.Shared.Store(g, nil)
+	defer g.noteProgress(loop.Placement{})
 	defer r.cfg.Shared.Delete(g)
 	close(r.started)
 	released, stop := g.Watch() // a rollout can begin or end without a change of the files
@@ -185,12 +188,15 @@ func (r *hookRunner) observe(ctx context.Context) error {
 	}
 	r.notePurge(placement)
 	placement.Changes += r.reports.Load()
-	obstacle, main := r.siblingObstacle(), r.mainTree()
+	r.gate.noteProgress(placement)
+	obstacle, main := cmp.Or(r.whyMainClosed(), r.siblingObstacle(ctx)), r.mainTree()
 	r.with(func(t *gateway.Tracker) {
 		if main != nil {
 			t.SetHealthTimes(main.cfg.Hooks.HealthAfter.Std(), main.cfg.Hooks.Patience())
-			if placement.Known && placement.Checksum != t.Record().Checksum {
-				main.again.Send() // its check may have missed a file of this tree
+		}
+		if placement.Known && placement.Checksum != t.Record().Checksum {
+			for _, o := range r.siblings() {
+				o.again.Send() // the files of this tree may have caused a refusal
 			}
 		}
 		t.Observe(time.Now(), placement)

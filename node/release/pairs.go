@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
@@ -13,10 +14,11 @@ import (
 )
 
 const (
-	pairTimeout     = time.Minute     // how long one file of a pair waits for the other
-	pairReportDelay = 5 * time.Second // a shorter wait of apply is a part of an ordinary renewal
-	maxPEMSize      = 64 << 10
-	maxPEMLinks     = 8 // in a row
+	pairTimeout      = time.Minute      // how long one file of a pair waits for the other
+	trialPairTimeout = 25 * time.Second // ends before the leader takes back a change that its first gateway does not load
+	pairReportDelay  = 5 * time.Second  // a shorter wait of apply is a part of an ordinary renewal
+	maxPEMSize       = 64 << 10
+	maxPEMLinks      = 8 // in a row
 )
 
 // pemIndex has the keys and certificates of a manifest. It reads only changed content, and never the tree.
@@ -34,7 +36,7 @@ func (x *pemIndex) update(m *manifest.Manifest, content func(manifest.Digest) (i
 	}
 	if m != nil && m != x.of {
 		manifest.Diff(x.of, m, func(p manifest.Path, _, _ manifest.Node) {
-			if slices.Contains([]string{".pem", ".key", ".crt", ".cer", ".cert"}, path.Ext(string(p))) {
+			if isPEMName(p) {
 				x.paths[p], x.stale = manifest.Digest{}, true
 			}
 		})
@@ -64,6 +66,10 @@ func (x *pemIndex) update(m *manifest.Manifest, content func(manifest.Digest) (i
 	return x.halves
 }
 
+func isPEMName(p manifest.Path) bool {
+	return slices.Contains([]string{".pem", ".key", ".crt", ".cer", ".cert"}, path.Ext(string(p)))
+}
+
 func linkedEntry(m *manifest.Manifest, p manifest.Path) manifest.Entry {
 	for i := 0; i < maxPEMLinks && m.Entry(p).Kind == manifest.Symlink; i++ {
 		p = manifest.Path(path.Join(string(p.Dir()), m.Entry(p).LinkTarget()))
@@ -87,7 +93,23 @@ type pairWatch struct {
 	index       pemIndex
 	loaded      map[string]gateway.Half // the last state that apply was free to load
 	edited      gateway.Half            // the local edit that waits
+	expired     gateway.Half            // the last one that has waited in vain
 	edit, apply stopwatch
+	opened      time.Time              // of the tree
+	split       atomic.Pointer[string] // why a local edit waits; nil: none was examined yet
+}
+
+// waiting says why a local edit waits for its partner, and reports whether that is known.
+func (w *pairWatch) waiting() (why string, known bool) {
+	if p := w.split.Load(); p != nil {
+		return *p, true
+	}
+	return "", false
+}
+
+// holdsPairs reports whether half of a pair waits on the node where it was written.
+func (g *Gate) holdsPairs() bool {
+	return g.cfg.Hooks.SharedWith != "" || g.cfg.Pairs != nil && g.cfg.Pairs()
 }
 
 // whySplit describes a pair of which only one file has changed, or returns "".
@@ -100,6 +122,13 @@ func whySplit(before, now map[string]gateway.Half) string {
 
 // holdsHalf says why new edits must wait for the other file of a pair, or returns the refused edits that may go with them.
 func (g *Gate) holdsHalf(now time.Time, changes, refused []manifest.Change) (with []manifest.Change, why string) {
+	split := ""
+	defer g.pairs.split.Store(&split)
+	if !g.holdsPairs() {
+		return refused, ""
+	}
+	edits := slices.Concat(refused, changes)
+	written := g.writtenIn(slices.DeleteFunc(slices.Clone(edits), func(c manifest.Change) bool { return !isPEMName(c.Path) }))
 	view, _ := g.View(g.cfg.Tree)
 	w := &g.pairs
 	w.mu.Lock()
@@ -108,14 +137,22 @@ func (g *Gate) holdsHalf(now time.Time, changes, refused []manifest.Change) (wit
 	if len(before) < 2 {
 		return refused, ""
 	}
-	all := w.index.update(changed(view.Manifest, slices.Concat(refused, changes)), g.cfg.Content)
+	all := w.index.update(changed(view.Manifest, edits), g.cfg.Content)
 	half, _ := gateway.SplitPair(before, all)
 	if all[half] != w.edited {
 		w.edited, w.edit = all[half], stopwatch{}
+		if written != nil && written.last.Before(w.opened) { // the wait has begun before this process
+			w.edit.since = written.last
+		}
 	}
-	if half == "" || w.edit.lasted(now, true) >= pairTimeout {
+	if half == "" {
 		return refused, ""
 	}
+	if w.edit.lasted(now, true) >= pairTimeout {
+		w.expired = w.edited
+		return refused, ""
+	}
+	split = whySplit(before, all)
 	return nil, whySplit(before, w.index.update(changed(view.Manifest, changes), g.cfg.Content))
 }
 
@@ -134,7 +171,13 @@ func (g *Gate) awaitsPair() (delayed bool, why string) {
 	why = whySplit(w.loaded, now)
 	split := why != "" || !placed && !w.apply.since.IsZero() // the second file must also reach the disk
 	waited := w.apply.lasted(time.Now(), split)
-	if delayed = split && waited < pairTimeout; !delayed && (placed || split || w.loaded == nil) {
+	timeout := pairTimeout
+	if half, _ := gateway.SplitPair(w.loaded, now); half != "" && now[half] == w.expired {
+		timeout = 0
+	} else if g.ownTrial() != nil {
+		timeout = trialPairTimeout
+	}
+	if delayed = split && waited < timeout; !delayed && (placed || split || w.loaded == nil) {
 		w.loaded, w.apply = now, stopwatch{}
 	}
 	if !delayed || waited < pairReportDelay {

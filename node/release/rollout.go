@@ -37,10 +37,14 @@ func (g *Gate) SetRollout(rules *manifest.RolloutRules) {
 // Propose implements Log. While the tree is held, or waits for a rollout, its edits wait,
 // because it could not take the revision that they make.
 func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
+	defer g.proposing.CompareAndSwap(g.proposing.Load(), nil)
 	g.mu.Lock()
 	newest, _ := g.Log.View(g.cfg.Tree)
 	held := g.hold != nil && newest.Revision >= manifest.Revision(g.hold.Revision)
 	deploying := g.hold.deployment() != nil
+	if held {
+		g.editedIn = g.hold
+	}
 	g.mu.Unlock()
 	if deploying {
 		return manifest.Result{}, cluster.NotCommitted(ErrDeploying)

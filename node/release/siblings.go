@@ -44,21 +44,59 @@ func (r *hookRunner) mainTree() *Gate {
 // commands returns the runner whose commands serve this tree.
 func (r *hookRunner) commands() *hookRunner { return cmp.Or(r.main.Load(), r) }
 
-// siblingObstacle says why another tree forbids a reload, or returns "". Its caller has the token of observing.
-func (r *hookRunner) siblingObstacle() (why string) {
+func (g *Gate) hasSiblings() bool { return g.hooks != nil && len(g.hooks.siblings()) > 0 }
+
+// whyMainClosed reports a main tree that stays away, or returns "". Its caller has the token of observing.
+func (r *hookRunner) whyMainClosed() string {
 	name := r.cfg.Hooks.SharedWith
 	if r.mainClosed.lasted(time.Now(), name != "" && r.mainTree() == nil) >= openTimeout {
 		return fmt.Sprintf("hooks.shared_with names tree %s, which is not open or has no apply of its own", name)
 	}
-	if r.cfg.Hooks.Check != "" { // it reads the other trees as they are on the disk
-		return ""
-	}
+	return ""
+}
+
+// siblingObstacle says why another tree forbids a reload, or returns "".
+func (r *hookRunner) siblingObstacle(ctx context.Context) string {
 	for _, o := range r.siblings() {
-		if o.hooks.with(func(t *gateway.Tracker) { why = t.Obstacle() }); why != "" {
+		if why := o.whyUnloadable(ctx, r.cfg.Hooks.Check != ""); why != "" {
 			return fmt.Sprintf("%s (in tree %s of the same gateway)", why, o.cfg.Tree)
 		}
 	}
 	return ""
+}
+
+// whyUnloadable says why a reload for another tree must not read this one, or returns "". checked is true
+// if that tree's check reads this disk. Not every check compares a key with its certificate.
+func (g *Gate) whyUnloadable(ctx context.Context, checked bool) string {
+	disk, err := g.hooks.disk.Placement(ctx)
+	if err != nil {
+		return "" // the tree closes
+	}
+	g.mu.Lock()
+	edited := g.hold != nil && g.hold.Deployment == nil && (disk.Changing || g.editedIn == g.hold && disk.HeldPaths > 0)
+	g.mu.Unlock()
+	switch half, known := g.pairs.waiting(); {
+	case edited:
+		return "local edits wait for `gatesync hold --end`"
+	case disk.Refused != "" && half != "":
+		return half
+	case checked && (known || disk.Refused == ""):
+		return ""
+	}
+	return gateway.Obstacle(disk)
+}
+
+// announceRefusal lets the other trees go on. Their refused changes may pass together with that of the main tree.
+func (g *Gate) announceRefusal() {
+	if !g.hasSiblings() {
+		return
+	}
+	g.hooks.wake.Send()
+	if g.cfg.Hooks.SharedWith == "" {
+		for _, o := range g.hooks.siblings() {
+			o.again.Send()
+		}
+	}
 }
 
 // stopwatch measures how long a condition has been true.
@@ -78,7 +116,7 @@ func (s *stopwatch) lasted(now time.Time, condition bool) time.Duration {
 // inTransit reports whether edits are on their way to the log, or commits to the disk.
 func (g *Gate) inTransit(ctx context.Context) bool {
 	disk, err := g.hooks.disk.Placement(ctx)
-	if s := g.Status(); err != nil || s.Hold != nil || s.Refused != nil {
+	if s := g.Status(); err != nil || s.Hold != nil || s.Refused != nil && !g.advancing.Load() {
 		return false
 	}
 	if !disk.Known || disk.Changing && !disk.OnlyUncommitted {
@@ -90,13 +128,31 @@ func (g *Gate) inTransit(ctx context.Context) bool {
 
 // awaitSiblings lets the changes of the other trees go first, because this tree may name their files.
 func (g *Gate) awaitSiblings(ctx context.Context) {
+	g.awaitEach(ctx, func(ctx context.Context, o *Gate) bool { return o.yielding.Load() == 0 && o.inTransit(ctx) })
+}
+
+// awaitStarting lets the other trees catch up before the main tree, because inOrder does not count trees that start.
+func (g *Gate) awaitStarting(ctx context.Context) {
+	if g.cfg.Hooks.SharedWith != "" {
+		return
+	}
+	starting := map[*Gate]bool{}
+	g.awaitEach(ctx, func(ctx context.Context, o *Gate) bool {
+		p := o.progress.Load()
+		starting[o] = starting[o] || p == nil || !p.moves || !g.isFilled()
+		return starting[o] && o.inTransit(ctx)
+	})
+}
+
+// awaitEach waits while another tree is busy, but no longer than siblingTimeout.
+func (g *Gate) awaitEach(ctx context.Context, busy func(context.Context, *Gate) bool) {
 	if g.hooks == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, siblingTimeout)
 	defer cancel()
 	for _, o := range g.hooks.siblings() {
-		for o.yielding.Load() == 0 && o.inTransit(ctx) {
+		for busy(ctx, o) {
 			if wait.For(ctx, observeInterval) != nil {
 				return
 			}
@@ -128,7 +184,7 @@ func (g *Gate) runMainCheck(ctx context.Context) (why string, err error) {
 // checkReleased checks the released files again, because something else that the check reads has changed.
 func (g *Gate) checkReleased(ctx context.Context) (why string, err error) {
 	view, _ := g.View(g.cfg.Tree)
-	if g.judge == nil || view.Manifest == nil || view.Manifest.Len() == 0 {
+	if g.cfg.Hooks.Check == "" || view.Manifest == nil || view.Manifest.Len() == 0 {
 		return "", nil
 	}
 	o, err := g.try(ctx, view.Manifest)
@@ -140,7 +196,7 @@ func (g *Gate) checkReleased(ctx context.Context) (why string, err error) {
 
 // delaysHooks reports whether the hooks must wait for half a pair or for another tree. It belongs to run.
 func (r *hookRunner) delaysHooks(ctx context.Context, g *Gate) bool {
-	record, _ := r.state()
+	record, waits := r.state()
 	delayed, why := g.awaitsPair()
 	inTransit := false
 	if record.Loaded.Generation < record.Placed.Generation {
@@ -148,6 +204,9 @@ func (r *hookRunner) delaysHooks(ctx context.Context, g *Gate) bool {
 			split, whySplit := o.awaitsPair()
 			delayed, why = delayed || split || o.Deployment() != nil || o.awaitsJoin(), cmp.Or(why, whySplit)
 			inTransit = inTransit || o.inTransit(ctx)
+		}
+		if waits == "" && r.commands().cfg.Hooks.Apply != "" && r.siblingObstacle(ctx) != "" {
+			delayed = true // it is newer than the last observation
 		}
 	}
 	r.mu.Lock()
@@ -191,6 +250,9 @@ func (r *hookRunner) attemptShared(ctx context.Context, hook gateway.Hook) gatew
 		if state, rests := r.restingState(ctx); rests && state == done.read {
 			return done.run
 		}
+	}
+	if run := r.checkBeforeReload(ctx); !run.OK {
+		return run
 	}
 	read := map[*hookRunner]diskState{}
 	for _, o := range r.siblings() {

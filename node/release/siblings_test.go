@@ -17,6 +17,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/testkit/poll"
 )
 
@@ -69,6 +70,8 @@ func TestTreesShareOneCheckAndOneReload(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	log.commit("other", "a", "three") // without a launcher, the check cannot see the copy
+	poll.Until(t, "the check stops the reload", func() bool { return strings.Contains(certs.Failed(), "no reload") })
 }
 
 func newPEMPair(t *testing.T) (key, cert string) {
@@ -92,6 +95,10 @@ func TestHalfAPairWaitsOnItsAuthor(t *testing.T) {
 	log.commit("me", "a.key", oldKey)
 	log.commit("me", "a.crt", oldCert)
 	g, half := New(Config{Log: log, Content: log.open}), []manifest.Change{log.edit("a.key", key)}
+	if _, why := g.holdsHalf(time.Now(), half, nil); why != "" || g.Examines(half) {
+		t.Errorf("a tree without the rule holds half of a pair: %q", why)
+	}
+	g.cfg.Pairs = func() bool { return true }
 	for _, c := range []struct {
 		name    string
 		after   time.Duration
@@ -110,6 +117,56 @@ func TestHalfAPairWaitsOnItsAuthor(t *testing.T) {
 		with, why := g.holdsHalf(time.Unix(1, 0).Add(c.after), []manifest.Change{c.edit}, c.refused)
 		if len(with) != c.with || strings.Contains(why, "no longer matches") != c.waits {
 			t.Errorf("%s: goes with %d edits, waits because %q", c.name, len(with), why)
+		}
+	}
+}
+
+func TestALoneHalfWaitsOnceAcrossRestarts(t *testing.T) {
+	log, dir := newLog(), t.TempDir()
+	oldKey, oldCert := newPEMPair(t)
+	key, _ := newPEMPair(t)
+	log.commit("me", "a.key", oldKey)
+	log.commit("me", "a.crt", oldCert)
+	if err := os.WriteFile(filepath.Join(dir, "a.key"), []byte(key), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg := Config{Log: log, Content: log.open, Path: dir, Hooks: config.Hooks{Apply: "true"}, Pairs: func() bool { return true }}
+	author, receiver := New(cfg), New(cfg)
+	author.awaitsPair()
+	receiver.awaitsPair()
+	author.pairs.opened = time.Now().Add(2 * pairTimeout)
+	if _, why := author.holdsHalf(author.pairs.opened, []manifest.Change{log.edit("a.key", key)}, nil); why != "" {
+		t.Errorf("the key waits again after a restart: %s", why)
+	}
+	log.commit("me", "a.key", key)
+	if delayed, _ := author.awaitsPair(); delayed {
+		t.Error("apply waits again on the author")
+	}
+	if delayed, _ := receiver.awaitsPair(); !delayed {
+		t.Error("apply does not wait on a receiver")
+	}
+}
+
+// refusingDisk is a tree with a refused edit.
+type refusingDisk struct{ plainSyncer }
+
+func (refusingDisk) Placement(context.Context) (loop.Placement, error) {
+	return loop.Placement{Known: true, Refused: "a.key"}, nil
+}
+
+func TestHalfAPairStopsTheReloadOfACheckedTree(t *testing.T) {
+	log := newLog()
+	oldKey, oldCert := newPEMPair(t)
+	key, _ := newPEMPair(t)
+	log.commit("me", "a.key", oldKey)
+	log.commit("me", "a.crt", oldCert)
+	g := New(Config{Log: log, Content: log.open, Path: t.TempDir(), Hooks: config.Hooks{SharedWith: "site"}})
+	g.begin(2)
+	g.hooks.disk = refusingDisk{}
+	for text, stops := range map[string]bool{key: true, "no key": false} {
+		g.holdsHalf(time.Now(), []manifest.Change{log.edit("a.key", text)}, nil)
+		if why := g.whyUnloadable(t.Context(), true); (why != "") != stops {
+			t.Errorf("the obstacle is %q; want one: %v", why, stops)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func (f *nodeFlags) add(cmd *cobra.Command) {
 	fl.StringVar(&f.advertise, "advertise", "", "address that other nodes connect to, if it differs from --listen")
 	fl.StringVar(&f.http, "http", d.HTTP, `address of the status page, /healthz, /readyz and /metrics; "" disables them`)
 	fl.StringArrayVar(&f.trees, "tree", nil, "NAME=PATH[,preset=P][,ignore=GLOB][,storage=auto|local|direct][,write=any|never]"+
-		"[,edits=repair|report][,nudge=true][,standby=DIR][,link=PATH]: a directory to keep in sync (repeatable)")
+		"[,edits=repair|report][,nudge=true][,standby=DIR][,link=PATH][,shared_with=TREE]: a directory to keep in sync (repeatable)")
 	fl.StringVar(&f.write, "write", "", "whether local edits are replicated: any (default) or never")
 	fl.StringVar(&f.edits, "edits", "", "what happens to edits with --write never: repair (default) or report")
 	fl.StringVar(&f.gatewayRole, "gateway-role", "", "role of a WSO2 gateway: manager (default), or worker if it runs with -DworkerNode")

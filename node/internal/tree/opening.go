@@ -95,6 +95,12 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 			return isPair && pair.VoterFull(other, n.Stuck(other.ID)) && released.Stays() == ""
 		}
 	}
+	settings.CheckFor = func(edits []manifest.Change) syncer.Check {
+		if released.Examines(edits) {
+			return released.Check
+		}
+		return nil
+	}
 	if released.Checks() { // a tree without one proposes at once
 		settings.Check = released.Check
 		if n.DryRun { // no check runs, so the gate would never release a revision
@@ -204,7 +210,8 @@ func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore)
 		HookSocket: hookSocket, Launcher: n.Launcher, Record: record, SaveRecord: p.files.SaveGateway, Hold: hold, SaveHold: p.files.SaveHold,
 		Self: string(n.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
 		AuthorFirst: t.Rollout.AuthorFirst, OthersServe: p.othersServe, Pass: p.pass, Shared: n.gates,
-		Log: n.Counted, Has: n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
+		Pairs: func() bool { return rules.Of(n.Log.Rules(), t.Name).Value(rules.Pairs) == rules.PairsWait },
+		Log:   n.Counted, Has: n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
 		Content: func(d manifest.Digest) (io.ReadCloser, error) { return n.Blobs.Open(d) },
 		Linked:  func() treelink.Dirs { return n.linkedTrees(t.Name) },
 	}), nil
