@@ -102,6 +102,7 @@ const (
 func decide(s planInput) plan {
 	d := &planner{planInput: s, keptDirs: map[manifest.Path]bool{}, blocked: map[manifest.Path]string{}}
 	d.survey()
+	d.reportUnseen()
 	d.remove(d.judgeDeletions(d.removable()))
 	for i, w := range s.wants {
 		d.place(i, w)
@@ -143,6 +144,24 @@ func (d *planner) survey() {
 			d.keepParents(v.Path)
 		}
 	}
+}
+
+// reportUnseen reports what only the target has and a push cannot examine, such as an outward link or an open file.
+func (d *planner) reportUnseen() {
+	for i := range d.disk {
+		v := &d.disk[i]
+		if !isUnseen(v) || d.policy == DeleteNo || d.spared[v.Path] || reasonAbove(v.Path, d.blocked) != "" {
+			continue
+		}
+		_, wanted := slices.BinarySearchFunc(d.wants, v.Path, func(w want, p manifest.Path) int { return manifest.Compare(w.path, p) })
+		if !wanted {
+			d.hold(v, "stays at the target, because a push cannot examine it ("+v.Why+"); remove it there, or ignore it")
+		}
+	}
+}
+
+func isUnseen(v *worktree.Surveyed) bool {
+	return v.Result != loop.Gone && (v.Result != loop.Seen || v.Entry.IsDir() && v.Why != "")
 }
 
 // removable returns the entries that may be deleted. Files that no push has brought are

@@ -185,3 +185,15 @@ func TestPrintable(t *testing.T) {
 		t.Errorf("%d bytes are left", len(got))
 	}
 }
+
+func TestPlanReportsWhatItCannotExamine(t *testing.T) {
+	for _, c := range []struct {
+		wants  string
+		policy Policy
+		want   string
+	}{{"", DeleteYes, "held x"}, {"", DeleteHeld, "held x"}, {"", DeleteNo, ""}, {"x=2", DeleteYes, "failed x"}} {
+		if got := planOf(t, "a=1 ?x=1", c.wants, "", c.policy); got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}

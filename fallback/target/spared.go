@@ -23,12 +23,13 @@ func sourceIgnore(r cluster.Rules) *manifest.Ignore {
 	return ignore
 }
 
-// ignoredBySource returns the entries that the source lacks and ignores.
+// ignoredBySource returns the entries that the source lacks because it ignores or skips them.
 func (x *treeReceiver) ignoredBySource() map[manifest.Path]bool {
 	ignore, ignored := sourceIgnore(rulesFor(x.tree.Name, x.hello.GetSourceRules())), map[manifest.Path]bool{}
-	for p := range x.gone {
-		if ignore.Match(p, surveyedAt(x.disk, p).Entry.IsDir()) {
-			ignored[p] = true
+	for i := range x.disk {
+		v := &x.disk[i]
+		if (x.gone[v.Path] || isUnseen(v)) && (ignore.Match(v.Path, v.Entry.IsDir()) || manifest.AtOrUnderAny(v.Path, x.skip)) {
+			ignored[v.Path] = true
 		}
 	}
 	return ignored
