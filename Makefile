@@ -38,7 +38,7 @@ FIRST       := ThreeEmptyNodes|WritersOnAllNodes|SameFileOnTwoNodes|KilledAtRand
                QuorumLost|RecoverAfterALostMajority|BackupAndRestoreCluster|DamagedLog|MembersByHand|TwoGatewaysAndAWitness|$\
                Tree15|RootGoneForAWhile|Approve|WrongTokens|OddEntries|LocalAPIIsLinearizable|PushMeetsWhatWasMadeThere
 # `make test-core` runs these tests of ./integration, ./integration/nfs and $(ALSO). `make test-rest` skips them.
-CORE        := UpgradeFromTheRelease$$|^TestTreeDriver$$
+CORE        := UpgradeFromTheRelease$$|^TestTreeDriver$$|^TestRsync(Differential|EdgeCases|KeepsTheGuards)$$
 CORE_NFS    := StandbyWhenTheServerIsLost$$
 CORE_ALSO   := ^TestNginx$$|TheVoterOfTwoIsRebuilt$$
 # The tests of the command line that add, change and remove trees.

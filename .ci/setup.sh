@@ -17,6 +17,7 @@ needed=(
   certbot:certbot pebble:pebble openssl:openssl
   ansible-core:ansible-playbook zip:zip unzip:unzip openssh-sftp-server:/usr/lib/openssh/sftp-server
   debootstrap:/usr/sbin/debootstrap
+  "${also_needed[@]}"
 )
 missing=()
 for n in "${needed[@]}"; do

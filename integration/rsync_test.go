@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -14,6 +15,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/aymanbagabas/go-udiff"
+	"golang.org/x/sys/unix"
 )
 
 // rsyncBed runs one command line with rsync and with `gatesync rsync`, each into a directory of its own.
@@ -23,6 +27,7 @@ type rsyncBed struct {
 	theirs, ours string
 	state        string
 	host         string // "" or "user@host:"
+	pull         bool   // the sources are on the host, and not the destination
 	ssh, binary  string
 }
 
@@ -78,6 +83,15 @@ func (b *rsyncBed) gatesync(args ...string) answer {
 
 func (b *rsyncBed) into(dir string, args []string) []string {
 	last := len(args) - 1
+	if b.pull {
+		args = slices.Clone(args)
+		for i, arg := range args[:last] {
+			if arg[0] != '-' {
+				args[i] = b.host + b.src + "/./" + arg
+			}
+		}
+		return append(args[:last], dir+"/"+args[last])
+	}
 	return append(args[:last:last], b.host+dir+"/"+args[last])
 }
 
@@ -89,21 +103,18 @@ func (b *rsyncBed) both(args ...string) (theirs, ours string) {
 		b.t.Fatalf("%q: exit code %d, and %d with rsync\n%s\nrsync:\n%s", args, got.code, want.code, got.stderr, want.stderr)
 	}
 	if got, want := b.listing(b.ours), b.listing(b.theirs); got != want {
-		b.t.Fatalf("%q leaves\n%s\nand rsync leaves\n%s", args, got, want)
+		b.t.Fatalf("%q leaves other files:\n%s", args, udiff.Unified("rsync", "gatesync", want, got))
 	}
 	return strings.ReplaceAll(want.stdout, b.theirs, ""), strings.ReplaceAll(got.stdout, b.ours, "")
 }
 
-// listing describes all entries below dir, with their modes, owners and content.
+// listing describes all entries below dir, with their modes, owners, content, and the times that a test has set.
 func (b *rsyncBed) listing(dir string) string {
 	b.t.Helper()
 	var out strings.Builder
 	b.must(filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
-		}
-		if d.Name() == ".gatesync" {
-			return fs.SkipDir
 		}
 		info, err := d.Info()
 		if err != nil {
@@ -112,6 +123,9 @@ func (b *rsyncBed) listing(dir string) string {
 		content, _ := os.Readlink(path)
 		if info.Mode().IsRegular() {
 			content = string(b.read(path))
+		}
+		if at := info.ModTime(); at.Year() < 2020 {
+			content += fmt.Sprint(" at ", at.Unix())
 		}
 		if st, ok := info.Sys().(*syscall.Stat_t); ok {
 			fmt.Fprintf(&out, "%v %d:%d %q %q\n", info.Mode(), st.Uid, st.Gid, strings.TrimPrefix(path, dir), content)
@@ -135,10 +149,11 @@ func oneOf[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(
 func (b *rsyncBed) generate(random *rand.Rand, dir string, depth int, at time.Time) {
 	b.t.Helper()
 	b.must(os.MkdirAll(dir, 0o755))
-	b.must(os.Chmod(dir, oneOf[fs.FileMode](random, 0o755, 0o755, 0o750, 0o775)))
+	b.must(os.Chmod(dir, oneOf[fs.FileMode](random, 0o755, 0o755, 0o750, 0o775|fs.ModeSetgid, 0o777|fs.ModeSticky)))
+	defer func() { b.must(os.Chtimes(dir, at, at)) }()
 	files(b.t, dir, map[string]string{"main.cfg": "always there"}) // the guard holds a push that keeps no file
 	b.must(os.Chtimes(dir+"/main.cfg", time.Time{}, time.Unix(1e9, 0)))
-	for _, name := range []string{"a.xml", "b.bak", "é, [1].xml", "link"} {
+	for _, name := range []string{"a.xml", "b.bak", "é, [1].xml", "link", ".rsync-filter"} {
 		path := filepath.Join(dir, name)
 		if random.IntN(3) == 0 {
 			continue
@@ -147,10 +162,14 @@ func (b *rsyncBed) generate(random *rand.Rand, dir string, depth int, at time.Ti
 		switch {
 		case random.IntN(4) == 0:
 		case name == "link":
-			b.must(os.Symlink(oneOf(random, "a.xml", "api/none"), path))
+			b.must(os.Symlink(oneOf(random, "main.cfg", "../../list", "/etc/shells"), path))
+			b.must(unix.Lutimes(path, slices.Repeat([]unix.Timeval{unix.NsecToTimeval(at.UnixNano())}, 2)))
 		default:
-			b.must(os.WriteFile(path, []byte(oneOf(random, "", "one", "two", "three")), 0o600))
-			b.must(os.Chmod(path, oneOf[fs.FileMode](random, 0o644, 0o600, 0o755, 0o664)))
+			b.must(os.WriteFile(path, []byte(oneOf(random, "", "- /a.xml", "+ b.bak*", "P link\n- tmp/")), 0o600))
+			if id := random.IntN(3); os.Getuid() == 0 {
+				b.must(os.Chown(path, id, id))
+			}
+			b.must(os.Chmod(path, oneOf[fs.FileMode](random, 0o644, 0o600, 0o755|fs.ModeSticky, 0o666)))
 			b.must(os.Chtimes(path, at, at))
 		}
 	}
@@ -164,38 +183,48 @@ func (b *rsyncBed) generate(random *rand.Rand, dir string, depth int, at time.Ti
 }
 
 func generatedRsyncLine(random *rand.Rand) []string {
-	line := slices.Clone(oneOf(random, []string{"-ai"}, []string{"-azci"}, []string{"-ri"}, []string{"-ai", "--no-perms"}))
+	line := []string{"-i", oneOf(random, "-a", "-a", "-azc", "-rc", "-rlt", "-rptgo", "-dlpt", "-aHAX")}
 	for _, choices := range [][]string{
-		{"", "--delete", "--delete"},
+		{"", "", "--no-perms", "--no-o", "--no-group", "--no-l", "-O", "-J", "--numeric-ids"},
+		{"", "", "-u", "-m", "-x", "-R", "-C", "-s", "--existing", "--ignore-existing", "--size-only", "-W", "--partial"},
+		{"", "--delete", "--del", "--delete-before", "--delete-delay", "--delete-after", "--delete-excluded"},
+		{"", "", "-F", "-FF", "--filter=P *.xml", "--filter=hide link", "--filter=:n- .rsync-filter", "--include-from=list", "-f-p *.bak"},
 		{"", "", "--include=*/", "--include=api/*.bak", "--include=/one/tmp/***"},
 		{"", "--exclude=*.bak", "--exclude=tmp/", "--exclude=/api", "--exclude=/one/api/**.xml", "--exclude-from=list"},
-		{"", "", "--chmod=D750,F640", "--chmod=ug+w,o=,Fa-x", "--chmod=go=rX"},
+		{"", "", "--chmod=D750,F640", "--chmod=ug+w,o=,Fa-x", "--chmod=go=rX", "--chmod=Dg+s"},
 		{"", "", "", "", "--bwlimit=5m", "--timeout=60", "-n"},
 	} {
 		if option := oneOf(random, choices...); option != "" {
 			line = append(line, option)
 		}
 	}
+	if i := slices.Index(line, "--delete-delay"); i >= 0 && regexp.MustCompile(" -F|=:").MatchString(strings.Join(line, " ")) {
+		line[i] = "--delete-during" // rsync would delete files that per-directory rules protect
+	}
 	sources := oneOf(random, "one/", "one/", "one/.", "one", "one", "one two", "two/main.cfg one", "one/ two", "one/main.cfg")
 	return append(append(line, strings.Fields(sources)...), oneOf(random, "old", "old", "old/", "new", "new/"))
 }
 
-// itemized returns the paths that -i marks as new or deleted, in order.
+// itemized returns the paths that -i lists, in order.
 func itemized(out string) []string {
-	lines := regexp.MustCompile(`(?m)^(\*deleting|..\+{9}|skipping|created) .*$`).FindAllString(out, -1)
+	lines := regexp.MustCompile(`(?m)^(\*deleting|[<>c.][fdL].{9}|skipping|created) .*$`).FindAllString(out, -1)
 	slices.Sort(lines)
 	return lines
 }
 
 func compareWithRsync(t *testing.T, overSSH bool, firstSeed, cases uint64) {
 	bed := newRsyncBed(t, overSSH)
+	if os.Getenv("GATESYNC_LONG") != "" {
+		cases *= 10
+	}
 	for seed := firstSeed; seed < firstSeed+cases; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			past := time.Now().Add(-time.Hour)
+			past := time.Unix(1.5e9, 0)
 			b := bed.in(t, fmt.Sprint(seed), func(dir string) {
 				random := rand.New(rand.NewPCG(seed, 1))
 				bed.generate(random, dir+"/old", 1, past)
-				bed.generate(random, dir+"/old/one", 1, past)
+				bed.generate(random, dir+"/old/one", 1, past.Add(90*time.Second))
+				bed.must(os.Chtimes(dir+"/old", past, past))
 			})
 			random := rand.New(rand.NewPCG(seed, 2))
 			line := generatedRsyncLine(random)
@@ -204,8 +233,18 @@ func compareWithRsync(t *testing.T, overSSH bool, firstSeed, cases uint64) {
 				for _, name := range []string{"one", "two"} {
 					b.generate(random, filepath.Join(b.src, name), 2, past.Add(time.Duration(round+1)*time.Minute))
 				}
-				if theirs, ours := b.both(line...); !slices.Equal(itemized(ours), itemized(theirs)) {
-					t.Fatalf("%q prints\n%s\nand rsync prints\n%s", line, ours, theirs)
+				if b.pull = overSSH && seed%2 == 1; b.pull && os.Getuid() == 0 {
+					b.must(exec.Command("chown", "-hR", "65534", b.src).Run())
+				}
+				theirs, ours := b.both(line...)
+				for _, kept := range regexp.MustCompile("non-empty directory: (.*)").FindAllStringSubmatch(ours, -1) {
+					if slices.Contains(line, "-n") { // rsync's dry run lists directories that its real run cannot delete
+						theirs = strings.Replace(theirs, "*deleting   "+kept[1]+"/\n", "", 1)
+					}
+				}
+				if !slices.Equal(itemized(ours), itemized(theirs)) {
+					t.Fatalf("%q prints other lines:\n%s", line,
+						udiff.Unified("rsync", "gatesync", strings.Join(itemized(theirs), "\n"), strings.Join(itemized(ours), "\n")))
 				}
 			}
 		})
@@ -215,8 +254,8 @@ func compareWithRsync(t *testing.T, overSSH bool, firstSeed, cases uint64) {
 // Generated trees and command lines give the same files, exit codes and lists of changes as with rsync.
 func TestRsyncDifferential(t *testing.T) {
 	t.Parallel()
-	t.Run("local", func(t *testing.T) { t.Parallel(); compareWithRsync(t, false, 0, 30) })
-	t.Run("sshd", func(t *testing.T) { t.Parallel(); compareWithRsync(t, true, 1000, 5) })
+	t.Run("local", func(t *testing.T) { t.Parallel(); compareWithRsync(t, false, 0, 60) })
+	t.Run("sshd", func(t *testing.T) { t.Parallel(); compareWithRsync(t, true, 1000, 8) })
 }
 
 func TestRsyncEdgeCases(t *testing.T) {
@@ -229,18 +268,28 @@ func TestRsyncEdgeCases(t *testing.T) {
 		"--delete s/a dir", "-a --chmod=zz s/ dir", "-a --exclude-from=none s/ dir", "-a --exclude=a s/a new", "-a --mkpath s/ x/y/z",
 		"-a --mkpath s/a x/y/z", "-a s/d mixed", "-a s/ mixed", "-a --delete s/ mixed", "-a s/ s/d/ new", "-a s/a s/l s/d/b new",
 		"-aq s/ new", "-a --delete --exclude=*.log s/ dir",
+		"-aL s/ new", "-aL --delete odd/ dir", "-a odd/ new", "-rl odd/ new", "-am odd/ new", "-a odd/empty new", "-d odd/empty new",
+		"-a --force s/ mixed", "-a --delete --max-delete=1 s/ dir", "-a --delete --max-delete=0 s/ dir", "-a --delete --max-delete=2 s/ dir",
+		"-a --delete --ignore-errors none s/ dir", "-a --files-from=list s new", "-ar --files-from=list s/ new", "-aR ./s/d/b s/./a new",
+		"-a --no-R --files-from=list s new", "-a0 --files-from=zero s new", "-a --files-from=list odd new", "-a --files-from=/dev/null s new/",
+		"-a --exclude=a s/a new/", "-a none new/", "-a --ignore-existing s/ mixed", "-a --existing s/ mixed", "-au s/ mixed",
+		"-a s/ linked", "-aK s/ linked", "-a s/ linked/d/../new", "-a --existing s/ new", "-aR s/d/../a new", "-a s/d/.. new",
 	}
 	if os.Getuid() == 0 {
-		lines = append(lines, "-ac --chown=12:34 s/ dir", "-r --chown=:34 s new")
+		lines = append(lines, "-ac --chown=12:34 s/ dir", "-r --chown=:34 s new", "-ac --chown=12:34 --chmod=ug+s s/ dir")
 	}
 	for i, line := range lines {
 		t.Run(line, func(t *testing.T) {
 			b := bed.in(t, fmt.Sprint(i), func(dir string) {
 				files(t, dir, map[string]string{"file": "old", "dir/a": "A", "dir/gone/x.log": "log"})
-				files(t, dir, map[string]string{"mixed/d": "file", "mixed/a/x": "x", "mixed/k": "k"})
+				files(t, dir, map[string]string{"mixed/d": "file", "mixed/a/x": "x", "mixed/k": "k", "linked/x/y/k": "k"})
+				bed.must(os.Symlink("x/y", dir+"/linked/d"))
 			})
 			files(t, b.src, map[string]string{"s/a": "A", "s/k": "k", "s/d/b": "B"})
 			b.must(os.Symlink("a", b.src+"/s/l"))
+			files(t, b.src, map[string]string{"odd/a": "A", "list": "a\n# none\n/d\n", "zero": "d/b\x00l\x00"})
+			b.must(errors.Join(os.Symlink("none", b.src+"/odd/l"), os.Symlink("../s/d", b.src+"/odd/out"),
+				os.Mkdir(b.src+"/odd/empty", 0o555), unix.Mkfifo(b.src+"/odd/fifo", 0o640)))
 			b.both(strings.Fields(line)...)
 		})
 	}
@@ -252,7 +301,7 @@ func TestRsyncOutput(t *testing.T) {
 	files(t, b.src, map[string]string{"z": noise(2000), "a/b/c": "c", "a/z": "z", "a.b/new\nline": "n"})
 	b.must(os.Symlink("z", b.src+"/l"))
 	// These lines describe rsync's protocol, or count its bytes.
-	wire := regexp.MustCompile(`(?m)^(sent |Total bytes|Literal|Matched|File list).*\n|speedup.*`)
+	wire := regexp.MustCompile(`(?m)^(sent |Total bytes|Literal|Matched|File list).*\n|speedup.*|\r[^(\n]*`)
 	same := func(args ...string) {
 		t.Helper()
 		if theirs, ours := b.both(args...); wire.ReplaceAllString(ours, "") != wire.ReplaceAllString(theirs, "") {
@@ -266,12 +315,11 @@ func TestRsyncOutput(t *testing.T) {
 	b.must(os.Chmod(b.src+"/z", 0o600))
 	b.must(os.WriteFile(b.src+"/a/z", []byte("longer"), 0o644))
 	b.must(os.Chtimes(b.src+"/a/z", time.Time{}, time.Now().Add(time.Hour)))
-	for _, dir := range []string{b.src, b.src + "/a", b.src + "/a/b", b.src + "/a.b"} { // rsync would list other times
-		for _, root := range []string{b.src, b.theirs + "/new"} {
-			b.must(os.Chtimes(root+strings.TrimPrefix(dir, b.src), time.Time{}, time.Unix(1e9, 0)))
-		}
-	}
 	same("-ai", "./", "new")
+	same("-aii", "./", "new")
+	same("-ah", "--stats", "--out-format=<<%o>>%i %-9n%L %B %M", "./", "format")
+	same("-aP", "z", "progress")
+	same("-a", "--info=name,stats1", "./", "info")
 }
 
 // Where rsync loses files, gatesync holds the deletions or saves the files.

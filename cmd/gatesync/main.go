@@ -7,6 +7,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/cli"
@@ -28,7 +29,11 @@ func main() {
 	}
 	_ = os.Unsetenv("GATESYNC_SECRET") // hooks must not inherit it, because status shows their output
 	systemd.Unsetenv()
-	code := program.Run(ctx, os.Args[1:])
+	args := os.Args[1:]
+	if name := filepath.Base(os.Args[0]); name == "rsync" || name == "gatesync-rsync" { // for tools that take one path for rsync
+		args = append([]string{"rsync"}, args...)
+	}
+	code := program.Run(ctx, args)
 	stop()
 	os.Exit(code)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/saved"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
@@ -69,11 +70,28 @@ func (k *conflictStore) item(id string) (KeptItem, error) {
 
 // Kept lists the conflicts of a target. It fails while a push is running.
 func Kept(dataDir string) (list []KeptItem, err error) {
-	return (&conflictStore{dataDir}).list()
+	if list, err = (&conflictStore{dataDir}).list(); err != nil {
+		return nil, err
+	}
+	files, err := saved.Store(dataDir).List()
+	for _, f := range files {
+		list = append(list, KeptItem{"tree", worktree.Conflict{
+			ID: f.ID, Path: manifest.Path(f.Path), Lost: f.Entry(), Time: f.Time.UnixNano(), Why: "made or edited at the destination",
+		}})
+	}
+	return list, err
 }
 
 // KeptContent writes the content of a conflict to w. It fails while a push is running.
 func KeptContent(dataDir, id string, w io.Writer) error {
+	if store := saved.Store(dataDir); store.Has(id) {
+		f, err := os.Open(store.Content(id))
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(w, f)
+		return errors.Join(err, f.Close())
+	}
 	item, err := (&conflictStore{dataDir}).item(id)
 	if err != nil {
 		return err
@@ -119,6 +137,9 @@ func (s storeWith) ReadDir(name string) ([]fs.DirEntry, error) {
 
 // DropKept deletes a conflict. The next push deletes its content.
 func DropKept(dataDir, id string) error {
+	if store := saved.Store(dataDir); store.Has(id) {
+		return store.Drop(id)
+	}
 	k := &conflictStore{dataDir}
 	item, err := k.item(id)
 	if err != nil {

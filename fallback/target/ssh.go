@@ -89,18 +89,25 @@ type SSHOptions struct {
 	Args    []string // more flags of receive
 
 	Launcher []string // if set, these words run on the other host in place of Binary
+	Shell    bool     // the login shell interprets Binary
 }
 
 // Dial starts ssh, which starts a receiver on the other host. The stream ends when that
 // command ends.
 func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
-	args := []string{"receive", "--stdio", "--tree", o.Tree}
+	args := []string{"receive", "--stdio"}
+	if o.Tree != "" {
+		args = append(args, "--tree", o.Tree)
+	}
 	if o.DataDir != "" {
 		args = append(args, "--data-dir", o.DataDir)
 	}
 	args = append(args, o.Args...)
 	binary := cmp.Or(o.Binary, "gatesync")
 	remote := remoteCommand(binary, args)
+	if o.Shell {
+		remote = binary + " " + quoteAll(args)
+	}
 	if len(o.Launcher) > 0 {
 		remote = quoteAll(slices.Concat(o.Launcher, args))
 	}
@@ -133,8 +140,11 @@ func widen(pipe syscall.Conn) {
 	}
 }
 
-// quote makes a string one word for the shell of the other host.
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+// quote makes a string one word for the login shell of the other host. tcsh interprets "!" also between single
+// quotes, and fish a backslash.
+func quote(s string) string {
+	return "'" + strings.NewReplacer("'", `'\''`, "!", `'\!'`, `\`, `'\\'`).Replace(s) + "'"
+}
 
 // SSHConn is the stream to a command that ssh runs.
 type SSHConn struct {

@@ -74,6 +74,23 @@ func isNumber(s string) bool {
 // ParseRemote reads [USER@]HOST:PATH as rsync and scp write it. A relative path starts in the home
 // directory. ok is false if s has no colon before its first slash.
 func ParseRemote(s string) (t target.SSH, ok bool, err error) {
+	t, ok, err = SplitRemote(s)
+	switch t.Path = strings.TrimPrefix(t.Path, "~/"); {
+	case !ok || err != nil:
+	case t.Path == "" || t.Path == "~" || t.Path == "/":
+		err = errIncomplete(s)
+	case strings.HasPrefix(t.Path, "~"):
+		err = fmt.Errorf("%q: write the full path of another user's home directory", s)
+	}
+	return t, ok, err
+}
+
+func errIncomplete(s string) error {
+	return fmt.Errorf("%q: name a host and a directory, as in user@host:/path/of/the/directory", s)
+}
+
+// SplitRemote is ParseRemote for any path, which it leaves as it is.
+func SplitRemote(s string) (t target.SSH, ok bool, err error) {
 	if first, _, _ := strings.Cut(s, "/"); !strings.Contains(first, ":") {
 		return t, false, nil
 	}
@@ -86,14 +103,11 @@ func ParseRemote(s string) (t target.SSH, ok bool, err error) {
 	} else {
 		t.Host, t.Path, _ = strings.Cut(rest, ":")
 	}
-	t.Path = strings.TrimPrefix(t.Path, "~/")
 	switch {
 	case strings.HasPrefix(t.Path, ":") || strings.HasPrefix(t.Path, "//") && isScheme(t.Host):
-		err = fmt.Errorf("%q: gatesync reaches other hosts over ssh or its own port; write USER@HOST:PATH or HOST:PORT", s)
-	case t.Host == "" || t.Path == "" || t.Path == "~" || t.Path == "/":
-		err = fmt.Errorf("%q: name a host and a directory, as in user@host:/path/of/the/directory", s)
-	case strings.HasPrefix(t.Path, "~"):
-		err = fmt.Errorf("%q: write the full path of another user's home directory", s)
+		err = fmt.Errorf("%q: gatesync has no rsync daemons and no such URLs, only ssh or its own port; write USER@HOST:PATH or HOST:PORT", s)
+	case t.Host == "":
+		err = errIncomplete(s)
 	case strings.HasPrefix(t.Host, "-") || strings.HasPrefix(t.User, "-"):
 		err = fmt.Errorf("%q: a host or user must not begin with a dash", s) // ssh would take it for an option
 	}

@@ -69,6 +69,11 @@ func (o *Options) sshRoute() (dialer, error) {
 	if o.Reserve != "" {
 		so.Args = []string{"--free-reserve", o.Reserve}
 	}
+	return o.start(so)
+}
+
+// start returns the route to a receiver that ssh starts.
+func (o *Options) start(so target.SSHOptions) (dialer, error) {
 	if o.BringProgram {
 		return o.bringRoute(so)
 	}

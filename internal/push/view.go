@@ -12,12 +12,17 @@ import (
 // OpenView opens a folder for a source that omits or alters some of its entries. view describes how,
 // and each view of a folder has its own cache.
 func OpenView(dir, view string) (*target.Folder, error) {
-	digests := digestsOf(dir)
-	if digests != "" {
-		digests = digestsOf(digests + manifest.DigestOf([]byte(view)).Short())
+	return target.OpenFolder(dir, CacheFile(dir, view))
+}
+
+// CacheFile returns a file in the user's cache for a view of a folder, or "". It expires when it is not used.
+func CacheFile(dir, view string) string {
+	file := digestsOf(dir)
+	if file != "" {
+		file = digestsOf(file + manifest.DigestOf([]byte(view)).Short())
 	}
-	forgetOldFolders(digests, time.Now())
-	return target.OpenFolder(dir, digests)
+	forgetOldFolders(file, time.Now())
+	return file
 }
 
 // CheckApart refuses a folder and a local target of which one contains the other.

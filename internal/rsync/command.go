@@ -1,107 +1,73 @@
 package rsync
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"math"
-	"regexp"
-	"strconv"
+	"maps"
+	"slices"
 	"strings"
-	"time"
+
+	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/push"
+	"github.com/gatesync/gatesync/internal/rsync/filter"
+	"github.com/gatesync/gatesync/internal/rsync/transfer"
 )
 
 // Command is a command line of rsync.
 type Command struct {
-	Help bool
+	transfer.Options
+	Help, Version bool
 
-	sources     []string
-	destination string
+	host           target.SSH // without a Host for a copy on this machine
+	remoteArgument string     // as it was typed
+	shell, program string
+	bringProgram   bool
+	newOption      string // one that a push does not have
 
-	archive, recursive, perms, checksum bool
-	dryRun, delete, mkpath              bool
-	verbose, itemize, quiet, stats      bool
-	shell, program, owner               string
-	filter                              filter
-	chmod                               chmod
-	limit                               int64 // bytes a second
-	timeout                             time.Duration
-
-	allowMassDelete, freshRoot, bringProgram bool // rsync does not have these
+	quiet  bool
+	units  int            // how often -h was given
+	format string         // of a changed path; "" lists none
+	info   map[string]int // the levels of --info, and those that other options imply
 }
 
-// option is an option of the command line. It has either set or parse.
-type option struct {
-	short byte
-	long  string
-	set   func()
-	parse func(value string) error
+// parser reads a command line.
+type parser struct {
+	command  *Command
+	options  map[string]option
+	rest     []string
+	operands []string
+	negated  map[string]bool // the names of the options that were turned off last
+
+	rules               filter.Parser
+	list                string
+	archive, cvs, stats bool
+	verbose, itemize    int
+	filterFlags         int
 }
 
-// ReadFile returns the content of a file that an option names. "-" is the standard input.
-type ReadFile func(name string) ([]byte, error)
-
-func (c *Command) options(read ReadFile) []option {
-	flag := func(short byte, long string, b *bool) option {
-		return option{short: short, long: long, set: func() { *b = true }}
-	}
-	text := func(short byte, long string, s *string) option {
-		return option{short: short, long: long, parse: func(v string) error { *s = v; return nil }}
-	}
-	return []option{
-		{short: 'a', long: "archive", set: func() { c.archive, c.recursive, c.perms = true, true, true }},
-		{short: 'z', long: "compress", set: func() {}}, // a push always compresses
-		{long: "no-perms", set: func() { c.perms = false }},
-		{long: "no-p", set: func() { c.perms = false }},
-		flag('r', "recursive", &c.recursive), flag('v', "verbose", &c.verbose), flag('n', "dry-run", &c.dryRun),
-		flag('c', "checksum", &c.checksum), flag('i', "itemize-changes", &c.itemize), flag('q', "quiet", &c.quiet),
-		flag(0, "delete", &c.delete), flag(0, "stats", &c.stats), flag(0, "mkpath", &c.mkpath), flag(0, "help", &c.Help),
-		flag(0, "allow-mass-delete", &c.allowMassDelete), flag(0, "fresh-root", &c.freshRoot), flag(0, "bring-program", &c.bringProgram),
-		text('e', "rsh", &c.shell), text(0, "rsync-path", &c.program),
-		{long: "exclude", parse: func(v string) error { return c.filter.add(v, false) }},
-		{long: "include", parse: func(v string) error { return c.filter.add(v, true) }},
-		{long: "exclude-from", parse: func(v string) error {
-			list, err := read(v)
-			if err != nil {
-				return &Error{exitFileIO, err}
-			}
-			return c.filter.addList(string(list))
-		}},
-		{long: "chmod", parse: c.chmod.add},
-		{long: "chown", parse: c.setOwner},
-		{long: "bwlimit", parse: func(v string) (err error) { c.limit, err = parseRate(v); return err }},
-		{long: "timeout", parse: c.setTimeout},
-	}
-}
-
-// Parse reads the arguments of rsync. Options may stand anywhere before "--". Errors are of type *Error.
-func Parse(args []string, read ReadFile) (*Command, error) {
-	c := &Command{}
+// Parse reads the arguments of rsync. Options may stand anywhere before "--". Errors are of type *transfer.Error.
+func Parse(args []string, env Environment) (*Command, error) {
 	if len(args) == 1 && args[0] == "-h" { // with other arguments it means --human-readable
 		return &Command{Help: true}, nil
 	}
-	p := &parser{options: c.options(read), rest: args}
-	if err := p.run(); err != nil {
-		return nil, withCode(exitSyntax, err)
+	c := &Command{info: map[string]int{}}
+	p := &parser{command: c, options: map[string]option{}, rest: args, negated: map[string]bool{}, rules: filter.Parser{Read: env.read}}
+	for _, g := range p.table() {
+		for _, o := range g.options {
+			for name := range strings.FieldsSeq(o.names) {
+				p.options[name] = o
+			}
+		}
 	}
-	switch n := len(p.operands); {
-	case c.Help:
-	case n < 2:
-		return nil, &Error{exitSyntax, errors.New("name a source and a destination, as in `gatesync rsync -a SRC/ user@host:DEST`")}
-	case c.delete && !c.recursive:
-		return nil, &Error{exitSyntax, errors.New("--delete needs -r or -a")}
-	case p.operands[n-1] == "":
-		return nil, &Error{exitSyntax, errors.New(`the destination is empty; write "." for the working directory`)}
-	default:
-		c.sources, c.destination = p.operands[:n-1], p.operands[n-1]
+	err := p.run()
+	if err == nil && !c.Help && !c.Version {
+		err = p.finish(env)
+	}
+	if err != nil {
+		return nil, transfer.WithCode(transfer.ExitSyntax, err)
 	}
 	return c, nil
-}
-
-// parser separates options from operands.
-type parser struct {
-	options  []option
-	rest     []string
-	operands []string
 }
 
 func (p *parser) run() error {
@@ -127,46 +93,48 @@ func (p *parser) run() error {
 }
 
 func (p *parser) long(arg string) error {
-	name, value, hasValue := strings.Cut(arg, "=")
-	for _, o := range p.options {
-		switch {
-		case o.long != name:
-		case o.parse != nil:
-			return p.value(o, "--"+name, value, hasValue)
-		case hasValue:
-			return fmt.Errorf("--%s takes no value", name)
-		default:
-			o.set()
-			return nil
+	name, value, hasValue := strings.Cut("--"+arg, "=")
+	o, on := p.options[name]
+	if rest, ok := strings.CutPrefix(name, "--no-"); ok && !on {
+		if o = p.options["--"+rest]; len(rest) == 1 {
+			o = p.options["-"+rest]
 		}
+		o.parse = nil
 	}
-	return unsupported("--" + name)
+	if o.set != nil && hasValue {
+		return fmt.Errorf("%s takes no value", name)
+	}
+	return p.use(o, name, on, value, hasValue)
 }
 
 // bundle reads short options. The first one that takes a value gets the rest, or the next argument.
 func (p *parser) bundle(letters string) error {
-next:
 	for i, letter := range letters {
-		for _, o := range p.options {
-			switch {
-			case o.short == 0 || rune(o.short) != letter:
-			case o.parse != nil:
-				return p.value(o, "-"+string(letter), strings.TrimPrefix(letters[i+1:], "="), i+1 < len(letters))
-			default:
-				o.set()
-				continue next
-			}
+		name := "-" + string(letter)
+		o := p.options[name]
+		if err := p.use(o, name, true, strings.TrimPrefix(letters[i+1:], "="), i+1 < len(letters)); err != nil || o.parse != nil {
+			return err
 		}
-		return unsupported("-" + string(letter))
 	}
 	return nil
 }
 
-func (p *parser) value(o option, name, value string, hasValue bool) error {
-	if !hasValue {
-		if len(p.rest) == 0 {
-			return fmt.Errorf("%s needs a value", name)
-		}
+func (p *parser) use(o option, name string, on bool, value string, hasValue bool) error {
+	if o.help != "" && !strings.Contains(pushOptions, " "+name+" ") {
+		p.command.newOption = name
+	}
+	switch {
+	case o.set != nil:
+		p.negated[o.names] = !on
+		o.set(on)
+		return nil
+	case name == "--server" || name == "--daemon":
+		return fmt.Errorf("the option %s is for rsync's own protocol, which gatesync does not speak; use gatesync on both hosts", name)
+	case o.parse == nil:
+		return fmt.Errorf("the option %s is not supported; `gatesync rsync --help` lists the supported ones", name)
+	case !hasValue && len(p.rest) == 0:
+		return fmt.Errorf("%s needs a value", name)
+	case !hasValue:
 		value, p.rest = p.rest[0], p.rest[1:]
 	}
 	if err := o.parse(value); err != nil {
@@ -175,46 +143,88 @@ func (p *parser) value(o option, name, value string, hasValue bool) error {
 	return nil
 }
 
-func unsupported(name string) error {
-	return fmt.Errorf("the option %s is not supported; `gatesync rsync --help` lists the supported ones", name)
+func (p *parser) filterFiles() {
+	rule := filter.Rule{Pattern: ".rsync-filter"}
+	if p.filterFlags++; p.filterFlags == 1 {
+		rule = filter.Rule{Pattern: "/.rsync-filter", PerDirectory: true}
+	}
+	p.rules.Rules = append(p.rules.Rules, rule)
 }
 
-func (c *Command) setOwner(v string) error {
-	if c.owner = strings.TrimSuffix(v, ":"); c.owner == "" || strings.Count(v, ":") > 1 {
-		return errors.New("write USER, USER:GROUP or :GROUP")
+// finish sets what the options imply together.
+func (p *parser) finish(env Environment) error {
+	c := p.command
+	if err := c.setOperands(p.operands); err != nil {
+		return err
 	}
+	c.Recursive = c.Recursive || p.archive && !c.Listed
+	if c.Listed {
+		list, err := env.read(p.list)
+		if err != nil {
+			return transfer.Errorf(transfer.ExitSyntax, "--files-from needs a file of this machine: %v", err)
+		}
+		c.Files, c.Relative, c.Dirs = filter.Lines(list, p.rules.Null), !p.negated[p.options["-R"].names], !p.negated[p.options["-d"].names]
+	}
+	if c.Delete && !c.Recursive && !c.Dirs {
+		return errors.New("--delete needs -r, -a or -d")
+	}
+	if p.cvs {
+		own, _ := env.read(env.Host.Home + "/.cvsignore") // most users have none
+		if err := p.rules.CVS(string(own) + " " + env.CVSIgnore); err != nil {
+			return err
+		}
+	}
+	c.Rules = p.rules.Rules
+	p.chooseOutput()
 	return nil
 }
 
-func (c *Command) setTimeout(v string) error {
-	seconds, err := strconv.ParseUint(v, 10, 31)
-	if err != nil {
-		return errors.New("write a number of seconds")
+func (p *parser) chooseOutput() {
+	c, verbose := p.command, min(p.verbose, 1)
+	implied := map[string]int{"name": verbose, "del": verbose, "flist": verbose, "stats": verbose}
+	if c.Progress {
+		implied["name"], implied["flist"], implied["progress"] = 1, 1, 1
 	}
-	c.timeout = time.Duration(seconds) * time.Second
-	return nil
+	if p.stats {
+		implied["stats"] = 2
+	}
+	maps.Copy(implied, c.info)
+	switch c.info = implied; {
+	case c.format != "" || p.itemize > 0:
+		c.format, c.info["del"] = cmp.Or(c.format, "%i %n%L"), 1
+	case c.info["name"] > 0:
+		c.format = "%n%L"
+	}
+	c.Progress, c.ListUnchanged = c.info["progress"] > 0 && !c.quiet, p.itemize > 1
 }
 
-// parseRate returns the bytes a second of --bwlimit. The unit is KiB unless one is given. K and KiB
-// are 1024 bytes, and KB is 1000.
-func parseRate(v string) (int64, error) {
-	m := regexp.MustCompile(`^(\d+\.?\d*|\.\d+)(?:(b)|([kmgtp])(b|ib)?)?$`).FindStringSubmatch(strings.ToLower(v))
-	if m == nil {
-		return 0, errors.New("write KiB a second, or a rate like 1.5m")
+// setOperands finds out which end is on another host.
+func (c *Command) setOperands(operands []string) error {
+	last := len(operands) - 1
+	switch {
+	case last < 1:
+		return errors.New("name a source and a destination, as in `gatesync rsync -a SRC/ user@host:DEST`")
+	case operands[last] == "":
+		return errors.New(`the destination is empty; write "." for the working directory`)
+	case slices.Contains(operands, ""):
+		return transfer.Errorf(transfer.ExitPartial, `a source is empty; write "." for the working directory`)
 	}
-	rate, err := strconv.ParseFloat(m[1], 64)
-	if err != nil {
-		return 0, err
+	for i, operand := range operands {
+		at, remote, err := push.SplitRemote(operand)
+		if c.Pull && i < last && operand[0] == ':' {
+			at, err = target.SSH{User: c.host.User, Host: c.host.Host, Path: operand[1:]}, nil
+		}
+		switch c.Pull = c.Pull || i == 0 && remote; {
+		case err != nil:
+			return err
+		case i == last && remote && c.Pull:
+			return errors.New("the source and the destination cannot both be on other hosts")
+		case i < last && (remote != c.Pull || i > 0 && (at.Host != c.host.Host || at.User != c.host.User)):
+			return errors.New("all sources must be on one host; write ./NAME for a local name with a colon")
+		case remote:
+			c.host, c.remoteArgument, operands[i] = at, operand, cmp.Or(at.Path, ".")
+		}
 	}
-	base := 1024.0
-	if m[4] == "b" {
-		base = 1000
-	}
-	if m[2] == "" {
-		rate *= math.Pow(base, float64(1+strings.Index("kmgtp", m[3])))
-	}
-	if rate > 0 && rate < 512 {
-		return 0, errors.New("the lowest rate is 512 bytes a second; 0 means no limit")
-	}
-	return int64(min(rate, 1<<60)), nil
+	c.Sources, c.Destination = operands[:last], operands[last]
+	return nil
 }

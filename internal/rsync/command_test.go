@@ -2,43 +2,51 @@ package rsync
 
 import (
 	"errors"
-	"io/fs"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/rsync/transfer"
 )
 
-func readList(name string) ([]byte, error) {
-	if name != "list" {
-		return nil, fs.ErrNotExist
+func parse(line string) (*Command, error) {
+	return Parse(strings.Fields(line), Environment{Stdin: strings.NewReader("\ufeff# comment\r\n\n+ keep\r\n; comment\n*.bak\n")})
+}
+
+func TestManualListsAllOptions(t *testing.T) {
+	page, err := os.ReadFile("../../docs/rsync.md")
+	if err != nil || !strings.Contains(string(page), OptionHelp()) {
+		t.Errorf("%v; docs/rsync.md must have this list:\n%s", err, OptionHelp())
 	}
-	return []byte("# comment\r\n\n+ keep\r\n; comment\n*.bak\n"), nil
 }
 
 func TestSpellingsOfOneCommand(t *testing.T) {
-	want := &Command{
-		sources: []string{"a/"}, destination: "h:b", archive: true, recursive: true, perms: true, verbose: true, delete: true, shell: "ssh",
+	want, err := parse("--delete -rlptgoDv -e ssh a/ h:b")
+	if err != nil || !want.Delete || !want.Times || want.shell != "ssh" || want.Destination != "b" || want.newOption != "-D" {
+		t.Fatalf("%+v, %v", want, err)
 	}
+	want.newOption = ""
 	for _, line := range []string{
 		"--delete -arve ssh a/ h:b", "a/ -avessh h:b --delete", "-avz -e=ssh --delete -- a/ h:b",
 		"--no-perms --archive --verbose --rsh=ssh --delete a/ h:b", "--compress -va --rsh ssh a/ --delete h:b",
 	} {
-		if got, err := Parse(strings.Fields(line), readList); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := parse(line); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, %v", line, got, err)
 		}
 	}
 }
 
 func TestValues(t *testing.T) {
-	c, err := Parse(strings.Fields("-a --no-perms --timeout 7 --chown=u: --exclude=x --exclude=! --exclude-from=list -- -a b"), readList)
+	c, err := parse("-a --no-perms --timeout 7 --chown=u: --exclude=x --exclude=! --exclude-from=- -- -a b")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.perms || c.timeout != 7*time.Second || c.owner != "u" || c.sources[0] != "-a" {
+	if c.Perms || c.Timeout != 7*time.Second || c.Chown != "u" || c.Sources[0] != "-a" {
 		t.Errorf("%+v", c)
 	}
-	if got := strings.Join(c.filter.patterns("", ""), " "); got != "/**/*.bak !/**/keep" {
+	if got := strings.Join(ignoreRulesOf(c.Rules).patterns("", ""), " "); got != "/**/*.bak !/**/keep" {
 		t.Errorf("patterns: %s", got)
 	}
 	for text, want := range map[string]int64{"0": 0, "100": 102400, "1.5m": 3 << 19, "2KB": 2000, "1MiB": 1 << 20, "600b": 600} {
@@ -53,9 +61,16 @@ func TestRefusalsNameTheOption(t *testing.T) {
 		code int
 		text string
 	}{
-		"-avH a b":                {1, "option -H is"},
-		"--delete-after a b":      {1, "option --delete-after is"},
-		"--filter=x a b":          {1, "option --filter is"},
+		"-avb a b":                {1, "option -b is"},
+		"--write-batch=x a b":     {1, "option --write-batch is"},
+		"--devices a b":           {1, "option --devices is"},
+		"--server a b":            {1, "own protocol"},
+		"a h::module":             {1, "rsync daemons"},
+		"g:a h:b":                 {1, "both"},
+		"a h:b c":                 {1, "one host"},
+		"--filter=x a b":          {1, "no filter rule"},
+		"--no-exclude a b":        {1, "--no-exclude is"},
+		"--info=loud a b":         {1, "progress2"},
 		"--stats=1 a b":           {1, "--stats takes no value"},
 		"a b -e":                  {1, "-e needs a value"},
 		"--delete a b":            {1, "needs -r"},
@@ -64,12 +79,10 @@ func TestRefusalsNameTheOption(t *testing.T) {
 		"--timeout=-1 a b":        {1, "--timeout"},
 		"--chown=a:b:c a b":       {1, "--chown"},
 		"--chmod=rw a b":          {1, "--chmod"},
-		"--chmod=Dg+s a b":        {1, "setgid"},
-		"--chmod=D2775 a b":       {1, "setgid"},
 		"--exclude-from=none a b": {11, "none"},
 	} {
-		_, err := Parse(strings.Fields(line), readList)
-		var e *Error
+		_, err := parse(line)
+		var e *transfer.Error
 		if !errors.As(err, &e) || e.Code != want.code || !strings.Contains(e.Error(), want.text) {
 			t.Errorf("%s: %v; want code %d and %q", line, err, want.code, want.text)
 		}
@@ -85,14 +98,15 @@ func TestChmod(t *testing.T) {
 		{"ug+w,o-r", 0o444, 0o660, 0o660},
 		{"u=rwX,go=rX", 0o600, 0o644, 0o755},
 		{"a+X", 0o700, 0o711, 0o711},
+		{"Dg+s,D+t,F4755", 0o755, 0o4755, 0o3755},
 		{"+w", 0o444, 0o644, 0o644},
 		{"Fgo=,a-s", 0o755, 0o700, 0o755},
 	} {
-		var m chmod
-		if err := m.add(c.items); err != nil {
+		var m transfer.Chmod
+		if err := m.Add(c.items); err != nil {
 			t.Fatal(err)
 		}
-		if file, dir := m.apply(c.from, false, 0o022), m.apply(c.from, true, 0o022); file != c.file || dir != c.dir {
+		if file, dir := m.Apply(c.from, false, 0o022), m.Apply(c.from, true, 0o022); file != c.file || dir != c.dir {
 			t.Errorf("%s of %o: %o and %o, want %o and %o", c.items, c.from, file, dir, c.file, c.dir)
 		}
 	}

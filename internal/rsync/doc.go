@@ -1,8 +1,7 @@
-// Package rsync runs a push from rsync's command line, and answers with rsync's output and exit codes.
+// Package rsync copies files from rsync's command line, and answers with rsync's output and exit codes.
 // It does not speak rsync's protocol. docs/rsync.md lists the differences.
 //
-// command.go reads the command line, filter.go translates include and exclude rules into ignore
-// patterns, and chmod.go applies --chmod. All three are pure. layout.go decides where each source
-// goes, source.go reads the sources as one tree, run.go pushes that tree with package push, and
-// report.go and exit.go tell the result.
+// options.go has the table of options, which command.go reads a command line with. run.go starts the transfer, which
+// package transfer makes, and report.go tells the result. The files named push*.go serve a host that accepts only
+// pushes, because its gatesync is older or its key has a forced command.
 package rsync

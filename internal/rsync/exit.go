@@ -8,68 +8,35 @@ import (
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/push"
+	"github.com/gatesync/gatesync/internal/rsync/transfer"
 )
 
-// The exit codes of rsync that gatesync uses.
-const (
-	exitSyntax      = 1
-	exitProtocol    = 2
-	exitSelection   = 3
-	exitUnsupported = 4
-	exitFileIO      = 11
-	exitStream      = 12
-	exitInterrupted = 20
-	exitPartial     = 23
-	exitVanished    = 24
-	exitHeld        = 25 // rsync: --max-delete has stopped deletions
-	exitTimeout     = 30
-)
-
-// Error is a failure with the exit code that rsync has for it.
-type Error struct {
-	Code int
-	Err  error
-}
-
-func (e *Error) Error() string { return e.Err.Error() }
-
-func (e *Error) Unwrap() error { return e.Err }
-
-// withCode gives err an exit code, unless it has one.
-func withCode(code int, err error) error {
-	var coded *Error
-	if errors.As(err, &coded) {
-		code = coded.Code
-	}
-	return &Error{code, err}
-}
-
-// codeOf returns the exit code for the error of a push.
+// codeOf returns the exit code for the error of a transfer.
 func codeOf(err error) int {
 	var refusal *target.RefusedError
 	var ssh *target.SSHExitError
 	switch {
 	case errors.Is(err, context.Canceled):
-		return exitInterrupted
+		return transfer.ExitInterrupted
 	case errors.As(err, new(*push.UsageError)):
-		return exitSyntax
+		return transfer.ExitSyntax
 	case errors.Is(err, target.ErrSilent):
-		return exitTimeout
+		return transfer.ExitTimeout
 	case errors.As(err, &refusal):
 		switch refusal.Code {
 		case target.CodeVersion:
-			return exitProtocol
+			return transfer.ExitProtocol
 		case target.CodeNoDirectory:
-			return exitSelection
+			return transfer.ExitSelection
 		case target.CodeBusy:
-			return exitTimeout
+			return transfer.ExitTimeout
 		}
-		return exitFileIO
+		return transfer.ExitFileIO
 	case errors.As(err, &ssh):
-		return max(ssh.Code, exitStream) // like rsync, so 255 of ssh and 127 of the shell come through
+		return max(ssh.Code, transfer.ExitStream) // like rsync, so 255 of ssh and 127 of the shell come through
 	case errors.As(err, new(*exec.Error)), errors.As(err, new(*target.NoTargetError)),
 		errors.Is(err, target.ErrProtocol), errors.Is(err, io.ErrUnexpectedEOF):
-		return exitStream
+		return transfer.ExitStream
 	}
-	return exitFileIO
+	return transfer.WithCode(transfer.ExitFileIO, err).Code
 }

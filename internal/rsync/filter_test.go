@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/rsync/filter"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -34,7 +35,7 @@ func TestFilterAgreesWithRsync(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(from ...string) string { return from[random.IntN(len(from))] }
 	for i := range 160 {
-		var f filter
+		var f filter.Parser
 		args := []string{"-rn", "--out-format=%n"}
 		for range 1 + random.IntN(3) {
 			var names []string
@@ -43,7 +44,7 @@ func TestFilterAgreesWithRsync(t *testing.T) {
 				names = append(names, name)
 			}
 			pattern := pick("", "", "+ ") + pick("", "/") + strings.Join(names, "/") + pick("", "", "", "/", "/***")
-			if err := f.add(pattern, false); err != nil {
+			if err := f.Pattern(pattern, false); err != nil {
 				t.Fatal(err)
 			}
 			args = append(args, "--exclude="+pattern)
@@ -63,22 +64,29 @@ func TestFilterAgreesWithRsync(t *testing.T) {
 			}
 		}
 		slices.Sort(want)
-		if got := leftBy(t, f, dir, all[1:]); !slices.Equal(got, want) {
+		if got := leftBy(t, f.Rules, dir, all[1:]); !slices.Equal(got, want) {
 			t.Errorf("%q in %q:\n got %q\nwant %q", args[2:], dir, got, want)
 		}
 	}
 }
 
 // leftBy returns the paths of a directory at the top of the transfer that a filter does not exclude.
-func leftBy(t *testing.T, f filter, dir string, paths []string) (left []string) {
+func leftBy(t *testing.T, rules []filter.Rule, dir string, paths []string) (left []string) {
 	t.Helper()
 	excludes := func(dir, p string) bool {
-		ignore, err := manifest.NewIgnore("", f.patterns(dir, ""))
+		ignore, err := manifest.NewIgnore("", ignoreRulesOf(rules).patterns(dir, ""))
 		if err != nil {
 			t.Fatal(err)
 		}
 		name, isDir := strings.CutSuffix(p, "/")
-		return ignore.Match(manifest.Path(name), isDir)
+		inCopy, inPush := false, ignore.Match(manifest.Path(name), isDir)
+		for q := (filter.Query{Path: filepath.Join(dir, name), IsDir: isDir}); q.Path != "."; q.Path, q.IsDir = filepath.Dir(q.Path), true {
+			inCopy = inCopy || filter.NewScope(rules).Excludes(q)
+		}
+		if inCopy != inPush {
+			t.Errorf("%+v: a copy excludes %q: %v, and a push: %v", rules, p, inCopy, inPush)
+		}
+		return inCopy
 	}
 	if dir != "" && excludes("", dir+"/") {
 		return nil
@@ -86,4 +94,21 @@ func leftBy(t *testing.T, f filter, dir string, paths []string) (left []string) 
 	left = slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return excludes(dir, p) })
 	slices.Sort(left)
 	return left
+}
+
+// No rule makes the parser or the matcher fail, and a rule that includes excludes nothing.
+func FuzzFilter(f *testing.F) {
+	for _, rule := range []string{"- *.bak", "+ /a/***", "P,p [[:alpha:]]\\*", ":n- .rules", "merge,w self", "-C", "!", "+! [!"} {
+		f.Add(rule, "a/b.bak")
+	}
+	f.Fuzz(func(t *testing.T, rule, path string) {
+		p := filter.Parser{Read: func(string) ([]byte, error) { return []byte(rule), nil }}
+		if p.Filter(rule) != nil {
+			return
+		}
+		scope, err := filter.NewScope(p.Rules).Enter("/top", p.Read)
+		if err == nil && scope.Excludes(filter.Query{Path: path}) && rule[0] == '+' {
+			t.Errorf("%q excludes %q", rule, path)
+		}
+	})
 }

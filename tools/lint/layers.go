@@ -84,6 +84,7 @@ var level = map[string]int{
 	"internal/notify":     9,
 	"internal/client":     9,
 	"internal/push":       5,
+	"internal/saved":      2,
 	"internal/rsync":      6,
 	"internal/demo":       8,
 	"internal/setup":      3,

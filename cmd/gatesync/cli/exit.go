@@ -13,7 +13,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/rsync"
+	"github.com/gatesync/gatesync/internal/rsync/transfer"
 )
 
 // The exit codes, documented in the root command's help.
@@ -64,7 +64,7 @@ func isSilent(err error) bool {
 // exitCode returns the exit code for the error of a command.
 func exitCode(err error) int {
 	var u *usageError
-	var asRsync *rsync.Error
+	var asRsync *transfer.Error
 	var passed passedExit
 	switch {
 	case err == nil:

@@ -25,7 +25,7 @@ import (
 
 func (a *app) receiveCmd() *cobra.Command {
 	var listen, reserve, level, after string
-	var stdio bool
+	var stdio, copies bool
 	var trees []string
 	cmd := &cobra.Command{
 		Use:   "receive",
@@ -51,6 +51,7 @@ and so are deletions of files that were created here (see push --delete).`,
 	fl := cmd.Flags()
 	fl.StringVar(&listen, "listen", "", "HOST:PORT to wait for pushes on")
 	fl.BoolVar(&stdio, "stdio", false, "serve one push over standard input and output")
+	fl.BoolVar(&copies, "copy", false, "with --stdio, serve one run of gatesync rsync, which can read and write all that this user can")
 	fl.StringArrayVar(&trees, "tree", nil, "NAME=PATH[,preset=P][,ignore=GLOB]: a directory that can be pushed to (repeatable)")
 	fl.StringVar(&reserve, "free-reserve", a.env("FREE_RESERVE", config.Default().FreeReserve.String()), "disk space to keep free")
 	fl.StringVar(&level, "log-level", a.env("LOG_LEVEL", "info"), "debug, info, warn, error")
@@ -58,6 +59,12 @@ and so are deletions of files that were created here (see push --delete).`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if (listen == "") == !stdio {
 			return usage(cmd, errors.New("use either --listen HOST:PORT or --stdio"))
+		}
+		dataDirSet := cmd.Flags().Changed("data-dir") || a.env("DATA_DIR", "") != ""
+		if copies && (!stdio || len(trees) > 0 || after != "") {
+			return usage(cmd, errors.New("--copy needs --stdio, and takes neither --tree nor --after"))
+		} else if copies {
+			return a.serveCopy(cmd.Context(), dataDirSet)
 		}
 		cfg := target.ReceiverConfig{Version: a.Version, DataDir: a.dataDir, Log: a.logger(config.Log{Level: level, Format: "text"}, &slog.LevelVar{})}
 		free, err := config.ParseSize(reserve)
@@ -68,7 +75,6 @@ and so are deletions of files that were created here (see push --delete).`,
 		if after != "" {
 			cfg.After = func(ctx context.Context, _ config.Tree) error { return push.RunAfter(ctx, after) }
 		}
-		dataDirSet := cmd.Flags().Changed("data-dir") || a.env("DATA_DIR", "") != ""
 		if err := a.receiveTrees(&cfg, trees, dataDirSet, stdio); err != nil {
 			return usage(cmd, err)
 		}
@@ -145,6 +151,15 @@ func (a *app) stdioDataDir(trees []config.Tree) string {
 func (a *app) receiveStdio(ctx context.Context, cfg target.ReceiverConfig) error {
 	defer deferGC()()
 	cfg.Log, cfg.Late = slog.New(slog.DiscardHandler), true
+	conn := a.stdio()
+	r, err := target.OpenReceiver(cfg)
+	if err != nil {
+		return errors.Join(target.Refuse(conn, err), err)
+	}
+	return errors.Join(r.Serve(ctx, conn), r.Close())
+}
+
+func (a *app) stdio() stdio {
 	conn := stdio{a.Stdin, unescaped(a.Stdout)}
 	// Use polled descriptors. Otherwise Close could not interrupt a Read, which would
 	// wait until the other end sends something.
@@ -154,11 +169,7 @@ func (a *app) receiveStdio(ctx context.Context, cfg target.ReceiverConfig) error
 	if out, ok := conn.Writer.(*os.File); ok {
 		conn.Writer = pollable(out)
 	}
-	r, err := target.OpenReceiver(cfg)
-	if err != nil {
-		return errors.Join(target.Refuse(conn, err), err)
-	}
-	return errors.Join(r.Serve(ctx, conn), r.Close())
+	return conn
 }
 
 func pollable(f *os.File) *os.File {

@@ -1,67 +1,50 @@
 package cli
 
 import (
-	"io"
+	"context"
+	"errors"
 	"os"
+	"os/signal"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/push"
 	"github.com/gatesync/gatesync/internal/rsync"
+	"github.com/gatesync/gatesync/internal/rsync/transfer"
 )
 
 // rsyncExits is the text about the exit codes of `gatesync rsync`.
 const rsyncExits = "0 done · 1 wrong usage · 2 gatesync at the destination is too old · 3 the destination is no directory · " +
-	"4 remote source · 11 file error · 12 connection lost · 20 interrupted · 23 some files failed · 24 some files vanished · " +
+	"4 unrequested files · 11 file error · 12 connection lost · 20 interrupted · 23 some files failed · 24 some files vanished · " +
 	"25 held by a guard · 30 timeout · 127 no gatesync at the destination · 255 ssh failed"
 
 func (a *app) rsyncCmd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "rsync [OPTION...] SRC... [[USER@]HOST:]DEST",
-		Short: "Push files with rsync's command line, output and exit codes",
-		Long: `Copy files to a directory of this machine, or over ssh to a host that has gatesync.
-The command line is rsync's: SRC/ copies the content of a directory, and SRC the
-directory itself. Any option that is not listed here is refused.
+		Use:   "rsync [OPTION...] [[USER@]HOST:]SRC... [[USER@]HOST:]DEST",
+		Short: "Copy files with rsync's command line, output and exit codes",
+		Long: `Copy files on this machine, or over ssh to or from a host that has gatesync.
+SRC/ copies the content of a directory, and SRC the directory itself. Unlike rsync,
+gatesync holds mass deletions, and saves a file that was made or edited at the
+destination before it replaces or deletes it.
 
-  -a, --archive            recurse, and copy symlinks and permissions
-  -r, --recursive          recurse into directories
-  -n, --dry-run            change nothing
-  -v, --verbose            list the changed paths
-  -i, --itemize-changes    list the changed paths, and what has changed
-  -q, --quiet              print only errors
-      --stats              print totals
-  -c, --checksum           compare files by content (always on)
-  -z, --compress           compress the transfer (always on)
-  -e, --rsh=COMMAND        the ssh command with its options
-      --rsync-path=COMMAND the program on the other host, such as "sudo gatesync"
-      --delete             delete files that the source does not have
-      --exclude=PATTERN    neither copy nor delete matching paths
-      --include=PATTERN    do not exclude matching paths; the first match decides
-      --exclude-from=FILE  read patterns from FILE, or from standard input for -
-      --chmod=MODES        change the permissions, such as D755,F644
-      --no-perms           keep the permissions of existing files
-      --chown=USER:GROUP   set the owner
-      --bwlimit=RATE       limit the bandwidth, in KiB a second
-      --timeout=SECONDS    give up when the other end is silent for that long
-      --mkpath             create the missing parents of DEST
+--no-OPTION turns an option off. An option that is not listed here is refused.
 
-Unlike rsync, gatesync saves a file that was made or edited at the destination as a
-conflict before it replaces or deletes it, and it holds mass deletions. These options
-are its own:
-
-      --allow-mass-delete  delete also what the guard would hold
-      --fresh-root         fill DEST even if it has lost its marker
-      --bring-program      copy this program to a host that has no gatesync`,
+` + rsync.OptionHelp(),
 		Example: `  gatesync rsync --delete -arve ssh /opt/gateway/conf/ deploy@gw2:/opt/gateway/conf
   gatesync rsync -ain --exclude '*.bak' conf/ /srv/copy`,
 		DisableFlagParsing:    true,
 		DisableFlagsInUseLine: true,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := rsync.Parse(args, a.readFileOrStdin)
+		env := rsync.Environment{
+			Stdin: a.Stdin, Stdout: unescaped(a.Stdout), Stderr: a.Stderr, Version: a.Version, Host: a.copyHost(),
+			Shell: a.variable("RSYNC_RSH"), CVSIgnore: a.variable("CVSIGNORE"),
+		}
+		c, err := rsync.Parse(args, env)
 		if err != nil {
 			return err
 		}
@@ -69,25 +52,39 @@ are its own:
 			return cmd.Help()
 		}
 		defer deferGC()()
-		env := rsync.Environment{
-			Stdout: a.Stdout, Stderr: a.Stderr, Umask: umask(),
-			Push: push.Options{Push: target.Options{Version: a.Version}, Configure: a.configureReceiver},
-		}
-		for _, variable := range a.Environ {
-			if shell, ok := strings.CutPrefix(variable, "RSYNC_RSH="); ok {
-				env.Shell = shell
-			}
-		}
 		return c.Run(cmd.Context(), env)
 	}
 	return cmd
 }
 
-func (a *app) readFileOrStdin(name string) ([]byte, error) {
-	if name == "-" {
-		return io.ReadAll(a.Stdin)
+// copyHost describes this process to an end of `gatesync rsync`.
+func (a *app) copyHost() transfer.Host {
+	return transfer.Host{
+		Umask: umask(), Home: a.variable("HOME"), TempDir: a.variable("TMPDIR"),
+		DataDir:   func(destination string) string { return a.stdioDataDir([]config.Tree{{Path: destination}}) },
+		CacheFile: func(key string) string { return push.CacheFile("/", key) },
 	}
-	return os.ReadFile(name)
+}
+
+// serveCopy is the other host's end of `gatesync rsync`.
+func (a *app) serveCopy(ctx context.Context, dataDirSet bool) error {
+	defer deferGC()()
+	host := a.copyHost()
+	if _, err := os.Stat(config.Path(a.dataDir)); dataDirSet && errors.Is(err, os.ErrNotExist) { // a node's is not used
+		host.DataDir = func(string) string { return a.dataDir }
+	}
+	signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP) // it has to clean up after a lost connection
+	return transfer.Serve(ctx, a.stdio(), host)
+}
+
+// variable returns a variable of the environment, or "".
+func (a *app) variable(name string) (value string) {
+	for _, variable := range a.Environ {
+		if v, ok := strings.CutPrefix(variable, name+"="); ok {
+			value = v
+		}
+	}
+	return value
 }
 
 // umask returns the umask of the process. The system call could only read it by changing it.

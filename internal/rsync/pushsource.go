@@ -50,7 +50,7 @@ func (c *Command) openSource(operands []operand, l layout, umask uint32) (s *sou
 		p := &part{dir: o.path, skipped: map[manifest.Path]bool{}}
 		var patterns []string
 		if o.mode.IsDir() {
-			p.at, p.mode, patterns = l.place(o), uint32(o.mode.Perm()), c.filter.patterns(o.name, "")
+			p.at, p.mode, patterns = l.place(o), uint32(o.mode.Perm()), ignoreRulesOf(c.Rules).patterns(o.name, "")
 			if p.ignore, err = manifest.NewIgnore("", patterns); err != nil {
 				return s, err
 			}
@@ -62,11 +62,11 @@ func (c *Command) openSource(operands []operand, l layout, umask uint32) (s *sou
 			}
 		}
 		// The cache of a folder also holds the root digest of the tree, which depends on all of these.
-		view := fmt.Sprintf("rsync %q %q %q %v %v %v %o", patterns, p.at, p.files, c.archive, c.perms, c.chmod, umask)
+		view := fmt.Sprintf("rsync %q %q %q %v %v %v %o", patterns, p.at, p.files, c.Links, c.Perms, c.Chmod, umask)
 		if p.folder, err = push.OpenView(p.dir, view); err != nil {
 			return s, err
 		}
-		p.folder.Omit(func(path manifest.Path, mode uint32) bool { return p.omits(path, mode, c.archive) })
+		p.folder.Omit(func(path manifest.Path, mode uint32) bool { return p.omits(path, mode, c.Links) })
 		s.parts = append(s.parts, p)
 	}
 	return s, nil
@@ -92,7 +92,7 @@ func (w wholeFolder) Tree(ctx context.Context, name string) (*manifest.Manifest,
 
 // fastest returns the source to push. --stats needs the tree even if nothing has changed.
 func (s *source) fastest() target.Source {
-	if len(s.parts) == 1 && s.parts[0].files == nil && s.parts[0].at == "" && !s.command.stats {
+	if len(s.parts) == 1 && s.parts[0].files == nil && s.parts[0].at == "" && s.command.info["stats"] < 2 {
 		return wholeFolder{s.parts[0].folder, s}
 	}
 	return s
@@ -140,7 +140,7 @@ func (s *source) origin(path manifest.Path) (*part, manifest.Path) {
 
 // mode returns the mode that a new entry gets.
 func (s *source) mode(mode uint32, isDir bool) uint32 {
-	if mode = s.command.chmod.apply(mode, isDir, s.umask); !s.command.perms {
+	if mode = s.command.Chmod.Apply(mode, isDir, s.umask); !s.command.Perms {
 		mode &^= s.umask
 	}
 	return mode

@@ -1,19 +1,19 @@
 package rsync
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/rsync/filter"
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// filter holds include and exclude rules. The first rule that matches a name decides.
+// ignoreRules holds include and exclude rules. The first rule that matches a name decides.
 //
 // Both ends of a push understand ignore patterns, in which the last match decides, so a filter is
 // translated into those. rsync matches names from the top of the transfer, which may lie above the
 // root of the pushed tree. A rule is therefore a list of tokens, of which a directory can use up some.
-type filter []rule
+type ignoreRules []rule
 
 type rule struct {
 	include, dirOnly bool
@@ -27,20 +27,15 @@ const (
 	anyDirs = "**/"        // no directory or several; only at the start of a rule
 )
 
-// add adds the rule of --include or --exclude. "+ " or "- " before the pattern overrides the option,
-// and "!" removes all earlier rules.
-func (f *filter) add(pattern string, include bool) error {
-	switch {
-	case pattern == "":
-		return nil
-	case pattern == "!":
-		*f = nil
-		return nil
-	case strings.HasPrefix(pattern, "+ "), strings.HasPrefix(pattern, "- "):
-		if include, pattern = pattern[0] == '+', pattern[2:]; pattern == "" {
-			return errors.New("the pattern is missing")
-		}
+// ignoreRulesOf translates rules that have no modifiers.
+func ignoreRulesOf(rules []filter.Rule) (f ignoreRules) {
+	for _, r := range rules {
+		f.add(r.Pattern, r.Include)
 	}
+	return f
+}
+
+func (f *ignoreRules) add(pattern string, include bool) {
 	wild := strings.ContainsAny(pattern, "*?[")
 	pattern, dirOnly := strings.CutSuffix(pattern, "/")
 	if dir, ok := strings.CutSuffix(pattern, "/***"); ok { // the directory and everything in it
@@ -48,24 +43,10 @@ func (f *filter) add(pattern string, include bool) error {
 		pattern = dir + "/**"
 	}
 	f.addRule(rule{include: include, dirOnly: dirOnly}, pattern, wild)
-	return nil
-}
-
-// addList adds the rules of --exclude-from, one on each line.
-func (f *filter) addList(text string) error {
-	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		if line[0] == '#' || line[0] == ';' {
-			continue
-		}
-		if err := f.add(line, false); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // addRule adds a rule, unless its pattern can match nothing.
-func (f *filter) addRule(r rule, pattern string, wild bool) {
+func (f *ignoreRules) addRule(r rule, pattern string, wild bool) {
 	pattern, anchored := strings.CutPrefix(pattern, "/")
 	if !anchored {
 		r.tokens = []string{anyDirs}
@@ -93,7 +74,7 @@ func tokenize(pattern string, wild bool) (tokens []string) {
 				token = anyPath
 			}
 		case c == '[':
-			if n = bracketLen(pattern); n == 0 {
+			if n = filter.SetLen(pattern); n == 0 {
 				return nil
 			}
 			token = pattern[:n]
@@ -106,27 +87,6 @@ func tokenize(pattern string, wild bool) (tokens []string) {
 		tokens, pattern = append(tokens, token), pattern[n:]
 	}
 	return tokens
-}
-
-// bracketLen returns the length of the set at the start of s, or 0 if it is not closed.
-func bracketLen(s string) int {
-	first := 1
-	if strings.HasPrefix(s, "[!") || strings.HasPrefix(s, "[^") {
-		first = 2
-	}
-	for i := first; i < len(s); i++ {
-		switch {
-		case s[i] == ']' && i > first:
-			return i + 1
-		case s[i] == '\\':
-			i++
-		case strings.HasPrefix(s[i:], "[:"):
-			if end := strings.IndexByte(s[i:], ']'); end > 2 && s[i+end-1] == ':' {
-				i += end
-			}
-		}
-	}
-	return 0
 }
 
 // literal returns the ignore pattern that matches exactly s.
@@ -143,7 +103,7 @@ func literal(s string) string {
 
 // patterns returns the ignore patterns for the paths in a directory at the top of the transfer, or
 // for all paths if dir is "". The tree has that directory at the path at.
-func (f filter) patterns(dir, at string) (patterns []string) {
+func (f ignoreRules) patterns(dir, at string) (patterns []string) {
 	root := "/"
 	if at != "" {
 		root += literal(at) + "/"

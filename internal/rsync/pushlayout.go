@@ -31,23 +31,23 @@ const maxScope = 256
 
 // operands looks at the sources, and tells the report about those that are left out.
 func (c *Command) operands(r *report) (found []operand, err error) {
-	excluded, err := manifest.NewIgnore("", c.filter.patterns("", ""))
+	excluded, err := manifest.NewIgnore("", ignoreRulesOf(c.Rules).patterns("", ""))
 	if err != nil {
 		return nil, err
 	}
-	for _, path := range c.sources {
+	for _, path := range c.Sources {
 		o := operand{path: path, name: path[strings.LastIndexByte(path, '/')+1:]}
 		if o.name == "." || o.name == ".." {
 			o.name = ""
 		}
 		info, err := os.Lstat(path)
-		if err == nil && info.IsDir() && c.recursive {
+		if err == nil && info.IsDir() && c.Recursive {
 			err = readable(path)
 		}
 		switch {
 		case err != nil:
 			r.fail(err.Error())
-		case info.IsDir() && !c.recursive:
+		case info.IsDir() && !c.Recursive:
 			r.notice("skipping directory %s", display(filepath.Clean(o.name)))
 		case o.name == "" || !excluded.Match(manifest.Path(o.name), info.IsDir()):
 			o.mode = info.Mode()
@@ -68,7 +68,7 @@ func readable(dir string) error {
 // layouts returns the layouts to try. The next one applies if the root of one is no directory.
 func (c *Command) layouts(operands []operand, destination string) []layout {
 	levels := func(n int) int {
-		if c.mkpath || c.dryRun && n > 0 { // rsync's dry run does not look for the parents
+		if c.MakePath || c.DryRun && n > 0 { // rsync's dry run does not look for the parents
 			return math.MaxInt32
 		}
 		return n
@@ -112,14 +112,14 @@ func (c *Command) ignored(operands []operand, l layout) []string {
 		for _, o := range operands {
 			patterns = append(patterns, "!/"+literal(l.place(o)))
 			if o.mode.IsDir() {
-				patterns = append(patterns, c.filter.patterns(o.name, o.name)...)
+				patterns = append(patterns, ignoreRulesOf(c.Rules).patterns(o.name, o.name)...)
 			}
 		}
 		return patterns
 	}
-	rules := c.filter.patterns(l.below, "")
+	rules := ignoreRulesOf(c.Rules).patterns(l.below, "")
 	names, err := topNames(operands, l)
-	if c.delete || err != nil || len(names) > maxScope {
+	if c.Delete || err != nil || len(names) > maxScope {
 		return rules
 	}
 	for _, name := range names {

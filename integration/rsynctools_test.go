@@ -1,0 +1,201 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// asRsync returns a link to the program, for tools that take one path for rsync.
+func (b *rsyncBed) asRsync() string {
+	link := filepath.Join(tempDir(b.t), "rsync")
+	b.must(os.Symlink(gatesync, link))
+	return link
+}
+
+// expect runs `gatesync rsync`, and checks its exit code and a part of its output.
+func (b *rsyncBed) expect(code int, says string, args ...string) answer {
+	b.t.Helper()
+	a := b.gatesync(args...)
+	if a.code != code || !strings.Contains(a.stdout+a.stderr, says) {
+		b.t.Fatalf("%q: %+v; want exit code %d and %q", args, a, code, says)
+	}
+	return a
+}
+
+func sameFiles(a, b string) error {
+	_, err := sh("diff", "-r", "--no-dereference", a, b)
+	return err
+}
+
+func TestRsyncUnderLsyncd(t *testing.T) {
+	t.Parallel()
+	needRoot(t, "lsyncd:lsyncd")
+	bed := newRsyncBed(t, true)
+	for _, mode := range []string{"rsync", "rsyncssh"} {
+		b := bed.in(t, mode, func(dir string) { files(t, dir, map[string]string{"stale": "x", "main": "old"}) })
+		files(t, b.src, map[string]string{"main": "1", "a [1]*.xml": "a", "b": "b", "c": "c"})
+		files(t, b.src+"/many", some(60))
+		dir := tempDir(t)
+		writeScript(t, dir+"/ssh", "#!/bin/sh\nexec "+b.ssh+` "$@"`)
+		to := fmt.Sprintf("target=%q", b.host+b.ours)
+		if mode == "rsyncssh" {
+			to = fmt.Sprintf("host=%q, targetdir=%q, ssh={binary=%q}", strings.TrimSuffix(b.host, ":"), b.ours, dir+"/ssh")
+		}
+		write(t, dir, "conf", fmt.Sprintf(`sync{default.%s, source=%q, %s, delay=1, exclude={"*.bak"}, rsync={binary=%q, rsh=%q, rsync_path=%q}}`,
+			mode, b.src, to, b.asRsync(), b.ssh, b.binary))
+		lsyncd := exec.Command("lsyncd", "-nodaemon", dir+"/conf")
+		lsyncd.Env, lsyncd.Stdout, lsyncd.Stderr = append(os.Environ(), "XDG_CACHE_HOME="+b.state), t.Output(), t.Output()
+		b.must(lsyncd.Start())
+		t.Cleanup(func() { _ = errors.Join(lsyncd.Process.Signal(syscall.SIGTERM), lsyncd.Wait()) }) // it exits with 143
+		for _, script := range []string{"true", "echo 2 >main; mkdir -p x/y; ln -s /none x/y/l", "mv x z", "rm a* b", "rm -r many", "echo 3 >c"} {
+			if a := b.run("sh", "-ec", script); a.code != 0 {
+				t.Fatal(a)
+			}
+			eventually(t, time.Minute, mode+" after "+script, func() error { return sameFiles(b.src, b.ours) })
+		}
+	}
+}
+
+func TestRsyncUnderAnsible(t *testing.T) {
+	t.Parallel()
+	needRoot(t, "ansible:ansible-community")
+	b := newRsyncBed(t, true).in(t, "case", func(string) {})
+	files(t, b.src, map[string]string{"site/a": "a", "site/d/b": "b", "site/gone": "x"})
+	link, host := b.asRsync(), strings.TrimSuffix(b.host, ":")
+	writeScript(t, filepath.Dir(link)+"/ssh", "#!/bin/sh\nPATH=/usr/bin exec "+b.ssh+` "$@"`)
+	play := "- hosts: all\n  gather_facts: false\n  tasks:\n"
+	step := func(changed bool, arguments string) {
+		play += fmt.Sprintf("  - ansible.posix.synchronize: rsync_path=%s %s\n    register: r\n    failed_when: r.rc != 0 or r.changed != %v\n",
+			b.binary, arguments, changed)
+	}
+	push, pull := "src="+b.src+"/site/ dest="+b.ours+" delete=true", "mode=pull src="+b.ours+"/ dest="+b.src+"/pulled"
+	step(true, push)
+	step(false, push)
+	play += "  - local_action: command rm " + b.src + "/site/gone\n"
+	step(true, push)
+	step(false, push)
+	step(true, pull)
+	step(false, pull)
+	write(t, b.src, "play.yml", play)
+	user, host, _ := strings.Cut(host, "@")
+	if a := b.run("env", "PATH="+filepath.Dir(link)+":/usr/bin:/bin", "HOME="+tempDir(t), "LC_ALL=C.UTF-8",
+		"ansible-playbook", "-u", user, "-i", host+",", "play.yml"); a.code != 0 {
+		t.Fatalf("%+v", a)
+	}
+	b.must(errors.Join(sameFiles(b.src+"/site", b.ours), sameFiles(b.src+"/site", b.src+"/pulled")))
+}
+
+// throughShell makes the other host a shell of this machine. command is what it runs, in bash's words.
+func (b *rsyncBed) throughShell(command string) {
+	b.host, b.ssh, b.binary = "there:", filepath.Join(tempDir(b.t), "ssh"), gatesync
+	writeScript(b.t, b.ssh, "#!/bin/bash\n"+command+"\n")
+}
+
+func TestRsyncPathsStayTextInEveryShell(t *testing.T) {
+	t.Parallel()
+	needRoot(t, "tcsh:tcsh", "fish:fish")
+	const odd = `a b,!x\\'"$HOME;{1,2}(é)` + "`id`\n"
+	for _, shell := range []string{"sh", "tcsh", "fish"} {
+		b := newRsyncBed(t, false).in(t, shell, func(dir string) { files(t, dir, map[string]string{"apim-3/x": "x", "apix/x": "x"}) })
+		b.throughShell("HOME=" + tempDir(t) + " exec " + shell + ` -c "${!#}"`)
+		write(t, b.src, "x", "new")
+		b.expect(0, "", "-a", "./", odd)
+		b.expect(0, "", "-a", "./", "apim-*/")
+		b.expect(0, "", "-a", "--rsync-path=mkdir -p "+b.ours+"/p/q && "+gatesync, "./", "p/q/r")
+		b.expect(3, "matches both", "-a", "./", "api*/")
+		b.expect(3, "matches nothing", "-a", "./", "none-*/")
+		for _, dir := range []string{odd, "apim-3", "p/q/r"} {
+			b.must(sameFiles(b.src, b.ours+"/"+dir))
+		}
+	}
+}
+
+// The last release and a key with a forced command accept only pushes.
+func TestRsyncToAHostThatAcceptsOnlyPushes(t *testing.T) {
+	t.Parallel()
+	released := releases()[2].build(t)
+	for _, forced := range []bool{false, true} {
+		b := newRsyncBed(t, false).in(t, "case", func(dir string) { files(t, dir, map[string]string{"d/a": "old", "d/gone": "x"}) })
+		files(t, b.src, map[string]string{"a": "a", "sub/b": "b", "c.bak": "c"})
+		b.throughShell(`exec sh -c "${!#}"`)
+		b.binary = released
+		line := []string{"-azi", "--delete", "--exclude=*.bak", "./", "d"}
+		want := b.run(append([]string{released, "rsync", "--rsync-path=" + released}, b.into(b.theirs, line)...)...)
+		if forced {
+			b.throughShell("exec " + gatesync + " receive --stdio --tree tree=" + b.ours + "/d")
+		}
+		b.expect(2, "--update", "-a", "--update", "./", "d")
+		b.expect(2, "wildcard", "-a", "./", "d*")
+		if got := b.expect(0, "conflicts", line...); got.stdout != want.stdout || b.listing(b.ours) != b.listing(b.theirs) {
+			t.Errorf("%+v leaves\n%s\nand the release %+v\n%s", got, b.listing(b.ours), want, b.listing(b.theirs))
+		}
+		b.pull = true
+		b.expect(2, "remote source", "-a", "sub", "d")
+	}
+}
+
+func TestRsyncSendsOnlyWhatIsMissing(t *testing.T) {
+	t.Parallel()
+	b := newRsyncBed(t, false).in(t, "case", func(string) {})
+	content := make([]byte, 8<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // it never fails
+	files(t, b.src, map[string]string{"a": "a", "d/big": string(content)})
+	b.throughShell(`exec sh -c "${!#}" < <(stdbuf -o0 head -c 6000000)`)
+	before := b.listing(b.ours)
+	if b.expect(12, "", "-a", "./", ""); b.listing(b.ours) != before {
+		t.Fatal("a cut transfer has changed the destination")
+	}
+	b.throughShell(`exec sh -c "${!#}"`)
+	for _, most := range []int{4 << 20, 100 << 10} {
+		out := strings.ReplaceAll(b.expect(0, "", "-av", "./", "").stdout, ",", "")
+		if sent, err := strconv.Atoi(regexp.MustCompile(`sent (\d+)`).FindStringSubmatch(out)[1]); err != nil || sent > most {
+			t.Errorf("want at most %d bytes:\n%s", most, out)
+		}
+		b.must(sameFiles(b.src, b.ours))
+		write(t, b.src, "d/big", "new"+string(content))
+	}
+}
+
+func TestRsyncReportsWhatItDoesNotCopy(t *testing.T) {
+	t.Parallel()
+	b := newRsyncBed(t, false).in(t, "case", func(string) {})
+	files(t, b.src, map[string]string{"a": "a", "x": "x"})
+	b.expect(0, "", "-aHAX", "./", "d")
+	b.must(errors.Join(os.Link(b.src+"/a", b.src+"/b"), syscall.Setxattr(b.src+"/x", "user.k", []byte("v"), 0)))
+	b.expect(23, "b: it is a copy", "-aH", "./", "d")
+	b.expect(23, "x: its access list or extended", "-aX", "./", "d")
+	b.expect(23, "devices", "-a", "/dev/null", "d")
+	b.expect(0, "", "-a", "./", "d")
+	open, err := os.Create(b.src + "/x")
+	b.must(err)
+	defer open.Close()
+	if b.expect(23, "open for writing", "-a", "./", "d"); string(b.read(b.ours+"/d/x")) != "x" {
+		t.Error("a file that is being written was copied")
+	}
+}
+
+func TestRsyncRefusesOnlyAMissingMount(t *testing.T) {
+	t.Parallel()
+	needRoot(t, "util-linux:unshare")
+	b := newRsyncBed(t, false).in(t, "case", func(string) {})
+	write(t, b.src, "s/a", "a")
+	a := b.run("unshare", "-m", "sh", "-c", `copy() { "$0" rsync -a "$@" s/ m/d; echo $? $(ls m/d); }
+mkdir m; mount -t tmpfs -o size=1m none m; copy
+mv m/d m/e; copy
+umount m; copy
+mount -t tmpfs none m; copy
+umount m; copy --fresh-root; copy`, gatesync)
+	if a.stdout != "0 a\n0 a\n11\n0 a\n0 a\n0 a\n" {
+		t.Errorf("%+v", a)
+	}
+}

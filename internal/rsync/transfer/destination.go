@@ -1,0 +1,83 @@
+package transfer
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// destination is the directory at the top of the transfer. Its path is never cleaned, because ".." may follow a link.
+type destination struct {
+	dir     string
+	rename  string // the name that the only entry gets, or ""
+	missing bool
+}
+
+// locate decides whether the last argument is a directory or the new name of a single entry.
+func (o Options) locate(entries []Entry) (destination, error) {
+	info, err := os.Stat(o.Destination)
+	dir, name := filepath.Split(o.Destination)
+	isName := name != "" && name != "." && name != ".."
+	switch single := len(entries) == 1 && entries[0].Path != "" && (err != nil || !entries[0].IsDir()) && isName; {
+	case err == nil && info.IsDir():
+		return destination{dir: o.Destination}, nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return destination{}, WithCode(ExitSelection, err)
+	case single:
+		if _, err = os.Stat(dir + "."); err != nil && !o.MakePath {
+			return destination{}, Errorf(ExitSelection, "the directory %s does not exist; create it, or add --mkpath", dir)
+		}
+		return destination{dir: cmp.Or(dir, "."), rename: name, missing: err != nil}, nil
+	case err == nil:
+		return destination{}, Errorf(ExitSelection, "%s is not a directory", o.Destination)
+	}
+	return destination{dir: strings.TrimSuffix(o.Destination, "/."), missing: true}, nil
+}
+
+// create makes the missing directory, and flushes its name.
+func (d destination) create(parents bool, mode fs.FileMode) error {
+	if above, _ := filepath.Split(strings.TrimRight(d.dir, "/")); parents && above != "" {
+		if err := os.MkdirAll(above, 0o777); err != nil {
+			return err
+		}
+	}
+	switch err := os.Mkdir(d.dir, mode); {
+	case errors.Is(err, fs.ErrNotExist):
+		return Errorf(ExitFileIO, "cannot create %s; create the directory above it, or add --mkpath", d.dir)
+	case err != nil && !errors.Is(err, fs.ErrExist):
+		return err
+	}
+	_ = vfs.SyncDir(d.dir + "/..") // the user may be unable to read it
+	return nil
+}
+
+// realPath returns an absolute path without links, as far as it exists.
+func realPath(path string) string {
+	if wd, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
+		path = wd + "/" + path
+	}
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	dir, name := filepath.Split(strings.TrimRight(path, "/"))
+	if dir == "" {
+		return path
+	}
+	return filepath.Join(realPath(dir), name)
+}
+
+// mountPointOf returns where the file system of a real path is mounted, or "" if that is unknown.
+func mountPointOf(path string) string {
+	mount, _ := vfs.MountOf(path)
+	return mount.Point
+}
+
+// lacksMount reports whether a real path lies below an earlier mount point at which nothing is mounted now.
+func lacksMount(path, earlier, now string) bool {
+	return now != "" && len(now) < len(earlier) && strings.HasPrefix(path+"/", earlier+"/")
+}

@@ -1,0 +1,222 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// ask is what the receiver needs of the files that it has named.
+type ask uint8
+
+const (
+	askSums ask = iota + 1
+	askContent
+	askNothing // the transfer is complete
+)
+
+// want names a file of the list.
+type want struct {
+	Index     int
+	Signature []byte // of an old version, if the receiver wants a delta
+}
+
+// writerTimeout is how long a whole transfer waits for programs that write to its files.
+const writerTimeout = 2 * time.Second
+
+var errChanging = errors.New("it has changed while it was read; run the command again")
+
+type sender struct {
+	session
+	offers       []*offer
+	cached, used map[stamp]sum
+	summer       summer
+	codec        *delta.Codec
+	waited       time.Duration
+
+	in  *folder // that dir is
+	dir *os.File
+}
+
+// send lists the sources, and answers the receiver until that has finished.
+func (s session) send() error {
+	offers, l, err := s.scan()
+	if err != nil {
+		return err
+	}
+	for batch := range slices.Chunk(offers, batchSize) {
+		entries := make([]Entry, len(batch))
+		for i, o := range batch {
+			entries[i] = o.Entry
+		}
+		if err := s.peer.queue(message{Entries: entries}); err != nil {
+			return err
+		}
+	}
+	if err := s.peer.send(message{Listing: &l}); err != nil {
+		return err
+	}
+	cache := s.host.CacheFile(fmt.Sprintf("%q %q", realPath("."), s.Sources))
+	x := &sender{session: s, offers: offers, used: map[stamp]sum{}, summer: newSummer(), codec: delta.NewCodec()}
+	x.cached = readCache[map[stamp]sum](cache)
+	err = x.answer()
+	if release(x.dir); !maps.Equal(x.cached, x.used) && !s.DryRun {
+		writeCache(cache, x.used)
+	}
+	return err
+}
+
+func (x *sender) answer() error {
+	var wants []want
+	for {
+		m, err := x.peer.receive()
+		if err != nil || m.Ask == askNothing {
+			return err
+		}
+		unknown := func(w want) bool { return w.Index < 0 || w.Index >= len(x.offers) || !x.offers[w.Index].IsFile() }
+		if wants = append(wants, m.Wants...); len(wants) > len(x.offers) || slices.ContainsFunc(m.Wants, unknown) {
+			return errProtocol
+		}
+		switch m.Ask {
+		case askSums:
+			err = x.sendSums(wants)
+		case askContent:
+			for i := 0; i < len(wants) && err == nil; i++ {
+				err = x.sendContent(wants[i])
+			}
+		default:
+			continue
+		}
+		if err = cmp.Or(err, x.peer.send(message{Alive: true})); err != nil {
+			return err
+		}
+		wants = nil
+	}
+}
+
+func (x *sender) sendSums(wants []want) error {
+	for batch := range slices.Chunk(wants, 16*batchSize) {
+		sums := make([]sum, len(batch))
+		for i, w := range batch {
+			o := x.offers[w.Index]
+			if sums[i] = x.cached[o.stamp]; sums[i] != "" {
+				x.used[o.stamp] = sums[i]
+				continue
+			}
+			// Without a sum the receiver asks for the content, and the error is reported then.
+			sums[i], _ = x.read(o, false, func(_ *unix.Stat_t, content io.Reader) error {
+				return x.summer.copy(x.peer.sink(), content, math.MaxInt64)
+			})
+		}
+		if err := x.peer.queue(message{Sums: sums}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *sender) sendContent(w want) error {
+	o := x.offers[w.Index]
+	content, err := x.read(o, true, func(st *unix.Stat_t, content io.Reader) error {
+		now := Entry{Size: st.Size}
+		now.Sec, now.Nsec = st.Mtim.Unix()
+		if err := x.peer.queue(message{Begin: &now}); err != nil {
+			return err
+		}
+		if w.Signature == nil {
+			return x.summer.copy(dataWriter{x.peer}, content, st.Size)
+		}
+		signature, err := delta.ParseSignature(w.Signature)
+		if err != nil {
+			return err
+		}
+		return x.codec.EncodeTo(dataWriter{x.peer}, signature, content, st.Size)
+	})
+	switch {
+	case err == nil:
+		return x.peer.queue(message{End: true, Sums: []sum{content}})
+	case x.peer.ctx.Err() != nil, errors.As(err, new(*Error)):
+		return cmp.Or(context.Cause(x.peer.ctx), err)
+	case errors.Is(err, fs.ErrNotExist):
+		x.report(Event{What: Vanished, Text: o.Path})
+	default:
+		x.report.text(Failed, "%s: %v", o.Path, err)
+	}
+	return x.peer.queue(message{End: true})
+}
+
+// read passes the content of a file to use, and returns its sum. It fails if the file changes meanwhile. With closed, no
+// program may have it open for writing.
+func (x *sender) read(o *offer, closed bool, use func(*unix.Stat_t, io.Reader) error) (sum, error) {
+	f, before, err := x.open(o)
+	if err != nil {
+		return "", err
+	}
+	defer release(f)
+	for pause := 20 * time.Millisecond; closed && hasWriter(f); x.waited += pause {
+		if x.waited >= writerTimeout || wait.For(x.peer.ctx, pause) != nil {
+			return "", vfs.ErrWriter
+		}
+	}
+	began := time.Now()
+	var after unix.Stat_t
+	if err = unix.Fstat(fd(f), &before); err == nil {
+		err = cmp.Or(use(&before, io.TeeReader(io.LimitReader(f, before.Size), x.summer)), unix.Fstat(fd(f), &after))
+	}
+	switch content, st := x.summer.take(), stampOf(&before); {
+	case err != nil:
+		return "", err
+	case after.Size != before.Size || after.Mtim != before.Mtim || after.Ctim != before.Ctim && after.Nlink == before.Nlink:
+		return "", errChanging
+	default:
+		if st.settled(began) {
+			x.used[st] = content
+		}
+		return content, nil
+	}
+}
+
+// open opens a file in the very directory that was listed, whatever links have appeared since.
+func (x *sender) open(o *offer) (_ *os.File, st unix.Stat_t, err error) {
+	if err := context.Cause(x.peer.ctx); err != nil {
+		return nil, st, err
+	}
+	if x.in != o.in {
+		release(x.dir)
+		x.in = nil
+		if x.dir, err = openAt(unix.AT_FDCWD, o.in.disk+".", unix.O_PATH|unix.O_DIRECTORY, true); err != nil {
+			return nil, st, err
+		}
+		if err := unix.Fstat(fd(x.dir), &st); err != nil || stampOf(&st).ID != o.in.id {
+			return nil, st, cmp.Or(err, errChanging)
+		}
+		x.in = o.in
+	}
+	_, name := split(o.Path)
+	return openRegular(fd(x.dir), name, unix.O_RDONLY, x.CopyLinks)
+}
+
+// hasWriter reports whether the kernel knows of a program that has the file open for writing.
+func hasWriter(f *os.File) bool {
+	_, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
+	if err == nil {
+		_, _ = unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // closing the file ends it, too
+	}
+	var fs unix.Statfs_t
+	remote := []uint32{unix.NFS_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC} // these refuse leases for other reasons, too
+	return errors.Is(err, unix.EAGAIN) && unix.Fstatfs(fd(f), &fs) == nil && !slices.Contains(remote, uint32(fs.Type))
+}

@@ -1,0 +1,131 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+)
+
+// The other host greets with one of these, after whatever its login shell prints.
+const (
+	greeting       = "\x00gatesync copy\x00"
+	pushGreeting   = "\x00gatesync push\x00"
+	maxShellOutput = 64 << 10
+	// version follows the greeting as one byte. A later command learns from it which options the host knows.
+	version = "\x01"
+)
+
+var (
+	// ErrOnlyPushes means that the other host has started a receiver for pushes, as a forced command does.
+	ErrOnlyPushes = errors.New("the other host accepts only pushes")
+	// ErrNoGreeting means that no gatesync has answered.
+	ErrNoGreeting = errors.New("the command has ended without a greeting")
+
+	errProtocol = Errorf(ExitStream, "the other end does not follow the protocol")
+)
+
+// Traffic is the number of bytes that the command has sent and received.
+type Traffic struct{ Sent, Received int64 }
+
+// session is what the sender and the receiver have in common.
+type session struct {
+	Options
+	host   Host
+	peer   *stream
+	report Report
+	local  bool // both ends are in this process
+}
+
+// Local copies on this machine.
+func Local(ctx context.Context, o Options, host Host, report Report) (Traffic, error) {
+	here, there := net.Pipe()
+	from, to := newStream(ctx, here), newStream(ctx, there)
+	defer from.close()
+	defer to.close()
+	from.configure(o)
+	if err := errors.Join(from.start(false, report), to.start(false, report)); err != nil {
+		return Traffic{}, err
+	}
+	var receiving sync.WaitGroup
+	receiving.Go(func() { to.conclude(session{o, host, to, report, true}.receive()) })
+	err := session{o, host, from, report, true}.send()
+	from.close()
+	receiving.Wait()
+	return Traffic{from.sent.Load(), from.received.Load()}, err
+}
+
+// Remote copies to or from the host at the other end of conn, and closes it.
+func Remote(ctx context.Context, conn io.ReadWriteCloser, o Options, host Host, report Report) (Traffic, error) {
+	peer := newStream(ctx, conn)
+	defer peer.close()
+	peer.configure(o)
+	if err := peer.awaitGreeting(); err != nil {
+		return Traffic{}, cmp.Or(context.Cause(peer.ctx), err)
+	}
+	if err := peer.start(true, report); err != nil {
+		return Traffic{}, err
+	}
+	s := session{Options: o, host: host, peer: peer, report: report}
+	err := peer.send(message{Options: &o})
+	if err == nil && o.Pull {
+		err = s.receive()
+	} else if err == nil {
+		err = s.send()
+	}
+	return Traffic{peer.sent.Load(), peer.received.Load()}, err
+}
+
+func (s *stream) awaitGreeting() error {
+	heard := make([]byte, maxShellOutput)
+	for n := range heard {
+		switch _, err := io.ReadFull(s, heard[n:n+1]); {
+		case err != nil:
+			return ErrNoGreeting
+		case bytes.HasSuffix(heard[:n], []byte(greeting)):
+			return nil
+		case bytes.HasSuffix(heard[:n+1], []byte(pushGreeting)):
+			return ErrOnlyPushes
+		}
+	}
+	return ErrNoGreeting
+}
+
+// Serve is the other host's end of Remote. It tells the command about failures, and closes conn.
+func Serve(ctx context.Context, conn io.ReadWriteCloser, host Host) error {
+	peer := newStream(ctx, conn)
+	defer peer.close()
+	if _, err := io.WriteString(conn, greeting+version); err != nil {
+		return err
+	}
+	if err := peer.start(true, func(Event) {}); err != nil {
+		return err
+	}
+	m, err := peer.receive()
+	if m.Options == nil {
+		return cmp.Or(err, errProtocol)
+	}
+	peer.configure(*m.Options)
+	s := session{host: host, peer: peer, report: func(e Event) { _ = peer.queue(message{Event: &e}) }} // the next send fails, too
+	if s.Options, err = m.Options.expanded(host.Home); err == nil && s.Pull {
+		err = s.send()
+	} else if err == nil {
+		err = s.receive()
+	}
+	peer.conclude(err)
+	return nil
+}
+
+// conclude tells the command about a failure, and waits until it has closed the connection.
+func (s *stream) conclude(failure error) {
+	var err error
+	if failure != nil {
+		s.tasks.Go(func() { _ = s.send(message{Error: WithCode(ExitFileIO, failure)}) }) // the command may be gone
+	}
+	for err == nil {
+		_, err = s.receive()
+	}
+}

@@ -1,0 +1,290 @@
+package transfer
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// minDelta is the size below which a delta saves too little.
+const minDelta = 2 << 10
+
+var errDamaged = errors.New("its content has arrived damaged; run the command again")
+
+// stager writes new content under hidden names. A file is staged beside its place. If its directory is missing, it is
+// staged in a hidden directory within the nearest one that exists.
+type stager struct {
+	*receiver
+	codec   *delta.Codec
+	flusher *flusher
+	secret  string           // keeps a web server from being asked for files in a hidden directory
+	dirs    map[string]bool  // the hidden directories
+	files   map[*item]string // the staged files that are not in place
+	bases   map[*item]*basis
+	resumes bool // an interrupted run has left content
+}
+
+// basis is an old version for a delta. Its file is open only while it is read.
+type basis struct {
+	*os.File
+	chunks delta.Base
+}
+
+func (r *receiver) newStager() *stager {
+	s := &stager{receiver: r, codec: delta.NewCodec(), secret: rand.Text()}
+	s.dirs, s.files, s.bases = map[string]bool{}, map[*item]string{}, map[*item]*basis{}
+	_, err := os.Stat(s.partialDir())
+	s.resumes = err == nil && r.data.path != ""
+	return s
+}
+
+func (s *stager) partialDir() string { return s.data.records + ".partial" }
+
+func (s *stager) partial(it *item) string {
+	return fmt.Sprintf("%s/%x", s.partialDir(), sumOf(it.Path))
+}
+
+func (it *item) needsContent() bool { return it.IsFile() && it.change&Written != 0 && !it.dropped() }
+
+// stageAll gets and flushes the content of all files, and announces all items in their order.
+func (s *stager) stageAll() (err error) {
+	var wants, again []want
+	files := 0
+	for _, it := range s.items {
+		if it.needsContent() {
+			if files++; !it.isEqual() {
+				wants = append(wants, want{it.index, s.sign(it)})
+			}
+		}
+	}
+	s.flusher = newFlusher(files)
+	defer func() { err = cmp.Or(err, s.flusher.finish()) }()
+	if err := s.request(askContent, wants); err != nil {
+		return err
+	}
+	for _, it := range s.items {
+		s.announce(it)
+		if !it.needsContent() {
+			continue
+		}
+		stage := s.fetch
+		if it.isEqual() {
+			stage = s.duplicate
+		}
+		if err := stage(it); errors.Is(err, errDamaged) { // the old version may have changed
+			again = append(again, want{Index: it.index})
+		} else if err := s.settle(it, err); err != nil {
+			return err
+		}
+	}
+	clear(s.bases)
+	err = s.request(askContent, again)
+	for i := 0; i < len(again) && err == nil; i++ {
+		it := s.items[again[i].Index]
+		err = s.settle(it, s.fetch(it))
+	}
+	return err
+}
+
+// settle reports the failure of one file, and returns one that ends the transfer.
+func (s *stager) settle(it *item, err error) error {
+	switch {
+	case err == nil:
+	case s.peer.ctx.Err() != nil, errors.As(err, new(*Error)):
+		return err
+	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EDQUOT):
+		return Errorf(ExitFileIO, "no space is left for %s; no file was replaced: "+
+			"the destination needs room for all changed files beside their old versions", it.Path)
+	default:
+		s.fail(it, err)
+	}
+	return nil
+}
+
+// openBasis opens what an interrupted run has received of a file, or else its old version.
+func (s *stager) openBasis(it *item) (f *os.File, size int64) {
+	if it.existed() {
+		size = it.old.Size
+	}
+	if s.resumes {
+		f, st, err := openRegular(unix.AT_FDCWD, s.partial(it), unix.O_RDONLY, false)
+		if err == nil && 2*st.Size > size {
+			return f, st.Size
+		}
+		release(f)
+	}
+	if size >= minDelta {
+		f, _ = s.root.open(it.Path, unix.O_RDONLY) // without it the whole file is sent
+	}
+	return f, size
+}
+
+// sign returns the signature of an old version, or nil.
+func (s *stager) sign(it *item) []byte {
+	if s.local || it.Size < minDelta || s.peer.ctx.Err() != nil {
+		return nil
+	}
+	f, size := s.openBasis(it)
+	if f == nil {
+		return nil
+	}
+	defer release(f)
+	b := &basis{File: f}
+	signature, chunks, err := s.codec.SignArchive(f, size, b)
+	if err != nil {
+		return nil
+	}
+	encoded := signature.Append(nil)
+	if len(encoded) > MaxList {
+		return nil
+	}
+	b.chunks, s.bases[it] = chunks, b
+	return encoded
+}
+
+// fetch stages the next file that the sender sends.
+func (s *stager) fetch(it *item) error {
+	m, err := s.peer.receive()
+	if it.skipped = m.End; m.End { // the sender has reported why
+		return nil
+	} else if m.Begin == nil || m.Begin.Size < 0 {
+		return cmp.Or(err, errProtocol)
+	}
+	it.Size, it.Sec, it.Nsec = m.Begin.Size, m.Begin.Sec, m.Begin.Nsec
+	content := &dataReader{from: s.peer}
+	got, failure := s.write(it, func(to io.Writer) error {
+		b := s.bases[it]
+		if b == nil {
+			return s.summer.copy(to, content, it.Size)
+		}
+		b.File, _ = s.openBasis(it)
+		defer release(b.File)
+		return s.codec.PatchTo(to, b.chunks, content, it.Size)
+	})
+	if it.sum, err = content.finish(); err != nil {
+		return err
+	}
+	if it.skipped = it.sum == ""; it.skipped {
+		return nil
+	}
+	return cmp.Or(failure, s.accept(it, got))
+}
+
+// duplicate stages a copy of the old version, which has the right content.
+func (s *stager) duplicate(it *item) error {
+	old, err := s.root.open(it.Path, unix.O_RDONLY)
+	if err != nil {
+		return errDamaged
+	}
+	defer release(old)
+	got, err := s.write(it, func(to io.Writer) error { return s.summer.copy(to, old, it.Size) })
+	return cmp.Or(err, s.accept(it, got))
+}
+
+func (s *stager) accept(it *item, got sum) error {
+	if got != it.sum {
+		return errDamaged
+	}
+	if it.staged = s.files[it]; s.Progress {
+		s.report(Event{What: Arrived, Count: it.Size})
+	}
+	return nil
+}
+
+// write makes the staged file of an item, and returns the sum of what fill has written, or "" if fill fails to read.
+func (s *stager) write(it *item, fill func(io.Writer) error) (_ sum, err error) {
+	f, err := s.create(it)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = cmp.Or(err, f.Close()) }()
+	var written int64
+	shown := time.Now()
+	unread := fill(io.MultiWriter(s.peer.sink(), s.summer, writerFunc(func(b []byte) (n int, _ error) {
+		n, err = vfs.WriteSparse(f, b, written, (*os.File).WriteAt)
+		if written += int64(n); s.Progress && time.Since(shown) > time.Second {
+			shown = time.Now()
+			s.report(Event{What: Progressed, Count: written})
+		}
+		return n, err
+	})))
+	got := s.summer.take()
+	var st unix.Stat_t
+	if err = cmp.Or(err, unix.Fstat(fd(f), &st)); err != nil || unread != nil {
+		return "", err
+	}
+	if in := it.parent; it.GID == anyID && in != nil && in.change&^NewTime != 0 && in.group != st.Gid {
+		_ = f.Chown(-1, int(in.group)) // as if it were made in the finished directory; no option has asked for it
+	}
+	all := s.allAttributes(it.Entry)
+	s.warn(it.Path, cmp.Or(
+		s.root.at(s.files[it], func(dir int, name string) error { return setTime(dir, name, it.Entry, all) }),
+		setAccess(f, &st, it.Entry, all, func(mode uint32) error { return unix.Fchmod(fd(f), mode) })))
+	if it.stamp = stampOf(&st); all&NewTime != 0 {
+		it.stamp.MTime = time.Unix(it.Sec, it.Nsec).UnixNano()
+	}
+	return got, s.flusher.add(f)
+}
+
+// beside returns the hidden name for a path in its own directory.
+func (r *receiver) beside(path string) string {
+	dir, name := split(path)
+	return join(dir, fmt.Sprintf("%s-%x", r.stagedPrefix, sumOf(name)[:8]))
+}
+
+func (s *stager) create(it *item) (f *os.File, err error) {
+	top := it
+	for top.parent != nil && top.parent.Path != "" && !top.parent.existed() {
+		top = top.parent
+	}
+	s.touch(top.Path)
+	path := s.beside(it.Path)
+	if above, _ := split(top.Path); top != it {
+		dir := join(above, s.stagedPrefix)
+		if !s.dirs[dir] {
+			if err := cmp.Or(s.root.removeStaged(dir), s.root.mkdir(dir)); err != nil {
+				return nil, err
+			}
+			s.dirs[dir] = true
+		}
+		path = join(dir, fmt.Sprint(s.secret[:16], it.index))
+	}
+	err = s.root.at(path, func(dir int, name string) (err error) {
+		const flags = unix.O_WRONLY | unix.O_CREAT | unix.O_EXCL
+		if f, err = openAt(dir, name, flags, false); errors.Is(err, unix.EEXIST) && unix.Unlinkat(dir, name, 0) == nil {
+			f, err = openAt(dir, name, flags, false)
+		}
+		return err
+	})
+	if err == nil {
+		s.files[it] = path
+	}
+	return f, err
+}
+
+// clean removes the staged files that are left. After an interruption it moves them to the data directory for the
+// next run, if that is on the same file system.
+func (s *stager) clean(interrupted bool) {
+	keeps := interrupted && !s.local && s.data.path != "" && os.MkdirAll(s.partialDir(), 0o700) == nil
+	for it, path := range s.files {
+		keep := func(dir int, name string) error { return unix.Renameat(dir, name, unix.AT_FDCWD, s.partial(it)) }
+		if !keeps || s.root.at(path, keep) != nil {
+			s.warn(path, s.root.remove(path, false))
+		}
+	}
+	for dir := range s.dirs {
+		s.warn(dir, s.root.removeStaged(dir))
+	}
+	if s.resumes && !interrupted {
+		_ = os.RemoveAll(s.partialDir()) // the next run tries again
+	}
+}
