@@ -61,7 +61,7 @@ COORDINATING = $(shell go list ./... | grep -E '^$(MODULE)/($(COORDINATE))$$')
 # covers. Under the race detector they take four minutes, so only `make test-unit` runs all of them that way.
 CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL)|$(COORDINATE)|cmd/gatesync/cli)$$')
 
-.PHONY: build packages image demo screenshots proto tools clean bench bench-smoke bench-nfs
+.PHONY: build packages image demo docs screenshots proto tools clean bench bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-kubernetes cover
 .PHONY: fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs soak-tree
 .PHONY: check tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check vuln reproducible
@@ -120,7 +120,10 @@ UNITS       ?= $(COORDINATING) ./node ./cmd/gatesync/cli
 cover: ## statement coverage of the packages that coordinate; SCENARIOS=regexp and UNITS=packages choose the tests
 	@tools/cover '$(COORDINATING)' '$(UNITS)' '$(value SCENARIOS)' -parallel $(WAITING) $(TESTFLAGS)
 
-screenshots: ## the status page in all sizes and colours, as pictures in bin/screenshots, and README's; needs chromium
+docs: ## writes the generated parts of the manual
+	GATESYNC_WRITE_DOCS=1 go test -vet=off -count=1 -p 1 -run '^TestManual' $$(git grep -l '^func TestManual' -- '*.go' | sed 's,^,./,; s,/[^/]*$$,,' | sort -u)
+
+screenshots: ## the status page in all sizes and colours, as pictures in bin/screenshots, and the manual's; needs chromium
 	mkdir -p bin/screenshots
 	GATESYNC_SCREENSHOTS=$(CURDIR)/bin/screenshots go test -count=1 -run InABrowser ./web/page ./integration
 	cp bin/screenshots/well-1400-light.png docs/status-page.png

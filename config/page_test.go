@@ -1,44 +1,26 @@
 package config
 
 import (
-	"os"
+	"fmt"
 	"reflect"
-	"regexp"
-	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/setting"
+	"github.com/gatesync/gatesync/internal/testbed/docpage"
 )
 
-// The page of all settings has each key, with the default that the code has.
-func TestConfigurationPage(t *testing.T) {
-	page, err := os.ReadFile("../docs/configuration.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	said := map[string]string{} // what stands in brackets behind a key
-	for _, m := range regexp.MustCompile("\\*\\*`([a-z_.]+)`\\*\\*(?: \\(([^)]*)\\))?").FindAllStringSubmatch(string(page), -1) {
-		said[m[1]] = m[2]
-	}
-	def := reflect.ValueOf(Default())
-	exists := map[string]bool{}
-	for _, l := range leaves(def.Type(), "", nil) {
-		exists[l.key] = true
-		if value := def.FieldByIndex(l.index); !value.IsZero() && !strings.Contains(said[l.key], "`"+inYAML(value, quote)+"`") {
-			t.Errorf("%s: the default is %s, the page says (%s)", l.key, inYAML(value, quote), said[l.key])
+func TestManualListsTheSettings(t *testing.T) {
+	docpage.Check(t, "../docs/configuration.md", "node", settingsTable(Default(), setting.NodeKeys()))
+	docpage.Check(t, "../docs/configuration.md", "trees", settingsTable(Tree{}, setting.TreeKeys()))
+}
+
+func settingsTable[T Config | Tree](defaults T, keys []setting.Key) string {
+	table := "| key | default | meaning |\n| --- | --- | --- |\n"
+	for _, k := range keys {
+		if value := setting.Field(&defaults, k.Name); !value.IsZero() || value.Kind() == reflect.Bool {
+			k.Unset = "`" + inYAML(value, quote) + "`"
 		}
+		table += fmt.Sprintf("| `%s`%s | %s | %s |\n", k.Name, map[setting.Effect]string{setting.Restart: "†"}[k.Effect], k.Unset, k.Meaning)
 	}
-	for f := range reflect.TypeFor[Tree]().Fields() {
-		if tag(f) != "-" {
-			exists[tag(f)] = true
-		}
-	}
-	for key := range exists {
-		if _, found := said[key]; !found {
-			t.Errorf("the page lacks %s", key)
-		}
-	}
-	for key := range said {
-		if !exists[key] {
-			t.Errorf("there is no setting %s", key)
-		}
-	}
+	return table
 }

@@ -71,10 +71,10 @@ func treeUser(s *checkBuilder, d Data, t Tree) {
 	switch {
 	case d.DaemonPID == 0:
 	case d.DaemonUID == 0:
-		s.note(t.Name, "the daemon runs as root, and it does not need to. See Run as a service in docs/cluster.md")
+		s.note(t.Name, "the daemon runs as root, and it does not need to. See docs/security.md#the-services-user")
 	case d.DaemonUID == t.UID:
 		s.note(t.Name, "the daemon runs as user %d, to whom the tree belongs. If that is the gateway's user, "+
-			"an attacker who breaks into the gateway can read the key of the cluster's CA: see Run as a service in docs/cluster.md", t.UID)
+			"an attacker who breaks into the gateway can read the key of the cluster's CA: see docs/security.md#the-services-user", t.UID)
 	}
 }
 

@@ -40,7 +40,7 @@ func (v Verdict) String() string {
 	return [...]string{"nothing", "agree", "materialize", "offer", "collide", "stand"}[v]
 }
 
-// Reconcile is the three-way comparison of one path (docs/architecture.md,
+// Reconcile is the three-way comparison of one path (docs/design/architecture.md,
 // "The loop"; the idea is that of mutagen's and git's merges). It decides on
 // one path alone. The caller sees to the order of directories and their children.
 func Reconcile(v Views) Verdict {

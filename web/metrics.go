@@ -21,7 +21,7 @@ type valuesFunc func(s State, emit emitFunc)
 // emitFunc receives the value of one series, and the values of its labels.
 type emitFunc func(value float64, labels ...string)
 
-// metrics returns the table of all metrics. docs/metrics.md is generated from it.
+// metrics returns the table of all metrics. docs/findings.md#metrics is generated from it.
 func metrics() []metric {
 	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
 	return []metric{

@@ -1,23 +1,20 @@
 package web
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/testbed/docpage"
 )
 
-var update = flag.Bool("update", false, "write docs/metrics.md anew")
-
-const metricsPage = "../docs/metrics.md"
-
 // The page of all metrics matches the code.
-func TestMetricsPage(t *testing.T) {
+func TestManualListsTheMetrics(t *testing.T) {
 	var page strings.Builder
-	page.WriteString("# Metrics\n\nAll metrics of a daemon, at `/metrics` ([monitoring](monitoring.md)). Names and labels stay.\n\n| metric | meaning | labels |\n| --- | --- | --- |\n")
+	page.WriteString("| metric | meaning | labels |\n| --- | --- | --- |\n")
 	for _, m := range metrics() {
 		labels := ""
 		if len(m.labels) > 0 {
@@ -25,14 +22,7 @@ func TestMetricsPage(t *testing.T) {
 		}
 		fmt.Fprintf(&page, "| `%s` | %s | %s |\n", m.name, strings.TrimSuffix(m.help, "."), labels)
 	}
-	if *update {
-		if err := os.WriteFile(metricsPage, []byte(page.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if have, err := os.ReadFile(metricsPage); err != nil || string(have) != page.String() {
-		t.Errorf("%s differs from the code; `go test ./web -run MetricsPage -update` writes it (%v)", metricsPage, err)
-	}
+	docpage.Check(t, "../docs/findings.md", "metrics", page.String())
 }
 
 // The alerts and the dashboard use only metrics that exist.

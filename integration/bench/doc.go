@@ -1,5 +1,5 @@
 // Command bench measures gatesync beside the programs that users would take instead, on the same
-// files in one run. `make bench` runs it, and docs/performance.md explains the results.
+// files in one run. `make bench` runs it, and docs/design/performance.md explains the results.
 //
 // A scenario (scenarios.go) is a workload: a tree appears, nothing changes, some files
 // are edited. A program (programs.go) opens copies of a directory, in one file for each program.

@@ -41,8 +41,9 @@ func nginxGuide(t *testing.T, page *guide) {
 
 func TestHAProxy(t *testing.T) {
 	needs(t, "haproxy", "/usr/sbin/haproxy")
-	g := gatewayGuide{start(t, "docs/haproxy.md", 3), "/etc/haproxy/haproxy.cfg", "http://127.0.0.1/"}
+	g := gatewayGuide{start(t, "docs/gateways.md#HAProxy", 3), "/etc/haproxy/haproxy.cfg", "http://127.0.0.1/"}
 	g.Must(t, "systemctl enable --now haproxy")
+	g.borrow("docs/nginx.md", "Install", "Verify", "Load balancer", "Undo a change", "Uninstall")
 	g.run("Before you start")
 	g.setUp()
 	g.everywhere(get(g.url), "welcome")
@@ -59,9 +60,10 @@ func TestHAProxy(t *testing.T) {
 func TestTomcat(t *testing.T) {
 	needs(t, "tomcat10", "/etc/tomcat10/server.xml")
 	needs(t, "zip", "/usr/bin/zip")
-	g := gatewayGuide{start(t, "docs/tomcat.md", 3), "/var/lib/tomcat10/webapps/shop.war", "http://127.0.0.1:8080/shop/"}
+	g := gatewayGuide{start(t, "docs/gateways.md#Tomcat", 3), "/var/lib/tomcat10/webapps/shop.war", "http://127.0.0.1:8080/shop/"}
 	// Without the optimizing compiler, Java starts with much less processor time.
 	g.Must(t, `echo 'JAVA_OPTS="$JAVA_OPTS -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"' >>/etc/default/tomcat10; systemctl enable tomcat10`)
+	g.borrow("docs/nginx.md", "Install", "Verify", "Load balancer", "Undo a change", "Uninstall")
 	g.run("Before you start")
 	g.setUp()
 	g.everywhere(get(g.url), "welcome")

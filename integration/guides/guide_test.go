@@ -55,14 +55,19 @@ func startOn(t *testing.T, root, page string, hosts int) *guide {
 	return g
 }
 
-// read reads a page up to a heading, or all of it if end is empty.
+// read reads a page up to a heading, or all of it if end is empty. PAGE#HEADING is one chapter of a page.
 func read(t *testing.T, page, end string) *guide {
 	t.Helper()
+	page, chapter, _ := strings.Cut(page, "#")
 	content, err := os.ReadFile(filepath.Join(repository, page))
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := string(content)
+	if before, rest, found := strings.Cut(text, "\n## "+chapter+"\n"); found {
+		rest, _, _ = strings.Cut(rest, "\n## ")
+		text = strings.Repeat("\n", strings.Count(before, "\n")+2) + rest // the lines keep their numbers
+	}
 	if end != "" {
 		text, _, _ = strings.Cut(text, "\n"+end+"\n")
 	}
@@ -71,6 +76,16 @@ func read(t *testing.T, page, end string) *guide {
 		t.Fatalf("%s: %v", page, err)
 	}
 	return g
+}
+
+// borrow adds the commands of those sections of another guide to which this one refers.
+func (g *guide) borrow(page string, headings ...string) {
+	g.t.Helper()
+	for _, b := range read(g.t, page, "").blocks {
+		if slices.Contains(headings, b.section) && b.file == "" {
+			g.blocks = append(g.blocks, b)
+		}
+	}
 }
 
 // follow returns the beginning of another page, up to a heading, as a guide on the same hosts.

@@ -9,7 +9,7 @@ import (
 	"github.com/gatesync/gatesync/internal/booted"
 )
 
-// The service does what docs/service.md says.
+// The service does what docs/design/service.md says.
 func TestService(t *testing.T) {
 	t.Parallel()
 	network := booted.Start(t, 1)

@@ -72,7 +72,7 @@ func TestWSO2Guide(t *testing.T) {
 }
 
 func TestWSO2GuideSharesOnlyTheThemes(t *testing.T) {
-	page, err := os.ReadFile(repository + "/docs/wso2.md")
+	page, err := os.ReadFile(repository + "/docs/design/wso2.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,38 +6,38 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// exception is a limit that docs/guarantees.md names. An oracle may accept a violation only for one
+// exception is a limit that docs/design/limits.md names. An oracle may accept a violation only for one
 // of these. The value is the section of the manual, and then what that section allows.
 type exception string
 
 const (
-	overwrittenByGateway exception = "guarantees.md#noloss: the gateway overwrites or deletes its own edit"
-	lostWithDisk         exception = "guarantees.md#noloss: an edit or a conflict is lost with its only disk"
-	lostWithPower        exception = "guarantees.md#noloss: a power cut damages a file that was not flushed"
-	damagedAsNew         exception = "guarantees.md#noloss: a damaged file is new after the history was trimmed"
-	damagedAndIgnored    exception = "guarantees.md#noloss: a damaged file is new after it was ignored"
+	overwrittenByGateway exception = "limits.md#noloss: the gateway overwrites or deletes its own edit"
+	lostWithDisk         exception = "limits.md#noloss: an edit or a conflict is lost with its only disk"
+	lostWithPower        exception = "limits.md#noloss: a power cut damages a file that was not flushed"
+	damagedAsNew         exception = "limits.md#noloss: a damaged file is new after the history was trimmed"
+	damagedAndIgnored    exception = "limits.md#noloss: a damaged file is new after it was ignored"
 
-	approvedPath        exception = "guarantees.md#nosurprisedelete: an operator approves a held path"
-	approvedRoot        exception = "guarantees.md#nosurprisedelete: an operator approves a replaced directory"
-	restoredAndApproved exception = "guarantees.md#nosurprisedelete: a deletion on a mount is restored and approved at once"
-	concurrentDeletions exception = "guarantees.md#how-deletions-are-counted: two nodes empty a tree together"
-	beatenReplacement   exception = "guarantees.md#how-deletions-are-counted: a replacement loses a conflict"
-	windowReset         exception = "guarantees.md#how-deletions-are-counted: a restart resets the one-minute window"
-	writtenToNewRoot    exception = "guarantees.md#restored-directories-and-crashes: a write to a replaced root is a conflict"
-	unrecordedWrite     exception = "guarantees.md#restored-directories-and-crashes: an unrecorded write counts as an edit"
+	approvedPath        exception = "limits.md#nosurprisedelete: an operator approves a held path"
+	approvedRoot        exception = "limits.md#nosurprisedelete: an operator approves a replaced directory"
+	restoredAndApproved exception = "limits.md#nosurprisedelete: a deletion on a mount is restored and approved at once"
+	concurrentDeletions exception = "limits.md#how-deletions-are-counted: two nodes empty a tree together"
+	beatenReplacement   exception = "limits.md#how-deletions-are-counted: a replacement loses a conflict"
+	windowReset         exception = "limits.md#how-deletions-are-counted: a restart resets the one-minute window"
+	writtenToNewRoot    exception = "limits.md#restored-directories-and-crashes: a write to a replaced root is a conflict"
+	unrecordedWrite     exception = "limits.md#restored-directories-and-crashes: an unrecorded write counts as an edit"
 
-	heldPath      exception = "guarantees.md#converge: status reports the path as held"
-	loadedEdit    exception = "guarantees.md#truth: a reload reads a local edit"
-	unnoticedEdit exception = "guarantees.md#truth: a reload reads an edit whose file events were lost"
-	blockedByEdit exception = "guarantees.md#truth: a held edit keeps the gateway from loading a revision"
+	heldPath      exception = "../guarantees.md#converge: status reports the path as held"
+	loadedEdit    exception = "limits.md#truth: a reload reads a local edit"
+	unnoticedEdit exception = "limits.md#truth: a reload reads an edit whose file events were lost"
+	blockedByEdit exception = "limits.md#truth: a held edit keeps the gateway from loading a revision"
 
-	hiddenByEdit     exception = "guarantees.md#rollouts: a local edit hides a change from a canary"
-	gatewayLeftOut   exception = "guarantees.md#rollouts: a held or blocked gateway is left out"
-	noCanary         exception = "guarantees.md#rollouts: a rollout waits while all gateways are blocked"
-	revertNeedsHuman exception = "guarantees.md#rollouts: a rollout pauses because it cannot revert safely"
+	hiddenByEdit     exception = "limits.md#rollouts: a local edit hides a change from a canary"
+	gatewayLeftOut   exception = "limits.md#rollouts: a held or blocked gateway is left out"
+	noCanary         exception = "limits.md#rollouts: a rollout waits while all gateways are blocked"
+	revertNeedsHuman exception = "limits.md#rollouts: a rollout pauses because it cannot revert safely"
 
-	// docs/guarantees.md refers to this section for shared mounts.
-	lateSteward exception = "shared-mounts.md#what-can-be-lost-on-a-shared-directory: a former steward writes late"
+	// docs/design/limits.md refers to this section for shared mounts.
+	lateSteward exception = "mounts.md#what-can-be-lost-on-a-shared-directory: a former steward writes late"
 )
 
 // use counts that an oracle has accepted a violation because of an exception.

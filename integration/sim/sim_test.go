@@ -108,7 +108,7 @@ func TestExceptionsCiteTheManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	citation, found := regexp.MustCompile(`^"([a-z-]+\.md)#([a-z-]+): `), 0
+	citation, found := regexp.MustCompile(`^"([./a-z-]+\.md)#([a-z-]+): `), 0
 	for node := range ast.Preorder(file) {
 		spec, ok := node.(*ast.ValueSpec)
 		if !ok || fmt.Sprint(spec.Type) != "exception" {
@@ -119,12 +119,12 @@ func TestExceptionsCiteTheManual(t *testing.T) {
 		if m == nil {
 			t.Fatalf("%s cites no section", spec.Names[0])
 		}
-		page, err := os.ReadFile(filepath.Join("..", "..", "docs", m[1]))
+		page, err := os.ReadFile(filepath.Join("..", "..", "docs", "design", m[1]))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(strings.ToLower(string(page)), "# "+strings.ReplaceAll(m[2], "-", " ")+"\n") {
-			t.Errorf("%s cites the section %s, which docs/%s does not have", spec.Names[0], m[2], m[1])
+			t.Errorf("%s cites the section %s, which docs/design/%s does not have", spec.Names[0], m[2], m[1])
 		}
 	}
 	if found == 0 {

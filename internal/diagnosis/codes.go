@@ -1,104 +1,187 @@
 package diagnosis
 
+// The comments of the codes are the rows of docs/findings.md.
+
 // Codes of findings about this node.
 const (
-	SettingsRefused  Code = "settings-refused"
-	Removed          Code = "removed"
-	RecoveryClaimed  Code = "recovery-claimed"
-	DataDisk         Code = "data-disk"
-	Stuck            Code = "stuck"
-	LowMemory        Code = "low-memory"
-	ReadingLog       Code = "reading-log"
-	NotReady         Code = "not-ready"
+	// a reload has refused `gatesync.yaml`, so the former settings are in force
+	SettingsRefused Code = "settings-refused"
+	// the cluster has removed this node
+	Removed Code = "removed"
+	// another node claims, without proof, that the cluster was recovered without this node
+	RecoveryClaimed Code = "recovery-claimed"
+	// the disk of the data directory is full, read-only or hangs
+	DataDisk Code = "data-disk"
+	// a background task makes no progress
+	Stuck Code = "stuck"
+	// the daemon's memory limit is too low for its number of files
+	LowMemory Code = "low-memory"
+	// the daemon has just started and is replaying its log, so its figures are stale
+	ReadingLog Code = "reading-log"
+	// `/readyz` answers 503, so load balancers send no traffic
+	NotReady Code = "not-ready"
+	// it lacks held files and [stays ready](design/monitoring.md#when-every-gateway-is-held), because no better gateway is ready
 	ReadyDespiteHold Code = "ready-despite-hold"
-	ContentLost      Code = "content-lost"
-	ContentDamaged   Code = "content-damaged"
-	HistoryDropped   Code = "history-dropped"
-	ShareUnusable    Code = "share-unusable"
+	// content is damaged here, and no reachable member has it
+	ContentLost Code = "content-lost"
+	// content was damaged here, and is being fetched again
+	ContentDamaged Code = "content-damaged"
+	// old file versions were dropped, because the disk was nearly full
+	HistoryDropped Code = "history-dropped"
+	// the [share](design/mounts.md#a-mount-as-a-carrier) cannot be used, so content is sent over the network
+	ShareUnusable Code = "share-unusable"
 )
 
 // Codes of findings about the cluster.
 const (
-	NoQuorum          Code = "no-quorum"
-	NoLeader          Code = "no-leader"
+	// too few voters are reachable to elect a leader
+	NoQuorum Code = "no-quorum"
+	// a majority of the voters is reachable but has not elected a leader yet
+	NoLeader Code = "no-leader"
+	// the others have a leader, but this node has no contact with it
 	LeaderUnreachable Code = "leader-unreachable"
+	// the other voters are running, but this machine cannot connect to a majority; only in `doctor`
 	VotersUnreachable Code = "voters-unreachable"
-	NoSpareVoter      Code = "no-spare-voter"
-	SingleNode        Code = "single-node"
-	TwoVoters         Code = "two-voters"
-	EvenVoters        Code = "even-voters"
-	SingleFailure     Code = "single-failure"
-	OldFormat         Code = "old-format"
-	TwoClusters       Code = "two-clusters"
-	TargetFailed      Code = "target-failed"
+	// if one more voter fails, nothing can be committed; only in `doctor`
+	NoSpareVoter Code = "no-spare-voter"
+	// the cluster has one member; only in `doctor`
+	SingleNode Code = "single-node"
+	// the cluster has two voters and tolerates no failure
+	TwoVoters Code = "two-voters"
+	// the number of voters is even, which tolerates no additional failure; only in `doctor`
+	EvenVoters Code = "even-voters"
+	// names the node or the zone whose failure would end the quorum; only in `doctor`
+	SingleFailure Code = "single-failure"
+	// members with an older version keep the cluster on an old log format
+	OldFormat Code = "old-format"
+	// [the list leads to another cluster](design/starting.md), or one with the same id runs, as after `restore-cluster`
+	TwoClusters Code = "two-clusters"
+	// the last push to a target failed
+	TargetFailed Code = "target-failed"
 )
 
 // Codes of findings about another member.
 const (
-	MemberDown             Code = "member-down"
-	MemberReplaced         Code = "member-replaced"
-	MemberOneWay           Code = "member-one-way"
-	MemberNoLeader         Code = "member-no-leader"
-	MemberNotReady         Code = "member-not-ready"
+	// it does not answer
+	MemberDown Code = "member-down"
+	// another member answers at its address
+	MemberReplaced Code = "member-replaced"
+	// it reaches this node, but this node does not reach it
+	MemberOneWay Code = "member-one-way"
+	// it has no contact with a leader, although the cluster has one
+	MemberNoLeader Code = "member-no-leader"
+	// its `/readyz` answers 503
+	MemberNotReady Code = "member-not-ready"
+	// it lacks held files and stays ready, because no better gateway is ready
 	MemberReadyDespiteHold Code = "member-ready-despite-hold"
-	MemberStuck            Code = "member-stuck"
-	MemberTree             Code = "member-tree"
-	MemberHeld             Code = "member-held"
-	MemberConflicts        Code = "member-conflicts"
-	MemberShare            Code = "member-share"
-	ContentUnavailable     Code = "content-unavailable"
-	ContentFetching        Code = "content-fetching"
-	ClockSkew              Code = "clock-skew"
+	// it is stuck because of a background task or a disk
+	MemberStuck Code = "member-stuck"
+	// one of its trees is pinned, or a hook has failed or cannot run there
+	MemberTree Code = "member-tree"
+	// changes are held there
+	MemberHeld Code = "member-held"
+	// edits were saved as copies there
+	MemberConflicts Code = "member-conflicts"
+	// it could not read from the share
+	MemberShare Code = "member-share"
+	// it lacks content that no reachable member has; also reported for this node
+	ContentUnavailable Code = "content-unavailable"
+	// it lacks content and is fetching it; also reported for this node
+	ContentFetching Code = "content-fetching"
+	// its clock differs from this node's
+	ClockSkew Code = "clock-skew"
 )
 
 // Codes of findings about a tree of this node.
 const (
-	TreeUnusable      Code = "tree-unusable"
-	TreeDiskFull      Code = "tree-disk-full"
-	TreeBehind        Code = "tree-behind"
-	TreeOnHold        Code = "tree-on-hold"
-	TreeDeploying     Code = "tree-deploying"
-	TreeNotice        Code = "tree-notice"
-	PathsHeld         Code = "paths-held"
-	PathsFailing      Code = "paths-failing"
-	PathsBusy         Code = "paths-busy"
-	PathsUnsupported  Code = "paths-unsupported"
-	PathsRejected     Code = "paths-rejected"
-	Conflicts         Code = "conflicts"
-	EditsUncommitted  Code = "edits-uncommitted"
-	EditsReadOnly     Code = "edits-read-only"
-	EditsRefused      Code = "edits-refused"
-	RevisionRefused   Code = "revision-refused"
-	CheckReadsTree    Code = "check-reads-tree"
-	ApplyWaits        Code = "apply-waits"
-	ApplyFailed       Code = "apply-failed"
-	HealthFailed      Code = "health-failed"
-	AccountLacking    Code = "account-lacking"
-	GroupLocal        Code = "group-local"
-	HooksMissing      Code = "hooks-missing"
+	// its directory is missing, not mounted or unresponsive
+	TreeUnusable Code = "tree-unusable"
+	// its disk has less free space than the reserve
+	TreeDiskFull Code = "tree-disk-full"
+	// it is more than 5 seconds behind the cluster
+	TreeBehind Code = "tree-behind"
+	// `gatesync hold` keeps it at a revision
+	TreeOnHold Code = "tree-on-hold"
+	// `gatesync deploy` keeps its changes on this node, or is putting it back
+	TreeDeploying Code = "tree-deploying"
+	// information about the tree; no action is needed
+	TreeNotice Code = "tree-notice"
+	// local changes are [held](undoing.md#held-changes) until you decide
+	PathsHeld Code = "paths-held"
+	// paths cannot be read or written
+	PathsFailing Code = "paths-failing"
+	// programs are still writing files
+	PathsBusy Code = "paths-busy"
+	// paths can never be replicated, such as a FIFO
+	PathsUnsupported Code = "paths-unsupported"
+	// the gateway here rejected files
+	PathsRejected Code = "paths-rejected"
+	// edits were saved as copies
+	Conflicts Code = "conflicts"
+	// local edits could not be committed yet
+	EditsUncommitted Code = "edits-uncommitted"
+	// files were edited in a tree with `write: never`
+	EditsReadOnly Code = "edits-read-only"
+	// the `check` hook refuses local edits
+	EditsRefused Code = "edits-refused"
+	// the `check` hook refuses the cluster's files
+	RevisionRefused Code = "revision-refused"
+	// the `check` hook [reads the tree](design/hooks.md#what-the-check-sees) instead of the change
+	CheckReadsTree Code = "check-reads-tree"
+	// the `apply` hook cannot run, because the tree has a refused edit or lacks files whose deletion is held
+	ApplyWaits Code = "apply-waits"
+	// the `apply` hook has failed
+	ApplyFailed Code = "apply-failed"
+	// the `health` hook has failed
+	HealthFailed Code = "health-failed"
+	// this node lacks the [owner or group](files.md#owners-and-groups) of a file, or may not set it
+	AccountLacking Code = "account-lacking"
+	// a group may read a file here, and the tree does not [replicate groups](files.md#owners-and-groups)
+	GroupLocal Code = "group-local"
+	// the cluster has [recorded a gateway](design/starting.md#join-with-a-gateway) for the tree, and this node has no hooks for it
+	HooksMissing Code = "hooks-missing"
+	// not all nodes ignore the same files
 	IgnoreRulesDiffer Code = "ignore-rules-differ"
-	RolloutRunning    Code = "rollout-running"
-	RolloutPaused     Code = "rollout-paused"
-	RolloutReverting  Code = "rollout-reverting"
-	RolloutDisabled   Code = "rollout-disabled"
-	ChangeTakenBack   Code = "change-taken-back"
-	GatewaysBroken    Code = "gateways-broken"
-	EditsUntried      Code = "edits-untried"
-	StandbyWaiting    Code = "standby-waiting"
-	StandbyActive     Code = "standby-active"
-	StandbyMountBack  Code = "standby-mount-back"
+	// a change has not reached all nodes yet
+	RolloutRunning Code = "rollout-running"
+	// a rollout is paused and needs your decision
+	RolloutPaused Code = "rollout-paused"
+	// a rollout is being reverted
+	RolloutReverting Code = "rollout-reverting"
+	// rollouts have no effect until all members are upgraded
+	RolloutDisabled Code = "rollout-disabled"
+	// a change failed on its first gateway in the last day, and is kept in the history
+	ChangeTakenBack Code = "change-taken-back"
+	// a revision has made gateways fail; the finding has the `revert` command
+	GatewaysBroken Code = "gateways-broken"
+	// local edits wait until [this gateway is healthy](rollout.md#the-authors-gateway-goes-first) with them
+	EditsUntried Code = "edits-untried"
+	// its mount has failed, and the gateway is switched to the [standby copy](shared-mounts.md) if that lasts
+	StandbyWaiting Code = "standby-waiting"
+	// the gateway reads the standby copy, because the mount has failed
+	StandbyActive Code = "standby-active"
+	// the mount answers again; `gatesync move --back` returns to it
+	StandbyMountBack Code = "standby-mount-back"
+	// the standby copy is being filled, cannot be updated, or cannot be switched to
 	StandbyNotCurrent Code = "standby-not-current"
-	StandbyNoRestart  Code = "standby-no-restart"
+	// a WSO2 tree has a standby copy, and [no hook stops its gateway](shared-mounts.md#stop-the-gateway-for-a-switch) for a switch
+	StandbyNoRestart Code = "standby-no-restart"
 )
 
 // Codes of findings about certificates.
 const (
+	// this node's clock is earlier than the start of its certificate
 	CertificateNotYetValid Code = "certificate-not-yet-valid"
-	CertificateExpired     Code = "certificate-expired"
-	CertificateExpiring    Code = "certificate-expiring"
-	CAExpiring             Code = "ca-expiring"
-	NotifyFailing          Code = "notify-failing"
-	CARotationWaits        Code = "ca-rotation-waits"
+	// this node's certificate has expired
+	CertificateExpired Code = "certificate-expired"
+	// this node's certificate should have been renewed by now
+	CertificateExpiring Code = "certificate-expiring"
+	// the CA expires within 180 days
+	CAExpiring Code = "ca-expiring"
+	// the last [notification](design/monitoring.md#failures) of this node was not delivered
+	NotifyFailing Code = "notify-failing"
+	// the CA rotation is waiting for members that are offline
+	CARotationWaits Code = "ca-rotation-waits"
 )
 
 // SameTopic reports whether two codes answer the same question. Two looks at a node, a moment

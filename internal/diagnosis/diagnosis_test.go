@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/gatesync/gatesync/internal/testbed/docpage"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/status"
@@ -308,17 +309,18 @@ func TestManualListsEveryCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manual, err := os.ReadFile("../../docs/findings.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	codes := regexp.MustCompile(`Code = "(.+)"`).FindAllStringSubmatch(string(source), -1)
-	if len(codes) == 0 {
-		t.Fatal("codes.go has no codes")
-	}
-	for _, code := range codes {
-		if !strings.Contains(string(manual), "| `"+code[1]+"` |") {
-			t.Errorf("docs/findings.md has no row for %s", code[1])
+	var page, meaning string
+	for line := range strings.Lines(string(source)) {
+		if topic, ok := strings.CutPrefix(line, "// Codes of findings about "); ok {
+			page += "\n## About " + strings.TrimRight(topic, ".\n") + "\n\n| code | meaning |\n| --- | --- |\n"
+		} else if comment, ok := strings.CutPrefix(line, "\t//"); ok {
+			meaning += strings.TrimSuffix(comment, "\n")
+		} else if code := regexp.MustCompile(`Code = "(.+)"`).FindStringSubmatch(line); code != nil {
+			if meaning == "" {
+				t.Errorf("%s has no comment for the manual", code[1])
+			}
+			page, meaning = page+"| `"+code[1]+"` |"+meaning+" |\n", ""
 		}
 	}
+	docpage.Check(t, "../../docs/findings.md", "findings", page)
 }

@@ -20,31 +20,17 @@ const (
 type Table map[Effect][]string
 
 // Node returns the table for the keys of a node.
-func Node() Table {
-	return Table{
-		Live: {
-			"http_token", "http_token_always",
-			"limit", "voters", "members_max", "reap_after", "leave_on_stop", "forget_after", "notify", "notify_after",
-			"history.keep", "history.revisions", "ready.max_lag", "ready.without_quorum", "log.level",
-			"guard.max_delete.count", "guard.max_delete.percent",
-		},
-		Restart: {
-			"name", "listen", "advertise", "http", "seeds", "share", "ssh", "ssh_targets", "write", "edits", "gateway_role",
-			"cluster_wins", "scan_interval", "scrub", "zone", "free_reserve", "tls.ca", "tls.cert", "tls.key", "tls.lifetime", "log.format",
-		},
-	}
-}
+func Node() Table { return byEffect(NodeKeys()) }
 
-// Tree returns the table for the keys of a tree. None needs a restart.
-func Tree() Table {
-	return Table{
-		Live: {"rollout.canary", "rollout.step", "rollout.health_for", "rollout.on_failure", "standby_after", "standby_return"},
-		Reopen: {
-			"name", "path", "preset", "ignore", "storage", "write", "edits", "nudge", "mode_mask", "owner", "link", "standby",
-			"hooks.check", "hooks.apply", "hooks.health", "hooks.switch", "hooks.timeout", "hooks.health_within", "hooks.health_after",
-			"hooks.health_every", "hooks.pid_file", "hooks.privileged", "hooks.shared_with", "hooks.reload_on", "rollout.author_first",
-		},
+// Tree returns the table for the keys of a tree.
+func Tree() Table { return byEffect(TreeKeys()) }
+
+func byEffect(keys []Key) Table {
+	t := Table{}
+	for _, k := range keys {
+		t[k.Effect] = append(t[k.Effect], k.Name)
 	}
+	return t
 }
 
 // TreeOptions returns the keys of a tree that the flag --tree takes as options.

@@ -1,7 +1,7 @@
 // Lint checks the house rules of gatesync that no general linter knows:
 //
 //   - Imports point strictly down the levels in layers.go, whose packages are all in the
-//     map of docs/architecture.md.
+//     map of docs/design/architecture.md.
 //   - Each package has a doc.go, and no file is longer than 500 lines. Outside of package
 //     main, there are no init functions, and nothing ends the process (files.go).
 //   - The pure packages use no disk, network, clock or randomness (pure.go).

@@ -16,19 +16,25 @@ var (
 	mdLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	mdHeading = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	mdFence   = regexp.MustCompile("(?ms)^```.*?^```")
+	namedPage = regexp.MustCompile(`\bdocs/[a-zA-Z0-9/-]+\.md(#[a-z0-9_-]+)?`)
 	elsewhere = regexp.MustCompile(`^\w+:`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N}_\- ]`)
 )
 
-// documentBreaches reports links of the documents that lead to no file or heading.
+// documentBreaches reports links of the documents, and pages that the source names, if they lead to no file or heading.
 func documentBreaches(dir string) (breaches []string, err error) {
-	pages := map[string]string{}
+	pages, sources := map[string]string{}, map[string][]string{}
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		if d.IsDir() && path != dir && (strings.HasPrefix(d.Name(), ".") || d.Name() == "bin" || d.Name() == "testdata") {
 			return filepath.SkipDir
+		}
+		if slices.Contains([]string{".go", ".service", ".yaml", ".html"}, filepath.Ext(path)) && d.Name() != "lint_test.go" {
+			text, err := os.ReadFile(path)
+			sources[path] = namedPage.FindAllString(string(text), -1)
+			return err
 		}
 		if filepath.Ext(path) != ".md" {
 			return nil
@@ -44,6 +50,13 @@ func documentBreaches(dir string) (breaches []string, err error) {
 				if why := leadsNowhere(pages, page, m[1]); why != "" {
 					breaches = append(breaches, fmt.Sprintf("%s:%d: the link %s leads nowhere: %s", name, i+1, m[1], why))
 				}
+			}
+		}
+	}
+	for _, source := range slices.Sorted(maps.Keys(sources)) {
+		for _, page := range sources[source] {
+			if why := leadsNowhere(pages, filepath.Join(dir, "README.md"), page); why != "" {
+				breaches = append(breaches, fmt.Sprintf("%s: it names %s, but %s", source, page, why))
 			}
 		}
 	}

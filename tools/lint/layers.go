@@ -11,7 +11,7 @@ import (
 
 // level has the level of each directory. A package may only import packages of lower
 // levels. A package below one of these directories has the same level, unless it has its
-// own row. docs/architecture.md says what each directory is for.
+// own row. docs/design/architecture.md says what each directory is for.
 var level = map[string]int{
 	"manifest":            0,
 	"cluster":             0,
@@ -98,25 +98,26 @@ var level = map[string]int{
 	"internal/reload":     3,
 	"internal/deploy":     3,
 
-	"internal/treelink":     2,
-	"internal/access":       1,
-	"internal/account":      0,
-	"internal/oldkernel":    0,
-	"internal/booted":       0,
-	"internal/freeport":     0,
-	"internal/sandbox":      0,
-	"internal/agent":        3,
-	"internal/hookservice":  2,
-	"internal/daemontest":   1,
-	"internal/samedeletion": 7,
-	"internal/remote":       5,
-	"internal/checkup":      11,
-	"internal/relocate":     6,
-	"internal/standby":      7,
-	"internal/operation":    0,
-	"internal/setting":      0,
-	"internal/treestate":    6,
-	"node/internal/tree":    10,
+	"internal/treelink":        2,
+	"internal/access":          1,
+	"internal/account":         0,
+	"internal/oldkernel":       0,
+	"internal/testbed/docpage": 0,
+	"internal/booted":          0,
+	"internal/freeport":        0,
+	"internal/sandbox":         0,
+	"internal/agent":           3,
+	"internal/hookservice":     2,
+	"internal/daemontest":      1,
+	"internal/samedeletion":    7,
+	"internal/remote":          5,
+	"internal/checkup":         11,
+	"internal/relocate":        6,
+	"internal/standby":         7,
+	"internal/operation":       0,
+	"internal/setting":         0,
+	"internal/treestate":       6,
+	"node/internal/tree":       10,
 }
 
 // layerBreaches reports each import that does not point strictly down. Packages of one
@@ -126,7 +127,7 @@ func layerBreaches(pkgs []pkg) (breaches []string) {
 	for _, p := range pkgs {
 		from, ok := family(p.ImportPath)
 		if !ok {
-			breaches = append(breaches, fmt.Sprintf("%s: has no level; give it a row in tools/lint/layers.go and in docs/architecture.md", p.ImportPath))
+			breaches = append(breaches, fmt.Sprintf("%s: has no level; give it a row in tools/lint/layers.go and in docs/design/architecture.md", p.ImportPath))
 			continue
 		}
 		for _, imp := range p.Imports {
@@ -144,7 +145,7 @@ func layerBreaches(pkgs []pkg) (breaches []string) {
 }
 
 // mapPage has the map of the packages. A row is indented if its package lies in the one above.
-const mapPage = "docs/architecture.md"
+const mapPage = "docs/design/architecture.md"
 
 // mapBreaches reports each row of level that the map of the packages lacks.
 func mapBreaches(dir string) (breaches []string, err error) {

@@ -154,7 +154,7 @@ func TestOperationsNeedNoLoginOnAnotherNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forCluster := []string{"why", "wait", "rollout", "cat", "remove", "token", "deploy", "rules"}
+	forCluster := []string{"why", "wait", "rollout", "cat", "remove", "token", "deploy", "rules", "revert", "log"}
 	needsMachine := []string{"run", "join", "config"}
 	root := (&app{}).root()
 	for _, m := range regexp.MustCompile("(?m)(?:^    |`)gatesync ([a-z-]+(?: [a-z]+)?)").FindAllSubmatch(page, -1) {
