@@ -139,6 +139,7 @@ func TestRsyncToAHostThatAcceptsOnlyPushes(t *testing.T) {
 		if got := b.expect(0, "conflicts", line...); got.stdout != want.stdout || b.listing(b.ours) != b.listing(b.theirs) {
 			t.Errorf("%+v leaves\n%s\nand the release %+v\n%s", got, b.listing(b.ours), want, b.listing(b.theirs))
 		}
+		b.expect(0, "follow no link", "-a", "./", "d/sub/..")
 		b.pull = true
 		b.expect(2, "remote source", "-a", "sub", "d")
 	}

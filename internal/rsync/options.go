@@ -134,7 +134,7 @@ func (p *parser) table() []group {
 			flag("-z --compress -W --whole-file -S --sparse -s --secluded-args --protect-args", ""),
 			flag("--partial --delay-updates --inplace --fsync --preallocate -y --fuzzy", ""),
 			flag("--inc-recursive --i-r --blocking-io --motd -8 --8-bit-output", ""),
-			valued("--port --partial-dir -T --temp-dir -B --block-size", "VALUE", "", ignored),
+			valued("--port --partial-dir -T --temp-dir -B --block-size --outbuf --zc --zl --cc", "VALUE", "", ignored),
 			valued("--compress-level --compress-choice --skip-compress --checksum-choice", "VALUE", "", ignored),
 		}},
 	}

@@ -3,6 +3,7 @@ package rsync
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -19,6 +20,9 @@ func (c *Command) runAsPush(ctx context.Context, o push.Options, umask uint32, r
 	}
 	if o.To, err = parseDestination(c.remoteArgument); err != nil {
 		return transfer.WithCode(transfer.ExitSyntax, err)
+	}
+	if at := o.To.SSH; strings.Contains(strings.TrimLeft(at.Path, "./")+"/", "/../") && !c.quiet {
+		r.warn(at.Host + ` accepts only pushes, which follow no link before ".."; the destination is ` + filepath.Clean(at.Path))
 	}
 	p := &o.Push
 	p.Trees, p.Unmarked, p.MakeParents = []string{""}, true, true // Copy.Levels limits the parents
@@ -58,8 +62,6 @@ func (c *Command) beyondPush(path string) string {
 		return "--chmod with the setuid, setgid or sticky bit"
 	case strings.ContainsAny(path, "*?"):
 		return "a wildcard in the destination"
-	case strings.Contains(strings.TrimLeft(path, "./")+"/", "/../"):
-		return `".." in the destination`
 	case push.NeedsShell(c.program):
 		return "a shell command in --rsync-path"
 	}

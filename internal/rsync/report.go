@@ -12,6 +12,9 @@ import (
 	"github.com/gatesync/gatesync/internal/rsync/transfer"
 )
 
+// maxHeldShown is how many held files a run names unless it lists its changes.
+const maxHeldShown = 20
+
 // report prints what a transfer does in rsync's formats, and chooses the exit code. Only event is safe for concurrent use.
 type report struct {
 	*Command
@@ -77,8 +80,11 @@ func (r *report) event(e transfer.Event) {
 		r.vanished++
 		r.warn(`file has vanished: "` + e.Text + `"`)
 	case transfer.Held:
-		r.held++
-		r.warn(e.Text + ": held by the deletion guard")
+		if r.held++; r.held <= maxHeldShown || r.format != "" {
+			r.warn(e.Text + ": held by the deletion guard")
+		} else if r.held == maxHeldShown+1 {
+			r.warn("more files are held; -v lists all")
+		}
 	case transfer.Limited:
 		r.limited += e.Count
 	case transfer.Saved:

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -71,13 +73,18 @@ func realPath(path string) string {
 	return filepath.Join(realPath(dir), name)
 }
 
-// mountPointOf returns where the file system of a real path is mounted, or "" if that is unknown.
-func mountPointOf(path string) string {
-	mount, _ := vfs.MountOf(path)
-	return mount.Point
-}
-
-// lacksMount reports whether a real path lies below an earlier mount point at which nothing is mounted now.
-func lacksMount(path, earlier, now string) bool {
-	return now != "" && len(now) < len(earlier) && strings.HasPrefix(path+"/", earlier+"/")
+// checkOverlap refuses a local copy that would delete in one of its own sources.
+func (r *receiver) checkOverlap() error {
+	if !r.local || !r.Delete || r.Listed {
+		return nil
+	}
+	for _, source := range r.Sources {
+		path, inside := strings.CutPrefix(realPath(source), strings.TrimSuffix(r.real, "/")+"/")
+		op := divide(source, r.Relative)
+		e, _, err := look(unix.AT_FDCWD, source, r.CopyLinks)
+		if inside && err == nil && e.IsDir() && r.byPath[path] != nil && path != strings.Join(op.names, "/") {
+			return Errorf(ExitSyntax, "the copy of %s would replace the source %s; nothing was changed; move the source first", path, source)
+		}
+	}
+	return nil
 }

@@ -8,5 +8,6 @@
 //
 // Files: session.go and stream.go are the protocol. expand.go, scan.go and send.go are the sender. receive.go leads
 // through the receiver's steps, which are check.go, destination.go, survey.go, plan.go, guard.go, stage.go, save.go and
-// place.go. check.go, plan.go and guard.go are pure. records.go has what is remembered between runs.
+// place.go. check.go, plan.go and guard.go are pure. records.go has what is remembered between runs, mounts.go
+// notices a missing mount by it, and pushed.go takes it over from pushes.
 package transfer

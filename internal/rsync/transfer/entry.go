@@ -66,6 +66,11 @@ func isOwn(name string) bool {
 	return name == manifest.MarkerDir || strings.HasPrefix(name, manifest.MarkerDir+"-")
 }
 
+// isRoutine reports whether an entry with one of gatesync's names is a marker or is for staging. A run does not mention those.
+func isRoutine(name string, e Entry) bool {
+	return e.IsDir() || name == manifest.MarkerDir || strings.HasPrefix(name, manifest.CopyPrefix)
+}
+
 // identity tells files apart.
 type identity struct{ Dev, Ino uint64 }
 

@@ -17,6 +17,7 @@ type guardMemory struct {
 	// AddedInHold has the files that held runs have added. They stay new, because otherwise the second
 	// copy of a wrong source would find a larger tree and pass.
 	AddedInHold map[string]bool
+	Held        map[string]bool // the files that the last run has held
 	Losses      []recentLoss
 }
 
@@ -43,11 +44,14 @@ func (m *guardMemory) judge(items []*item, extras []*extra, hiddenInCommon bool,
 		}
 	}
 	related := hiddenInCommon || len(kept) > 0
-	leaving := slices.DeleteFunc(slices.Clone(extras), func(x *extra) bool { return x.IsDir() || x.excluded || x.named && related })
+	corrected := m.isCorrected(kept)
+	leaving := slices.DeleteFunc(slices.Clone(extras), func(x *extra) bool {
+		return x.IsDir() || x.excluded || x.named && related || corrected && m.AddedInHold[x.Path]
+	})
 	for _, x := range leaving {
 		c.Missing, c.NewRoot = append(c.Missing, loss.Missing{File: lossFile(x.Entry, x.sum)}), c.NewRoot || !x.named
 	}
-	if m.AddedInHold = nil; len(leaving) == 0 {
+	if m.AddedInHold, m.Held = nil, nil; len(leaving) == 0 {
 		return false
 	}
 	m.Losses = slices.DeleteFunc(m.Losses, func(l recentLoss) bool { return now.Sub(l.At).Abs() > lossWindow })
@@ -57,7 +61,10 @@ func (m *guardMemory) judge(items []*item, extras []*extra, hiddenInCommon bool,
 	c.Kept, c.Present = len(kept), slices.Values(kept)
 	verdict := loss.Judge(manifest.DefaultDeleteLimit(), c)
 	if verdict.Hold {
-		m.AddedInHold = map[string]bool{}
+		m.AddedInHold, m.Held = map[string]bool{}, map[string]bool{}
+		for _, x := range leaving {
+			m.Held[x.Path] = true
+		}
 		for _, it := range arriving {
 			m.AddedInHold[it.Path] = true
 		}
@@ -70,6 +77,17 @@ func (m *guardMemory) judge(items []*item, extras []*extra, hiddenInCommon bool,
 	}
 	m.Losses = append(m.Losses, recentLoss{now, verdict.Lost - c.LostBefore})
 	return false
+}
+
+// isCorrected reports whether the source has most of the held files again. The files of the wrong source are no loss then.
+func (m *guardMemory) isCorrected(kept []loss.File) bool {
+	back := 0
+	for _, f := range kept {
+		if m.Held[string(f.Path)] {
+			back++
+		}
+	}
+	return 2*back > len(m.Held)
 }
 
 func lossFile(e Entry, content sum) loss.File {

@@ -29,8 +29,8 @@ func (r *receiver) change(extras []*extra) error {
 	if r.dirty {
 		writeCache(r.data.records, r.records)
 	}
-	if r.saved > 0 {
-		r.report(Event{What: Saved, Count: r.saved, Text: r.data.path})
+	for _, dir := range slices.Sorted(maps.Keys(r.saved)) {
+		r.report(Event{What: Saved, Count: r.saved[dir], Text: dir})
 	}
 	for dir, before := range r.touched {
 		if before != nil {

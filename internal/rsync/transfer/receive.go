@@ -34,8 +34,8 @@ type receiver struct {
 
 	data    dataDir
 	records records
-	dirty   bool // the records have changed
-	saved   int64
+	dirty   bool             // the records have changed
+	saved   map[string]int64 // how many files, by data directory
 }
 
 // receive runs the receiver's side of a transfer.
@@ -52,7 +52,7 @@ func (s session) receive() error {
 	if len(entries) > 0 || strings.HasSuffix(s.Destination, "/") {
 		r := &receiver{
 			session: s, listing: l, byPath: make(map[string]*item, len(entries)), summer: newSummer(), touched: map[string]*existing{},
-			root: &root{dirs: map[string]*os.File{}, followed: map[string]bool{}},
+			root: &root{dirs: map[string]*os.File{}, followed: map[string]bool{}}, saved: map[string]int64{},
 		}
 		if err := r.run(entries); err != nil {
 			return err
@@ -89,6 +89,9 @@ func (r *receiver) run(entries []Entry) error {
 		return err
 	}
 	if err := r.survey(entries); err != nil {
+		return err
+	}
+	if err := r.checkOverlap(); err != nil {
 		return err
 	}
 	extras := r.findExtras()
@@ -130,16 +133,15 @@ func (r *receiver) open(entries []Entry) (err error) {
 	machine, _ := os.Hostname() // it only tells the users of a shared mount apart
 	r.stagedPrefix = fmt.Sprintf("%s-copy-%x", manifest.MarkerDir, sumOf(machine + cmp.Or(r.data.path, rand.Text()))[:4])
 	r.real, r.records = realPath(r.to.dir), readCache[records](r.data.records)
-	point := mountPointOf(r.real)
-	if lacksMount(r.real, r.records.MountPoint, point) && !r.FreshRoot {
-		return Errorf(ExitFileIO, "%s was on a file system at %s, which is not mounted now. Nothing was changed. "+
-			"Mount it, or add --fresh-root to fill the directory as it is", r.to.dir, r.records.MountPoint)
+	if r.records.Brought == nil {
+		r.records.Brought, r.dirty = map[string]brought{}, true
+		err = r.inheritPushes(key, entries)
 	}
-	if r.to.missing || r.records.Brought == nil {
-		r.records = records{Brought: map[string]brought{}}
+	if err = cmp.Or(err, r.checkMounts(entries)); err != nil {
+		return err
 	}
-	r.dirty, r.records.MountPoint = r.records.MountPoint != point, point
 	if r.to.missing {
+		r.records.Brought, r.records.Guard, r.dirty = map[string]brought{}, guardMemory{}, true
 		if err := r.create(entries); err != nil || r.DryRun {
 			return err
 		}

@@ -22,9 +22,10 @@ const OverlapTimeout = 5 * time.Minute
 
 // records is what a receiver remembers of a destination. Without it, a copy reads and saves more.
 type records struct {
-	Brought    map[string]brought
-	MountPoint string
-	Guard      guardMemory
+	Brought     map[string]brought
+	MountPoint  string
+	InnerMounts []string // the real paths of copied directories that were mount points
+	Guard       guardMemory
 }
 
 // brought is the content that a path had in common with a source, and its stamp at that time.
@@ -61,17 +62,8 @@ type dataDir struct {
 // A user without a writable home gets one among the temporary files. A dry run creates nothing.
 func (s session) openDataDir(destination string) (d dataDir, err error) {
 	name := fmt.Sprintf("copy-%x", sumOf(destination)[:6])
-	usable := func(dir string) bool {
-		return dir != "" && (s.DryRun || os.MkdirAll(dir, 0o700) == nil) && oldkernel.Access(dir, unix.W_OK) == nil
-	}
-	if usual := s.host.DataDir(destination); inOwnDirectory(usual) && usable(usual) {
-		d.path = usual
-	}
-	for _, temp := range []string{s.host.TempDir, "/var/tmp", "/tmp", "/dev/shm"} {
-		own := fmt.Sprintf("%s/gatesync-targets-%d", temp, os.Geteuid())
-		if d.path == "" && filepath.IsAbs(temp) && usable(own) && isPrivate(own) && usable(own+"/"+name) {
-			d.path = own + "/" + name
-		}
+	if d.path = s.host.DataDir(destination); !inOwnDirectory(d.path) || !s.usable(d.path) {
+		d.path = s.temporaryDataDir(name)
 	}
 	if d.path == "" {
 		return d, nil
@@ -79,7 +71,7 @@ func (s session) openDataDir(destination string) (d dataDir, err error) {
 	if d.records = filepath.Join(d.path, name); s.DryRun {
 		return d, nil
 	}
-	if d.lock, err = os.OpenFile(filepath.Join(d.path, "receive.lock"), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+	if d.lock, err = openLock(filepath.Join(d.path, lockName)); err != nil {
 		return dataDir{}, nil // as on a full disk
 	}
 	for began := time.Now(); err == nil && errors.Is(unix.Flock(fd(d.lock), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK); {
@@ -88,6 +80,36 @@ func (s session) openDataDir(destination string) (d dataDir, err error) {
 		}
 	}
 	return d, err
+}
+
+// usable makes a directory, except in a dry run, and reports whether it is writable.
+func (s session) usable(dir string) bool {
+	return dir != "" && (s.DryRun || os.MkdirAll(dir, 0o700) == nil) && oldkernel.Access(dir, unix.W_OK) == nil
+}
+
+// temporaryDataDir returns a private directory among the temporary files, or "".
+func (s session) temporaryDataDir(name string) string {
+	for _, temp := range []string{s.host.TempDir, "/var/tmp", "/tmp", "/dev/shm"} {
+		own := fmt.Sprintf("%s/gatesync-targets-%d", temp, os.Geteuid())
+		if filepath.IsAbs(temp) && s.usable(own) && isPrivate(own) && s.usable(own+"/"+name) {
+			return own + "/" + name
+		}
+	}
+	return ""
+}
+
+// lockName is the file by which `gatesync conflicts` also recognizes a data directory.
+const lockName = "receive.lock"
+
+// openLock opens a lock file for writing only where a lock needs that, as on NFS. Otherwise a copy of the home
+// directory would find a file that is being written.
+func openLock(name string) (*os.File, error) {
+	f, err := os.OpenFile(name, os.O_RDONLY|os.O_CREATE, 0o600)
+	if err != nil || !errors.Is(unix.Flock(fd(f), unix.LOCK_EX|unix.LOCK_NB), unix.EBADF) {
+		return f, err
+	}
+	release(f)
+	return os.OpenFile(name, os.O_RDWR, 0)
 }
 
 // inOwnDirectory reports whether a directory exists, or would not be made in another user's home, as under `sudo -E`.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -18,19 +20,32 @@ func (r *receiver) save(entries []*existing) {
 	entries = slices.DeleteFunc(entries, func(old *existing) bool {
 		return !old.IsFile() && !old.IsLink() || old.sum != "" && old.sum == r.records.Brought[old.Path].Sum
 	})
+	r.saveIn(r.data.path, entries)
+	entries = slices.DeleteFunc(entries, func(old *existing) bool { return !isFull(old.unsaved) })
 	if len(entries) == 0 {
 		return
 	}
-	store, flusher := saved.Store(r.data.path), newFlusher(2*len(entries))
+	if spare := r.temporaryDataDir(filepath.Base(r.data.records)); spare != "" && os.WriteFile(spare+"/"+lockName, nil, 0o600) == nil {
+		r.saveIn(spare, entries)
+	}
+}
+
+func isFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
+
+func (r *receiver) saveIn(dataDir string, entries []*existing) {
+	if len(entries) == 0 {
+		return
+	}
+	store, flusher := saved.Store(dataDir), newFlusher(2*len(entries))
 	for _, old := range entries {
 		old.unsaved = r.saveOne(old, store, flusher)
 	}
 	unflushed := cmp.Or(flusher.finish(), store.Sync())
 	for _, old := range entries {
 		if err := cmp.Or(old.unsaved, unflushed); err != nil {
-			old.unsaved = fmt.Errorf("it stays, because no copy has brought it and it cannot be saved: %w", err)
+			old.unsaved = fmt.Errorf("it stays, because it may be an edit and cannot be saved (%w); move it away, or exclude it", err)
 		} else {
-			r.saved++
+			r.saved[dataDir]++
 		}
 	}
 }

@@ -221,7 +221,7 @@ func (c *scanner) descend(o *offer, id identity, in *folder, at int, name string
 		return nil
 	}
 	o.Complete = true
-	for _, name := range slices.DeleteFunc(names, isOwn) {
+	for _, name := range names {
 		if err := c.child(in, fd(dir), name); err != nil {
 			return err
 		}
@@ -238,7 +238,9 @@ func (c *scanner) child(in *folder, at int, name string) error {
 		}
 	}
 	switch e.Path = join(in.path, name); {
-	case c.excludes(in, e):
+	case isOwn(name) && isRoutine(name, e), c.excludes(in, e):
+	case isOwn(name):
+		c.report.text(Warned, "%s is not copied, because gatesync reserves its name", e.Path)
 	case vanished:
 		c.report(Event{What: Vanished, Text: e.Path})
 	case err != nil:
@@ -271,11 +273,17 @@ func withoutEmptyDirs(offers []*offer) []*offer {
 	return slices.DeleteFunc(offers, func(o *offer) bool { return !needed[o.Path] })
 }
 
+// markHardLinks sets SameAs. A file with one name is no hard link, although -L or two sources may list it twice.
 func markHardLinks(offers []*offer) {
 	first := map[identity]string{}
 	for _, o := range offers {
-		if o.SameAs = first[o.stamp.ID]; o.SameAs == "" && !o.IsDir() {
+		var st unix.Stat_t
+		switch _, name := split(o.Path); {
+		case o.IsDir():
+		case first[o.stamp.ID] == "":
 			first[o.stamp.ID] = o.Path
+		case o.IsLink() || unix.Stat(o.in.disk+name, &st) != nil || st.Nlink > 1:
+			o.SameAs = first[o.stamp.ID]
 		}
 	}
 }

@@ -169,7 +169,7 @@ func (x *sender) read(o *offer, closed bool, use func(*unix.Stat_t, io.Reader) e
 	defer release(f)
 	for pause := 20 * time.Millisecond; closed && hasWriter(f); x.waited += pause {
 		if x.waited >= writerTimeout || wait.For(x.peer.ctx, pause) != nil {
-			return "", vfs.ErrWriter
+			return "", fmt.Errorf("%w; copy it when it is closed, or exclude it", vfs.ErrWriter)
 		}
 	}
 	began := time.Now()

@@ -101,7 +101,7 @@ func (s *stager) settle(it *item, err error) error {
 	case err == nil:
 	case s.peer.ctx.Err() != nil, errors.As(err, new(*Error)):
 		return err
-	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EDQUOT):
+	case isFull(err):
 		return Errorf(ExitFileIO, "no space is left for %s; no file was replaced: "+
 			"the destination needs room for all changed files beside their old versions", it.Path)
 	default:

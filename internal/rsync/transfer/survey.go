@@ -184,8 +184,12 @@ func (s *sweep) directory(dir extra, doomed bool) (emptied bool) {
 		q := filter.Query{Path: old.Path, IsDir: old.IsDir(), Side: s.side, Doomed: doomed}
 		x := extra{existing: old, blocks: dir.blocks, named: dir.named || scope.Names(q)}
 		x.excluded = dir.excluded || s.DeleteExcluded && scope.Excludes(filter.Query{Path: q.Path, IsDir: q.IsDir})
-		switch {
+		switch _, name := split(old.Path); {
 		case scope.Excludes(q):
+		case isOwn(name):
+			if doomed || !isRoutine(name, old.Entry) {
+				s.report.text(Warned, "%s is not deleted, because gatesync reserves its name", old.Path)
+			}
 		case q.IsDir && s.OneFileSystem && old.stamp.ID.Dev != dir.stamp.ID.Dev:
 			s.report.text(Noticed, "cannot delete mount point: %s", old.Path)
 		case q.IsDir && !s.directory(x, true):
@@ -209,7 +213,7 @@ func (s *sweep) unlisted(dir string) (entries []*existing, all bool, err error) 
 		switch path := join(dir, names[i]); {
 		case strings.HasPrefix(names[i], s.stagedPrefix) && !s.DryRun:
 			err = s.root.removeStaged(path)
-		case s.byPath[path] != nil || isOwn(names[i]):
+		case s.byPath[path] != nil:
 			all = false
 		default:
 			if old, err = s.root.look(path); old != nil {

@@ -1,0 +1,57 @@
+package transfer
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// mountPointOf returns where the file system of a real path is mounted, or "" if that is unknown.
+func mountPointOf(path string) string {
+	mount, _ := vfs.MountOf(path)
+	return mount.Point
+}
+
+// lacksMount reports whether a real path lies below an earlier mount point at which nothing is mounted now.
+func lacksMount(path, earlier, now string) bool {
+	return now != "" && len(now) < len(earlier) && strings.HasPrefix(path+"/", earlier+"/")
+}
+
+func errNotMounted(dir, fileSystem string) error {
+	return Errorf(ExitFileIO, "%s was on %s, which is not mounted now. Nothing was changed. "+
+		"Mount it, or add --fresh-root to fill the directory as it is", dir, fileSystem)
+}
+
+// checkMounts refuses a copy into a file system that an earlier run has seen and that is missing. It records the present ones.
+func (r *receiver) checkMounts(entries []Entry) error {
+	point := mountPointOf(r.real)
+	if lacksMount(r.real, r.records.MountPoint, point) && !r.FreshRoot {
+		return errNotMounted(r.to.dir, "a file system at "+r.records.MountPoint)
+	}
+	listed := map[string]bool{}
+	for _, e := range entries {
+		if e.IsDir() && e.Path != "" {
+			listed[filepath.Join(r.real, e.Path)] = true
+		}
+	}
+	var inner []string
+	for _, earlier := range r.records.InnerMounts {
+		if !listed[earlier] {
+			inner = append(inner, earlier)
+		} else if lacksMount(earlier, earlier, mountPointOf(earlier)) && !r.FreshRoot {
+			return errNotMounted(earlier, "a file system of its own")
+		}
+	}
+	table, _ := os.ReadFile("/proc/self/mountinfo") // without it no mount is known
+	for line := range strings.Lines(string(table)) {
+		if m, err := vfs.ParseMount(line); err == nil && listed[m.Point] && mountPointOf(m.Point) == m.Point {
+			inner = append(inner, m.Point)
+		}
+	}
+	r.dirty = r.dirty || r.records.MountPoint != point || !slices.Equal(inner, r.records.InnerMounts)
+	r.records.MountPoint, r.records.InnerMounts = point, inner
+	return nil
+}

@@ -1,0 +1,25 @@
+package worktree
+
+import (
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// AgreedIn passes the entries of a record file to each, and returns the identity of the directory that they describe.
+// No process may have the file open.
+func AgreedIn(file string, each func(manifest.Path, manifest.Entry)) (root vfs.RootIdentity, err error) {
+	err = inRecords(file, func(t *Tree) error {
+		loaded, err := t.records.load("")
+		if err != nil {
+			return err
+		}
+		loaded.state.Ancestors.All(func(p manifest.Path, a loop.Ancestor) bool {
+			each(p, a.Entry)
+			return true
+		})
+		root = loaded.place.RootIdentity
+		return nil
+	})
+	return root, err
+}
