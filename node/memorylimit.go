@@ -78,7 +78,7 @@ func cgroupLimit(system fs.FS) (least int64) {
 	return least
 }
 
-// lineTimes explains that the budget is too small for the live heap. It returns "" if the
+// trouble explains that the budget is too small for the live heap. It returns "" if the
 // budget is sufficient.
 func (m memoryBudget) trouble(live int64) string {
 	if m.allowed == 0 || live < m.budget-m.budget/5 {

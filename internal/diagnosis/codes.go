@@ -30,6 +30,10 @@ const (
 	HistoryDropped Code = "history-dropped"
 	// the [share](design/mounts.md#a-mount-as-a-carrier) cannot be used, so content is sent over the network
 	ShareUnusable Code = "share-unusable"
+	// its state differs from the cluster's and is [being rebuilt](design/troubleshooting.md#a-node-has-diverged)
+	Diverged Code = "diverged"
+	// the last [notification](design/monitoring.md#failures) of this node was not delivered
+	NotifyFailing Code = "notify-failing"
 )
 
 // Codes of findings about the cluster.
@@ -84,6 +88,8 @@ const (
 	MemberConflicts Code = "member-conflicts"
 	// it could not read from the share
 	MemberShare Code = "member-share"
+	// its state differs from the cluster's and is being rebuilt
+	MemberDiverged Code = "member-diverged"
 	// it lacks content that no reachable member has; also reported for this node
 	ContentUnavailable Code = "content-unavailable"
 	// it lacks content and is fetching it; also reported for this node
@@ -178,8 +184,6 @@ const (
 	CertificateExpiring Code = "certificate-expiring"
 	// the CA expires within 180 days
 	CAExpiring Code = "ca-expiring"
-	// the last [notification](design/monitoring.md#failures) of this node was not delivered
-	NotifyFailing Code = "notify-failing"
 	// the CA rotation is waiting for members that are offline
 	CARotationWaits Code = "ca-rotation-waits"
 )

@@ -2,12 +2,6 @@ package diagnosis
 
 import "github.com/gatesync/gatesync/node/status"
 
-// Codes of findings about a node whose replicated state is not the cluster's.
-const (
-	Diverged       Code = "diverged"
-	MemberDiverged Code = "member-diverged"
-)
-
 // divergence reports a node whose state is not the cluster's. member is "" for this node.
 func (d *diagnoser) divergence(member string, v *status.Divergence) {
 	if v == nil {

@@ -32,7 +32,7 @@ type Missing struct {
 	Accepted time.Time // when its arrival was replicated; zero: long ago
 	Went     time.Time // when it was first found missing
 	Stage    Stage
-	Unused   bool // it was new a short time ago, and has succeeded no file
+	Unused   bool // it was new a short time ago, and has replaced no file
 	// Displaced is true if a directory has its path now. Such a file counts as lost, but only a deletion causes a hold.
 	Displaced bool
 }

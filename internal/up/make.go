@@ -60,7 +60,7 @@ type maker struct {
 	list     list
 	fullName string
 	marked   string // the cluster to which a tree's directory belongs
-	standby  *standby
+	founder  *founder
 }
 
 // Make creates the node of an empty data directory. It joins the cluster of the listed nodes, or
@@ -88,10 +88,10 @@ func Make(ctx context.Context, o Options) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if m.standby, err = newStandby(dir, key, rand.Text()); err != nil {
+	if m.founder, err = newFounder(dir, key, rand.Text()); err != nil {
 		return Result{}, err
 	}
-	stop, err := m.standby.serve(ctx, o.Config)
+	stop, err := m.founder.serve(ctx, o.Config)
 	if err != nil {
 		return Result{}, err
 	}
@@ -129,7 +129,7 @@ func (m *maker) run(ctx context.Context) (Result, error) {
 		if waitsFor == "" {
 			return res, nil
 		}
-		if m.standby.setWaitsFor(waitsFor) && ctx.Err() == nil {
+		if m.founder.setWaitsFor(waitsFor) && ctx.Err() == nil {
 			fmt.Fprintf(m.Progress, "waiting for %s\n", waitsFor)
 		}
 		delay := retry.Next()
@@ -163,7 +163,7 @@ func (m *maker) attempt(ctx context.Context) (res Result, waitsFor string, err e
 	switch canJoin := token != "" || !o.Secret.IsZero(); {
 	case canJoin && len(members) > 0:
 		if len(members) == 1 { // with more, a member that believes in a pair has an outdated log
-			ctx = pair.WithKey(ctx, m.standby.addressKey)
+			ctx = pair.WithKey(ctx, m.founder.addressKey)
 			for _, s := range seats {
 				if s.err != nil && !s.self && !s.grouped { // the addresses of a group change
 					ctx = pair.WithAbsent(ctx, s.address)
@@ -199,13 +199,13 @@ func (m *maker) survey(ctx context.Context, token string) (seats []seat, candida
 	m.list.resolve(ctx)
 	me := identify(ctx, m.Config, m.fullName)
 	var before vote
-	if err := m.standby.update(func(f *founding) { before, f.evidence = f.memory.Vote, m.evidence(token) }); err != nil {
+	if err := m.founder.update(func(f *founding) { before, f.evidence = f.memory.Vote, m.evidence(token) }); err != nil {
 		return nil, false, err
 	}
-	seats = m.standby.ask(ctx, m.list.seats(me), "")
-	me.findByName(seats, m.standby.run)
+	seats = m.founder.ask(ctx, m.list.seats(me), "")
+	me.findByName(seats, m.founder.run)
 	candidate, sole := m.role(me, seats)
-	return seats, candidate, m.standby.update(func(f *founding) {
+	return seats, candidate, m.founder.update(func(f *founding) {
 		f.candidate, f.soleFounder = candidate, sole
 		f.observe(time.Now(), before, seats)
 	})
@@ -242,11 +242,11 @@ func (m *maker) role(me identity, seats []seat) (candidate, sole bool) {
 // campaign holds a ballot if the rule allows that, and reports whether this node has won it.
 func (m *maker) campaign(ctx context.Context, seats []seat) (won bool, waitsFor string, err error) {
 	var ballot string
-	if err := m.standby.update(func(f *founding) { ballot, waitsFor = f.begin(time.Now()) }); err != nil || ballot == "" {
+	if err := m.founder.update(func(f *founding) { ballot, waitsFor = f.begin(time.Now()) }); err != nil || ballot == "" {
 		return false, waitsFor, err
 	}
-	votes := m.standby.ask(ctx, seats, ballot)
-	err = cmp.Or(m.standby.update(func(f *founding) { won = f.count(time.Now(), votes) }), ctx.Err())
+	votes := m.founder.ask(ctx, seats, ballot)
+	err = cmp.Or(m.founder.update(func(f *founding) { won = f.count(time.Now(), votes) }), ctx.Err())
 	return won && err == nil, "the votes of the other nodes", err
 }
 

@@ -118,7 +118,7 @@ func TestOnlyNodesWithTheSecretVote(t *testing.T) {
 	second.await(t, "has this node's vote")
 	_ = stop()
 
-	restarted, err := newStandby(datadir.Dir(cfg.DataDir), nil, "again")
+	restarted, err := newFounder(datadir.Dir(cfg.DataDir), nil, "again")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 type workMap struct {
 	tree    *btree.BTreeG[workItem]
 	byPath  map[manifest.Path]*work // the same works; most questions are for one path
-	most    int                     // works that byPath has had at a time
+	peakLen int                     // of byPath
 	hint    btree.PathHint          // where the last change was, because most come in path order
 	mark    uint32                  // the newest, see Loop.Mark
 	backlog backlog
@@ -49,7 +49,7 @@ func (m *workMap) ensure(p manifest.Path) *work {
 	}
 	m.tree.SetHint(workItem{p, w}, &m.hint)
 	m.byPath[p] = w
-	m.most = max(m.most, len(m.byPath))
+	m.peakLen = max(m.peakLen, len(m.byPath))
 	m.touch(w)
 	return w
 }
@@ -69,8 +69,8 @@ func (m *workMap) drop(p manifest.Path) {
 		it.work.dropped = true
 		delete(m.byPath, p)
 	}
-	if m.most > 1000 && len(m.byPath) < m.most/8 { // a map keeps the memory of deleted entries
-		m.byPath, m.most = maps.Collect(maps.All(m.byPath)), len(m.byPath)
+	if m.peakLen > 1000 && len(m.byPath) < m.peakLen/8 { // a map keeps the memory of deleted entries
+		m.byPath, m.peakLen = maps.Collect(maps.All(m.byPath)), len(m.byPath)
 	}
 }
 

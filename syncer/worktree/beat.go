@@ -113,7 +113,7 @@ func CheckMarker(content []byte, cluster, tree string, generation, since uint64)
 		since = generation
 	}
 	_, err := inspectMarker(content, Marker{Cluster: cluster, Tree: tree, Generation: generation}, since)
-	if errors.Is(err, errOurs) {
+	if errors.Is(err, errEarlierIncarnation) {
 		return nil
 	}
 	return err

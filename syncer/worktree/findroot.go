@@ -123,7 +123,7 @@ func (k *rootKeeper) reopen(g *OpenedRoot) (Found, error) {
 func (k *rootKeeper) recognize(found *Found, first, remake, watched bool) error {
 	root, saved := found.Root.FS, k.savedPlace()
 	m, err := k.inspect(root)
-	if err == nil || errors.Is(err, errOurs) {
+	if err == nil || errors.Is(err, errEarlierIncarnation) {
 		// Some file systems number their inodes anew at each mount, but none that has labels.
 		other := saved.DiffersFrom(found.Root.identity.DirIdentity) || m.label != nil && saved.Other(found.Root.identity)
 		moved := !watched && saved.Marker == m.Made && other

@@ -44,10 +44,10 @@ var (
 		"Mount it, or `gatesync restore` fills this directory anew. If it is right as it is, `gatesync approve` makes the other " +
 		"nodes follow it, and deletes there what it lacks")
 	// errAbandoned is ErrNoMarker for a root that another tree has used since this one.
-	errAbandoned = fmt.Errorf("%w", ErrNoMarker)
-	errOurs      = errors.New("the root's marker is of this node, from an earlier incarnation of the cluster")
-	errCopy      = errors.New("the root is a copy of another directory")
-	errOlder     = errors.New("the root's marker is of an older generation than the cluster's")
+	errAbandoned          = fmt.Errorf("%w", ErrNoMarker)
+	errEarlierIncarnation = errors.New("the root's marker is of this node, from an earlier incarnation of the cluster")
+	errCopy               = errors.New("the root is a copy of another directory")
+	errOlder              = errors.New("the root's marker is of an older generation than the cluster's")
 )
 
 // labelPolicy says when a root has a label instead of a marker file.
@@ -137,7 +137,7 @@ func inspectMarker(b []byte, want Marker, since uint64) (m Marker, err error) {
 	case m.Generation < since:
 		return m, errOlder
 	case m.Generation < want.Generation:
-		return m, errOurs
+		return m, errEarlierIncarnation
 	}
 	return m, nil
 }

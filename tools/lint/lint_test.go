@@ -2,10 +2,14 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func TestLayerBreaches(t *testing.T) {
@@ -167,7 +171,7 @@ func TestMapBreaches(t *testing.T) {
 	for text, want := range map[string]string{string(page): "", without: "lacks syncer/worktree"} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, mapPage)
-		if err := errors.Join(os.Mkdir(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
 			t.Fatal(err)
 		}
 		got, err := mapBreaches(dir)
@@ -175,5 +179,31 @@ func TestMapBreaches(t *testing.T) {
 			t.Fatal(err)
 		}
 		expect(t, got, want)
+	}
+}
+
+func TestExportedDeclarationsNameNoMovableType(t *testing.T) {
+	for code, want := range map[string]string{
+		"type T struct{ F loss.File }": "loss.File", "func F(loss.File) {}": "loss.File",
+		"type T struct{ f loss.File }": "", "func F(deploy.Record) { loss.Judge() }": "", "func (*t) F(loss.File) {}": "",
+	} {
+		source := fmt.Sprintf("package p; import (%q; %q); %s", module+"/internal/policy/loss", module+"/internal/deploy", code)
+		file, err := parser.ParseFile(token.NewFileSet(), "", source, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		expect(t, exposedIn(file), want)
+	}
+}
+
+func TestPagesThatTheSourceNamesExist(t *testing.T) {
+	for page, want := range map[string]string{"docs/a.md#use": "", "docs/a.md#other": "no such heading", "docs/b.md": "no such file"} {
+		dir := t.TempDir()
+		err := os.CopyFS(dir, fstest.MapFS{"docs/a.md": {Data: []byte("# Use\n")}, "x.go": {Data: []byte("// see " + page)}})
+		breaches, lintErr := documentBreaches(dir)
+		if err := errors.Join(err, lintErr); err != nil {
+			t.Fatal(err)
+		}
+		expect(t, breaches, want)
 	}
 }

@@ -66,8 +66,12 @@ func lint(dir string) (breaches []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	exposures, err := exposureBreaches(pkgs)
+	if err != nil {
+		return nil, err
+	}
 	documents, err := documentBreaches(dir)
-	return slices.Concat(breaches, files, impure, guarantees, unmapped, documents), err
+	return slices.Concat(breaches, files, impure, guarantees, unmapped, exposures, documents), err
 }
 
 // list returns all packages below dir.

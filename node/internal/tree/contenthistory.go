@@ -23,7 +23,7 @@ type heldContent struct {
 	target string
 }
 
-func newFormers() *contentHistory {
+func newContentHistory() *contentHistory {
 	return &contentHistory{seed: maphash.MakeSeed(), held: map[uint64]manifest.Revision{}}
 }
 

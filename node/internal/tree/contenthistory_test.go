@@ -16,7 +16,7 @@ func TestFormersKnowWhatAPathHasHeld(t *testing.T) {
 	commit := func(r manifest.Revision, p string, old, now manifest.Entry) manifest.Commit {
 		return manifest.Commit{Revision: r, Changes: []manifest.Committed{{Path: manifest.Path(p), Old: manifest.Node{Entry: old}, New: now}}}
 	}
-	f := newFormers()
+	f := newContentHistory()
 	f.add([]manifest.Commit{commit(3, "a", content("trimmed"), content("1")), commit(4, "a", content("1"), manifest.Entry{})}, 4)
 	f.add([]manifest.Commit{commit(7, "c", content("3"), link("a")), commit(8, "d", manifest.Entry{}, manifest.Entry{Kind: manifest.Dir, Mode: 0o755})}, 9)
 	if f.upTo != 9 {

@@ -91,7 +91,7 @@ func (t *treeMounts) InHistory(p manifest.Path, e manifest.Entry) bool {
 // history reads the revisions that are new since the last call. The caller holds mu.
 func (t *treeMounts) history() *contentHistory {
 	if t.formers == nil {
-		t.formers = newFormers()
+		t.formers = newContentHistory()
 	}
 	now := t.log.Revision()
 	commits, _ := t.log.Since(t.tree, max(t.formers.upTo, t.log.Oldest()-1))

@@ -22,8 +22,8 @@ import (
 // memoryFile is the file in the data directory that has the memory of a waiting node.
 const memoryFile = "founding.json"
 
-// standby connects the founding rule with the disk and the network. It is safe for concurrent use.
-type standby struct {
+// founder connects the founding rule with the disk and the network. It is safe for concurrent use.
+type founder struct {
 	dir datadir.Dir
 	key []byte
 	run string
@@ -37,9 +37,9 @@ type standby struct {
 	waitsFor string
 }
 
-// newStandby reads the memory that an earlier run has left.
-func newStandby(dir datadir.Dir, key []byte, run string) (*standby, error) {
-	s := &standby{dir: dir, key: key, run: run, addressKey: rand.Text(), waitsFor: "a cluster"}
+// newFounder reads the memory that an earlier run has left.
+func newFounder(dir datadir.Dir, key []byte, run string) (*founder, error) {
+	s := &founder{dir: dir, key: key, run: run, addressKey: rand.Text(), waitsFor: "a cluster"}
 	if err := datadir.ReadJSON(dir.Path(memoryFile), &s.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: remove %s", err, dir.Path(memoryFile))
 	}
@@ -48,7 +48,7 @@ func newStandby(dir datadir.Dir, key []byte, run string) (*standby, error) {
 }
 
 // update changes the rule's state, and saves its memory. After a failure, it always fails.
-func (s *standby) update(change func(*founding)) error {
+func (s *founder) update(change func(*founding)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(&s.rule)
@@ -63,7 +63,7 @@ func (s *standby) update(change func(*founding)) error {
 }
 
 // serve opens the node's port and its HTTP port. stop closes them and waits.
-func (s *standby) serve(ctx context.Context, cfg config.Config) (stop func(), err error) {
+func (s *founder) serve(ctx context.Context, cfg config.Config) (stop func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	stop = func() { cancel(); wg.Wait() }
@@ -89,7 +89,7 @@ func (s *standby) serve(ctx context.Context, cfg config.Config) (stop func(), er
 	return stop, nil
 }
 
-func (s *standby) answer(body []byte) []byte {
+func (s *founder) answer(body []byte) []byte {
 	var q question
 	var a answer
 	if json.Unmarshal(body, &q) != nil || s.update(func(f *founding) { a = f.answer(time.Now(), q) }) != nil {
@@ -99,12 +99,12 @@ func (s *standby) answer(body []byte) []byte {
 	return body
 }
 
-func (s *standby) called(host string) {
+func (s *founder) called(host string) {
 	_ = s.update(func(f *founding) { f.caller, f.calledAt = host, time.Now() }) // the next survey returns the error
 }
 
 // ask asks all other seats at once, and returns the seats with their answers.
-func (s *standby) ask(ctx context.Context, seats []seat, ballot string) []seat {
+func (s *founder) ask(ctx context.Context, seats []seat, ballot string) []seat {
 	body, _ := json.Marshal(question{Run: s.run, Ballot: ballot}) // it has only strings
 	seats = slices.Clone(seats)
 	var wg sync.WaitGroup
@@ -117,7 +117,7 @@ func (s *standby) ask(ctx context.Context, seats []seat, ballot string) []seat {
 	return seats
 }
 
-func (s *standby) askOne(ctx context.Context, address string, question []byte) (presence, answer, error) {
+func (s *founder) askOne(ctx context.Context, address string, question []byte) (presence, answer, error) {
 	body, isMember, err := transport.AskStandby(ctx, address, s.key, question)
 	var a answer
 	var proxy *transport.ProxyError
@@ -135,7 +135,7 @@ func (s *standby) askOne(ctx context.Context, address string, question []byte) (
 }
 
 // setWaitsFor records what the node waits for, and reports whether that has changed.
-func (s *standby) setWaitsFor(what string) bool {
+func (s *founder) setWaitsFor(what string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	changed := s.waitsFor != what
@@ -145,7 +145,7 @@ func (s *standby) setWaitsFor(what string) bool {
 
 // healthSource describes a waiting node to the HTTP server: it is alive, and not ready.
 type healthSource struct {
-	standby *standby
+	founder *founder
 	name    string
 }
 
@@ -153,7 +153,7 @@ func (h healthSource) State() web.State { return web.State{Name: h.name} }
 func (h healthSource) Stuck() []string  { return nil }
 
 func (h healthSource) Unready() []string {
-	h.standby.mu.Lock()
-	defer h.standby.mu.Unlock()
-	return []string{"this node belongs to no cluster yet: it is waiting for " + h.standby.waitsFor}
+	h.founder.mu.Lock()
+	defer h.founder.mu.Unlock()
+	return []string{"this node belongs to no cluster yet: it is waiting for " + h.founder.waitsFor}
 }
