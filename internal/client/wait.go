@@ -106,10 +106,10 @@ func (c Client) Await(ctx context.Context, req *pb.WaitRequest) (*pb.WaitRespons
 	return res, err
 }
 
-// LimitToPaths makes a request wait only for the paths that a person has typed. It refuses a path that
+// LimitToPaths makes a request wait only for the tree or the paths that a person has typed. It refuses a path that
 // names nothing and never has, because the wait would prove nothing.
 func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree string, typed []string) error {
-	if len(typed) == 0 {
+	if len(typed) == 0 && tree == "" {
 		return nil
 	}
 	in, err := c.FindTree(ctx, tree, typed, history.Point{})
@@ -120,7 +120,7 @@ func (c Client) LimitToPaths(ctx context.Context, req *pb.WaitRequest, tree stri
 	if err != nil {
 		return err
 	}
-	req.Tree = in.Tree
+	req.Tree, req.OnlyTree = in.Tree, true
 	for _, p := range in.Paths {
 		req.Paths = append(req.Paths, []byte(p))
 		known := slices.ContainsFunc(dirs, func(d treeDir) bool {

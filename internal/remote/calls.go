@@ -45,6 +45,7 @@ func newCallTable() callTable {
 		pb.Local_HoldTree_FullMethodName:  {offered: true, action: typed(holdTreeAction)},
 		pb.Local_Drain_FullMethodName:     {offered: true, action: typed(drainAction)},
 		pb.Local_MoveTree_FullMethodName:  {offered: true, refusal: typed(moveRefusal), action: typed(moveTreeAction)},
+		pb.Local_Settings_FullMethodName:  {offered: true, refusal: typed(settingsRefusal), action: typed(settingsAction)},
 
 		// Only this machine may make these calls.
 		pb.Local_SteerRollout_FullMethodName:            {action: typed(steerRolloutAction)},
@@ -66,24 +67,24 @@ func newCallTable() callTable {
 		pb.Local_RevokeSecret_FullMethodName:            {action: named("secret revoke")},
 		pb.Local_AddTarget_FullMethodName:               {action: typed(addTargetAction)},
 		pb.Local_RemoveTarget_FullMethodName:            {action: typed(removeTargetAction)},
-		pb.Local_Settings_FullMethodName:                {action: typed(settingsAction)},
 		pb.Page_OpenPage_FullMethodName:                 {action: named("open")},
 		pb.Page_ClosePage_FullMethodName:                {action: named("end the sessions of the page")},
 
 		// These calls are not recorded, because they only read, or do what the daemon does by itself.
-		pb.Local_Wait_FullMethodName:           {},
-		pb.Local_Tokens_FullMethodName:         {},
-		pb.Local_RenewFileToken_FullMethodName: {},
-		pb.Local_SecretStatus_FullMethodName:   {},
-		pb.Local_Resync_FullMethodName:         {},
-		pb.Local_Log_FullMethodName:            {},
-		pb.Local_Backup_FullMethodName:         {},
-		pb.Local_ReadTree_FullMethodName:       {},
-		pb.Local_Materialize_FullMethodName:    {},
-		pb.Local_Locate_FullMethodName:         {},
-		pb.Local_FetchContent_FullMethodName:   {},
-		pb.Notify_State_FullMethodName:         {},
-		pb.Notify_Test_FullMethodName:          {},
+		pb.Local_Wait_FullMethodName:              {},
+		pb.Local_Tokens_FullMethodName:            {},
+		pb.Local_RenewFileToken_FullMethodName:    {},
+		pb.Local_SecretStatus_FullMethodName:      {},
+		pb.Local_Resync_FullMethodName:            {},
+		pb.Local_Log_FullMethodName:               {},
+		pb.Local_Backup_FullMethodName:            {},
+		pb.Local_ReadTree_FullMethodName:          {},
+		pb.Local_Materialize_FullMethodName:       {},
+		pb.Local_Locate_FullMethodName:            {},
+		pb.Local_FetchContent_FullMethodName:      {},
+		pb.Local_PreviewRemoveNode_FullMethodName: {},
+		pb.Notify_State_FullMethodName:            {},
+		pb.Notify_Test_FullMethodName:             {},
 	}
 }
 
@@ -112,6 +113,10 @@ func whyRefusal(r *pb.WhyRequest) string {
 
 func rulesRefusal(r *pb.RulesRequest) string {
 	return when(!r.GetOnlySelf(), "another member can ask a node only about its own rules")
+}
+
+func settingsRefusal(r *pb.SettingsRequest) string {
+	return when(!r.GetForMember() || r.GetReload() || r.GetConfigOnly(), "another member can only read the settings that have no secrets")
 }
 
 func moveRefusal(r *pb.MoveTreeRequest) string {

@@ -170,8 +170,11 @@ func allowed(caller cluster.NodeID, cmd *pb.Command) error {
 
 // Applied answers once this node's trees have applied a revision.
 func (s *clusterService) Applied(ctx context.Context, req *pb.AppliedRequest) (*pb.AppliedResponse, error) {
-	if len(req.GetPaths()) > 0 && s.cfg.OpenTrees != nil {
+	if limited(req) && s.cfg.OpenTrees != nil {
 		states, err := appliedPaths(ctx, s.cfg.OpenTrees, req)
+		if err == nil && s.cfg.Explain != nil {
+			err = diverged(s.cfg.Explain.Diverged)
+		}
 		return &pb.AppliedResponse{Trees: states}, err
 	}
 	rev, err := s.cfg.WaitApplied(ctx, manifest.Revision(req.GetRevision()))

@@ -155,6 +155,9 @@ func (s *localService) noQuorum() error {
 
 // Settings returns the settings that are in force.
 func (s *localService) Settings(ctx context.Context, req *pb.SettingsRequest) (*pb.SettingsResponse, error) {
+	if req.GetForMember() {
+		return s.settingsForMember(ctx)
+	}
 	if req.GetConfigOnly() && !req.GetReload() && s.cfg.Rules != nil {
 		cfg := s.cfg.Rules.Settings()
 		cfg.HTTPToken, cfg.HTTPTokenAlways, cfg.Notify = "", false, ""

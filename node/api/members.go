@@ -37,11 +37,16 @@ func (s *localService) RemoveNode(ctx context.Context, req *pb.RemoveNodeRequest
 	case asked && wasMember && m.ID == s.cfg.Self && errors.Is(err, cluster.ErrNotMember):
 		err = nil // the removal cut the connection before the answer arrived
 	}
-	res := &pb.RemoveNodeResponse{Id: string(m.ID), SecretRevoked: req.GetUntrusted() && len(storedSecrets(s.cfg.Log).GetSecrets()) > 0}
+	return s.removal(m.ID, req), err
+}
+
+// removal describes what the removal of a member does to the join secret and the tokens.
+func (s *localService) removal(id cluster.NodeID, req *pb.RemoveNodeRequest) *pb.RemoveNodeResponse {
+	res := &pb.RemoveNodeResponse{Id: string(id), SecretRevoked: req.GetUntrusted() && len(storedSecrets(s.cfg.Log).GetSecrets()) > 0}
 	if !s.cfg.Log.RevocationKnown() {
 		res.OpenTokens = uint32(len(s.cfg.Log.Tokens()))
 	}
-	return res, err
+	return res
 }
 
 // NodeRole makes a member a voter or a non-voter, or leaves that to the cluster.

@@ -24,17 +24,11 @@ import (
 // package leader then removes it from Raft. A leader that is to be removed first hands its
 // leadership over.
 func (s *clusterService) RemoveMember(ctx context.Context, req *pb.RemoveMemberRequest) (*pb.RemoveMemberResponse, error) {
-	if err := s.leads(ctx); err != nil {
+	all, err := s.mayRemove(ctx, req)
+	if err != nil {
 		return nil, err
 	}
 	id := cluster.NodeID(req.GetId())
-	if all := s.cfg.Log.Members(); len(all) == 1 && all[0].ID == id {
-		return nil, status.Error(codes.FailedPrecondition, "it is the only member: stop its daemon and remove its data directory instead")
-	}
-	var all []leader.Standing
-	if err := s.soon(ctx, func(now []leader.Standing) error { all = now; return mayLeave(now, id, req.GetForce()) }); err != nil {
-		return nil, err
-	}
 	if id == s.cfg.Self {
 		if err := s.handOver(ctx, ""); err != nil {
 			return nil, err
@@ -47,8 +41,21 @@ func (s *clusterService) RemoveMember(ctx context.Context, req *pb.RemoveMemberR
 		}
 	}
 	removal := &pb.RemoveMember{Id: req.GetId(), Untrusted: req.GetUntrusted()}
-	err := s.commit(ctx, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: removal}})
+	err = s.commit(ctx, &pb.Command{Do: &pb.Command_RemoveMember{RemoveMember: removal}})
 	return &pb.RemoveMemberResponse{}, err
+}
+
+// mayRemove refuses a removal that the cluster cannot bear. It returns the standings by which it has judged.
+func (s *clusterService) mayRemove(ctx context.Context, req *pb.RemoveMemberRequest) (all []leader.Standing, err error) {
+	if err := s.leads(ctx); err != nil {
+		return nil, err
+	}
+	id := cluster.NodeID(req.GetId())
+	if all := s.cfg.Log.Members(); len(all) == 1 && all[0].ID == id {
+		return nil, status.Error(codes.FailedPrecondition, "it is the only member: stop its daemon and remove its data directory instead")
+	}
+	err = s.soon(ctx, func(now []leader.Standing) error { all = now; return mayLeave(now, id, req.GetForce()) })
+	return all, err
 }
 
 // demoteFirst reports whether a member must be a non-voter before it is removed. The other

@@ -57,7 +57,7 @@ func (s *localService) waitRevision(asked, ctx context.Context, req *pb.WaitRequ
 		if len(req.GetPaths()) > 0 {
 			rev, err = s.newestOfPaths(ctx, req)
 		} else {
-			rev, err = s.newest(ctx)
+			rev, err = s.newest(ctx, req)
 		}
 		if err != nil {
 			return nil, s.explain(err)
@@ -68,8 +68,8 @@ func (s *localService) waitRevision(asked, ctx context.Context, req *pb.WaitRequ
 	answers, rollout := s.waitMembers(ctx, rev, req)
 	s.addStates(asked, answers)
 	for _, a := range answers {
-		if len(req.GetPaths()) > 0 {
-			a.trees, a.tree = ofTree(a.trees, &pb.AppliedRequest{Tree: req.GetTree(), Paths: req.GetPaths()}), "" // all that is left matters
+		if want := appliedRequest(rev, req); limited(want) {
+			a.trees, a.tree = ofTree(a.trees, want), "" // all that is left matters
 		}
 	}
 	res := waitResponse(rev, answers, rollout)
@@ -81,10 +81,13 @@ func (s *localService) waitRevision(asked, ctx context.Context, req *pb.WaitRequ
 
 // newest waits until the edits on this node are committed, and returns the newest revision of the
 // cluster. Edits in a tree whose root is lost are held, and not waited for.
-func (s *localService) newest(ctx context.Context) (manifest.Revision, error) {
+func (s *localService) newest(ctx context.Context, req *pb.WaitRequest) (manifest.Revision, error) {
 	open, _ := s.cfg.Trees.Ready(ctx, nil) // the others are waited for with the rest of this node
 	g, gctx := errgroup.WithContext(ctx)
 	for _, t := range open {
+		if req.GetOnlyTree() && t.Config.Name != req.GetTree() {
+			continue
+		}
 		g.Go(func() error {
 			find := func(ctx context.Context) *pb.Obstacle { return settleObstacle(ctx, s.cfg.Log, t) }
 			err := untilObstacle(gctx, find, t.Settle)
@@ -135,7 +138,7 @@ func (s *localService) waitMembers(
 ) (answers []*memberAnswer, rollout error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	want := &pb.AppliedRequest{Revision: uint64(rev), Tree: req.GetTree(), Paths: req.GetPaths()}
+	want := appliedRequest(rev, req)
 	var waiting sync.WaitGroup
 	for _, m := range s.cfg.Log.Members() {
 		if len(req.GetOnly()) > 0 && !named(m, req.GetOnly()) {
@@ -244,8 +247,9 @@ func (s *localService) appliedOn(ctx context.Context, id cluster.NodeID, want *p
 	if slices.ContainsFunc(ofTree(s.treesOf(id), want), rootLost) {
 		return nil, errHeld
 	}
-	if id == s.cfg.Self && len(want.GetPaths()) > 0 {
-		return appliedPaths(ctx, s.cfg.Trees, want)
+	if id == s.cfg.Self && limited(want) {
+		states, err := appliedPaths(ctx, s.cfg.Trees, want)
+		return states, cmp.Or(err, diverged(s.cfg.Diverged))
 	}
 	if id == s.cfg.Self {
 		if _, err := s.cfg.WaitApplied(ctx, rev); err != nil {

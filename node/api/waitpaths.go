@@ -69,6 +69,9 @@ func behindLink(p manifest.Path, committed *manifest.Manifest, local map[manifes
 // appliedPaths waits until this node's gateway has some paths as of a revision. It returns the state of their tree,
 // without the holds of other paths.
 func appliedPaths(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) ([]*pb.TreeState, error) {
+	if len(req.GetPaths()) == 0 {
+		return appliedTree(ctx, set, req)
+	}
 	paths, err := parsePaths(req.GetPaths())
 	if err != nil || len(ofTree(set.States(), req)) == 0 {
 		return nil, err
@@ -115,9 +118,31 @@ func heldAmong(st loop.Status, paths []manifest.Path) string {
 	return ""
 }
 
-// ofTree leaves out the states of other trees if a request has paths.
+// appliedTree is appliedPaths for a whole tree.
+func appliedTree(ctx context.Context, set *trees.Set, req *pb.AppliedRequest) ([]*pb.TreeState, error) {
+	t, err := set.Await(ctx, req.GetTree())
+	if err == nil {
+		err = t.WaitLoaded(ctx, manifest.Revision(req.GetRevision()))
+	} else if len(ofTree(set.States(), req)) == 0 { // this node does not have the tree
+		return nil, ctx.Err()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return ofTree(set.FreshStates(ctx), req), nil
+}
+
+// appliedRequest returns what a wait asks of each member.
+func appliedRequest(rev manifest.Revision, req *pb.WaitRequest) *pb.AppliedRequest {
+	return &pb.AppliedRequest{Revision: uint64(rev), Tree: req.GetTree(), Paths: req.GetPaths(), OnlyTree: req.GetOnlyTree()}
+}
+
+// limited reports whether only one tree matters for a request.
+func limited(req *pb.AppliedRequest) bool { return req.GetOnlyTree() || len(req.GetPaths()) > 0 }
+
+// ofTree leaves out the states of the trees that do not matter for a request.
 func ofTree(states []*pb.TreeState, req *pb.AppliedRequest) []*pb.TreeState {
-	if len(req.GetPaths()) == 0 {
+	if !limited(req) {
 		return states
 	}
 	return slices.DeleteFunc(slices.Clone(states), func(t *pb.TreeState) bool { return t.GetName() != req.GetTree() })

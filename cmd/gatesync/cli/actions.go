@@ -18,7 +18,7 @@ func (a *app) actionsCmd() *cobra.Command {
 	var limit uint32
 	cmd := &cobra.Command{
 		Use:   "actions",
-		Short: "List who approved, restored, held or drained something",
+		Short: "List who did what, by a command or on the status page",
 		Long: `List what people have changed through a node, newest first: the command, its
 result, the user, and the node or status page on which the user acted. An action is
 recorded on the node that carries it out.

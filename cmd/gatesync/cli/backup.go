@@ -36,8 +36,8 @@ trees. It is created with mode 0600; protect it like the gateways themselves.
 FILE appears only after the backup is complete and verified. An existing file is
 replaced only with --force.
 
-The backup does not contain uncommitted edits, held changes or saved conflicts.`,
-		Example: `  gatesync backup --data-dir /var/lib/gatesync /backup/gatesync-$(date +%F)
+The backup does not contain uncommitted edits, held changes or saved copies.`,
+		Example: `  gatesync backup /backup/gatesync-$(date +%F)
   gatesync backup --check /backup/gatesync-2026-01-31
   gatesync backup - | ssh backup@host 'cat > gatesync.backup'`,
 		Args: exactArgs("FILE"),
@@ -190,7 +190,7 @@ func (a *app) restoreClusterCmd() *cobra.Command {
 		Short: "Restore a cluster from a backup, with this node as its first member",
 		Long: `Restore the trees, the history and the identity of a cluster from a backup, on a
 new machine. This node becomes the only member. The other nodes then join with
-tokens, as after init. "-" reads from standard input.
+tokens, as in a new cluster. "-" reads from standard input.
 
 The old members do not belong to the restored cluster, and old tokens are
 invalid. Stop all old nodes first, or they will keep running as a separate
@@ -201,7 +201,7 @@ wins, and patterns in --tree are added.
 
 Files that are in the tree directories but not in the backup are held for your
 decision (see ` + "`gatesync held`" + `).`,
-		Example: `  gatesync restore-cluster /backup/gatesync-2026-01-31 --data-dir /var/lib/gatesync \
+		Example: `  gatesync restore-cluster /backup/gatesync-2026-01-31 \
     --name gw1 --listen 10.0.0.1:7946 --tree server=/opt/apim/repository/deployment/server,preset=wso2`,
 		Args: exactArgs("FILE"),
 	}

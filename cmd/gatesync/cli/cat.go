@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,19 +18,19 @@ func (a *app) catCmd() *cobra.Command {
 		Use:   "cat REV:PATH",
 		Short: "Print a file as of a revision or a time",
 		Long: `Print a file as it was at a revision or a time. With only PATH, print the newest
-committed version.
+committed version. --json prints it in the field "content_base64".
 
 ` + pathHelp,
-		Example: `  gatesync cat --data-dir /var/lib/gatesync 1234:conf/routes.xml
-  gatesync cat --data-dir /var/lib/gatesync '1 hour ago:conf/routes.xml' > before.xml`,
+		Example: `  gatesync cat 1234:conf/routes.xml
+  gatesync cat '1 hour ago:conf/routes.xml' > before.xml`,
 		Args: exactArgs("REV:PATH"),
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, path := history.SplitPath(args[0], time.Now())
 		return a.readNode(cmd.Context(), node.ClusterPreferred, func(ctx context.Context, c pb.LocalClient) error {
-			return a.client(c).Cat(ctx, tree, at, path, unescaped(a.Stdout))
+			return a.printContent(func(w io.Writer) error { return a.client(c).Cat(ctx, tree, at, path, w) })
 		})
 	}
-	return cmd
+	return a.jsonFlag(cmd)
 }

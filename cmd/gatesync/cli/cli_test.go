@@ -85,10 +85,9 @@ func TestHelpOfEveryCommand(t *testing.T) {
 			if c.Long == "" && !c.HasSubCommands() && name != "gatesync_version" {
 				t.Error("its help does not explain it (Long)")
 			}
-			// These print no facts: a daemon, a show, a file's content.
+			// These print no facts: a daemon, a show.
 			facts := !slices.Contains([]string{
-				"gatesync", "gatesync_run", "gatesync_up", "gatesync_drain", "gatesync_demo", "gatesync_top", "gatesync_conflicts_show",
-				"gatesync_cat", "gatesync_hook-service",
+				"gatesync", "gatesync_run", "gatesync_up", "gatesync_demo", "gatesync_hook-service",
 				"gatesync_rsync", // its options and its output are rsync's
 			}, name)
 			if facts && c.Flags().Lookup("json") == nil {
@@ -117,7 +116,7 @@ func TestCompletion(t *testing.T) {
 			t.Errorf("completing %q: exit code %d, %q; want %q", asked, r.code, r.out, want)
 		}
 	}
-	if r := run(t, "-h"); !strings.Contains(r.out, "completion") {
+	if r := run(t, "help", "setup"); !strings.Contains(r.out, "completion") {
 		t.Error("the help does not name it")
 	}
 }

@@ -32,31 +32,34 @@ func (a *app) configCmd() *cobra.Command {
 gatesync.yaml, an environment variable or a flag. --all includes the defaults.
 
 These are the settings that the running daemon uses. If gatesync.yaml has changed
-since it was loaded, the command also lists the changes that are not in effect yet.`,
+since it was loaded, the command also lists the changes that are not in effect yet.
+
+--node shows the settings of another node, without its secrets and the commands of
+its hooks. They can only be changed on that machine.`,
 		Example: "  gatesync config\n  gatesync config check /tmp/gatesync.yaml\n  gatesync config set log.level debug",
 		Args:    noArgs,
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "also show the defaults")
+	var on nodeChoice
+	on.nodeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := a.settings(cmd.Context(), false)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return a.printJSON(s)
-		}
-		rows := [][]string{{"KEY", "VALUE", "FROM"}}
-		for _, x := range s.InForce {
-			if all || x.From != config.FromDefault {
-				rows = append(rows, []string{x.Key, showValue(x.Value), x.From})
+		return a.showSettings(cmd.Context(), on, func(a *app, s status.Settings) error {
+			if a.json {
+				return a.printJSON(s)
 			}
-		}
-		table(a.Stdout, rows)
-		if !all {
-			fmt.Fprintln(a.Stdout, "\nall other settings have their default values (see --all)")
-		}
-		a.printPendingSettings(s)
-		return nil
+			rows := [][]string{{"KEY", "VALUE", "FROM"}}
+			for _, x := range s.InForce {
+				if all || x.From != config.FromDefault {
+					rows = append(rows, []string{x.Key, showValue(x.Value), x.From})
+				}
+			}
+			table(a.Stdout, rows)
+			if !all {
+				fmt.Fprintln(a.Stdout, "\nall other settings have their default values (see --all)")
+			}
+			a.printPendingSettings(s)
+			return nil
+		})
 	}
 	cmd.AddCommand(a.configCheckCmd(), a.configGetCmd(), a.configSetCmd(), a.configUnsetCmd(), a.configReloadCmd())
 	return a.jsonFlag(cmd)
@@ -82,15 +85,17 @@ func keyList(keys []string) string {
 
 // printPendingSettings lists the changes in gatesync.yaml that are not in effect yet.
 func (a *app) printPendingSettings(s status.Settings) {
+	var b strings.Builder
 	if soon := slices.DeleteFunc(slices.Clone(s.Waiting), func(k string) bool { return slices.Contains(s.Restart, k) }); len(soon) > 0 {
-		fmt.Fprintf(a.Stdout, "changed, takes effect after `gatesync config reload`: %s\n", keyList(soon))
+		fmt.Fprintf(&b, "changed, takes effect after `gatesync config reload`: %s\n", keyList(soon))
 	}
 	if s.Refused != "" {
-		fmt.Fprintf(a.Stdout, "a reload is refused now: %s\n", s.Refused)
+		fmt.Fprintf(&b, "a reload is refused now: %s\n", s.Refused)
 	}
 	if len(s.Restart) > 0 {
-		fmt.Fprintf(a.Stdout, "changed, takes effect after a restart (`%s`): %s\n", restartDaemon, strings.Join(s.Restart, ", "))
+		fmt.Fprintf(&b, "changed, takes effect after a restart (`%s`): %s\n", restartDaemon, strings.Join(s.Restart, ", "))
 	}
+	fmt.Fprint(a.Stdout, a.fromOtherNode(b.String()))
 }
 
 // settings asks the daemon. Without one, or if it is of an older version, the settings file

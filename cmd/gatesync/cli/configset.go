@@ -22,23 +22,23 @@ value of http_token is never shown.`,
 		Example: "  gatesync config get log.level\n  gatesync config get trees.server.path",
 		Args:    exactArgs("KEY"),
 	}
+	var on nodeChoice
+	on.nodeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		s, err := a.settings(cmd.Context(), false)
-		if err != nil {
-			return err
-		}
-		setting, err := config.LookUp(s.InForce, args[0])
-		if err != nil {
-			return err
-		}
-		if slices.Contains(s.Waiting, setting.Key) {
-			fmt.Fprintln(a.Stderr, "gatesync.yaml has another value, which is not in effect yet: see `gatesync config`")
-		}
-		if a.json {
-			return a.printJSON(setting)
-		}
-		fmt.Fprintln(a.Stdout, setting.Value)
-		return nil
+		return a.showSettings(cmd.Context(), on, func(a *app, s status.Settings) error {
+			setting, err := config.LookUp(s.InForce, args[0])
+			if err != nil {
+				return err
+			}
+			if slices.Contains(s.Waiting, setting.Key) {
+				fmt.Fprintln(a.Stderr, "gatesync.yaml has another value, which is not in effect yet: see `gatesync config`")
+			}
+			if a.json {
+				return a.printJSON(setting)
+			}
+			fmt.Fprintln(a.Stdout, setting.Value)
+			return nil
+		})
 	}
 	return a.jsonFlag(cmd)
 }
@@ -51,6 +51,9 @@ func (a *app) configSetCmd() *cobra.Command {
 preserved. An invalid value is refused. Separate list items with commas, and use
 "" to clear a value. The keys are those that ` + "`gatesync config --all`" + ` lists.
 More keys of trees may follow, each with its value. All are changed together.
+
+This changes one node. Set presets, ignore patterns, guard limits and rollouts for
+all nodes with ` + "`gatesync rules set`" + `.
 
 A running daemon applies the change at once if it can. Otherwise the command tells
 you to restart it. The settings of a tree need no restart. A tree that gets another

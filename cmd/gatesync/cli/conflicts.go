@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,17 +20,20 @@ func (a *app) conflictsCmd() *cobra.Command {
 	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "conflicts",
-		Short: "List, show, restore or drop saved conflicts",
-		Long: `When two nodes change the same path at the same time, the change that is committed
-first wins on all nodes. The other version is saved as a conflict on the node where
-it was written, outside the tree, until you restore or drop it.
+		Short: "List, show, replicate or delete saved copies",
+		Long: `A saved copy is content that gatesync has replaced and that no revision has, such as
+a discarded change or a file from before a join. It is kept outside the tree, and
+only on the node where it was written.
 
-In the data directory of a push target (see ` + "`gatesync receive`" + `), the conflicts are
+When two nodes change the same path at the same time, the change that is committed
+first wins on all nodes. The saved copy of the other one is called a conflict.
+
+In the data directory of a push target (see ` + "`gatesync receive`" + `), the saved copies are
 the local files that pushes have replaced.`,
-		Example: `  gatesync conflicts --data-dir /var/lib/gatesync
-  gatesync conflicts --data-dir /var/lib/gatesync show ID > mine.xml
-  gatesync conflicts --data-dir /var/lib/gatesync restore ID
-  gatesync conflicts --data-dir /var/lib/gatesync drop --all
+		Example: `  gatesync conflicts
+  gatesync conflicts show ID > mine.xml
+  gatesync conflicts restore ID
+  gatesync conflicts drop --all
   gatesync conflicts --all
   gatesync conflicts restore ID --node gw2`,
 		Args: noArgs,
@@ -37,37 +41,43 @@ the local files that pushes have replaced.`,
 	}
 	a.jsonFlag(cmd)
 	ls := a.jsonFlag(&cobra.Command{
-		Use: "list", Short: "List the saved conflicts", Args: noArgs,
-		Long: `List the conflicts saved on a node: id, tree, path, size, and the revision
+		Use: "list", Short: "List the saved copies", Args: noArgs,
+		Long: `List the saved copies of a node: id, tree, path, size, and the revision
 that won.`,
 		Example: "  gatesync conflicts list --json",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd, on) },
 	})
 	show := &cobra.Command{
-		Use: "show ID", Short: "Print the content of a saved conflict", Args: exactArgs("ID"),
-		Long:    "Print the saved content unchanged, so that you can compare it or store it elsewhere.",
+		Use: "show ID", Short: "Print the content of a saved copy", Args: exactArgs("ID"),
+		Long: "Print the saved content unchanged, so that you can compare it or store it elsewhere.\n" +
+			`--json prints it in the field "content_base64".`,
 		Example: "  gatesync conflicts show ID | diff - /opt/gateway/conf/api.xml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if target.IsTarget(a.dataDir) && a.isHere(on) {
-				return target.KeptContent(a.dataDir, args[0], unescaped(a.Stdout))
+				return a.printContent(func(w io.Writer) error { return target.KeptContent(a.dataDir, args[0], w) })
 			}
 			return a.onNodes(cmd.Context(), on, a.readOwnNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
 				stream, err := c.Content(ctx, &pb.ContentRequest{Conflict: args[0]})
-				return a.adviseUnknownConflict(client.Each(stream, err, func(m *pb.ContentChunk) error {
-					_, err := unescaped(a.Stdout).Write(m.GetData())
-					return err
+				return a.adviseUnknownConflict(a.printContent(func(w io.Writer) error {
+					return client.Each(stream, err, func(m *pb.ContentChunk) error {
+						_, err := w.Write(m.GetData())
+						return err
+					})
 				}))
 			})
 		},
 	}
 	on.flags(cmd)
 	on.flags(ls)
-	on.nodeFlag(show)
+	on.treeFlag(cmd)
+	on.treeFlag(ls)
+	on.nodeFlag(a.jsonFlag(show))
 	cmd.AddCommand(ls, show,
-		a.resolveConflicts("restore", "Restore saved conflicts to the tree, as new edits", "restored",
+		a.resolveConflicts("restore", "Send saved copies to all nodes, as new edits", "restored",
 			`Write the saved content to its path in the node's tree. Like any other edit, it
-is replicated to all nodes. The content that it replaces stays in the history.`),
-		a.resolveConflicts("drop", "Delete saved conflicts", "dropped",
+is replicated to all nodes. The content that it replaces stays in the history.
+This is the opposite of `+"`gatesync restore`"+`, which discards a local change.`),
+		a.resolveConflicts("drop", "Delete saved copies", "dropped",
 			"Delete the saved content. The trees do not change."))
 	return cmd
 }
@@ -79,21 +89,36 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 		Use: action + " ID…", Short: short, Long: long,
 		Example: fmt.Sprintf("  gatesync conflicts %s ID\n  gatesync conflicts %s --all", action, action),
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "all conflicts of the node")
+	cmd.Flags().BoolVar(&all, "all", false, "all saved copies of the node")
 	cmd.Flags().BoolVar(&on.all, "all-nodes", false, "with --all: those of all nodes")
 	on.nodeFlag(cmd)
+	on.treeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == (len(args) > 0) {
 			return usage(cmd, errors.New("name the conflicts by id, or use --all"))
+		}
+		if on.trees != nil && !all {
+			return usage(cmd, errors.New("--tree needs --all, because an id names one saved copy"))
 		}
 		if on.all && (!all || on.node != "") {
 			return usage(cmd, errors.New("--all-nodes needs --all, and takes no --node"))
 		}
 		if target.IsTarget(a.dataDir) && a.isHere(on) {
-			return a.dropKept(action, args, all)
+			return a.dropKept(action, args, all, on)
 		}
 		resolve := func(ctx context.Context, a *app, c pb.LocalClient) error {
-			res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: action, Ids: args, All: all})
+			req := &pb.ConflictsRequest{Action: action, Ids: args, All: all}
+			if on.trees != nil {
+				copies, err := savedCopies(ctx, c, on)
+				if err != nil {
+					return err
+				}
+				req = &pb.ConflictsRequest{Action: action}
+				for _, x := range copies {
+					req.Ids = append(req.Ids, x.GetId())
+				}
+			}
+			res, err := c.Conflicts(ctx, req)
 			if err != nil {
 				return a.adviseUnknownConflict(err)
 			}
@@ -118,19 +143,18 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 
 func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 	if target.IsTarget(a.dataDir) && a.isHere(on) {
-		return a.listKept()
+		return a.listKept(on)
 	}
 	return a.onNodes(cmd.Context(), on, a.readOwnNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
-		res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
+		all, err := savedCopies(ctx, c, on)
 		if err != nil {
 			return err
 		}
-		all := res.GetConflicts()
 		if a.json {
 			return a.printJSON(newJSONConflicts(all))
 		}
 		if len(all) == 0 {
-			if fmt.Fprintln(a.Stdout, "no conflicts"); a.isHere(on) {
+			if fmt.Fprintln(a.Stdout, "no conflicts"); a.isHere(on) && on.trees == nil {
 				a.pointToOthers(ctx, c, diagnosis.MemberConflicts, "gatesync conflicts --all")
 			}
 			return nil
@@ -149,6 +173,15 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 			"\n`gatesync conflicts show ID` prints the content; `restore ID` restores it as a new edit; `drop ID` deletes it"))
 		return nil
 	})
+}
+
+// savedCopies lists the saved copies of a node in the chosen trees.
+func savedCopies(ctx context.Context, c pb.LocalClient, on nodeChoice) ([]*pb.Conflict, error) {
+	res, err := c.Conflicts(ctx, &pb.ConflictsRequest{Action: "list"})
+	if err != nil {
+		return nil, err
+	}
+	return inChosenTree(ctx, c, on, res.GetConflicts())
 }
 
 // jsonConflict is the JSON of a conflict.

@@ -40,8 +40,8 @@ The daemon does not have to be running. The command writes test files under
 after a few seconds.
 
 With --node or --all, the daemon of each node makes the checks, with its own rights.`,
-		Example: `  gatesync doctor --data-dir /var/lib/gatesync
-  gatesync doctor --data-dir /var/lib/gatesync --json
+		Example: `  gatesync doctor
+  gatesync doctor --json
   gatesync doctor --all`,
 		Args: noArgs,
 	}

@@ -34,9 +34,9 @@ command also ends it.
 
 A daemon that has stopped can only be started on its own machine. --all therefore
 needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
-		Example: `  gatesync drain --data-dir /var/lib/gatesync --for 30s
-  gatesync drain --data-dir /var/lib/gatesync --stay
-  gatesync drain --data-dir /var/lib/gatesync --undo
+		Example: `  gatesync drain --for 30s
+  gatesync drain --stay
+  gatesync drain --undo
   gatesync drain --node gw2 --stay`,
 		Args: noArgs,
 	}
@@ -65,7 +65,7 @@ needs --stay or --undo. With --all --stay, no gateway gets traffic.`,
 			return a.drain(ctx, c, req)
 		})
 	}
-	return cmd
+	return a.jsonFlag(cmd)
 }
 
 const noneReady = "A load balancer without a fallback then has no gateway."
@@ -88,9 +88,9 @@ func (a *app) drain(ctx context.Context, c pb.LocalClient, req *pb.DrainRequest)
 	_, err := c.Drain(ctx, req)
 	switch {
 	case req.GetUndo() && err == nil:
-		fmt.Fprintln(a.Stdout, "/readyz answers as usual again")
+		return a.showDrain("undrained", "/readyz answers as usual again")
 	case req.GetStay() && err == nil:
-		fmt.Fprintln(a.Stdout, a.fromOtherNode("/readyz answers 503 until `gatesync drain --undo`"))
+		return a.showDrain("drained", a.fromOtherNode("/readyz answers 503 until `gatesync drain --undo`"))
 	}
 	// The daemon may have ended before its answer came.
 	cut := status.Code(err) == codes.Unavailable && time.Since(begun) >= time.Duration(req.GetForNs())
@@ -102,10 +102,18 @@ func (a *app) drain(ctx context.Context, c pb.LocalClient, req *pb.DrainRequest)
 	} else {
 		err = awaitSilence(ctx, c)
 	}
-	if err == nil {
-		fmt.Fprintln(a.Stdout, "the daemon has stopped")
+	if err != nil {
+		return err
 	}
-	return err
+	return a.showDrain("stopped", "the daemon has stopped")
+}
+
+func (a *app) showDrain(state, message string) error {
+	if a.json {
+		return a.printJSON(map[string]string{"state": state})
+	}
+	fmt.Fprintln(a.Stdout, message)
+	return nil
 }
 
 // remoteStopTimeout is how long the daemon of another node may take to stop after a drain.

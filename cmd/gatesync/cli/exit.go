@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -93,15 +94,15 @@ func exitsOf(command string) string {
 	case "diff":
 		return usual + " · 3 something differs"
 	case "publish", "rollback", "revert":
-		return usual + " · 3 something would change (--dry-run) · 4 held by a guard · 5 no quorum"
+		return usual + " · 3 something would change (--dry-run) · 4 a change is held · 5 no quorum"
 	case "verify":
 		return usual + " · 3 something differs · 5 no quorum"
 	case "materialize":
 		return usual + " · 3 written in part (--partial)"
 	case "resync":
-		return usual + " · 3 differences found (--dry-run) · 4 held by a guard · 5 no quorum"
+		return usual + " · 3 differences found (--dry-run) · 4 a change is held · 5 no quorum"
 	case "push":
-		return "0 done · 1 failed, or not everything could be pushed · 2 wrong usage · 3 differences found (--dry-run) · 4 held by a guard"
+		return "0 done · 1 failed, or not everything could be pushed · 2 wrong usage · 3 differences found (--dry-run) · 4 a change is held"
 	case "lock":
 		return usual + " · 4 its changes are held · 5 no quorum; or the code of a command that has failed"
 	case "rsync":
@@ -109,7 +110,7 @@ func exitsOf(command string) string {
 	case "doctor":
 		return "0 no problems · 1 problems found, or failed · 2 wrong usage"
 	case "wait", "deploy", "deploy commit":
-		return usual + " · 4 held by a guard · 5 no quorum"
+		return usual + " · 4 a change is held · 5 no quorum"
 	case "status", "token", "token list", "token revoke", "remove", "promote", "demote", "transfer", "rotate-ca",
 		"targets add", "targets remove", "rollout pause", "rollout resume", "rollout finish", "rollout abort", "deploy begin",
 		"approve", "restore", "retry", "conflicts restore", "rules set", "rules unset", "hold":
@@ -155,6 +156,9 @@ func wrongFlag(cmd *cobra.Command, err error) error {
 	if before := cmd.Flags().Args(); cmd.HasSubCommands() && len(before) > 0 {
 		return unknownCommand(cmd, before[0])
 	}
+	if err.Error() == "unknown flag: --node" && cmd.HasParent() && slices.Contains([]string{"config", "trees"}, cmd.Parent().Name()) {
+		return usage(cmd, errOwnSettings)
+	}
 	var bad *pflag.InvalidValueError
 	if errors.As(err, &bad) {
 		var value *config.ValueError
@@ -174,7 +178,11 @@ func wrongFlag(cmd *cobra.Command, err error) error {
 func unknownCommand(cmd *cobra.Command, name string) error {
 	s := fmt.Sprintf("unknown command %q", name)
 	cmd.SuggestionsMinimumDistance = min(2, len(name)/2) // a short name must be closer
-	if near := cmd.SuggestionsFor(name); len(near) > 0 {
+	if lines := hintFor(strings.TrimPrefix(cmd.CommandPath()+" "+name, cmd.Root().Name()+" ")); lines != nil {
+		s += "\n  " + strings.Join(lines, "\n  ")
+	} else if cmd.ContainsGroup(name) {
+		s += "; `gatesync help " + name + "` lists the commands of this topic"
+	} else if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		s += fmt.Sprintf("; did you mean %q?", near[0])
 	}
 	return &usageError{command: cmd.CommandPath(), what: "a list of commands", err: errors.New(s)}

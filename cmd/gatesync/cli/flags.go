@@ -74,12 +74,16 @@ var thousands = regexp.MustCompile(`^[0-9]{1,3}(,[0-9]{3})+$`)
 
 // countVar adds a flag for a non-negative integer. Its default is the current value of to.
 func countVar[N uint32 | uint64](fl *pflag.FlagSet, to *N, name, usage string) {
+	fl.Var(countFlag(to), name, usage)
+}
+
+func countFlag[N uint32 | uint64](to *N) typedFlag[N] {
 	bits := reflect.TypeFor[N]().Bits()
-	fl.Var(typedFlag[N]{to, fmt.Sprintf("uint%d", bits), func(s string) (N, error) {
+	return typedFlag[N]{to, fmt.Sprintf("uint%d", bits), func(s string) (N, error) {
 		if thousands.MatchString(s) {
 			s = strings.ReplaceAll(s, ",", "")
 		}
 		n, err := strconv.ParseUint(s, 10, bits)
 		return N(n), err
-	}}, name, usage)
+	}}
 }

@@ -21,8 +21,9 @@ func (a *app) heldCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "held",
 		Short: "List the changes that are held on a node, and why",
-		Long: `A guard is a safety check that holds a suspicious change until you decide. A held
-change is neither replicated nor undone. Guards hold:
+		Long: `A held change has not left its node, because it looks like a mistake. It stays there
+until you correct, discard or approve it. A node holds:
+  - edits that the gateway's check refuses
 
   - too many deletions at once
   - a tree directory that is missing or belongs to something else
@@ -30,20 +31,24 @@ change is neither replicated nor undone. Guards hold:
   - edits in a read-only tree (write: never)
   - files that cannot be replicated (shown as "unfit")
 
-Use ` + "`gatesync approve`" + ` to replicate held changes, or ` + "`gatesync restore`" + ` to undo them.
+Use ` + "`gatesync approve`" + ` to replicate held changes, or ` + "`gatesync restore`" + ` to discard them.
 ` + "`gatesync diff --held`" + ` compares them with the cluster's files.
+Held deletions pass by themselves when replacements arrive, or when most nodes have
+made the same deletions.
+
 Long lists are grouped by directory. --json lists every path. --all lists every
 path of every node that answers, or with --node of that node. --all-nodes fails
 if a node does not answer.
 
 Without a daemon, the limit on deletions and the check hook have only judged the
 edits up to the last resync.`,
-		Example: `  gatesync held --data-dir /var/lib/gatesync
+		Example: `  gatesync held
   gatesync held --node gw2
   gatesync held --all`,
 		Args: noArgs,
 	}
 	on.nodeFlag(cmd)
+	on.treeFlag(cmd)
 	all := cmd.Flags().Bool("all", false, "list every path; without --node, those of all nodes")
 	allNodes := cmd.Flags().Bool("all-nodes", false, "list the held changes of all nodes, and fail if one does not answer")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -60,10 +65,14 @@ edits up to the last resync.`,
 			if err != nil {
 				return err
 			}
-			if len(res.GetItems()) == 0 && a.isHere(on) {
+			items, err := inChosenTree(ctx, c, on, res.GetItems())
+			if err != nil {
+				return err
+			}
+			if len(items) == 0 && a.isHere(on) && on.trees == nil {
 				defer a.pointToOthers(ctx, c, diagnosis.MemberHeld, "gatesync held --all")
 			}
-			return a.showHeld(res.GetItems(), *all)
+			return a.showHeld(items, *all)
 		})
 	}
 	return a.jsonFlag(cmd)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,27 +20,32 @@ func (a *app) holdCmd() *cobra.Command {
 	var on nodeChoice
 	cmd := &cobra.Command{
 		Use:   "hold TREE[@REVISION]",
-		Short: "Hold a tree on a node at a revision, for maintenance",
-		Long: `Hold a tree on a node at its current revision, or let it advance to a later
+		Short: "Pin a tree on a node at a revision, for maintenance",
+		Long: `Pin a tree on a node at its current revision, or let it advance to a later
 revision and stop there. The tree then receives no changes from other nodes, and
-local edits wait. The gateway keeps serving, and ` + "`gatesync status`" + ` shows the hold.
-The hold survives a restart of the daemon; --end releases it. Without TREE, --end
-releases all trees of the node.
+local edits wait. The gateway keeps serving, and ` + "`gatesync status`" + ` shows the pin.
+The pin survives a restart of the daemon; --end removes it. Without TREE, --end
+unpins all trees of the node.
 
-You cannot hold a tree at an earlier revision.`,
-		Example: `  gatesync hold --data-dir /var/lib/gatesync server
-  gatesync hold --data-dir /var/lib/gatesync --end server
+You cannot pin a tree at an earlier revision. ` + "`gatesync held`" + ` is unrelated: it
+lists local changes that have not left their node.`,
+		Example: `  gatesync hold server
+  gatesync hold --end server
   gatesync hold --node gw2 server`,
 	}
-	cmd.Flags().BoolVar(&end, "end", false, "release the hold")
+	cmd.Flags().BoolVar(&end, "end", false, "unpin the tree")
 	on.flags(cmd)
+	on.treeFlag(cmd)
+	cmd.Flag("tree").Usage = "the tree, in place of the argument"
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		args = slices.Concat(args, on.trees)
 		if end && len(args) == 0 {
 			return nil
 		}
 		return exactArgs("TREE[@REVISION]")(cmd, args)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		args = slices.Concat(args, on.trees)
 		if len(args) == 0 {
 			return a.onNodes(cmd.Context(), on, a.changeNode, endHolds)
 		}

@@ -16,12 +16,14 @@ func (a *app) initCmd() *cobra.Command {
 		Use:   "init",
 		Short: "Create a cluster with this node as its first member",
 		Long: `Create a cluster with its own certificate authority (CA), and make this node its
-first member. The files in the tree directories become the first revisions.
+first member. The files in the tree directories are imported.
 
-The settings are written to gatesync.yaml in the data directory.`,
-		Example: `  gatesync init --data-dir /var/lib/gatesync --name gw1 --listen 10.0.0.1:7946 \
-    --tree server=/opt/apim/repository/deployment/server,preset=wso2`,
-		Args: noArgs,
+The settings are written to gatesync.yaml in the data directory.
+
+This is one step of ` + "`gatesync up --service --gateway KIND`" + `, the usual way to set up
+a machine. Use init only if something else starts the daemon.`,
+		Example: `  gatesync init --gateway nginx --name gw1 --listen 10.0.0.1:7946`,
+		Args:    noArgs,
 	}
 	f.add(cmd)
 	f.addGateway(cmd)

@@ -42,7 +42,7 @@ func (a *app) joinCmd() *cobra.Command {
 		Use:   "join HOST:PORT",
 		Short: "Add this node to an existing cluster",
 		Long: `Add this node to an existing cluster through any running member. The port defaults
-to 7946. ` + "`gatesync up`" + ` does the same and also runs the daemon.
+to 7946. This is one step of ` + "`gatesync up --service`" + `, the usual way to add a machine.
 
 Get the token from ` + "`gatesync token`" + ` on a member, or give the cluster's secret with
 --secret-file. This node's private key is created here and never leaves this machine.
@@ -53,11 +53,12 @@ as on that member, and looks for the cluster's kind of gateway there. --dry-run 
 the files that would be replaced, added and held, and the token stays valid.
 
 Files that exist only on this node are held: they are neither deleted nor
-replicated until you run ` + "`gatesync approve`" + ` or ` + "`gatesync restore`" + `. With --adopt
+replicated, and the gateway may load them, until you run
+` + "`gatesync approve`" + ` or ` + "`gatesync restore`" + `. With --adopt
 they are replicated at once.
 
-With --write never, local edits are not replicated. They are undone and saved as
-conflicts. With --edits report they stay in place and are only reported.
+With --write never, local edits are not replicated. They are discarded, and a copy
+is saved. With --edits report they stay in place and are only reported.
 
 With --witness this node has no tree. It stores the log and the content of all
 trees, and votes. Use a witness as the third voter for two gateways, so that either
@@ -77,9 +78,8 @@ member's place. A member that answers is never replaced.`,
 		Example: `  gatesync join 10.0.0.1 --token gs1-…
 
   # with a custom name and paths
-  gatesync join 10.0.0.1:7946 --token gs1-… --data-dir /var/lib/gatesync \
-    --name gw2 --listen 10.0.0.2:7946 \
-    --tree server=/opt/apim/repository/deployment/server,preset=wso2`,
+  gatesync join 10.0.0.1:7946 --token gs1-… \
+    --name gw2 --listen 10.0.0.2:7946 --gateway wso2=/opt/apim`,
 		Args: exactArgs("HOST:PORT"),
 	}
 	f.add(cmd)

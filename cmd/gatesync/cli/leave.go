@@ -25,7 +25,7 @@ the node becomes a member again.
 Several nodes can leave at once. The last voter stays a member, and its command fails.
 
 For machines that never return, the setting "leave_on_stop" does the same on SIGTERM.`,
-		Example: "  gatesync leave --data-dir /var/lib/gatesync",
+		Example: "  gatesync leave",
 		Args:    noArgs,
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "leave even if some changes are held or cannot be committed")

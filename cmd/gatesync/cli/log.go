@@ -26,7 +26,7 @@ func (a *app) logCmd() *cobra.Command {
 	limit := uint32(20)
 	cmd := &cobra.Command{
 		Use:   "log [PATH…]",
-		Short: "List revisions: who changed what, and when",
+		Short: "List revisions: what has changed, where and when",
 		Long: `List revisions, newest first, with number, time, node, tree and changed paths.
 Revisions made by a command also show their message and author.
 
@@ -38,13 +38,13 @@ interrupt it. With --json it prints one object per line. It waits while the daem
 restarts. --after continues an earlier run without a gap.
 
 ` + pathHelp,
-		Example: `  gatesync log --data-dir /var/lib/gatesync --limit 50
-  gatesync log --data-dir /var/lib/gatesync --tree server --paths
-  gatesync log --data-dir /var/lib/gatesync --since 2h
-  gatesync log --data-dir /var/lib/gatesync -p conf/routes.xml
-  gatesync log --data-dir /var/lib/gatesync --follow --json --after 1234`,
+		Example: `  gatesync log -n 50
+  gatesync log --tree server --paths
+  gatesync log --since 2h
+  gatesync log -p conf/routes.xml
+  gatesync log --follow --json --after 1234`,
 	}
-	countVar(cmd.Flags(), &limit, "limit", "maximum number of revisions; unlimited by default with --since and --after")
+	cmd.Flags().VarP(countFlag(&limit), "limit", "n", "maximum number of revisions; unlimited by default with --since and --after")
 	countVar(cmd.Flags(), &after, "after", "only revisions after this one")
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep running, and print each new revision")
 	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")

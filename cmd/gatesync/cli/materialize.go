@@ -46,8 +46,8 @@ and reports the last revision that is known to be committed.
 The daemon fetches missing content from other members. If some content is not
 available, the command lists the files and writes nothing (exit code 1). With
 --partial it writes the other files (exit code 3).`,
-		Example: `  gatesync materialize --data-dir /var/lib/gatesync --tree server --to /srv/server-copy
-  gatesync materialize --data-dir /var/lib/gatesync --tree server --revision 1200 --to /tmp/before`,
+		Example: `  gatesync materialize --tree server --to /srv/server-copy
+  gatesync materialize --tree server --revision 1200 --to /tmp/before`,
 		Args: noArgs,
 	}
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if there are several)")

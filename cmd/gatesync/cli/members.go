@@ -22,7 +22,7 @@ func (a *app) membersCmd() *cobra.Command {
 revision up to which a member stores all file content, including the history. Only
 a member that has all content can become a voter. Roles set with promote or demote
 are marked "chosen"; the cluster assigns all other roles.`,
-		Example: "  gatesync members --data-dir /var/lib/gatesync --json",
+		Example: "  gatesync members --json",
 		Args:    noArgs,
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -32,15 +32,15 @@ left, or a directory that other nodes of the cluster share.
 
 The node fills DIR from its own content, brings ignored files and local links
 along, switches the gateway's path in one step, and runs apply. Writes made
-meanwhile are carried over, or saved as conflicts. The old directory is kept.
+meanwhile are carried over, or kept as saved copies. The old directory is kept.
 
 If the gateway's path is a symbolic link, the link is replaced. A plain directory
 is exchanged with a link. A mount point needs the tree's hooks.switch.
 
 --node works only with --back, because no node may name a directory on another.`,
-		Example: `  gatesync move --data-dir /var/lib/gatesync --dry-run /srv/gateway/server
-  gatesync move --data-dir /var/lib/gatesync --link /opt/apim/server /srv/gateway/server
-  gatesync move --data-dir /var/lib/gatesync --back`,
+		Example: `  gatesync move --dry-run /srv/gateway/server
+  gatesync move --link /opt/apim/server /srv/gateway/server
+  gatesync move --back`,
 		Args: atMostOne("DIR"),
 	}
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree's `NAME`, if this node has several")

@@ -30,9 +30,9 @@ your name. Without such a link the page is read-only, also with http_token.
 
 The link works once, within five minutes. The session ends after the time given by
 --for, with --revoke, or when the daemon stops.`,
-		Example: `  gatesync open --data-dir /var/lib/gatesync
-  gatesync open --data-dir /var/lib/gatesync --for 8h --url https://gw1.example.com
-  gatesync open --data-dir /var/lib/gatesync --revoke`,
+		Example: `  gatesync open
+  gatesync open --for 8h --url https://gw1.example.com
+  gatesync open --revoke`,
 		Args: noArgs,
 	}
 	durationVar(cmd.Flags(), &duration, "for", "how long the browser stays signed in, at most 24h")

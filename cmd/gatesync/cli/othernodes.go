@@ -225,7 +225,9 @@ func (a *app) printResultsJSON(results []*nodeResult) error {
 				return err
 			}
 			for _, item := range items {
-				item["node"] = name
+				if !bytes.HasPrefix(item["node"], []byte("{")) { // a status describes its node itself
+					item["node"] = name
+				}
 			}
 			all = append(all, items...)
 		}

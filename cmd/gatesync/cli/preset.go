@@ -23,16 +23,19 @@ func (a *app) presetCmd() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "preset PRESET",
-		Short: "Change the ignore rules of a tree to those of a gateway",
-		Long: `Switch a tree to the newest ignore rules for a gateway: certbot, envoy, haproxy, nginx,
-plain, tomcat or wso2. Upgrading gatesync does not change the rules of a tree; only
-this command does. It lists the paths on this node that become ignored and those
+		Short: "Give a tree another preset on this node only",
+		Long: `The usual way to change a preset is ` + "`gatesync rules set preset=PRESET`" + `, which counts
+on all nodes. A preset brings no check and no reload; ` + "`gatesync up --gateway`" + ` does.
+
+Switch a tree to the newest ignore rules for a gateway: certbot, envoy, haproxy, nginx,
+plain, tomcat or wso2. Upgrading gatesync does not change the rules of a tree.
+The command lists the paths on this node that become ignored and those
 that stop being ignored. It changes only gatesync.yaml, and no file is deleted.
 
 The preset is a setting of this node, and takes effect after "gatesync config reload".
-"gatesync rules set preset=PRESET" sets it for the whole cluster.`,
-		Example: `  gatesync preset tomcat --data-dir /var/lib/gatesync --dry-run
-  gatesync preset tomcat --data-dir /var/lib/gatesync --tree webapps`,
+It wins over the cluster's preset.`,
+		Example: `  gatesync preset tomcat --dry-run
+  gatesync preset tomcat --tree webapps`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || !slices.Contains(manifest.Presets(), args[0]) {
 				return usage(cmd, fmt.Errorf("name one preset: %s", strings.Join(manifest.Presets(), ", ")))

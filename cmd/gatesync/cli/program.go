@@ -68,25 +68,15 @@ func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "gatesync",
 		Short: "Keeps directories identical on every node of a gateway cluster",
-		Long: `gatesync keeps directories identical on every node of a gateway cluster.
+		Long: `gatesync keeps a gateway's files identical on several machines.
 
-A daemon runs beside each gateway. Each replicated directory is called a tree. You can
+A node runs beside each gateway. Each replicated directory is called a tree. You can
 edit files on any node. All nodes receive the changes in the same order, as complete
-files, and no content is lost.
+files. A majority of the voters stores a change before it becomes a revision. Until
+then, the change is only on its own node.
 
-Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
-4 held by a guard (see ` + "`gatesync held`" + `) · 5 no quorum`,
-		Example: `  # the first node
-  gatesync up --tree server=/opt/gateway/repository/deployment/server,preset=wso2
-
-  # on the same machine: print a token and the command for the second machine
-  gatesync token
-
-  # on the second machine
-  gatesync up 10.0.0.1 --token TOKEN
-
-  # run a demo cluster on this machine
-  gatesync demo`,
+` + briefExits,
+		Example:       firstSteps,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noArgs,
@@ -99,52 +89,11 @@ Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
 	root.SetFlagErrorFunc(wrongFlag)
 	root.Version = a.Version
 	root.SetVersionTemplate(versionLine(a.Version))
-	root.SetHelpCommand(helpCmd())
 	root.PersistentFlags().Var(typedFlag[string]{&a.dataDir, "string", dataDirPath}, "data-dir", "directory of this node's data and settings")
 	root.PersistentFlags().Lookup("data-dir").DefValue = defaultDataDir
-	root.CompletionOptions.HiddenDefaultCmd = false
-	root.AddGroup(
-		&cobra.Group{ID: "node", Title: "Set up and run a node:"},
-		&cobra.Group{ID: "look", Title: "Inspect:"},
-		&cobra.Group{ID: "act", Title: "Change and repair:"},
-		&cobra.Group{ID: "more", Title: "Other:"},
-	)
-	root.SetHelpCommandGroupID("more")
-	root.SetCompletionCommandGroupID("more")
-	add := func(group string, cmds ...*cobra.Command) {
-		for _, cmd := range cmds {
-			cmd.GroupID = group
-			root.AddCommand(cmd)
-		}
-	}
-	add("node", a.asDaemon(a.upCmd()), a.initCmd(), a.tokenCmd(), a.secretCmd(), a.joinCmd(), a.asDaemon(a.runCmd()))
-	add("look", a.statusCmd(), a.topCmd(), a.notifyCmd(), a.openCmd(), a.membersCmd(), a.logCmd(), a.showCmd(), a.catCmd(),
-		a.diffCmd(), a.waitCmd(), a.whyCmd(), a.verifyCmd(), a.doctorCmd(), a.conflictsCmd(),
-		a.heldCmd(), a.actionsCmd())
-	add("act", a.publishCmd(), a.deployCmd(), a.revertCmd(), a.rollbackCmd(), a.rolloutCmd(), a.resyncCmd(), a.pushCmd(),
-		a.rsyncCmd(), a.receiveCmd(), a.targetsCmd(), a.approveCmd(), a.restoreCmd(), a.retryCmd(), a.holdCmd(), a.moveCmd(),
-		a.drainCmd(), a.leaveCmd(), a.removeCmd(), a.promoteCmd(), a.demoteCmd(), a.transferCmd(), a.rotateCACmd(),
-		a.recoverCmd(), a.backupCmd(), a.restoreClusterCmd(), a.materializeCmd(), a.presetCmd(),
-		a.lockCmd(), a.rulesCmd(), a.configCmd(), a.treesCmd())
-	add("more", a.probeCmd(), a.demoCmd(), a.versionCmd(), a.hookServiceCmd())
+	addCommands(root, a.topics())
 	documentExits(root)
 	return root
-}
-
-// helpCmd works like cobra's help command, but fails for unknown commands.
-func helpCmd() *cobra.Command {
-	return &cobra.Command{
-		Use: "help [COMMAND]", Short: "Help about any command",
-		Example: "  gatesync help status",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			of, rest, err := cmd.Root().Find(args)
-			if err != nil || of.HasSubCommands() && len(rest) > 0 {
-				return unknownCommand(of, rest[0])
-			}
-			of.InitDefaultHelpFlag()
-			return of.Help()
-		},
-	}
 }
 
 // env returns the GATESYNC_ variable of that name, or otherwise when it is not set.

@@ -36,10 +36,10 @@ If the tree has a check hook, the files must pass it first, unless you add --no-
 The command waits until every live node has the files and has run its hooks, then
 lists the nodes. It also waits if nothing differs, so you can repeat it after an
 interruption. --if-changed skips that wait.`,
-		Example: `  gatesync publish --data-dir /var/lib/gatesync --from build .
-  gatesync publish --data-dir /var/lib/gatesync --from release --to apps/shop --delete .
-  gatesync publish --data-dir /var/lib/gatesync --tree server --to conf routes.xml --remove conf/old.xml
-  gatesync publish --data-dir /var/lib/gatesync --from build --wait all --timeout 2m --json .`,
+		Example: `  gatesync publish --from build .
+  gatesync publish --from release --to apps/shop --delete .
+  gatesync publish --tree server --to conf routes.xml --remove conf/old.xml
+  gatesync publish --from build --wait all --timeout 2m --json .`,
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&p.Tree, "tree", "", "the tree (needed if there are several)")

@@ -59,13 +59,13 @@ result. What a tree ignores is neither written nor deleted at a target.
 For files that exist only on the target:
   --delete=held  delete files from earlier pushes, unless there are too many at once,
                  and hold files that were created on the target (default)
-  --delete=yes   delete them; files created on the target are saved as conflicts
+  --delete=yes   delete them; a copy of each file created on the target is saved
   --delete=no    delete nothing
-If a push overwrites an edit made on the target, the edit is saved as a conflict.
+If a push overwrites an edit made on the target, a copy of the edit is saved.
 The push prints the command that shows it.
 
 To resume an interrupted push, run it again.`,
-		Example: `  gatesync push --data-dir /var/lib/gatesync gw9.example.com:7950 --token-file gw9.token
+		Example: `  gatesync push gw9.example.com:7950 --token-file gw9.token
   gatesync push --from ./artifacts ssh://deploy@gw9.example.com/opt/gateway/conf --dry-run
   gatesync push --from ./artifacts ssh://gw9/opt/gateway/conf --preset wso2 --limit 10MB/s
   gatesync push --from ./artifacts /srv/copy

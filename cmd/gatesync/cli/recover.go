@@ -33,12 +33,12 @@ If several nodes survived, run "recover --dry-run" on each. Recover on the node 
 the longest log ("log up to", or last_index in JSON). If the logs are equal, choose
 the highest revision. The other nodes, including lost nodes that come back, rejoin
 automatically when they reach this node. They become non-voters and keep their ids.
-Changes that only they have are saved there as conflicts (see ` + "`gatesync conflicts`" + `).
+Changes that only they have are kept there as saved copies (see ` + "`gatesync conflicts`" + `).
 
 Do not start the lost nodes where they cannot reach this node. A majority of them
 would keep running as the old cluster until they reach it.`,
-		Example: `  gatesync recover --data-dir /var/lib/gatesync --dry-run
-  gatesync recover --data-dir /var/lib/gatesync`,
+		Example: `  gatesync recover --dry-run
+  gatesync recover`,
 		Args: noArgs,
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")

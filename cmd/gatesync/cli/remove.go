@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -10,7 +12,7 @@ import (
 )
 
 func (a *app) removeCmd() *cobra.Command {
-	var force, untrusted bool
+	var force, untrusted, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Permanently remove a member from the cluster",
@@ -26,14 +28,19 @@ with ` + "`gatesync join … --again`" + `. It also revokes the join secret for 
 
 The removal is refused if the remaining voters would have no quorum or would lack
 some content.`,
-		Example: "  gatesync remove --data-dir /var/lib/gatesync gw3\n  gatesync remove --data-dir /var/lib/gatesync --untrusted gw3",
+		Example: "  gatesync remove gw3\n  gatesync remove --untrusted gw3",
 		Args:    exactArgs("NODE"),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the cluster cannot commit afterwards")
 	cmd.Flags().BoolVar(&untrusted, "untrusted", false, "also replace the CA and revoke the join secret, because the node may be compromised")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "say what would happen, and fail if the removal would be refused")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.RemoveNode(cmd.Context(), &pb.RemoveNodeRequest{Node: args[0], Force: force, Untrusted: untrusted})
+			req := &pb.RemoveNodeRequest{Node: args[0], Force: force, Untrusted: untrusted}
+			if dryRun {
+				return a.previewRemoval(cmd.Context(), c, req)
+			}
+			res, err := c.RemoveNode(cmd.Context(), req)
 			if err != nil {
 				return err
 			}
@@ -57,4 +64,26 @@ some content.`,
 		})
 	}
 	return a.jsonFlag(cmd)
+}
+
+func (a *app) previewRemoval(ctx context.Context, c pb.LocalClient, req *pb.RemoveNodeRequest) error {
+	res, err := c.PreviewRemoveNode(ctx, req)
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(map[string]any{"dry_run": true, "would_remove": res.GetId()})
+	}
+	effects := []string{fmt.Sprintf("remove %s (%s)", req.GetNode(), res.GetId())}
+	if res.GetOpenTokens() == 0 {
+		effects = append(effects, "revoke all join tokens")
+	}
+	if res.GetSecretRevoked() {
+		effects = append(effects, "revoke the join secret")
+	}
+	if req.GetUntrusted() {
+		effects = append(effects, "replace the CA")
+	}
+	fmt.Fprintln(a.Stdout, "dry run: would", strings.Join(effects, ", "))
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -22,17 +23,18 @@ import (
 
 func (a *app) approveCmd() *cobra.Command {
 	return a.resolveCmd("approve", "Replicate held changes",
-		"Replicate the held changes (see `gatesync held`) at and below the given paths.\nWithout PATH, replicate all of them.", "approved")
+		"Replicate the held changes (see `gatesync held`) at and below the given paths.\n"+
+			"Without PATH, replicate all of them. A change that the check refuses stays held.", "approved")
 }
 
 func (a *app) restoreCmd() *cobra.Command {
-	return a.resolveCmd("restore", "Undo held changes on a node",
-		"Undo the held changes (see `gatesync held`) at and below the given paths, by\n"+
-			"restoring the cluster's files. Without PATH, undo all of them. The local content\n"+
-			"is saved as a conflict (see `gatesync conflicts`).\n\n"+
-			"A restore commits nothing. The changes that it leaves stay held until you restore\n"+
+	return a.resolveCmd("restore", "Discard held changes on a node, and save a copy",
+		"Discard the held changes (see `gatesync held`) at and below the given paths, by\n"+
+			"putting the cluster's files back. Without PATH, discard all of them. A copy of the\n"+
+			"local content is saved (see `gatesync conflicts`).\n\n"+
+			"A restore commits nothing. The changes that it leaves stay held until you discard\n"+
 			"or approve them. Without PATH, it refuses to remove a tree's first import.\n\n"+
-			"To restore an older version of a file, use `gatesync rollback`.", "restored")
+			"To undo a committed change, use `gatesync revert`. For a backup, use\n`gatesync restore-cluster`.", "restored")
 }
 
 func (a *app) retryCmd() *cobra.Command {
@@ -49,8 +51,8 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 		Use:   verb + " [PATH…]",
 		Short: short,
 		Long:  long + "\n\n" + pathHelp,
-		Example: fmt.Sprintf(`  gatesync %[1]s --data-dir /var/lib/gatesync
-  gatesync %[1]s --data-dir /var/lib/gatesync --tree server synapse-configs/default/api/orders.xml
+		Example: fmt.Sprintf(`  gatesync %[1]s
+  gatesync %[1]s --tree server synapse-configs/default/api/orders.xml
   gatesync %[1]s --node gw2`, verb),
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "only in this tree")
@@ -62,7 +64,8 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 	if verb == "restore" {
 		cmd.Flags().BoolVar(&force, "force", false, "also remove the files of a first import that is held")
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	var found atomic.Bool // a node holds one of the paths
+	resolve := func(cmd *cobra.Command, args []string) error {
 		var unresolved error // reported after the mistakes that need no daemon to be seen
 		if slices.ContainsFunc(args, client.StartsWithDot) {
 			unresolved = a.readNode(cmd.Context(), node.ClusterUnneeded, func(ctx context.Context, c pb.LocalClient) error {
@@ -115,6 +118,9 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			if err != nil {
 				return explainOldDaemon(err)
 			}
+			if res.GetResolved() > 0 || len(res.GetAffected()) > 0 {
+				found.Store(true)
+			}
 			defer a.showHints(res.GetHints())
 			if dryRun {
 				return a.showPreview(res, verb)
@@ -124,6 +130,15 @@ func (a *app) resolveCmd(verb, short, long, done string) *cobra.Command {
 			}
 			return a.showResolved(res, done, !local.Absent(ctx, a.dataDir))
 		})
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := resolve(cmd, args)
+		if verb == "restore" && !found.Load() {
+			if mistake := mistakenBackup(args); mistake != nil {
+				return &advisedError{mistake.Error(), cmp.Or(err, mistake)}
+			}
+		}
+		return err
 	}
 	return a.jsonFlag(cmd)
 }

@@ -29,18 +29,18 @@ apply the changes of other nodes. A running daemon does this continuously, so th
 command only triggers it now. Without a daemon, the command synchronizes with any
 member it can reach, and then exits.
 
-The hooks of the trees also run. Exit code 0 means that the gateway has loaded the
-newest files.
+The hooks of the trees also run. With hooks, exit code 0 means that the gateway has
+loaded the newest files.
 
 The command fails with exit code 1 if a hook fails, the check refuses a change, the
-tree is on hold, a file cannot be written, or there is no progress for ten minutes.
+tree is pinned, a file cannot be written, or there is no progress for ten minutes.
 
 For cron, --quiet prints nothing unless the run fails, a change is held, or the run
-saves a conflict. Without a daemon, a run waits ten seconds for an earlier one and
+saves a copy. Without a daemon, a run waits ten seconds for an earlier one and
 then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
-		Example: `  gatesync resync --data-dir /var/lib/gatesync --dry-run
-  gatesync resync --data-dir /var/lib/gatesync --from 10.0.0.1:7946
-  gatesync resync --data-dir /var/lib/gatesync --quiet --wait=5m`,
+		Example: `  gatesync resync --dry-run
+  gatesync resync --from 10.0.0.1:7946
+  gatesync resync --quiet --wait=5m`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && cmd.Flags().Changed("wait") {
 				return usage(cmd, fmt.Errorf("write --wait=%s", args[0]))

@@ -27,8 +27,8 @@ The revert is committed as one new revision, which you can revert in turn. Ignor
 paths are not touched.
 
 --dry-run only lists the changes, and exits with code 3 if there are any.`,
-		Example: `  gatesync revert --data-dir /var/lib/gatesync 1234 -m "orders answered 500"
-  gatesync revert --data-dir /var/lib/gatesync --dry-run 1230..1234`,
+		Example: `  gatesync revert 1234 -m "orders answered 500"
+  gatesync revert --dry-run 1230..1234`,
 		Args: exactArgs("REV[..REV]"),
 	}
 	cmd.Flags().StringVar(&r.Tree, "tree", "", "only the revisions of this tree; needed if the range has several")

@@ -15,13 +15,13 @@ func (a *app) promoteCmd() *cobra.Command {
 		Long: `Make a member, by name or id, a voter. It then takes part in elections and counts
 for the quorum. It must be online and have the whole log and all content.
 
-The role is pinned: the cluster does not demote the member or replace it when it is
+The role is fixed: the cluster does not demote the member or replace it when it is
 offline. --auto returns the decision to the cluster, which keeps an odd number of
 voters, up to the setting "voters", and replaces offline voters after "reap_after".
 
 Promoting an observer makes it a non-voter first, and the leader must be able to
 reach it. When it has caught up, promote it again to make it a voter.`,
-		Example: "  gatesync promote --data-dir /var/lib/gatesync gw4\n  gatesync promote --data-dir /var/lib/gatesync --auto gw4",
+		Example: "  gatesync promote gw4\n  gatesync promote --auto gw4",
 	}, "voter", "promoted", "promote even if the member lacks content")
 }
 
@@ -32,13 +32,13 @@ func (a *app) demoteCmd() *cobra.Command {
 		Long: `Make a voter, by name or id, a non-voter. It stays a member and keeps its trees, but
 no longer counts for the quorum. A leader transfers leadership first.
 
-The role is pinned: the cluster does not promote the member again. --auto returns
+The role is fixed: the cluster does not promote the member again. --auto returns
 the decision to the cluster. With --observer the member leaves Raft and receives the
 log from another node.
 
 The change is refused if the remaining voters would have no quorum or would lack
 some content.`,
-		Example: "  gatesync demote --data-dir /var/lib/gatesync gw4\n  gatesync demote --data-dir /var/lib/gatesync --auto gw4",
+		Example: "  gatesync demote gw4\n  gatesync demote --auto gw4",
 	}, "nonvoter", "demoted", "proceed even if the cluster cannot commit afterwards")
 }
 
@@ -80,7 +80,7 @@ func (a *app) transferCmd() *cobra.Command {
 		Long: `Make a voter, by name or id, the leader. Without NODE, choose the other voter with
 the longest log. You do not need this before stopping a daemon, because a leader
 transfers leadership when it stops.`,
-		Example: "  gatesync transfer --data-dir /var/lib/gatesync gw2",
+		Example: "  gatesync transfer gw2",
 		Args:    atMostOne("NODE"),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -15,22 +15,22 @@ func (a *app) rollbackCmd() *cobra.Command {
 	var how commitFlags
 	cmd := &cobra.Command{
 		Use:   "rollback REV|TIME [PATH…]",
-		Short: "Restore a tree, a folder or a file to an earlier revision",
-		Long: `Restore a tree on all nodes to its state at a revision or a time. Changed and
-deleted files are restored, and files added since are deleted. With PATH, only that
-file or folder is restored. To undo one revision and keep later changes, use
+		Short: "Return a tree, a folder or a file to an earlier revision",
+		Long: `Return a tree on all nodes to its state at a revision or a time. Changed and
+deleted files come back, and files added since are deleted. With PATH, only that
+file or folder changes. To undo one revision and keep later changes, use
 ` + "`gatesync revert`" + `.
 
 ` + pathHelp + `
 
 The rollback is committed as one new revision, and the command prints how to undo
-it. Restored files get a new modification time, so that gateways reload them.
+it. The files get a new modification time, so that gateways reload them.
 Ignored paths are not touched.
 
 --dry-run only lists the changes, and exits with code 3 if there are any.`,
-		Example: `  gatesync rollback --data-dir /var/lib/gatesync --dry-run 1234
-  gatesync rollback --data-dir /var/lib/gatesync '10 minutes ago' conf/routes.xml
-  gatesync rollback --data-dir /var/lib/gatesync 1234 -m "orders answered 500"`,
+		Example: `  gatesync rollback --dry-run 1234
+  gatesync rollback '10 minutes ago' conf/routes.xml
+  gatesync rollback 1234 -m "orders answered 500"`,
 		Args: someArgs("REV|TIME"),
 	}
 	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")

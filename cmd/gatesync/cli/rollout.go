@@ -24,8 +24,8 @@ func (a *app) rolloutCmd() *cobra.Command {
 		Short: "Show, pause, resume, finish or abort a rollout",
 		Long: `A rollout applies a change to a few nodes first, and then to the others as long as
 the gateways stay healthy. If a gateway fails, the change is taken back on all
-nodes. If a tree has the setting "rollout", every change starts one. You can also
-start one with ` + "`gatesync publish --rollout`" + `.`,
+nodes. After ` + "`gatesync rules set rollout.canary=1`" + `, every change starts one. For a
+single release, use ` + "`gatesync publish --rollout`" + `.`,
 		Example: "  gatesync rollout status",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.showRollouts(cmd.Context()) },
@@ -39,7 +39,7 @@ start one with ` + "`gatesync publish --rollout`" + `.`,
 		a.rolloutActionCmd("finish", "Apply the change to all nodes now",
 			"Apply the change to the remaining nodes without waiting for health checks."),
 		a.rolloutActionCmd("abort", "Take the change back on all nodes",
-			"Restore all files to their state before the rollout. This creates a new revision,\nwhich `gatesync rollback` can undo."),
+			"Return all files to their state before the rollout. This creates a new revision,\nwhich `gatesync revert` can undo."),
 	)
 	return cmd
 }
@@ -49,7 +49,7 @@ func (a *app) rolloutStatusCmd() *cobra.Command {
 		Use:     "status",
 		Short:   "Show the progress of rollouts",
 		Long:    `Show the rollouts in progress and the last change that was taken back.`,
-		Example: "  gatesync rollout status --data-dir /var/lib/gatesync",
+		Example: "  gatesync rollout status",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.showRollouts(cmd.Context()) },
 	})

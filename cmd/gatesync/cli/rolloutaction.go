@@ -22,12 +22,12 @@ func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
 	o := rolloutAction{app: a, action: action, timeout: 30 * time.Second}
 	cmd := &cobra.Command{
 		Use: action, Short: short, Long: long, Args: noArgs,
-		Example: "  gatesync rollout " + action + " --data-dir /var/lib/gatesync",
+		Example: "  gatesync rollout " + action + "",
 	}
 	cmd.Flags().StringVar(&o.tree, "tree", "", "the tree (needed if several have a rollout)")
 	cmd.Flags().StringVarP(&o.message, "message", "m", "", "reason to show to other operators")
 	if action == "abort" {
-		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait for the rollback")
+		durationVar(cmd.Flags(), &o.timeout, "timeout", "how long to wait until the change is taken back")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		run := func(ctx context.Context, c pb.LocalClient) error { return o.run(ctx, a.client(c)) }

@@ -26,8 +26,8 @@ rejoin with ` + "`gatesync join … --again`" + `.
 
 With your own PKI you do not need this command. Replace the files, and the daemon
 reloads them.`,
-		Example: `  gatesync rotate-ca --data-dir /var/lib/gatesync
-  gatesync rotate-ca --data-dir /var/lib/gatesync --finish`,
+		Example: `  gatesync rotate-ca
+  gatesync rotate-ca --finish`,
 		Args: noArgs,
 	}
 	cmd.Flags().BoolVar(&finish, "finish", false, "remove the old CA without waiting for offline members")

@@ -22,31 +22,40 @@ func (a *app) rulesInheritCmd() *cobra.Command {
 		Long: `Remove rules of a tree from this node's gatesync.yaml, and reload it. Without KEY, the
 command removes the keys and the ignore patterns that the cluster sets, too. The key
 "ignore" removes all own patterns, and ignore=PATTERN removes one. A node's guard
-limits are the same for all its trees. The daemon must run.`,
+limits are the same for all its trees. The daemon must run.
+
+--node and --all need --dry-run, because a node's own ignore patterns may keep its
+secrets from the other members.`,
 		Example: "  gatesync rules inherit --dry-run\n  gatesync rules inherit --tree server preset",
 		Args:    cobra.ArbitraryArgs,
 	}
 	f.add(cmd)
+	var on nodeChoice
+	on.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return a.inheritRules(cmd.Context(), cmd, c, f, args) })
+		if !a.isHere(on) && !f.dryRun {
+			return usage(cmd, fmt.Errorf("%w, or add --dry-run", errOwnSettings))
+		}
+		if f.tree != "" {
+			on.trees = []string{f.tree}
+		}
+		return a.onNodes(cmd.Context(), on, a.runningNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
+			return a.inheritRules(ctx, cmd, c, f, args)
+		})
 	}
 	return a.jsonFlag(cmd)
 }
 
 func (a *app) inheritRules(ctx context.Context, cmd *cobra.Command, c pb.LocalClient, f ruleFlags, args []string) error {
-	res, err := f.read(ctx, cmd, c, &pb.RulesRequest{})
+	res, err := f.read(ctx, cmd, c, &pb.RulesRequest{Ask: &pb.ReportRulesRequest{}, OnlySelf: true})
 	if err != nil {
 		return err
 	}
-	cfg, err := config.Load(a.dataDir, config.Source{})
+	own, err := a.nodeRules(res, f.tree)
 	if err != nil {
 		return err
 	}
-	tree, err := oneTree(cfg.Trees, f.tree)
-	if err != nil {
-		return fmt.Errorf("this node does not have tree %s: %w", f.tree, err)
-	}
-	cluster, own := rules.Of(res.GetRules(), f.tree), rules.Own(cfg.Guard, tree)
+	cluster := rules.Of(res.GetRules(), f.tree)
 	rest, err := remainingRules(cluster, own, args)
 	if err != nil {
 		return usage(cmd, err)
@@ -77,6 +86,28 @@ func (a *app) inheritRules(ctx context.Context, cmd *cobra.Command, c pb.LocalCl
 		}
 	}
 	return errors.Join(a.endRulesChange(change, done), err)
+}
+
+// nodeRules returns the own rules of a tree: those in this node's settings file, or those that another node has reported.
+func (a *app) nodeRules(res *pb.RulesResponse, name string) (own rules.Set, err error) {
+	if a.otherNode != "" {
+		for _, r := range res.GetReports() {
+			if r.GetError() != "" {
+				return nil, errors.New(r.GetError())
+			}
+			own = rules.FromProto(rules.Find(r.GetOwn(), name).GetRules())
+		}
+		return own, nil
+	}
+	cfg, err := config.Load(a.dataDir, config.Source{})
+	if err != nil {
+		return nil, err
+	}
+	tree, err := oneTree(cfg.Trees, name)
+	if err != nil {
+		return nil, fmt.Errorf("this node does not have tree %s: %w", name, err)
+	}
+	return rules.Own(cfg.Guard, tree), nil
 }
 
 // remainingRules returns the own rules that are left after the arguments of `rules inherit`.

@@ -24,7 +24,9 @@ func (a *app) runCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Run the daemon",
-		Long: `Run the daemon in the foreground. It logs to standard error. SIGTERM or SIGINT stops
+		Long: `This is one step of ` + "`gatesync up --service`" + `, the usual way to start a node.
+
+Run the daemon in the foreground. It logs to standard error. SIGTERM or SIGINT stops
 it cleanly within five seconds. SIGHUP reloads the settings and the certificates of
 your own PKI; the certificates are also reloaded every minute. ` + "`gatesync config`" + `
 shows which settings need a restart.
@@ -36,8 +38,8 @@ changed at once, give each node the new address of one member, with --seed or un
 ` + "`seeds`" + ` in gatesync.yaml. A node with only new seeds is taken for a clone and does not
 start if GATESYNC_SECRET or GATESYNC_SECRET_FILE has another secret, or if its address
 is new and the seeds lead only to another cluster.`,
-		Example: `  gatesync run --data-dir /var/lib/gatesync
-  GATESYNC_LOG_LEVEL=debug gatesync run --data-dir /var/lib/gatesync --http 127.0.0.1:9000`,
+		Example: `  gatesync run
+  GATESYNC_LOG_LEVEL=debug gatesync run --http 127.0.0.1:9000`,
 		Args: noArgs,
 	}
 	keys := map[string]string{ // flag → key

@@ -28,9 +28,9 @@ REV is a number from ` + "`gatesync log`" + `, or a time. A time selects the las
 or before it.
 
 ` + pathHelp,
-		Example: `  gatesync show --data-dir /var/lib/gatesync 1234
-  gatesync show --data-dir /var/lib/gatesync 1234 conf/routes.xml
-  gatesync show --data-dir /var/lib/gatesync now`,
+		Example: `  gatesync show 1234
+  gatesync show 1234 conf/routes.xml
+  gatesync show now`,
 		Args: someArgs("REV"),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -103,7 +103,7 @@ func (a *app) diffCmd() *cobra.Command {
 		Use:   "diff REV[..REV] [PATH…]",
 		Short: "Compare two revisions of a tree, or one with the newest",
 		Long: `Compare two revisions of a tree, or one revision with the newest. REV is a number
-from ` + "`gatesync log`" + `, or a time.
+from ` + "`gatesync log`" + `, or a time. 12..14 shows what 13 and 14 have changed.
 
 With --held there is no REV. The cluster's files are then compared with the changes
 that a node holds.
@@ -113,9 +113,9 @@ that a node holds.
 Text files are compared line by line, in a format that ` + "`patch -p1`" + ` accepts. Archives
 (.war, .jar, .zip) are compared entry by entry. For other files, sizes and digests
 are shown. The exit code is 3 if anything differs.`,
-		Example: `  gatesync diff --data-dir /var/lib/gatesync 1200
-  gatesync diff --data-dir /var/lib/gatesync 1200..1234 conf/routes.xml
-  gatesync diff --data-dir /var/lib/gatesync '1 hour ago' conf
+		Example: `  gatesync diff 1200
+  gatesync diff 1200..1234 conf/routes.xml
+  gatesync diff '1 hour ago' conf
   gatesync diff --held --node gw2 conf/routes.xml`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if held {

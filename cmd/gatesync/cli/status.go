@@ -31,20 +31,25 @@ func (a *app) statusCmd() *cobra.Command {
 		Use:   "status",
 		Short: "Show members, trees, and what needs attention",
 		Long: `Show this node's view of the cluster: the leader, the members, the revision of each
-tree, held changes and conflicts, and how to fix any problems.
+tree, held changes and saved copies, and how to fix any problems.
 
 The exit code is 1 if the daemon is not running or the node was removed from the
 cluster. It is 5 if this node has no leader, including during an election. With
---json, the field "findings" lists the problems, each with a stable code.`,
-		Example: `  gatesync status --data-dir /var/lib/gatesync
-  gatesync status --data-dir /var/lib/gatesync --json | jq .revision
-  gatesync status --data-dir /var/lib/gatesync --watch
+--json, the field "findings" lists the problems, each with a stable code.
+
+--all shows the view of each node, and fails if one does not answer.`,
+		Example: `  gatesync status
+  gatesync status --json | jq .revision
+  gatesync status --watch
   gatesync status --node gw2`,
 		Args: noArgs,
 	}
 	cmd.Flags().BoolVar(&watch, "watch", false, "print again each second until interrupted")
-	on.nodeFlag(cmd)
+	on.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if watch && on.all {
+			return usage(cmd, errors.New("use either --watch or --all; the view of one node has all members"))
+		}
 		if watch {
 			return a.watchStatus(cmd.Context(), on)
 		}

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
@@ -10,11 +11,12 @@ import (
 )
 
 // listKept lists the conflicts that pushes have saved on a target.
-func (a *app) listKept() error {
+func (a *app) listKept(on nodeChoice) error {
 	list, err := target.Kept(a.dataDir)
 	if err != nil {
 		return err
 	}
+	list = slices.DeleteFunc(list, func(k target.KeptItem) bool { return on.leavesOut(k.Tree) })
 	if a.json {
 		rows := []jsonConflict{}
 		for _, k := range list {
@@ -39,7 +41,7 @@ func (a *app) listKept() error {
 }
 
 // dropKept deletes saved conflicts on a target.
-func (a *app) dropKept(action string, ids []string, all bool) error {
+func (a *app) dropKept(action string, ids []string, all bool, on nodeChoice) error {
 	if action != "drop" {
 		return errors.New(a.advise("this is the data directory of a target, and the next push would undo a change there: " +
 			"get the content with `gatesync conflicts show ID`, and add it to the source of the pushes"))
@@ -51,7 +53,7 @@ func (a *app) dropKept(action string, ids []string, all bool) error {
 	paths := map[string]string{}
 	for _, k := range list {
 		paths[k.ID] = text.Path(string(k.Path))
-		if all {
+		if all && !on.leavesOut(k.Tree) {
 			ids = append(ids, k.ID)
 		}
 	}

@@ -142,7 +142,7 @@ func (a *app) targetsListCmd() *cobra.Command {
   forbidden    the pusher's ssh_targets lacks the target; another member tries at once
   unreachable  the pusher cannot connect; another member tries after a few seconds
   unknown      the pusher does not answer`,
-		Example: "  gatesync targets list --data-dir /var/lib/gatesync --json",
+		Example: "  gatesync targets list --json",
 		Args:    noArgs,
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.listTargets(cmd) }

@@ -30,10 +30,10 @@ node uses to verify the cluster. Anyone who has the token can join until it is u
 up, expires or is revoked (` + "`gatesync token revoke`" + `). Removing a member revokes all
 tokens.
 
-Only the token goes to standard output, for use in scripts. The join command goes to
+Only the token goes to standard output, for use in scripts. The command goes to
 standard error. --json prints both.`,
-		Example: `  gatesync token --data-dir /var/lib/gatesync
-  gatesync token --data-dir /var/lib/gatesync --ttl 10m --uses 3`,
+		Example: `  gatesync token
+  gatesync token --ttl 10m --uses 3`,
 		Args: noArgs,
 	}
 	durationVar(cmd.Flags(), &ttl, "ttl", "how long the token is valid, at most 366 days")

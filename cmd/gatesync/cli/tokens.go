@@ -16,7 +16,7 @@ func (a *app) tokenListCmd() *cobra.Command {
 		Short: "List the valid join tokens",
 		Long: `List the join tokens that are still valid. Secrets are not stored, so a token cannot
 be printed again.`,
-		Example: "  gatesync token list --data-dir /var/lib/gatesync",
+		Example: "  gatesync token list",
 		Args:    noArgs,
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -64,7 +64,7 @@ func (a *app) tokenRevokeCmd() *cobra.Command {
 		Use:     "revoke ID",
 		Short:   "Revoke a join token",
 		Long:    "Revoke a join token, by its id in `gatesync token list`. Nodes that have joined with it\nstay members.",
-		Example: "  gatesync token revoke --data-dir /var/lib/gatesync 3f9c2a71",
+		Example: "  gatesync token revoke 3f9c2a71",
 		Args:    exactArgs("ID"),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -14,17 +14,27 @@ import (
 )
 
 func (a *app) topCmd() *cobra.Command {
-	return &cobra.Command{
+	return a.jsonFlag(&cobra.Command{
 		Use:   "top",
 		Short: "Watch the cluster in the terminal",
-		Long: `Show a live view of the cluster: its health, the members, held changes and conflicts
+		Long: `Show a live view of the cluster: its health, the members, held changes and saved copies
 on this node, the last hour, and the latest revisions. The status page shows the same
 in a browser, at the address in the setting "http" (http://localhost:7947).
 
-Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.`,
+Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.
+--json prints once what ` + "`gatesync status --json`" + ` prints.`,
 		Example: "  gatesync top\n  ssh -t gw1 gatesync top",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.json {
+				return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
+					s, err := client.Status(cmd.Context(), c)
+					if err != nil {
+						return err
+					}
+					return a.showStatus(s)
+				})
+			}
 			gatherer := &overview.Gatherer{}
 			source := func(ctx context.Context) (o *overview.Overview, err error) {
 				err = a.withLocal(ctx, func(c pb.LocalClient) error {
@@ -39,7 +49,7 @@ Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.
 			}
 			return top.Print(cmd.Context(), source, a.Stdout)
 		},
-	}
+	})
 }
 
 // noColour returns the value of NO_COLOR, which asks every program for plain text.

@@ -30,20 +30,25 @@ func (a *app) treesCmd() *cobra.Command {
 		Use:   "trees",
 		Short: "List, add or remove the trees of this node",
 		Long: `List the trees of this node with their directories. If the daemon runs, the list also
-has the trees of the cluster that this node does not have.`,
+has the trees of the cluster that this node does not have.
+
+--node and --all list the trees of other nodes. A tree can only be added or removed
+on its own machine.`,
 		Example: "  gatesync trees\n  gatesync trees add certs=/etc/gateway/certs\n  gatesync trees remove certs",
 		Args:    noArgs,
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.printTrees(cmd.Context()) }
+	var on nodeChoice
+	on.flags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.showSettings(cmd.Context(), on, (*app).showTrees) }
 	cmd.AddCommand(a.treesAddCmd(), a.treesRemoveCmd())
 	return a.jsonFlag(cmd)
 }
 
 func (a *app) printTrees(ctx context.Context) error {
-	s, err := a.settings(ctx, false)
-	if err != nil {
-		return err
-	}
+	return a.showSettings(ctx, nodeChoice{}, (*app).showTrees)
+}
+
+func (a *app) showTrees(s status.Settings) error {
 	trees := listTrees(s)
 	if a.json {
 		return a.printJSON(list(trees))
@@ -85,8 +90,8 @@ node that is to have the tree.
 
 If the cluster has no tree of this name, the files in the directory become its
 content. Otherwise this node gets the cluster's files and rules, like a node that
-joins: a file that differs is saved as a conflict, and an additional one is held.`,
-		Example: "  gatesync trees add certs=/etc/gateway/certs\n  gatesync trees add sites=/etc/nginx/conf.d,preset=nginx",
+joins: a file that differs is replaced and a copy is saved. An additional one is held.`,
+		Example: "  gatesync trees add certs=/etc/gateway/certs",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && strings.Contains(args[0], "=") || len(args) == 2 && !strings.Contains(args[0], "=") {
 				return nil
@@ -151,11 +156,11 @@ func (a *app) treesRemoveCmd() *cobra.Command {
 		Long: `Remove a tree from gatesync.yaml and from the running daemon. No file is deleted: the
 directory stays as it is, and the other nodes and the history keep the tree.
 
-A tree with saved conflicts is refused, because the node would not keep their content.`,
+A tree with saved copies is refused, because the node would not keep their content.`,
 		Example: "  gatesync trees remove certs",
 		Args:    exactArgs("NAME"),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "remove the tree even if it has saved conflicts")
+	cmd.Flags().BoolVar(&force, "force", false, "remove the tree even if it has saved copies")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
 		if !force {

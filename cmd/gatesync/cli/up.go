@@ -61,20 +61,17 @@ with the same secret. Make it in advance with ` + "`gatesync secret new`" + `.
 
 With --token-file the first node of the list creates the cluster and writes a token to
 the file. The others wait for that file, and all keep its token valid.`,
-		Example: `  # a new cluster for an installed gateway
-  sudo gatesync up --service --gateway wso2=/opt/apim
+		Example: `  # the first machine; or haproxy, tomcat, wso2=/opt/apim
+  sudo gatesync up --service --gateway nginx
 
-  # a new cluster for any directory
-  gatesync up --tree server=/opt/gateway/repository/deployment/server,preset=wso2
+  # another machine; ` + "`gatesync token`" + ` prints its command
+  sudo gatesync up --service --gateway nginx 10.0.0.1 --token gs1-…
 
-  # another node, with a token from ` + "`gatesync token`" + `
-  gatesync up 10.0.0.1 --token gs1-…
+  # the same command on every machine
+  sudo gatesync up --service --gateway nginx gw1,gw2,gw3 --secret-file secret
 
-  # the same command on every node
-  gatesync up gw1,gw2,gw3 --secret-file secret --tree conf=/etc/nginx/conf.d
-
-  # as a service
-  sudo gatesync up --service 10.0.0.1 --token gs1-…`,
+  # any other directory, which is only copied: no check, no reload
+  sudo gatesync up --service --tree files=/srv/files`,
 		Args: atMostOne("HOST:PORT"),
 	}
 	f.add(cmd)

@@ -25,7 +25,7 @@ Without a quorum, the files are compared with the newest revision on this node.
 
 The exit code is 3 if something differs. It is 5 if nothing differs but there is no
 quorum, because the cluster may have newer revisions.`,
-		Example: `  gatesync verify --data-dir /var/lib/gatesync
+		Example: `  gatesync verify
   gatesync verify --all`,
 		Args: noArgs,
 	}

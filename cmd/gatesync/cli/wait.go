@@ -26,19 +26,21 @@ func (a *app) waitCmd() *cobra.Command {
 	timeout := 30 * time.Second
 	cmd := &cobra.Command{
 		Use:   "wait [PATH...]",
-		Short: "Wait until every live gateway runs a revision",
-		Long: `Wait until the gateway of every live member runs a revision. The default is the
+		Short: "Wait until every live node has a change and has run its hooks",
+		Long: `Wait until every live member has the files of a revision. The default is the
 newest revision, after the edits on this node are committed. Use this in pipelines:
 edit, wait, test. Members that do not answer within five seconds are listed and
 skipped.
 
-With paths, which must be in one tree, it waits only for these files and folders.
+With --tree it waits only for that tree. With paths, which must be in one tree, it
+waits only for these files and folders.
 
 If a tree has hooks, the command waits until apply and health have succeeded. If the
-revision has a rollout, it waits for the rollout to end.
+revision has a rollout, it waits for the rollout to end. Without hooks, success only
+means that the files are in place, and not that a gateway runs them.
 
 The command fails early if a hook has failed, a check refuses the revision, a tree is
-on hold, a file cannot be written, or the rollout is paused or taken back.
+pinned, a file cannot be written, or the rollout is paused or taken back.
 
 It also lists changes that are held on any live member, because these have not been
 replicated.
@@ -48,17 +50,17 @@ offline ones.
 
 The exit code is 1 if a gateway does not run the revision, 4 if a change is held, and
 5 if there is no quorum.`,
-		Example: `  gatesync wait --data-dir /var/lib/gatesync
-  gatesync wait --data-dir /var/lib/gatesync --revision 1234 --timeout 2m
-  gatesync wait --data-dir /var/lib/gatesync --targets`,
+		Example: `  gatesync wait
+  gatesync wait --revision 1234 --timeout 2m
+  gatesync wait --targets`,
 	}
 	countVar(cmd.Flags(), &revision, "revision", "revision to wait for (default: the newest)")
 	cmd.Flags().BoolVar(&targets, "targets", false, "also wait for all targets")
-	cmd.Flags().StringVar(&tree, "tree", "", "the tree of relative paths")
+	cmd.Flags().StringVar(&tree, "tree", "", "only this tree")
 	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait; 0 means no limit")
 	cmd.RunE = func(cmd *cobra.Command, paths []string) error {
-		if len(paths) > 0 && revision > 0 || len(paths) == 0 && tree != "" {
-			return usage(cmd, errors.New("name paths or --revision, not both; --tree needs paths"))
+		if len(paths) > 0 && revision > 0 {
+			return usage(cmd, errors.New("name paths or --revision, not both"))
 		}
 		if timeout < 0 {
 			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))

@@ -27,8 +27,8 @@ that is still writing the file, a missing permission, or a transfer in progress.
 You can run this on any node. It changes nothing.
 
 ` + pathHelp,
-		Example: `  gatesync why --data-dir /var/lib/gatesync synapse-configs/default/api/orders.xml
-  gatesync why --data-dir /var/lib/gatesync /opt/gateway/repository/deployment/server/api/orders.xml.back`,
+		Example: `  gatesync why synapse-configs/default/api/orders.xml
+  gatesync why /opt/gateway/repository/deployment/server/api/orders.xml.back`,
 		Args: exactArgs("PATH"),
 	}
 	cmd.Flags().StringVar(&req.Tree, "tree", "", "the tree (needed if there are several)")

@@ -226,7 +226,8 @@ type WaitRequest struct {
 	Tree      string                 `protobuf:"bytes,5,opt,name=tree,proto3" json:"tree,omitempty"`                             // only the rollout and the hooks of this tree matter; empty: those of all trees
 	// Wait only for the rollout of the revision. Each of its steps may take timeout_ns longer than its rules say.
 	RolloutOnly   bool     `protobuf:"varint,6,opt,name=rollout_only,json=rolloutOnly,proto3" json:"rollout_only,omitempty"`
-	Paths         [][]byte `protobuf:"bytes,900,rep,name=paths,proto3" json:"paths,omitempty"` // with tree and no revision: only what is at or below these matters
+	Paths         [][]byte `protobuf:"bytes,900,rep,name=paths,proto3" json:"paths,omitempty"`                        // with tree and no revision: only what is at or below these matters
+	OnlyTree      bool     `protobuf:"varint,901,opt,name=only_tree,json=onlyTree,proto3" json:"only_tree,omitempty"` // the files and held changes of other trees do not matter either
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +309,13 @@ func (x *WaitRequest) GetPaths() [][]byte {
 		return x.Paths
 	}
 	return nil
+}
+
+func (x *WaitRequest) GetOnlyTree() bool {
+	if x != nil {
+		return x.OnlyTree
+	}
+	return false
 }
 
 type WaitResponse struct {
@@ -4231,6 +4239,7 @@ type SettingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reload        bool                   `protobuf:"varint,1,opt,name=reload,proto3" json:"reload,omitempty"`                           // first take over what can change while the daemon runs
 	ConfigOnly    bool                   `protobuf:"varint,2,opt,name=config_only,json=configOnly,proto3" json:"config_only,omitempty"` // answer with config, and do not read the settings file; older daemons answer with json
+	ForMember     bool                   `protobuf:"varint,3,opt,name=for_member,json=forMember,proto3" json:"for_member,omitempty"`    // answer with json that has no command lines; the only request that another member may make
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4275,6 +4284,13 @@ func (x *SettingsRequest) GetReload() bool {
 func (x *SettingsRequest) GetConfigOnly() bool {
 	if x != nil {
 		return x.ConfigOnly
+	}
+	return false
+}
+
+func (x *SettingsRequest) GetForMember() bool {
+	if x != nil {
+		return x.ForMember
 	}
 	return false
 }
@@ -5149,7 +5165,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\rStatusRequest\x12\x1b\n" +
 	"\tlast_hour\x18\x01 \x01(\bR\blastHour\"$\n" +
 	"\x0eStatusResponse\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\"\xc4\x01\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\"\xe2\x01\n" +
 	"\vWaitRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04only\x18\x02 \x03(\tR\x04only\x12\x1d\n" +
@@ -5158,7 +5174,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\atargets\x18\x04 \x01(\bR\atargets\x12\x12\n" +
 	"\x04tree\x18\x05 \x01(\tR\x04tree\x12!\n" +
 	"\frollout_only\x18\x06 \x01(\bR\vrolloutOnly\x12\x15\n" +
-	"\x05paths\x18\x84\a \x03(\fR\x05paths\"\xbf\x03\n" +
+	"\x05paths\x18\x84\a \x03(\fR\x05paths\x12\x1c\n" +
+	"\tonly_tree\x18\x85\a \x01(\bR\bonlyTree\"\xbf\x03\n" +
 	"\fWaitResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x03(\tR\aapplied\x12\x12\n" +
@@ -5436,11 +5453,13 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x11AddTargetResponse\")\n" +
 	"\x13RemoveTargetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x16\n" +
-	"\x14RemoveTargetResponse\"J\n" +
+	"\x14RemoveTargetResponse\"i\n" +
 	"\x0fSettingsRequest\x12\x16\n" +
 	"\x06reload\x18\x01 \x01(\bR\x06reload\x12\x1f\n" +
 	"\vconfig_only\x18\x02 \x01(\bR\n" +
-	"configOnly\">\n" +
+	"configOnly\x12\x1d\n" +
+	"\n" +
+	"for_member\x18\x03 \x01(\bR\tforMember\">\n" +
 	"\x10SettingsResponse\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\fR\x04json\x12\x16\n" +
 	"\x06config\x18\x02 \x01(\fR\x06config\"S\n" +
@@ -5498,7 +5517,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x06 \x01(\x03R\ttimeoutNs\"@\n" +
 	"\x10MoveTreeResponse\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\fR\x04json\x12\x18\n" +
-	"\afailure\x18\x02 \x01(\tR\afailure2\xd9\x19\n" +
+	"\afailure\x18\x02 \x01(\tR\afailure2\xaf\x1a\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -5516,7 +5535,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x04Held\x12\x18.gatesync.v1.HeldRequest\x1a\x19.gatesync.v1.HeldResponse\x12D\n" +
 	"\aResolve\x12\x1b.gatesync.v1.ResolveRequest\x1a\x1c.gatesync.v1.ResolveResponse\x12M\n" +
 	"\n" +
-	"RemoveNode\x12\x1e.gatesync.v1.RemoveNodeRequest\x1a\x1f.gatesync.v1.RemoveNodeResponse\x12C\n" +
+	"RemoveNode\x12\x1e.gatesync.v1.RemoveNodeRequest\x1a\x1f.gatesync.v1.RemoveNodeResponse\x12T\n" +
+	"\x11PreviewRemoveNode\x12\x1e.gatesync.v1.RemoveNodeRequest\x1a\x1f.gatesync.v1.RemoveNodeResponse\x12C\n" +
 	"\aContent\x12\x1b.gatesync.v1.ContentRequest\x1a\x19.gatesync.v1.ContentChunk0\x01\x12G\n" +
 	"\bNodeRole\x12\x1c.gatesync.v1.NodeRoleRequest\x1a\x1d.gatesync.v1.NodeRoleResponse\x12Y\n" +
 	"\x0eTransferLeader\x12\".gatesync.v1.TransferLeaderRequest\x1a#.gatesync.v1.TransferLeaderResponse\x12G\n" +
@@ -5724,80 +5744,82 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	32,  // 49: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
 	34,  // 50: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
 	36,  // 51: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	38,  // 52: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	40,  // 53: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	42,  // 54: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	44,  // 55: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	46,  // 56: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	48,  // 57: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	55,  // 58: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	58,  // 59: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	62,  // 60: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	64,  // 61: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	94,  // 62: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	95,  // 63: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
-	96,  // 64: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
-	68,  // 65: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	80,  // 66: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
-	76,  // 67: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	78,  // 68: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
-	24,  // 69: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	26,  // 70: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	66,  // 71: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	97,  // 72: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
-	98,  // 73: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
-	50,  // 74: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	99,  // 75: gatesync.v1.Local.SetLock:input_type -> gatesync.v1.PutLock
-	70,  // 76: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	72,  // 77: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	72,  // 78: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	74,  // 79: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	3,   // 80: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	5,   // 81: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	10,  // 82: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	12,  // 83: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	15,  // 84: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	100, // 85: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	101, // 86: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	101, // 87: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	101, // 88: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	17,  // 89: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	22,  // 90: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	102, // 91: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	30,  // 92: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	33,  // 93: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	35,  // 94: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	37,  // 95: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	39,  // 96: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	41,  // 97: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	43,  // 98: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	45,  // 99: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	47,  // 100: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	54,  // 101: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	56,  // 102: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	59,  // 103: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	63,  // 104: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	65,  // 105: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	103, // 106: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	104, // 107: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
-	105, // 108: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
-	69,  // 109: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	81,  // 110: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	77,  // 111: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	79,  // 112: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	25,  // 113: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	27,  // 114: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	67,  // 115: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	106, // 116: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	107, // 117: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	51,  // 118: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	108, // 119: gatesync.v1.Local.SetLock:output_type -> gatesync.v1.Outcome
-	71,  // 120: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	73,  // 121: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	73,  // 122: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	75,  // 123: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	80,  // [80:124] is the sub-list for method output_type
-	36,  // [36:80] is the sub-list for method input_type
+	36,  // 52: gatesync.v1.Local.PreviewRemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	38,  // 53: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	40,  // 54: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	42,  // 55: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	44,  // 56: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	46,  // 57: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	48,  // 58: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	55,  // 59: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	58,  // 60: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	62,  // 61: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	64,  // 62: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	94,  // 63: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	95,  // 64: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
+	96,  // 65: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
+	68,  // 66: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	80,  // 67: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
+	76,  // 68: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	78,  // 69: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	24,  // 70: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	26,  // 71: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	66,  // 72: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	97,  // 73: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
+	98,  // 74: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
+	50,  // 75: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	99,  // 76: gatesync.v1.Local.SetLock:input_type -> gatesync.v1.PutLock
+	70,  // 77: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	72,  // 78: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	72,  // 79: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	74,  // 80: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	3,   // 81: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	5,   // 82: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	10,  // 83: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	12,  // 84: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	15,  // 85: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	100, // 86: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	101, // 87: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	101, // 88: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	101, // 89: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	17,  // 90: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	22,  // 91: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	102, // 92: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	30,  // 93: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	33,  // 94: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	35,  // 95: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	37,  // 96: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	37,  // 97: gatesync.v1.Local.PreviewRemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	39,  // 98: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	41,  // 99: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	43,  // 100: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	45,  // 101: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	47,  // 102: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	54,  // 103: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	56,  // 104: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	59,  // 105: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	63,  // 106: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	65,  // 107: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	103, // 108: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	104, // 109: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	105, // 110: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	69,  // 111: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	81,  // 112: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	77,  // 113: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	79,  // 114: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	25,  // 115: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	27,  // 116: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	67,  // 117: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	106, // 118: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	107, // 119: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	51,  // 120: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	108, // 121: gatesync.v1.Local.SetLock:output_type -> gatesync.v1.Outcome
+	71,  // 122: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	73,  // 123: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	73,  // 124: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	75,  // 125: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	81,  // [81:126] is the sub-list for method output_type
+	36,  // [36:81] is the sub-list for method input_type
 	36,  // [36:36] is the sub-list for extension type_name
 	36,  // [36:36] is the sub-list for extension extendee
 	0,   // [0:36] is the sub-list for field type_name

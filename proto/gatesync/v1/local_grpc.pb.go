@@ -35,6 +35,7 @@ const (
 	Local_Held_FullMethodName                    = "/gatesync.v1.Local/Held"
 	Local_Resolve_FullMethodName                 = "/gatesync.v1.Local/Resolve"
 	Local_RemoveNode_FullMethodName              = "/gatesync.v1.Local/RemoveNode"
+	Local_PreviewRemoveNode_FullMethodName       = "/gatesync.v1.Local/PreviewRemoveNode"
 	Local_Content_FullMethodName                 = "/gatesync.v1.Local/Content"
 	Local_NodeRole_FullMethodName                = "/gatesync.v1.Local/NodeRole"
 	Local_TransferLeader_FullMethodName          = "/gatesync.v1.Local/TransferLeader"
@@ -89,6 +90,8 @@ type LocalClient interface {
 	Held(ctx context.Context, in *HeldRequest, opts ...grpc.CallOption) (*HeldResponse, error)
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
+	// PreviewRemoveNode changes nothing. It is a call of its own, because an older version would ignore a field and remove the node.
+	PreviewRemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
 	Content(ctx context.Context, in *ContentRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ContentChunk], error)
 	NodeRole(ctx context.Context, in *NodeRoleRequest, opts ...grpc.CallOption) (*NodeRoleResponse, error)
 	TransferLeader(ctx context.Context, in *TransferLeaderRequest, opts ...grpc.CallOption) (*TransferLeaderResponse, error)
@@ -335,6 +338,16 @@ func (c *localClient) RemoveNode(ctx context.Context, in *RemoveNodeRequest, opt
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RemoveNodeResponse)
 	err := c.cc.Invoke(ctx, Local_RemoveNode_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *localClient) PreviewRemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RemoveNodeResponse)
+	err := c.cc.Invoke(ctx, Local_PreviewRemoveNode_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -684,6 +697,8 @@ type LocalServer interface {
 	Held(context.Context, *HeldRequest) (*HeldResponse, error)
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
+	// PreviewRemoveNode changes nothing. It is a call of its own, because an older version would ignore a field and remove the node.
+	PreviewRemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
 	Content(*ContentRequest, grpc.ServerStreamingServer[ContentChunk]) error
 	NodeRole(context.Context, *NodeRoleRequest) (*NodeRoleResponse, error)
 	TransferLeader(context.Context, *TransferLeaderRequest) (*TransferLeaderResponse, error)
@@ -796,6 +811,9 @@ func (UnimplementedLocalServer) Resolve(context.Context, *ResolveRequest) (*Reso
 }
 func (UnimplementedLocalServer) RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveNode not implemented")
+}
+func (UnimplementedLocalServer) PreviewRemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewRemoveNode not implemented")
 }
 func (UnimplementedLocalServer) Content(*ContentRequest, grpc.ServerStreamingServer[ContentChunk]) error {
 	return status.Error(codes.Unimplemented, "method Content not implemented")
@@ -1165,6 +1183,24 @@ func _Local_RemoveNode_Handler(srv interface{}, ctx context.Context, dec func(in
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(LocalServer).RemoveNode(ctx, req.(*RemoveNodeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_PreviewRemoveNode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RemoveNodeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).PreviewRemoveNode(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_PreviewRemoveNode_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).PreviewRemoveNode(ctx, req.(*RemoveNodeRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1692,6 +1728,10 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveNode",
 			Handler:    _Local_RemoveNode_Handler,
+		},
+		{
+			MethodName: "PreviewRemoveNode",
+			Handler:    _Local_PreviewRemoveNode_Handler,
 		},
 		{
 			MethodName: "NodeRole",

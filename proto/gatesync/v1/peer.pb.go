@@ -1698,6 +1698,7 @@ type AppliedRequest struct {
 	// With paths, only these matter, and the answer has only their tree. Older versions wait for everything.
 	Tree          string   `protobuf:"bytes,900,opt,name=tree,proto3" json:"tree,omitempty"`
 	Paths         [][]byte `protobuf:"bytes,901,rep,name=paths,proto3" json:"paths,omitempty"`
+	OnlyTree      bool     `protobuf:"varint,902,opt,name=only_tree,json=onlyTree,proto3" json:"only_tree,omitempty"` // the same for the whole tree
 	Revision      uint64   `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1745,6 +1746,13 @@ func (x *AppliedRequest) GetPaths() [][]byte {
 		return x.Paths
 	}
 	return nil
+}
+
+func (x *AppliedRequest) GetOnlyTree() bool {
+	if x != nil {
+		return x.OnlyTree
+	}
+	return false
 }
 
 func (x *AppliedRequest) GetRevision() uint64 {
@@ -3699,10 +3707,11 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x03via\x18< \x03(\tR\x03via\"W\n" +
 	"\x0fProposeResponse\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\v2\x14.gatesync.v1.OutcomeR\aoutcome\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"X\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"v\n" +
 	"\x0eAppliedRequest\x12\x13\n" +
 	"\x04tree\x18\x84\a \x01(\tR\x04tree\x12\x15\n" +
-	"\x05paths\x18\x85\a \x03(\fR\x05paths\x12\x1a\n" +
+	"\x05paths\x18\x85\a \x03(\fR\x05paths\x12\x1c\n" +
+	"\tonly_tree\x18\x86\a \x01(\bR\bonlyTree\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"Y\n" +
 	"\x0fAppliedResponse\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12,\n" +
@@ -3848,14 +3857,15 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x0emin_silence_ns\x18\x02 \x01(\x03R\fminSilenceNs\"G\n" +
 	"\x13CheckSilentResponse\x12\x18\n" +
 	"\aanswers\x18\x01 \x01(\bR\aanswers\x12\x16\n" +
-	"\x06silent\x18\x02 \x01(\bR\x06silent2\xf0\x06\n" +
+	"\x06silent\x18\x02 \x01(\bR\x06silent2\xcc\a\n" +
 	"\aCluster\x12>\n" +
 	"\x05Hello\x12\x19.gatesync.v1.HelloRequest\x1a\x1a.gatesync.v1.HelloResponse\x12D\n" +
 	"\aPropose\x12\x1b.gatesync.v1.ProposeRequest\x1a\x1c.gatesync.v1.ProposeResponse\x12D\n" +
 	"\aApplied\x12\x1b.gatesync.v1.AppliedRequest\x1a\x1c.gatesync.v1.AppliedResponse\x12>\n" +
 	"\x05Renew\x12\x19.gatesync.v1.RenewRequest\x1a\x1a.gatesync.v1.RenewResponse\x12I\n" +
 	"\bManifest\x12\x1c.gatesync.v1.ManifestRequest\x1a\x1d.gatesync.v1.ManifestResponse0\x01\x12S\n" +
-	"\fRemoveMember\x12 .gatesync.v1.RemoveMemberRequest\x1a!.gatesync.v1.RemoveMemberResponse\x12M\n" +
+	"\fRemoveMember\x12 .gatesync.v1.RemoveMemberRequest\x1a!.gatesync.v1.RemoveMemberResponse\x12Z\n" +
+	"\x13PreviewRemoveMember\x12 .gatesync.v1.RemoveMemberRequest\x1a!.gatesync.v1.RemoveMemberResponse\x12M\n" +
 	"\n" +
 	"ChangeRole\x12\x1e.gatesync.v1.ChangeRoleRequest\x1a\x1f.gatesync.v1.ChangeRoleResponse\x12G\n" +
 	"\bTransfer\x12\x1c.gatesync.v1.TransferRequest\x1a\x1d.gatesync.v1.TransferResponse\x12;\n" +
@@ -3984,30 +3994,32 @@ var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	21, // 40: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
 	23, // 41: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
 	26, // 42: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	30, // 43: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	32, // 44: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	34, // 45: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	36, // 46: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	8,  // 47: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	46, // 48: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	28, // 49: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	38, // 50: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 51: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	18, // 52: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	20, // 53: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	22, // 54: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	24, // 55: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	27, // 56: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	31, // 57: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	33, // 58: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	35, // 59: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	37, // 60: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	9,  // 61: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	47, // 62: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	29, // 63: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	40, // 64: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	51, // [51:65] is the sub-list for method output_type
-	37, // [37:51] is the sub-list for method input_type
+	26, // 43: gatesync.v1.Cluster.PreviewRemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	30, // 44: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	32, // 45: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	34, // 46: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	36, // 47: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 48: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	46, // 49: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	28, // 50: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	38, // 51: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 52: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	18, // 53: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	20, // 54: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	22, // 55: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	24, // 56: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	27, // 57: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	27, // 58: gatesync.v1.Cluster.PreviewRemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	31, // 59: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	33, // 60: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	35, // 61: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	37, // 62: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 63: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	47, // 64: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	29, // 65: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	40, // 66: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	52, // [52:67] is the sub-list for method output_type
+	37, // [37:52] is the sub-list for method input_type
 	37, // [37:37] is the sub-list for extension type_name
 	37, // [37:37] is the sub-list for extension extendee
 	0,  // [0:37] is the sub-list for field type_name

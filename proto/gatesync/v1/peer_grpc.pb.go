@@ -19,18 +19,19 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Cluster_Hello_FullMethodName         = "/gatesync.v1.Cluster/Hello"
-	Cluster_Propose_FullMethodName       = "/gatesync.v1.Cluster/Propose"
-	Cluster_Applied_FullMethodName       = "/gatesync.v1.Cluster/Applied"
-	Cluster_Renew_FullMethodName         = "/gatesync.v1.Cluster/Renew"
-	Cluster_Manifest_FullMethodName      = "/gatesync.v1.Cluster/Manifest"
-	Cluster_RemoveMember_FullMethodName  = "/gatesync.v1.Cluster/RemoveMember"
-	Cluster_ChangeRole_FullMethodName    = "/gatesync.v1.Cluster/ChangeRole"
-	Cluster_Transfer_FullMethodName      = "/gatesync.v1.Cluster/Transfer"
-	Cluster_Sees_FullMethodName          = "/gatesync.v1.Cluster/Sees"
-	Cluster_Why_FullMethodName           = "/gatesync.v1.Cluster/Why"
-	Cluster_HeldDeletions_FullMethodName = "/gatesync.v1.Cluster/HeldDeletions"
-	Cluster_CheckSilent_FullMethodName   = "/gatesync.v1.Cluster/CheckSilent"
+	Cluster_Hello_FullMethodName               = "/gatesync.v1.Cluster/Hello"
+	Cluster_Propose_FullMethodName             = "/gatesync.v1.Cluster/Propose"
+	Cluster_Applied_FullMethodName             = "/gatesync.v1.Cluster/Applied"
+	Cluster_Renew_FullMethodName               = "/gatesync.v1.Cluster/Renew"
+	Cluster_Manifest_FullMethodName            = "/gatesync.v1.Cluster/Manifest"
+	Cluster_RemoveMember_FullMethodName        = "/gatesync.v1.Cluster/RemoveMember"
+	Cluster_PreviewRemoveMember_FullMethodName = "/gatesync.v1.Cluster/PreviewRemoveMember"
+	Cluster_ChangeRole_FullMethodName          = "/gatesync.v1.Cluster/ChangeRole"
+	Cluster_Transfer_FullMethodName            = "/gatesync.v1.Cluster/Transfer"
+	Cluster_Sees_FullMethodName                = "/gatesync.v1.Cluster/Sees"
+	Cluster_Why_FullMethodName                 = "/gatesync.v1.Cluster/Why"
+	Cluster_HeldDeletions_FullMethodName       = "/gatesync.v1.Cluster/HeldDeletions"
+	Cluster_CheckSilent_FullMethodName         = "/gatesync.v1.Cluster/CheckSilent"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -53,6 +54,8 @@ type ClusterClient interface {
 	Manifest(ctx context.Context, in *ManifestRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ManifestResponse], error)
 	// RemoveMember removes a member for an operator. Only the leader can do it.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
+	// PreviewRemoveMember fails if RemoveMember would refuse. Members of older versions do not implement it.
+	PreviewRemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
 	// ChangeRole gives a member a vote or takes it, for an operator, and answers when that is in
 	// force. Only the leader can do it.
 	ChangeRole(ctx context.Context, in *ChangeRoleRequest, opts ...grpc.CallOption) (*ChangeRoleResponse, error)
@@ -149,6 +152,16 @@ func (c *clusterClient) RemoveMember(ctx context.Context, in *RemoveMemberReques
 	return out, nil
 }
 
+func (c *clusterClient) PreviewRemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RemoveMemberResponse)
+	err := c.cc.Invoke(ctx, Cluster_PreviewRemoveMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterClient) ChangeRole(ctx context.Context, in *ChangeRoleRequest, opts ...grpc.CallOption) (*ChangeRoleResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ChangeRoleResponse)
@@ -238,6 +251,8 @@ type ClusterServer interface {
 	Manifest(*ManifestRequest, grpc.ServerStreamingServer[ManifestResponse]) error
 	// RemoveMember removes a member for an operator. Only the leader can do it.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
+	// PreviewRemoveMember fails if RemoveMember would refuse. Members of older versions do not implement it.
+	PreviewRemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
 	// ChangeRole gives a member a vote or takes it, for an operator, and answers when that is in
 	// force. Only the leader can do it.
 	ChangeRole(context.Context, *ChangeRoleRequest) (*ChangeRoleResponse, error)
@@ -282,6 +297,9 @@ func (UnimplementedClusterServer) Manifest(*ManifestRequest, grpc.ServerStreamin
 }
 func (UnimplementedClusterServer) RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveMember not implemented")
+}
+func (UnimplementedClusterServer) PreviewRemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewRemoveMember not implemented")
 }
 func (UnimplementedClusterServer) ChangeRole(context.Context, *ChangeRoleRequest) (*ChangeRoleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ChangeRole not implemented")
@@ -423,6 +441,24 @@ func _Cluster_RemoveMember_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_PreviewRemoveMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RemoveMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).PreviewRemoveMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_PreviewRemoveMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).PreviewRemoveMember(ctx, req.(*RemoveMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Cluster_ChangeRole_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ChangeRoleRequest)
 	if err := dec(in); err != nil {
@@ -550,6 +586,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveMember",
 			Handler:    _Cluster_RemoveMember_Handler,
+		},
+		{
+			MethodName: "PreviewRemoveMember",
+			Handler:    _Cluster_PreviewRemoveMember_Handler,
 		},
 		{
 			MethodName: "ChangeRole",

@@ -1,0 +1,221 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+const firstSteps = `  sudo gatesync up --service --gateway nginx    # or haproxy, tomcat, wso2=DIR
+  sudo gatesync token                           # prints the next one's command`
+
+const briefExits = `Exit codes: 0 done · 1 failed · 2 wrong usage · 3 differences found ·
+            4 a change is held · 5 no quorum`
+
+// firstScreen is the program's own help. It names the commands of the first topic, and the other topics.
+const firstScreen = `gatesync keeps a gateway's files identical on several machines.
+
+Examples:
+` + firstSteps + `
+
+Look    status          what runs where, and what needs you
+        doctor          check this machine, and say what to do
+        why PATH        why a file differs between machines
+        log [-p]        what has changed, where and when
+        open            sign in to the status page
+
+Change  (edit the files on any machine)
+        wait            until the live machines have the change
+        publish         a whole release at once, checked first
+        revert REV      undo a change on all machines
+
+Decide  held            changes that have not left this machine, and why
+        approve         send them to all machines
+        restore         discard them here; a copy is saved
+        conflicts       the saved copies
+
+` + briefExits + `
+
+gatesync help TOPIC: setup, settings, history, releases, maintenance,
+                     members, disaster, outside, exit-codes, all
+gatesync COMMAND -h explains one command. Try it out: gatesync demo
+`
+
+// topic is a group of commands. Each command belongs to one.
+type topic struct {
+	name, title string
+	commands    []*cobra.Command
+	tasks       string // the one way that the help teaches for each task
+}
+
+func (a *app) topics() []topic {
+	type commands = []*cobra.Command
+	return []topic{
+		{"basics", "Everyday commands", commands{
+			a.asDaemon(a.upCmd()), a.tokenCmd(), a.statusCmd(), a.doctorCmd(), a.whyCmd(), a.logCmd(), a.openCmd(), a.waitCmd(),
+			a.publishCmd(), a.revertCmd(), withList(a.heldCmd), a.approveCmd(), a.restoreCmd(), a.conflictsCmd(), a.demoCmd(),
+		}, `
+Set up the first machine, and invite the next:
+` + firstSteps},
+		{"setup", "Set-up", commands{
+			a.initCmd(), a.joinCmd(), a.asDaemon(a.runCmd()), a.secretCmd(), a.probeCmd(), a.versionCmd(), a.hookServiceCmd(),
+		}, `
+Set up each machine with up, which does the work of init, join and run:
+` + firstSteps},
+		{"settings", "Settings", commands{withList(a.rulesCmd), a.configCmd(), withList(a.treesCmd), a.presetCmd(), a.notifyCmd()}, `
+Rules count on all nodes. Keep a file different on each machine:
+  gatesync rules set 'ignore+=/conf.d/local.conf'
+Settings, such as hooks and directories, belong to one node:
+  gatesync config set trees.nginx.hooks.health http://127.0.0.1/health
+  gatesync trees add certs=/etc/gateway/certs`},
+		{"history", "History", commands{a.showCmd(), a.diffCmd(), a.catCmd(), a.rollbackCmd(), a.materializeCmd(), a.actionsCmd()}, `
+Find a bad change, and revert it on all machines:
+  gatesync log -p -n 3
+  gatesync revert 1234`},
+		{"releases", "Releases", commands{a.deployCmd(), a.rolloutCmd(), a.retryCmd(), a.lockCmd()}, `
+Release the files of a directory as one revision:
+  gatesync publish --from build .
+Try each change on one gateway first:
+  gatesync rules set rollout.canary=1
+Renew certificates on one machine at a time:
+  gatesync lock certbot -- certbot -q renew`},
+		{"maintenance", "Maintenance", commands{a.drainCmd(), a.holdCmd(), a.moveCmd(), a.verifyCmd(), a.resyncCmd(), a.topCmd()}, `
+Take a gateway out of the load balancer while you work on it, and put it back:
+  gatesync drain --stay
+  gatesync drain --undo`},
+		{"members", "Members", commands{
+			withList(a.membersCmd), a.leaveCmd(), a.removeCmd(), a.promoteCmd(), a.demoteCmd(), a.transferCmd(), a.rotateCACmd(),
+		}, `
+The cluster chooses its voters and its leader itself. To add a machine, run the
+command that this prints on it. With a dead member's name, it takes its place:
+  gatesync token`},
+		{"disaster", "Backup and disaster", commands{a.backupCmd(), a.restoreClusterCmd(), a.recoverCmd()}, `
+If most voters are lost for good, continue from a node that is left:
+  gatesync recover
+If all machines are lost, restore-cluster needs the file that this writes:
+  gatesync backup /backup/gatesync`},
+		{"outside", "Hosts outside the cluster", commands{a.pushCmd(), a.rsyncCmd(), a.receiveCmd(), a.targetsCmd()}, `
+These commands do not change the cluster's files; publish does that.
+Keep a host that cannot be a member up to date:
+  gatesync targets add gw9 ssh://deploy@gw9/etc/nginx --tree nginx`},
+	}
+}
+
+// addCommands gives the root its commands and its help.
+func addCommands(root *cobra.Command, topics []topic) {
+	for _, t := range topics {
+		root.AddGroup(&cobra.Group{ID: t.name, Title: t.title + ":"})
+		for _, cmd := range t.commands {
+			cmd.GroupID = t.name
+			root.AddCommand(cmd)
+		}
+	}
+	root.SetHelpCommand(helpCmd(topics))
+	root.SetHelpCommandGroupID("basics")
+	root.SetCompletionCommandGroupID("setup")
+	usual := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if cmd.HasParent() {
+			usual(cmd, args)
+		} else {
+			fmt.Fprint(cmd.OutOrStdout(), firstScreen)
+		}
+	})
+}
+
+// withList builds a command that prints a list, with a subcommand "list" that does the same.
+func withList(build func() *cobra.Command) *cobra.Command {
+	cmd, ls := build(), build()
+	ls.ResetCommands()
+	ls.Use, ls.Short, ls.Example = "list", "The same as without a subcommand", "  gatesync "+cmd.Name()+" list --json"
+	cmd.AddCommand(ls)
+	return cmd
+}
+
+// listed returns the commands that a topic shows, with those that cobra has added.
+func (t topic) listed(root *cobra.Command) []*cobra.Command {
+	all := slices.Clone(t.commands)
+	for _, cmd := range root.Commands() {
+		if cmd.GroupID == t.name && !slices.Contains(all, cmd) {
+			all = append(all, cmd)
+		}
+	}
+	return slices.DeleteFunc(all, func(cmd *cobra.Command) bool { return cmd.Hidden })
+}
+
+func (t topic) write(w io.Writer, root *cobra.Command) {
+	rows := [][]string{}
+	for _, cmd := range t.listed(root) {
+		rows = append(rows, []string{"  " + cmd.Name(), cmd.Short})
+	}
+	fmt.Fprintln(w, t.title+":")
+	table(w, rows)
+	fmt.Fprintf(w, "%s\n\ngatesync COMMAND -h explains one command.\n", t.tasks)
+}
+
+// exitMeanings returns the meaning of each exit code, by its number.
+func exitMeanings() []string {
+	return []string{
+		exitDone:        "done, or there was nothing to do",
+		exitFailed:      "failed",
+		exitUsage:       "wrong usage",
+		exitDifferences: "differences found",
+		exitHeld:        "a change is held, and `gatesync held --all` says why",
+		exitNoQuorum:    "no quorum; gateways keep serving, and edits wait",
+	}
+}
+
+const exitNotes = "Code 3 comes from `diff`, `verify`, `materialize --partial`, and the `--dry-run`\n" +
+	"of `publish`, `revert`, `rollback`, `resync` and `push`. Other dry runs exit\n" +
+	"with 0. `rsync` has rsync's codes, and `lock` passes on that of its command.\n"
+
+func writeExitCodes(w io.Writer) {
+	fmt.Fprintln(w, "Exit codes:")
+	for code, meaning := range exitMeanings() {
+		fmt.Fprintf(w, "  %d  %s\n", code, meaning)
+	}
+	fmt.Fprint(w, "\n", exitNotes)
+}
+
+// helpCmd explains a topic or a command, and fails for other names.
+func helpCmd(topics []topic) *cobra.Command {
+	names := []string{"all", "exit-codes"}
+	for _, t := range topics {
+		names = append(names, t.name)
+	}
+	return &cobra.Command{
+		Use: "help [TOPIC|COMMAND]", Short: "Explain a topic or a command",
+		Example:   "  gatesync help settings\n  gatesync help all\n  gatesync help status",
+		ValidArgs: names,
+		RunE:      func(cmd *cobra.Command, args []string) error { return writeHelp(cmd.Root(), topics, args) },
+	}
+}
+
+func writeHelp(root *cobra.Command, topics []topic, args []string) error {
+	w, asked := root.OutOrStdout(), strings.Join(args, " ")
+	switch asked {
+	case "all":
+		root.InitDefaultHelpFlag()
+		root.InitDefaultVersionFlag()
+		fmt.Fprint(w, root.Long, "\n\n", root.UsageString())
+		return nil
+	case "exit-codes":
+		writeExitCodes(w)
+		return nil
+	}
+	of, rest, err := root.Find(args)
+	if i := slices.IndexFunc(topics, func(t topic) bool { return t.name == asked }); i >= 0 {
+		if topics[i].write(w, root); of == root {
+			return nil
+		}
+		fmt.Fprintf(w, "\nThe command %s:\n", asked) // it has the name of its topic
+	}
+	if err != nil || of.HasSubCommands() && len(rest) > 0 {
+		return unknownCommand(of, rest[0])
+	}
+	of.InitDefaultHelpFlag()
+	return of.Help()
+}

@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+var errOwnSettings = errors.New("--node only reads, because no member may change the settings of another: run the command on that machine")
+
+// showSettings calls show with the settings of each chosen node.
+func (a *app) showSettings(ctx context.Context, on nodeChoice, show func(*app, status.Settings) error) error {
+	here := func(ctx context.Context, fn nodeFunc) error { return fn(ctx, nil) } // settings needs no daemon
+	return a.onNodes(ctx, on, here, func(ctx context.Context, a *app, c pb.LocalClient) (err error) {
+		var s status.Settings
+		if a.otherNode == "" {
+			s, err = a.settings(ctx, false)
+		} else {
+			s, err = memberSettings(ctx, c)
+		}
+		if err != nil {
+			return err
+		}
+		return show(a, s)
+	})
+}
+
+func memberSettings(ctx context.Context, c pb.LocalClient) (s status.Settings, err error) {
+	res, err := c.Settings(ctx, &pb.SettingsRequest{ForMember: true})
+	if grpcstatus.Code(err) == codes.PermissionDenied {
+		return s, errors.New("an older version does not show its settings to other members: run the command there")
+	}
+	if err == nil {
+		err = json.Unmarshal(res.GetJson(), &s)
+	}
+	return s, err
+}

@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/gatesync/gatesync/internal/text"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/records"
+)
+
+// maxBackupHeader bounds what isBackup reads of a file.
+const maxBackupHeader = 1 << 20
+
+// mistakenBackup returns an error that points to restore-cluster if an argument of restore is a backup.
+func mistakenBackup(args []string) error {
+	for _, file := range args {
+		if isBackup(file) {
+			return fmt.Errorf("%s is a backup, and restore only discards held changes: "+
+				"`gatesync restore-cluster %s` makes a cluster from it", text.Path(file), text.Quote(file))
+		}
+	}
+	return nil
+}
+
+// isBackup reports whether a file can be read and begins like a backup.
+func isBackup(file string) bool {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var first pb.BackupRecord
+	return records.NewReader(f, 1<<12, maxBackupHeader).Next(&first) == nil && first.GetHeader().GetClusterId() != ""
+}
