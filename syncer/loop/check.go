@@ -113,6 +113,7 @@ func (l *Loop) holdProposal(w *work, n Note) {
 	c, _ := l.view.Manifest.Get(w.path)
 	n.Entry, n.Base = *w.proposal.entry, c.Revision
 	l.note(w.path, n)
+	l.progress.noteRefused(w.path, n.Entry)
 	l.refusals.looked(w.obs)
 	l.refusals.keepApproval(w.path, l.rulings)
 	w.trouble.tries, w.trouble.why, w.proposal.failed, w.proposal.asParent = 0, "", false, false

@@ -104,7 +104,8 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	if l.location.ours(c) {
 		rev.mount = c.Origin.Kind == manifest.FromMount && l.location.shared()
 		// After a loss of power only later proposals count as this disk's.
-		rev.own = rev.mount || !l.progress.afterPowerLoss || w.proposal.entry != nil && w.proposal.entry.Same(ch.New)
+		rev.own = rev.mount || !l.progress.afterPowerLoss || w.proposal.entry != nil && w.proposal.entry.Same(ch.New) ||
+			l.progress.refused[checksum(ch.Path, ch.New)]
 	}
 	w.news.chain = append(w.news.chain, rev)
 	l.markRemoteChange(ch.Path, c.Revision)

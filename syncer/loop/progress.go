@@ -14,6 +14,8 @@ type progress struct {
 	placed      manifest.Revision // the same for Loop.Placed
 	mountsKnown bool              // State.MountsKnown
 
+	refused map[uint64]bool // see noteRefused
+
 	afterPowerLoss bool // this run began after a loss of power, so the log may still have proposals from before it
 	damageMarked   bool // the paths that differed after it are marked (work.afterPowerLoss)
 	sameBoot       bool // State.SameBoot: there was no loss of power, or all these paths are decided
@@ -68,4 +70,16 @@ func (p *progress) powerLossResolved(works *workMap) bool {
 	})
 	p.damageMarked = true
 	return !left
+}
+
+// maxRememberedRefusals bounds progress.refused. A forgotten one can only cause a conflict.
+const maxRememberedRefusals = 50_000
+
+// noteRefused remembers that this run has read an entry from the disk. The executor may add it to a later batch, and
+// that commit is no proposal from before a loss of power.
+func (p *progress) noteRefused(path manifest.Path, e manifest.Entry) {
+	if p.refused == nil || len(p.refused) >= maxRememberedRefusals {
+		p.refused = map[uint64]bool{}
+	}
+	p.refused[checksum(path, e)] = true
 }

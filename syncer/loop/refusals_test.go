@@ -66,3 +66,22 @@ func TestApprovedDeletionDoesNotWaitForARefusedNewName(t *testing.T) {
 		t.Error("the approved deletion still waits")
 	}
 }
+
+func TestRefusedEditThatJoinsABatchIsOwnAfterAReboot(t *testing.T) {
+	for _, refusedInThisRun := range []bool{false, true} {
+		b := newBulk(State{})
+		b.run(Committed{View: b.view})
+		key := b.look("a.key")
+		w := b.loop.works.ensure(key.Path)
+		if refusedInThisRun {
+			w.obs, w.proposal.entry, w.state = &key, &key.Entry, proposed
+			b.loop.refusedByCheck(w, "wrong")
+			w.proposal.entry = nil
+		}
+		c := manifest.Commit{Revision: 2, ID: manifest.ChangesetID{Node: "me"}, Origin: b.loop.location.origin()}
+		b.loop.takeChange(c, manifest.Committed{Path: key.Path, New: key.Entry}, true)
+		if own := w.own(Ancestor{}, manifest.Node{Revision: 2}); own != refusedInThisRun {
+			t.Errorf("refused in this run: %v, own: %v", refusedInThisRun, own)
+		}
+	}
+}
