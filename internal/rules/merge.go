@@ -57,14 +57,16 @@ func Merge(cluster, own Set) Set {
 }
 
 // Effective returns the settings of a node with the cluster's rules below its own. It does not change cfg.
-// A tree with hooks.shared_with also gets rollout.author_first from the tree that it names.
+// A tree with hooks.shared_with also gets rollout.author_first if the tree that it names has any rollout.
 func Effective(cfg config.Config, all *pb.ClusterRules) config.Config {
 	cfg.Trees = slices.Clone(cfg.Trees)
 	for i, t := range cfg.Trees {
 		if cluster := Of(all, t.Name); len(cluster) > 0 {
 			cfg.Trees[i] = withRules(t, cfg.Guard, Merge(cluster, Own(cfg.Guard, t)))
 		}
-		if slices.ContainsFunc(cfg.Trees, func(main config.Tree) bool { return main.Name == t.Hooks.SharedWith && main.Rollout.AuthorFirst }) {
+	}
+	for i, t := range cfg.Trees {
+		if slices.ContainsFunc(cfg.Trees, func(main config.Tree) bool { return main.Name == t.Hooks.SharedWith && main.Rollout.Rules() != nil }) {
 			cfg.Trees[i].Rollout.AuthorFirst = true
 		}
 	}

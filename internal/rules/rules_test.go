@@ -65,3 +65,12 @@ func TestJoinerCopiesNothingFromTheLog(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 }
+
+func TestConnectedTreeIsTriedFirstIfItsMainTreeHasARollout(t *testing.T) {
+	for rollout, want := range map[config.Rollout]bool{{}: false, {AuthorFirst: true}: true, {Canary: 1}: true} {
+		cfg := config.Config{Trees: []config.Tree{{Name: "certs", Hooks: config.Hooks{SharedWith: "site"}}, {Name: "site", Rollout: rollout}}}
+		if got := Effective(cfg, nil).Trees[0].Rollout.AuthorFirst; got != want {
+			t.Errorf("beside %+v, author_first is %v", rollout, got)
+		}
+	}
+}
