@@ -100,6 +100,44 @@ func TestSharedHooksKeepTheOrderBehindTheAuthor(t *testing.T) {
 	}
 }
 
+func TestSharedHooksKeepARenewalBesideABadSite(t *testing.T) {
+	t.Parallel()
+	_, a, b := withCertificates(t)
+	write(t, a.certDir(), "unused", "BAD")
+	a.waits()
+	// No reload happens during a deployment, so the gateway loads both changes at once.
+	script := fmt.Sprintf("printf renewed >%s/one; printf unused >%s/site", a.certDir(), a.tree)
+	if got := a.ask("deploy", "--tree", "server", "--", "sh", "-c", script); got.code == 0 {
+		t.Fatalf("the bad site is deployed: %+v", got)
+	}
+	b.finds("change-taken-back", "")
+	a.loads("renewed")
+	b.loads("renewed")
+}
+
+func TestSharedHooksNameHalfAPair(t *testing.T) {
+	t.Parallel()
+	_, a, _ := withCertificates(t)
+	ca := newPKI(t, tempDir(t), "shop")
+	install := func(name string) {
+		if err := os.Rename(ca.file(name), filepath.Join(a.certDir(), name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ca.issue("shop")
+	install("shop.key")
+	install("shop.pem")
+	a.waits()
+	ca.issue("shop")
+	install("shop.key")
+	a.waitForStatus(time.Minute, "a key or a certificate waits for the other file")
+	if out := a.ask("status").stdout; strings.Contains(out, "check refuses") {
+		t.Error(out)
+	}
+	install("shop.pem")
+	a.waits()
+}
+
 func TestSharedHooksDoNotLoadHeldEdits(t *testing.T) {
 	t.Parallel()
 	_, a, b := withCertificates(t)

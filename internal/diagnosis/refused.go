@@ -10,13 +10,16 @@ import (
 	"github.com/gatesync/gatesync/node/status"
 )
 
-// heldEdits describes the local edits that the check has refused, and those that wait for this gateway.
+// heldEdits describes the local edits that the check has refused, and those that wait for this gateway or for another file.
 func heldEdits(edits []status.TroubleStatus) (out []Finding) {
-	var refused, untried []status.TroubleStatus
+	var refused, untried, halves []status.TroubleStatus
 	for _, e := range edits {
-		if repair.ParseReason(e.Why).IsUntried() {
+		switch reason := repair.ParseReason(e.Why); {
+		case reason.IsUntried():
 			untried = append(untried, e)
-		} else {
+		case reason.IsHalf():
+			halves = append(halves, e)
+		default:
 			refused = append(refused, e)
 		}
 	}
@@ -30,6 +33,13 @@ func heldEdits(edits []status.TroubleStatus) (out []Finding) {
 			Title:  fmt.Sprintf("%s %s on this node until its gateway is healthy", text.Plural(n, "local edit"), text.Verb(n, "stays", "stay")),
 			Detail: lines(listPaths(untried, n, false), "The gateway goes first, and "+why+"."),
 			Advice: "Start the gateway or correct the files, and the edits go on. `gatesync restore` puts the cluster's files back instead.",
+		})
+	}
+	if len(halves) > 0 {
+		out = append(out, Finding{
+			Code: EditsUntried, Severity: Warning, Command: showHeld, Title: "a key or a certificate " + repair.AwaitsPair,
+			Detail: strings.TrimPrefix(repair.ParseReason(halves[0].Why).Text, repair.AwaitsPair+": ") + ".",
+			Advice: "Write the other file, and both go on together. `gatesync restore` puts the cluster's file back instead.",
 		})
 	}
 	return out

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
@@ -174,6 +175,8 @@ func (t *Tracker) Block(why string) { t.blocked = why }
 // Obstacle says why the gateway must not read a tree now, or returns "".
 func Obstacle(disk loop.Placement) string {
 	switch {
+	case disk.AwaitsPair:
+		return fmt.Sprintf("%q %s", disk.Refused, repair.AwaitsPair)
 	case disk.Refused != "":
 		return fmt.Sprintf("the check refuses the local edit of %q", disk.Refused)
 	case disk.Missing > 0:

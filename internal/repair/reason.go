@@ -18,6 +18,9 @@ const (
 // It is stored in data directories, too.
 const Untried = "waits for this gateway: "
 
+// AwaitsPair is a part of each text about a key or a certificate that waits for the other one. It is stored and sent, too.
+const AwaitsPair = "waits for the other file of its pair"
+
 // Reason says why a path is held. It is stored and sent as text, which older versions show as it is.
 type Reason struct {
 	Left   bool   // a restore has left the change, so only an operator releases it
@@ -52,3 +55,14 @@ func (r Reason) String() string {
 
 // IsUntried reports whether the edit only waits for its gateway, which may therefore load it.
 func (r Reason) IsUntried() bool { return !r.Left && strings.HasPrefix(r.Text, Untried) }
+
+// IsHalf reports whether the edit waits for a key or a certificate. The check has not seen it.
+func (r Reason) IsHalf() bool { return !r.Left && strings.HasPrefix(r.Text, AwaitsPair) }
+
+// Label says in short what holds a path: its guard, unless it is half of a pair.
+func Label(guard, why string) string {
+	if ParseReason(why).IsHalf() {
+		return AwaitsPair
+	}
+	return guard
+}

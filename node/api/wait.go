@@ -39,7 +39,9 @@ func (s *localService) Wait(ctx context.Context, req *pb.WaitRequest) (*pb.WaitR
 	var res *pb.WaitResponse
 	var err error
 	if req.GetRevision() == 0 { // the newest revision depends on what the guards decide
-		res, err = untilJudged(ctx, func(ctx context.Context) holds { return s.holds(ctx, req.GetOnly()) }, ask)
+		res, err = untilPaired(ctx, func(ctx context.Context) (*pb.WaitResponse, error) {
+			return untilJudged(ctx, func(ctx context.Context) holds { return s.holds(ctx, req.GetOnly()) }, ask)
+		})
 	} else {
 		res, err = ask(ctx)
 	}

@@ -3,9 +3,12 @@ package api
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -21,12 +24,15 @@ const (
 	agreementTimeout = 9 * time.Second
 	// reviewTimeout bounds the wait for a guard that judges again and again, because files keep arriving.
 	reviewTimeout = 20 * time.Second
+	// pairTimeout is a little longer than the time for which a key waits for its certificate.
+	pairTimeout = 75 * time.Second
 )
 
 // holds is what this node knows about the holds in the cluster.
 type holds struct {
 	members   int       // how many have a hold
 	elsewhere bool      // another member has one
+	trying    bool      // this node holds edits that its gateway or another of its trees may release
 	reviewing bool      // new files may release deletions that this node holds
 	changed   time.Time // when this node last held or released a deletion
 }
@@ -34,7 +40,7 @@ type holds struct {
 // mayEnd reports whether the holds may still end by themselves, for a wait that first met them at the time met.
 func (h holds) mayEnd(met, now time.Time) bool {
 	since, patience := h.changed, holdNewsTimeout
-	if h.elsewhere && met.After(since) { // the age of another member's hold is not known
+	if (h.elsewhere || h.trying) && met.After(since) { // the age of another member's hold is not known
 		since = met
 	}
 	if h.members > 1 {
@@ -76,6 +82,22 @@ func untilJudged(
 	return res, err
 }
 
+// untilPaired calls ask until no half of a pair waits in its answer. It keeps such an answer when the time is up.
+func untilPaired(ctx context.Context, ask func(context.Context) (*pb.WaitResponse, error)) (*pb.WaitResponse, error) {
+	isHalf := func(held string) bool { return strings.Contains(held, repair.AwaitsPair) }
+	res, err := ask(ctx)
+	for met := time.Now(); err == nil && !res.GetEarly() && slices.ContainsFunc(res.GetHeld(), isHalf); {
+		if time.Since(met) >= pairTimeout || wait.For(ctx, time.Second) != nil {
+			break
+		}
+		previous := res
+		if res, err = ask(ctx); ctx.Err() != nil {
+			return previous, nil
+		}
+	}
+	return res, err
+}
+
 // holds returns the present holds of this node, and the last reported ones of the other live members.
 // If some members are named, the others do not count.
 func (s *localService) holds(ctx context.Context, only []string) (h holds) {
@@ -84,6 +106,12 @@ func (s *localService) holds(ctx context.Context, only []string) (h holds) {
 	for _, t := range s.cfg.Trees.All() {
 		st, _ := t.Syncer.StatusOrLast(ctx)
 		h.addOwn(st.Loop)
+		if slices.ContainsFunc(st.Loop.Noted[loop.GuardCheck], func(p manifest.Path) bool {
+			return repair.ParseReason(st.Loop.Notes[p].Why).IsUntried()
+		}) {
+			hooks := t.Release.Status()
+			h.trying, h.reviewing = true, h.reviewing || hooks.Busy && hooks.Waits == ""
+		}
 	}
 	for _, m := range s.cfg.Log.Members() {
 		if (len(only) == 0 || named(m, only)) && s.otherHolds(m.ID) {

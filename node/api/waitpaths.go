@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
@@ -112,7 +113,7 @@ func heldAmong(st loop.Status, paths []manifest.Path) string {
 	for p, n := range st.Notes {
 		below := func(q manifest.Path) bool { return q.Under(p) }
 		if n.Guard != loop.GuardLeft && (history.Within(p, paths) || slices.ContainsFunc(paths, below)) {
-			return fmt.Sprintf("%q (%s)", p, n.Guard)
+			return fmt.Sprintf("%q (%s)", p, repair.Label(string(n.Guard), n.Why))
 		}
 	}
 	return ""

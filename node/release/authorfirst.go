@@ -2,7 +2,6 @@ package release
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -26,9 +25,14 @@ func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (p
 	if onlyChallenges(changes) {
 		return changes, "", nil
 	}
+	defer func() {
+		if why != "" {
+			g.accepted.Store(nil)
+		}
+	}()
 	with, why := g.holdsHalf(time.Now(), changes, refused)
 	if why != "" {
-		return nil, why, nil
+		return nil, repair.AwaitsPair + ": " + why, nil
 	}
 	var written *period
 	if g.hasSiblings() {
@@ -43,6 +47,7 @@ func (g *Gate) Check(ctx context.Context, changes, refused []manifest.Change) (p
 	if pass, why, err = g.checkEdits(ctx, changes, with); why != "" || err != nil {
 		return pass, why, err
 	}
+	g.noteAccepted(pass)
 	if g.awaitEarlier(ctx, written); !g.triesEdits() {
 		return pass, "", nil
 	}
@@ -70,7 +75,7 @@ func (g *Gate) whyUntried(ctx context.Context, edits []manifest.Change) (string,
 	case err != nil:
 		return "", err
 	case disk.Refused != "" && !slices.ContainsFunc(edits, func(c manifest.Change) bool { return c.Path == disk.Refused }):
-		return fmt.Sprintf("it is not reloaded while the check refuses %q", disk.Refused), nil
+		return "it is not reloaded while " + gateway.Obstacle(disk), nil
 	case disk.Missing > 0:
 		return "it is not reloaded while deletions are held", nil
 	}

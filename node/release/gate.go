@@ -94,6 +94,8 @@ type Gate struct {
 	pairs    pairWatch
 	mount    *vfs.Gate // for reads in the tree
 
+	accepted atomic.Pointer[map[manifest.Path]bool] // see noteAccepted
+
 	progress  atomic.Pointer[progress]
 	proposing atomic.Pointer[period] // of the newest edits between Check and the end of Propose
 	reordered wait.Signal            // sent when the progress of another tree has changed

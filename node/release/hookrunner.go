@@ -101,7 +101,7 @@ func (r *hookRunner) state() (record gateway.Record, waits string) {
 // run works until ctx ends. It keeps observing the tree while a hook runs.
 func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 	defer context.AfterFunc(ctx, r.mount.Hurry)()
-	r.disk = d
+	r.disk = acceptingPlacer{d, g}
 	r.cfg.Shared.Store(g, nil)
 	defer g.noteProgress(loop.Placement{})
 	defer r.cfg.Shared.Delete(g)
@@ -215,6 +215,9 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 	}
 	if r.observe(ctx) != nil || ctx.Err() != nil {
 		return
+	}
+	if run.OK && (hook == gateway.Health || r.cfg.Hooks.Health == "") {
+		r.retrySiblings() // first, so that the leader never sees their old failure beside a healthy main tree
 	}
 	var before, after gateway.Record
 	r.with(func(t *gateway.Tracker) {

@@ -17,7 +17,7 @@ import (
 // This file keeps the order of changes between the trees of one gateway, on their way to the log and to the disks.
 
 const (
-	earlierTimeout = 30 * time.Second // bounds the wait of an edit for an earlier one in another tree
+	earlierTimeout = 35 * time.Second // bounds the wait of an edit for an earlier one in another tree
 	maxTimedPaths  = 256              // a larger batch is not dated
 )
 
@@ -132,14 +132,16 @@ func (g *Gate) writtenIn(edits []manifest.Change) *period {
 // The main tree also waits for edits that have no date yet.
 func (g *Gate) awaitEarlier(ctx context.Context, written *period) {
 	isMain := g.cfg.Hooks.SharedWith == ""
-	if isMain {
+	ctx, cancel := context.WithTimeout(ctx, earlierTimeout)
+	defer cancel()
+	for again := isMain; again; {
 		g.awaitSiblings(ctx)
+		again = g.hasSiblings() && slices.ContainsFunc(g.hooks.siblings(), func(o *Gate) bool { return o.editsAwaitRollout(ctx) }) &&
+			wait.For(ctx, observeInterval) == nil
 	}
 	if written == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, earlierTimeout)
-	defer cancel()
 	earlier := func(o *Gate) bool {
 		p := o.proposing.Load()
 		return p != nil && p.last.Before(written.first) && o.yielding.Load() == 0 && o.inTransit(ctx)
@@ -156,4 +158,14 @@ func (g *Gate) awaitEarlier(ctx context.Context, written *period) {
 			return
 		}
 	}
+}
+
+// editsAwaitRollout reports whether local edits are on their way while a rollout is in progress, which may delay them.
+func (g *Gate) editsAwaitRollout(ctx context.Context) bool {
+	v, _ := g.Log.View(g.cfg.Tree)
+	if v.Rollout == nil || v.Rollout.State == manifest.RolloutPaused || g.yielding.Load() > 0 || g.Status().Hold != nil {
+		return false
+	}
+	disk, err := g.hooks.disk.Placement(ctx)
+	return err == nil && disk.Changing && !disk.OnlyUncommitted
 }

@@ -114,7 +114,7 @@ func (g *Gate) Health() (h Health) {
 		r, _ := g.hooks.state()
 		h.Failure = r.Failure
 		g.hooks.with(func(t *gateway.Tracker) { h.Broken = t.Broken() })
-		if h.Busy = g.due(r) > 0; !h.Busy {
+		if h.Busy = g.due(r) > 0 || g.blamesMain(r); !h.Busy {
 			h.Failed = failure(r)
 		}
 	}

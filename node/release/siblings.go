@@ -78,6 +78,7 @@ func (g *Gate) whyUnloadable(ctx context.Context, checked bool) string {
 	switch half, known := g.pairs.waiting(); {
 	case edited:
 		return "local edits wait for `gatesync hold --end`"
+	case disk.AwaitsPair:
 	case disk.Refused != "" && half != "":
 		return half
 	case checked && (known || disk.Refused == ""):
@@ -213,6 +214,9 @@ func (r *hookRunner) delaysHooks(ctx context.Context, g *Gate) bool {
 	r.splitPair = why
 	r.mu.Unlock()
 	patient := r.gathering.lasted(time.Now(), inTransit) < siblingTimeout
+	if g.ownTrial() != nil && g.waits() != nil { // other nodes are queued behind this trial, and the other trees may be, too
+		patient = false
+	}
 	return delayed || inTransit && patient || r.cfg.Hooks.SharedWith != "" && r.mainTree() == nil
 }
 

@@ -157,9 +157,9 @@ func Waiting(st loop.Status) (paths int, what string) {
 		switch paths += len(noted); {
 		case g == loop.GuardUnfit:
 		case len(noted) == 1:
-			texts = append(texts, fmt.Sprintf("%q (%s)", noted[0], g))
+			texts = append(texts, fmt.Sprintf("%q (%s)", noted[0], repair.Label(string(g), st.Notes[noted[0]].Why)))
 		default:
-			texts = append(texts, fmt.Sprintf("%d paths (%s), including %q", len(noted), g, noted[0]))
+			texts = append(texts, fmt.Sprintf("%d paths (%s), including %q", len(noted), repair.Label(string(g), st.Notes[noted[0]].Why), noted[0]))
 		}
 	}
 	return paths, strings.Join(texts, "; ")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -35,6 +36,8 @@ type Placement struct {
 	Temporary, TemporaryLate bool
 	// Refused is the first local edit that the check refuses, or "".
 	Refused manifest.Path
+	// AwaitsPair is true if that edit only waits for a key or a certificate.
+	AwaitsPair bool
 	// HeldPaths counts the paths that guards hold, or that programs keep busy. The disk may differ from the log there.
 	HeldPaths int
 	// Missing counts the committed entries that the disk lacks because their deletion is held.
@@ -58,6 +61,7 @@ func (l *Loop) Placement() Placement {
 	p.Temporary, p.TemporaryLate = t.delayed > 0, t.delayed > 0 && l.looks.temporary.late
 	p.Uncommitted, p.OnlyUncommitted = l.sumUncommitted()
 	p.Refused, p.Uncommitted = notes.refused, p.Uncommitted+notes.untried
+	p.AwaitsPair = repair.ParseReason(notes.notes[p.Refused].Why).IsHalf()
 	for _, paths := range []pathQueue{t.failing, t.inUse} {
 		for path := range paths.all() {
 			w := l.works.byPath[path]

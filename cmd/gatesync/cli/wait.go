@@ -43,7 +43,7 @@ The command fails early if a hook has failed, a check refuses the revision, a tr
 pinned, a file cannot be written, or the rollout is paused or taken back.
 
 It also lists changes that are held on any live member, because these have not been
-replicated.
+replicated. If a key waits for its certificate, or the reverse, the command waits too.
 
 With --targets it also waits for all targets (see ` + "`gatesync targets`" + `), including
 offline ones.
