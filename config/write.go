@@ -81,13 +81,13 @@ listen: {{q .Listen}}
 
 # Whether gateways beside this node may edit its trees: any, or never. With never,
 # no edit is sent to the cluster. The setting edits says what happens instead. With
-# repair, the committed file is put back at once and the edit is saved as a conflict. With
+# repair, the committed file is put back at once and the edit is saved as a copy. With
 # report, the edit stays until the next revision of the path, and status shows it.
 {{if .WritePolicy}}write: {{.WritePolicy}}{{else}}# write: any{{end}}
 {{if .Edits}}edits: {{.Edits}}{{else}}# edits: repair{{end}}
 
 # For containers whose image has old files. When the daemon starts, what differs from the
-# cluster is saved as a conflict instead of being replicated, and an empty tree is filled.
+# cluster is saved as a copy instead of being replicated, and an empty tree is filled.
 {{if not .ClusterWins}}# {{end}}cluster_wins: true
 
 # For the preset wso2: manager, or worker if the gateway runs with -DworkerNode. On a worker,

@@ -218,8 +218,8 @@ func (v consoleVisit) approveADeletion() {
 	v.reloadUntil(button)
 	v.shows("held", "gw2")
 	v.press(`a[href*="/act/restore"][href*="old-00.xml"]`)
-	v.shows("restore", "Undo 1 held change on gw2")
-	v.confirm("restore", "Restored 1 path on gw2")
+	v.shows("restore", "Discard 1 held change on gw2")
+	v.confirm("restore", "Discarded the changes of 1 path on gw2")
 	second.waitForFile(name(0), name(0))
 	remove(0, 0, 23) // only waits
 

@@ -86,7 +86,7 @@ func TestPromise_NoLoss_WritersOnAllNodes(t *testing.T) {
 			t.Errorf("%s has %d files, %d were written", n.name, got, total)
 		}
 		if left := n.conflicts(); len(left) > 0 {
-			t.Errorf("%s has conflicts where nobody wrote the same file: %v", n.name, left)
+			t.Errorf("%s has copies where nobody wrote the same file: %v", n.name, left)
 		}
 	}
 	t.Logf("%d files after %v", total, span)

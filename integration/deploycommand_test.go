@@ -88,7 +88,7 @@ func (n *node) expectConflicts(t *testing.T, paths ...string) {
 	t.Helper()
 	saved := n.conflicts()
 	if is := slices.Sorted(maps.Values(saved)); !slices.Equal(is, paths) {
-		t.Fatalf("%s has conflicts %q, want %q", n.name, is, paths)
+		t.Fatalf("%s has copies %q, want %q", n.name, is, paths)
 	}
 	for id := range saved {
 		n.must("conflicts", "drop", id)
@@ -318,7 +318,7 @@ func TestDeployLimits(t *testing.T) {
 	expectAnswer(t, n.ask("deploy", "comit"), 2, "put -- before a command")
 	expectAnswer(t, n.ask("deploy", "--", "/no/such/program"), 1, "cannot run the command")
 	n.must("hold", "server")
-	expectAnswer(t, n.deploy(script), 1, "it is held at revision")
+	expectAnswer(t, n.deploy(script), 1, "it is pinned at revision")
 	n.must("hold", "--end", "server")
 	readOnly := c.join("--observer", "--write", "never")
 	expectAnswer(t, readOnly.deploy(script), 1, "write: never")

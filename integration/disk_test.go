@@ -87,7 +87,7 @@ func TestPromise_Available_Disks(t *testing.T) {
 			c.waitEqual(60 * time.Second)
 			for _, m := range c.nodes {
 				if left := m.conflicts(); len(left) > 0 {
-					t.Errorf("%s has conflicts where nobody wrote the same file: %v", m.name, left)
+					t.Errorf("%s has copies where nobody wrote the same file: %v", m.name, left)
 				}
 				m.quiet(30 * time.Second)
 			}

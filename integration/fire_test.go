@@ -125,7 +125,7 @@ func TestPromise_NoLoss_MembershipUnderFire(t *testing.T) {
 	t.Logf("%d files written", fileCount(tree))
 	for _, n := range c.running() {
 		if left := n.conflicts(); len(left) > 0 {
-			t.Errorf("%s has conflicts where nobody wrote the same file: %v", n.name, left)
+			t.Errorf("%s has copies where nobody wrote the same file: %v", n.name, left)
 		}
 	}
 	c.waitContent(c.running()...)

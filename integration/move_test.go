@@ -111,7 +111,7 @@ func TestMoveLosesNoWrite(t *testing.T) {
 	awaitFiles(t, want, first, mate.tree, other.tree)
 	for _, each := range c.nodes {
 		if conflicts, held := each.conflicts(), each.held(); len(conflicts) > 0 || held > 0 {
-			t.Errorf("%s has conflicts %v and %d held paths", each.name, conflicts, held)
+			t.Errorf("%s has copies %v and %d held paths", each.name, conflicts, held)
 		}
 	}
 }

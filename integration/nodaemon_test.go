@@ -47,7 +47,7 @@ func TestNoDaemon_AdviceOfResyncWorks(t *testing.T) {
 	write(t, a.tree, "a.xml", "1")
 	a.waits()
 	held := b.ask("resync", "-q")
-	expectAnswer(t, held, 1, "it is held at revision")
+	expectAnswer(t, held, 1, "it is pinned at revision")
 	expectAnswer(t, b.follow(held, "hold"), 0, "receives changes again")
 	expectFiles(t, map[string]string{"a.xml": "1"}, b)
 

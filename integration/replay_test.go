@@ -138,7 +138,7 @@ func (s stream) replay(t *testing.T, script string) {
 	c.waitEqual(30 * time.Second)
 	for _, n := range c.nodes {
 		if left := n.conflicts(); len(left) > 0 {
-			t.Errorf("%s has conflicts where steps came one after another: %v", n.name, left)
+			t.Errorf("%s has copies where steps came one after another: %v", n.name, left)
 		}
 		if s, err := n.status(); err != nil || s.Trees[0].Held != 0 {
 			t.Errorf("%s holds something back: %+v, %v", n.name, s.Trees, err)

@@ -113,7 +113,7 @@ func TestPromise_Converge_TermInTheMiddle(t *testing.T) {
 			t.Errorf("%s panicked: see its log", n.name)
 		}
 		if left := n.conflicts(); len(left) > 0 {
-			t.Errorf("%s has conflicts where nobody wrote the same file: %v", n.name, left)
+			t.Errorf("%s has copies where nobody wrote the same file: %v", n.name, left)
 		}
 	}
 	t.Logf("the slowest end took %v", slowest.Round(time.Millisecond))

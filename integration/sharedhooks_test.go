@@ -145,7 +145,7 @@ func TestSharedHooksDoNotLoadHeldEdits(t *testing.T) {
 	write(t, b.certDir(), "one", "no edit is held")
 	a.loads("no edit is held")
 	write(t, a.tree, "experiment", "x")
-	a.waitForStatus(time.Minute, "the tree is held, so its edits wait")
+	a.waitForStatus(time.Minute, "the tree is pinned, so its edits wait")
 	write(t, a.certDir(), "one", "renewed")
 	a.finds("edits-untried", "")
 	a.loads("no edit is held")

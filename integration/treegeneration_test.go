@@ -97,7 +97,7 @@ func TestFailoverAndRescueNeedNoQuorum(t *testing.T) {
 	voter.start()
 	requireReplication(sites...)
 	s.must("hold", "server")
-	voter.waitForStatus(time.Minute, "held at revision")
+	voter.waitForStatus(time.Minute, "pinned at revision")
 	voter.refusesMove("where it is held", s.directory())
 }
 

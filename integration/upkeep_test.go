@@ -77,7 +77,7 @@ func (l *load) settle(c *cluster) {
 			}
 		}
 		if lost := n.conflicts(); len(lost) > 0 {
-			l.t.Errorf("%s has conflicts where nobody wrote the same file: %v", n.name, lost)
+			l.t.Errorf("%s has copies where nobody wrote the same file: %v", n.name, lost)
 		}
 		if held := n.held(); held > 0 {
 			l.t.Errorf("%s holds back %d paths", n.name, held)

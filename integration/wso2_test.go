@@ -107,6 +107,6 @@ func TestConflictsThatAreNone(t *testing.T) {
 		})
 	}
 	if saved := offline.conflicts(); len(saved) != 1 || !strings.Contains(fmt.Sprint(saved), "edited-twice") {
-		t.Errorf("saved as conflicts: %v", saved)
+		t.Errorf("saved as copies: %v", saved)
 	}
 }

@@ -109,7 +109,11 @@ func (s *Store) attempt(ctx context.Context, changed <-chan struct{}, cmd *pb.Co
 		s.cancelWhenLost(ctx, cancel, changed, leader)
 	}()
 	defer func() { cancel(); <-watching }()
-	return s.cfg.Forward.Forward(ctx, leader, cmd)
+	out, index, err := s.cfg.Forward.Forward(ctx, leader, cmd)
+	if err == nil {
+		s.transport.traffic.sent.Add(int64(proto.Size(cmd)))
+	}
+	return out, index, err
 }
 
 // cancelWhenLost calls cancel when leader no longer leads, because its answer may
@@ -138,6 +142,9 @@ func (s *Store) cancelWhenLost(ctx context.Context, cancel context.CancelFunc, c
 // entry. After an error that is neither this one nor cluster.ErrNotCommitted, the
 // command may be committed.
 func (s *Store) ApplyLocal(ctx context.Context, cmd *pb.Command) (*pb.Outcome, uint64, error) {
+	if author := cmd.GetPropose().GetId().GetNode(); author != "" && author != string(s.cfg.ID) {
+		s.transport.traffic.received.Add(int64(proto.Size(cmd)))
+	}
 	stamp(cmd)
 	entry, err := proto.Marshal(cmd)
 	if err != nil {

@@ -197,6 +197,7 @@ func (f *Feed) entries(committed uint64) (Portion, error) {
 		f.prev, f.prevTerm = entry.Index, entry.Term
 		size += len(entry.Data)
 	}
+	f.s.transport.traffic.sent.Add(commandBytes(p.Entries))
 	return p, nil
 }
 

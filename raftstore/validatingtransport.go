@@ -36,6 +36,7 @@ type validatingTransport struct {
 	announcer announcer
 	early     earlySender
 	absent    offlinePeers
+	traffic   logTraffic
 }
 
 // sendEntries is AppendEntries of a raft.Transport.
@@ -101,6 +102,7 @@ func (t *validatingTransport) AppendEntries(
 	}
 	if resp.Success && len(args.Entries) > 0 {
 		t.announcer.stored(id, to, args)
+		t.traffic.sent.Add(commandBytes(args.Entries))
 	}
 	return nil
 }
@@ -185,6 +187,7 @@ func (t *validatingTransport) begins(rpc raft.RPC) bool {
 	case *raft.AppendEntriesRequest:
 		if len(c.Entries) > 0 {
 			t.changes++
+			t.traffic.received.Add(commandBytes(c.Entries))
 		}
 	case *raft.InstallSnapshotRequest:
 		t.changes++

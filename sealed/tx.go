@@ -26,6 +26,9 @@ func (t *Tx) Bucket(name string) *Bucket {
 	return &Bucket{tx: t, name: []byte(name), bolt: t.bolt.Bucket([]byte(name))}
 }
 
+// Version returns a number that changes with each update of the file.
+func (t *Tx) Version() int { return t.bolt.ID() }
+
 func (t *Tx) damaged(err error) error { return &DamagedError{File: t.file, Err: err} }
 
 // Get returns a value, or nil if there is none.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -59,7 +60,7 @@ func (s *Syncer) PutBack(ctx context.Context, changed []manifest.Path) error {
 	}
 	for _, p := range changed {
 		if n := status.Notes[p]; n.Entry.HasContent() && s.cfg.Blobs.Has(n.Entry.Digest) {
-			held := loop.Aside{Lost: n.Entry, Winner: n.Base, Why: "it was held, and an aborted deployment overwrote it"}
+			held := loop.Aside{Lost: n.Entry, Winner: n.Base, Why: repair.SavedByAbort}
 			if _, err := s.tree.KeepAside(loop.Keep{Path: p, Aside: held}); err != nil {
 				return err
 			}

@@ -33,13 +33,13 @@ func (s *Syncer) keepAside(e loop.Keep) {
 	s.background.Go(func() {
 		c, err := s.tree.KeepAside(e)
 		if err != nil {
-			s.logger.Error("cannot save content as a conflict", "path", e.Path, "err", err)
+			s.logger.Error("cannot save content as a copy", "path", e.Path, "err", err)
 			return
 		}
 		if c.ID == "" {
 			return
 		}
-		s.logger.Warn("another change replaced a file of the shared tree; its content is saved as a conflict",
+		s.logger.Warn("another change replaced a file of the shared tree; its content is saved as a copy",
 			"path", e.Path, "conflict", c.ID, "why", e.Aside.Why)
 	})
 }

@@ -51,7 +51,8 @@ type Tree struct {
 	Held      int
 	Edited    int    // edits that remain in a tree that takes none
 	Repaired  uint64 // edits that were undone in a tree that takes none, since the start
-	Conflicts int
+	Conflicts int    // all saved copies
+	LostEdits int    // those that lost against another change
 	Rejected  int
 	Busy      int
 	Failing   int // committed changes that this node cannot write to its disk

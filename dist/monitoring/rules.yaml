@@ -72,7 +72,8 @@ groups:
           summary: "The gateway beside {{ $labels.instance }} has refused {{ $value }} files of tree {{ $labels.tree }}."
           command: gatesync status
       - alert: GatesyncConflicts
-        expr: gatesync_conflicts > 0
+        # Older versions have only the number of all saved copies.
+        expr: (gatesync_lost_edits or gatesync_conflicts) > 0
         for: 5m
         labels: {severity: info}
         annotations:

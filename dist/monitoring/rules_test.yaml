@@ -75,7 +75,10 @@ tests:
             exp_annotations: {summary: "The gateway beside gw1 has refused 1 files of tree conf.", command: gatesync status}
   - interval: 1m
     input_series:
-      - {series: 'gatesync_conflicts{instance="gw1",tree="conf"}', values: 0x9 1x200}
+      - {series: 'gatesync_conflicts{instance="gw1",tree="conf"}', values: 0x9 3x200}
+      - {series: 'gatesync_lost_edits{instance="gw1",tree="conf"}', values: 0x9 1x200}
+      - {series: 'gatesync_conflicts{instance="gw2",tree="conf"}', values: 2x209}
+      - {series: 'gatesync_lost_edits{instance="gw2",tree="conf"}', values: 0x209}
     alert_rule_test:
       - {eval_time: 9m, alertname: GatesyncConflicts}
       - eval_time: 120m

@@ -97,7 +97,7 @@ func KeptContent(dataDir, id string, w io.Writer) error {
 		return err
 	}
 	if !item.Lost.HasContent() {
-		return fmt.Errorf("conflict %q is a %s, which has no content", id, item.Lost)
+		return fmt.Errorf("saved copy %q is a %s, which has no content", id, item.Lost)
 	}
 	// Opening a blob store writes to it, so this opens a copy. Between pushes the store has only conflicts.
 	scratch, err := os.MkdirTemp("", "gatesync-conflict-")
@@ -106,7 +106,7 @@ func KeptContent(dataDir, id string, w io.Writer) error {
 	}
 	defer func() { _ = os.RemoveAll(scratch) }() // the content was delivered all the same
 	if err := os.CopyFS(scratch, storeWith{os.DirFS(filepath.Join(dataDir, "blobs")), item.Lost.Digest}); err != nil {
-		return fmt.Errorf("read conflict %q: %w", id, err)
+		return fmt.Errorf("read saved copy %q: %w", id, err)
 	}
 	blobs, err := blob.Open(scratch, blob.Options{})
 	if err != nil {

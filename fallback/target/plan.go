@@ -32,7 +32,7 @@ const (
 	WhatChange = "change"
 	WhatDelete = "delete"
 	WhatHeld   = "held"   // it would be deleted or replaced, and an operator has to confirm that
-	WhatKept   = "kept"   // the old content was saved as a conflict
+	WhatKept   = "kept"   // the old content was saved as a copy
 	WhatFailed = "failed" // Why has the reason
 )
 
@@ -90,7 +90,7 @@ type plan struct {
 }
 
 const (
-	whyUnknown = "exists only at the target and was not pushed; --delete=yes deletes it (and saves it as a conflict), " +
+	whyUnknown = "exists only at the target and was not pushed; --delete=yes deletes it (and saves it as a copy), " +
 		"--delete=no leaves it and does not mention it"
 	whyMass       = "would be deleted together with many others; check the source, or use --delete=yes to delete them"
 	whyEdited     = "was edited at the target"
@@ -276,7 +276,7 @@ func (p plan) dryRunLines() []Line {
 	for _, st := range p.steps {
 		why := ""
 		if st.Aside != nil {
-			why = st.Aside.Why + ", and would be saved as a conflict"
+			why = st.Aside.Why + ", and would be saved as a copy"
 		}
 		out = append(out, Line{st.Path, verb(st), why, max(st.New.Entry.Size, st.Expect.Entry.Size)})
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -245,7 +246,8 @@ func (r *nodeOracle) checkConflict(n *node, s loop.Step) {
 		n.w.use(lateSteward)
 	case !edited && !n.excused(s.Path, unrecordedWrite, restoredAndApproved):
 		n.w.fail("node %d saves %s of %q as a conflict, and its gateway never wrote that", n.index, lost, s.Path)
-	case s.Aside.Why == "another node's change was committed first" && ownCommit && !n.w.oracle.reverts[s.New.Revision]:
+	case (strings.HasSuffix(s.Aside.Why, "another node's change was committed first") || s.Aside.Why == repair.SavedAtJoin) &&
+		ownCommit && !n.w.oracle.reverts[s.New.Revision]:
 		if !n.excused(s.Path, writtenToNewRoot) {
 			n.w.fail("node %d has a conflict with itself over %q", n.index, s.Path)
 		}

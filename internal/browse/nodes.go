@@ -123,7 +123,7 @@ func (b Browser) Conflict(ctx context.Context, node, id string) (Conflict, error
 	}
 	i := slices.IndexFunc(all, func(c *pb.Conflict) bool { return c.GetId() == id })
 	if i < 0 {
-		return Conflict{}, notFound("%s has no conflict %q. It may have been resolved.", text.Name(node), text.Name(id))
+		return Conflict{}, notFound("%s has no saved copy %q. It may have been resolved.", text.Name(node), text.Name(id))
 	}
 	c := Conflict{Conflict: all[i], Node: node}
 	if v, ok := b.View(c.GetTree()); ok {

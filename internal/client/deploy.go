@@ -129,9 +129,10 @@ func (c Client) StillHeld(ctx context.Context, tree string) error {
 		return err
 	}
 	if loop.Guard(held[0].GetGuard()) == loop.GuardRoot {
-		return fmt.Errorf("the deployment is committed, but this node's whole tree is %w: %s", ErrHeld, held[0].GetWhy())
+		return fmt.Errorf("the deployment is committed, but the tree's directory cannot be used, so later edits here are %w: %s",
+			ErrHeld, held[0].GetWhy())
 	}
-	return fmt.Errorf("the deployment does not include %s %w: `gatesync held` lists them, and `gatesync approve` replicates them",
+	return fmt.Errorf("the deployment does not include %s %w on this node: `gatesync held` lists them, and `gatesync approve` replicates them",
 		text.Plural(len(held), "path"), ErrHeld)
 }
 

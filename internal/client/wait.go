@@ -194,4 +194,4 @@ func whyLate(res *pb.WaitResponse) string {
 }
 
 // ErrHeld means that the command worked, but guards hold changes back.
-var ErrHeld = errors.New("held by a guard")
+var ErrHeld = errors.New("held")

@@ -50,7 +50,7 @@ const (
 	NoSpareVoter Code = "no-spare-voter"
 	// the cluster has one member; only in `doctor`
 	SingleNode Code = "single-node"
-	// the cluster has two voters and tolerates no failure
+	// a note for a pair with one voter; a warning if two nodes vote, because changes then need both
 	TwoVoters Code = "two-voters"
 	// the number of voters is even, which tolerates no additional failure; only in `doctor`
 	EvenVoters Code = "even-voters"
@@ -84,7 +84,7 @@ const (
 	MemberTree Code = "member-tree"
 	// changes are held there
 	MemberHeld Code = "member-held"
-	// edits were saved as copies there
+	// edits lost a conflict there
 	MemberConflicts Code = "member-conflicts"
 	// it could not read from the share
 	MemberShare Code = "member-share"
@@ -122,8 +122,10 @@ const (
 	PathsUnsupported Code = "paths-unsupported"
 	// the gateway here rejected files
 	PathsRejected Code = "paths-rejected"
-	// edits were saved as copies
+	// edits lost against other changes, and were saved as copies
 	Conflicts Code = "conflicts"
+	// a join, `restore` or a setting has left [saved copies](undoing.md#saved-copies); no action is needed
+	SavedCopies Code = "saved-copies"
 	// local edits could not be committed yet
 	EditsUncommitted Code = "edits-uncommitted"
 	// files were edited in a tree with `write: never`

@@ -53,6 +53,14 @@ func Diagnose(s status.Status, now time.Time) []Finding {
 	return d.findings
 }
 
+// Heading names a list of findings. The lasting notes of a healthy cluster need no attention.
+func Heading(findings []Finding) string {
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity != Note || f.Code != TwoVoters && f.Code != SavedCopies }) {
+		return "Needs attention"
+	}
+	return "Notes"
+}
+
 func urgency(s Severity) int { return slices.Index([]Severity{Note, Warning, Problem}, s) }
 
 // diagnoser collects the findings about one status.

@@ -124,7 +124,7 @@ func clusterScenarios() []scenario {
 			gw2(func(m *status.MemberStatus) {
 				m.Held, m.Conflicts, m.Stuck, m.Trees = 60, 1, []string{"x"}, []string{"y"}
 			}),
-			[]Code{MemberStuck, MemberTree, MemberHeld, MemberConflicts}, "60 paths held back by guards\nRun `gatesync held --node gw2`.", "",
+			[]Code{MemberStuck, MemberTree, MemberHeld, MemberConflicts}, "60 paths waiting for a decision\nRun `gatesync held --node gw2`.", "",
 		},
 		{"content on its way", gw2(func(m *status.MemberStatus) { m.Missing = 7 }), []Code{ContentFetching}, "gw2 lacks 7 blobs", ""},
 		{"content nowhere", gw2(func(m *status.MemberStatus) { m.Nowhere = []string{"a.xml"} }), []Code{ContentUnavailable}, "  a.xml", ""},
@@ -184,7 +184,12 @@ func treeScenarios() []scenario {
 		{"no rollouts yet", tree(func(t *status.TreeStatus) { t.RolloutNeeds = []string{"gw2"} }), []Code{RolloutDisabled}, "on gw2", ""},
 		{"held", tree(func(t *status.TreeStatus) { t.Held = 45 }), []Code{PathsHeld}, "tree server: 45 paths held", ""},
 		{"rejected", tree(func(t *status.TreeStatus) { t.Rejected = 1 }), []Code{PathsRejected}, "rejected 1 file", ""},
-		{"conflicts", tree(func(t *status.TreeStatus) { t.Conflicts = 2 }), []Code{Conflicts}, "2 edits saved as a conflict", ""},
+		{"conflicts", tree(func(t *status.TreeStatus) { t.Conflicts = 2 }), []Code{Conflicts}, "2 edits lost a conflict", ""},
+		{"routine copies", tree(func(t *status.TreeStatus) { t.Conflicts, t.RoutineCopies = 2, 2 }), []Code{SavedCopies}, "2 saved copies", ""},
+		{
+			"both kinds of copies", tree(func(t *status.TreeStatus) { t.Conflicts, t.RoutineCopies = 3, 2 }),
+			[]Code{Conflicts, SavedCopies}, "1 edit lost a conflict", "",
+		},
 		{"a refused edit", tree(func(t *status.TreeStatus) { t.Held, t.CheckRefuses = 1, paths }), []Code{EditsRefused}, "retry", "guard"},
 		{"a FIFO", tree(func(t *status.TreeStatus) { t.Held, t.Unfit, t.UnfitPaths = 1, 1, paths }), []Code{PathsUnsupported}, "", "approve"},
 		{"read-only", tree(func(t *status.TreeStatus) { t.Held, t.Edited, t.EditedPaths = 1, 1, paths }), []Code{EditsReadOnly}, "", "guard"},
@@ -192,14 +197,14 @@ func treeScenarios() []scenario {
 		{"busy", tree(func(t *status.TreeStatus) { t.Busy, t.Troubles = 1, paths }), []Code{PathsBusy}, `a\x1b.xml`, ""},
 		{
 			"a lost root", tree(func(t *status.TreeStatus) { t.Root, t.Held, t.Busy, t.Troubles = "try `gatesync approve`", 1, 3, paths }),
-			[]Code{TreeUnusable}, "try `gatesync approve`", "held back",
+			[]Code{TreeUnusable}, "try `gatesync approve`", "held on",
 		},
 		{
 			"a lost root and held paths", tree(func(t *status.TreeStatus) { t.Root, t.Held = "no marker", 3 }),
 			[]Code{TreeUnusable, PathsHeld}, "2 paths held", "",
 		},
 		{"full", func(s *status.Status) { s.Trees[0].Free, s.Data.Reserve = &free, 256<<20 }, []Code{TreeDiskFull}, "1.0 MB are free", ""},
-		{"on hold", all(behind, hook(release.Status{Hold: &release.Hold{Revision: 4}})), []Code{TreeOnHold}, "held at revision 4", ""},
+		{"on hold", all(behind, hook(release.Status{Hold: &release.Hold{Revision: 4}})), []Code{TreeOnHold}, "pinned at revision 4", ""},
 		{"refused", all(behind, hook(release.Status{Refused: &release.Refused{Revision: 5}})), []Code{RevisionRefused}, "show 5", ""},
 		{"apply waits", hook(release.Status{Loaded: 3, Waits: "of x"}), []Code{ApplyWaits}, "revision 3. The hook waits because of x.", ""},
 		{"apply", hook(release.Status{Apply: &release.Outcome{Why: "exit 1", Output: "bad"}}), []Code{ApplyFailed}, "  exit 1\n  bad", ""},
@@ -323,4 +328,15 @@ func TestManualListsEveryCode(t *testing.T) {
 		}
 	}
 	docpage.Check(t, "../../docs/findings.md", "findings", page)
+}
+
+func TestHealthyPairWarnsOnlyIfBothVote(t *testing.T) {
+	for voters, want := range map[int]string{1: "Notes: note two-voters", 2: "Needs attention: warning two-voters"} {
+		s := healthyStatus()
+		s.Members, s.Voters = s.Members[:2], voters
+		s.Members[1].Votes = voters == 2
+		if f := Diagnose(s, testTime()); len(f) != 1 || fmt.Sprint(Heading(f), ": ", f[0].Severity, " ", f[0].Code) != want {
+			t.Errorf("%d voters: %+v, want %s", voters, f, want)
+		}
+	}
 }

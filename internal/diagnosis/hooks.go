@@ -27,8 +27,8 @@ func hooks(t status.TreeStatus) (out []Finding) {
 		})
 	} else if r.Hold != nil {
 		out = append(out, Finding{
-			Code: TreeOnHold, Severity: Warning, Title: fmt.Sprintf("it is held at revision %d", r.Hold.Revision),
-			Detail:  "An operator put it on hold on " + timestamp(r.Hold.Since, time.Local) + ". Its own edits wait, too.",
+			Code: TreeOnHold, Severity: Warning, Title: fmt.Sprintf("it is pinned at revision %d", r.Hold.Revision),
+			Detail:  "An operator pinned it on " + timestamp(r.Hold.Since, time.Local) + ". Its own edits wait, too.",
 			Command: showLog, Advice: "The log lists the newer revisions. `gatesync hold --end` lets the tree receive them.",
 		})
 	}

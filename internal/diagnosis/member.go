@@ -80,10 +80,10 @@ func (d *diagnoser) reportsOf(m status.MemberStatus) {
 		add(MemberTree, Warning, showStatus, "has a tree that needs attention", m.Trees...)
 	}
 	if m.Held > 0 {
-		add(MemberHeld, Warning, showHeld, "has "+text.Plural(m.Held, "path")+" held back by guards")
+		add(MemberHeld, Warning, showHeld, "has "+text.Plural(m.Held, "path")+" waiting for a decision")
 	}
-	if m.Conflicts > 0 {
-		add(MemberConflicts, Warning, showConflict, "has "+text.Plural(m.Conflicts, "edit")+" saved as a conflict")
+	if m.Conflicts > m.RoutineCopies {
+		add(MemberConflicts, Warning, showConflict, "has "+text.Plural(m.Conflicts-m.RoutineCopies, "edit")+" that lost a conflict")
 	}
 }
 

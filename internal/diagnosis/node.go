@@ -153,7 +153,11 @@ func (d *diagnoser) cluster() {
 	joining := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool {
 		return m.Role == string(cluster.NonVoter) && m.Chosen == "" // the leader gives it a vote by itself
 	})
-	if s.Node.Role != RoleRemoved && (len(s.Members) == 2 || s.Voters == 2 && !joining) {
+	switch {
+	case s.Node.Role == RoleRemoved:
+	case len(s.Members) == 2 && s.Voters < 2:
+		d.add(pairNote(s.Quorum))
+	case len(s.Members) == 2, s.Voters == 2 && !joining:
 		d.add(twoVoters(s.Quorum))
 	}
 	for _, c := range s.Carriers {

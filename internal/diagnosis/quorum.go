@@ -183,19 +183,28 @@ func (v Voters) Redundancy() (Finding, bool) {
 func Alone() Finding {
 	return Finding{
 		Code: SingleNode, Severity: Warning, Title: "this is the only member, so all files are on one disk",
-		Command: "gatesync token", Advice: "It prints the `gatesync join` command for the next machine.",
+		Command: "gatesync token", Advice: "It prints the `gatesync up` command for the next machine.",
 	}
 }
 
 func twoVoters(quorum bool) Finding {
 	f := Finding{
-		Code: TwoVoters, Severity: Warning, Title: "two nodes tolerate no failure",
+		Code: TwoVoters, Severity: Warning, Title: "two nodes vote, so changes wait if either fails",
 		Detail:  "A cluster needs three voters to keep committing when one fails.",
-		Command: "gatesync token", Advice: "Add a third gateway, or a witness with `gatesync join … --witness`.",
+		Command: "gatesync token", Advice: "Add a third gateway, or a witness with `gatesync up … --witness`.",
 	}
 	if !quorum { // no node can join
 		f.Command, f.Advice = "", "Add a third gateway or a witness when the cluster commits again."
 	}
+	return f
+}
+
+// pairNote describes two nodes of which one votes.
+func pairNote(quorum bool) Finding {
+	f := twoVoters(quorum)
+	f.Severity, f.Title = Note, "one of the two nodes votes"
+	f.Detail = "If a node fails, the other gateway keeps serving. Changes wait while the voter is down.\n" +
+		"Changes that have not reached the other node are lost with the voter's disk."
 	return f
 }
 

@@ -71,7 +71,7 @@ func refusedEdits(edits []status.TroubleStatus) Finding {
 // awaitsImport describes the held paths of a joiner while another member holds the first import.
 func awaitsImport(held int, member string) Finding {
 	return Finding{
-		Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held back while the first import is held on " + member,
+		Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held while the first import is held on " + member,
 		Detail: "The cluster lacks these files, and this gateway keeps them.", Command: "gatesync status --node " + member,
 		Advice: "Correct the files at fault on " + member + ", or move them out of its tree. Equal files here then need no decision.",
 	}

@@ -46,7 +46,7 @@ func label(c Code) string {
 	case StandbyActive, StandbyMountBack:
 		return "on standby copy"
 	case TreeOnHold:
-		return "on hold"
+		return "pinned"
 	case TreeDeploying:
 		return "deploying"
 	case PathsFailing:

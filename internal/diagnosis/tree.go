@@ -87,15 +87,21 @@ func decisions(t status.TreeStatus) (out []Finding) {
 		out = append(out, awaitsImport(held, t.ImportHeldOn))
 	} else if held > 0 {
 		out = append(out, Finding{
-			Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held back by guards",
+			Code: PathsHeld, Severity: Problem, Title: text.Plural(held, "path") + " held on this node",
 			Detail: "These changes are neither replicated nor undone until you decide.", Command: showHeld,
 			Advice: "Then `gatesync restore` puts the cluster's files back, or `gatesync approve` replicates the change.",
 		})
 	}
-	if t.Conflicts > 0 {
+	if n := t.Conflicts - t.RoutineCopies; n > 0 {
 		out = append(out, Finding{
-			Code: Conflicts, Severity: Warning, Title: text.Plural(t.Conflicts, "edit") + " saved as a conflict",
+			Code: Conflicts, Severity: Warning, Title: text.Plural(n, "edit") + " lost a conflict",
 			Detail: "The tree has the cluster's version. The other version is saved on this node.", Command: showConflict,
+		})
+	}
+	if n := t.RoutineCopies; n > 0 {
+		out = append(out, Finding{
+			Code: SavedCopies, Severity: Note, Title: "this node keeps " + text.SavedCopies(n), Command: showConflict,
+			Detail: "A join, a restore or a setting has replaced local content. A copy stays until you drop it.",
 		})
 	}
 	return out

@@ -87,7 +87,7 @@ func (k Kind) Describe() string {
 		Finish:      "a deployment is ending",
 		Hold:        "a hold is beginning or ending",
 		Deploying:   "a deployment is in progress",
-		Held:        "the tree is held",
+		Held:        "the tree is pinned",
 		Closed:      "the tree is not open",
 	}[k]
 }

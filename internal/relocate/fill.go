@@ -87,7 +87,7 @@ func (m *Mover) view() (manifest.View, error) {
 func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Result) (err error) {
 	if m.journal.get().Places[dir].Followed {
 		if _, err := m.sweep(ctx, dir, res); err != nil && ctx.Err() != nil {
-			return err // after any other error, the edits are saved as conflicts below
+			return err // after any other error, the edits are saved as copies below
 		}
 	}
 	view, err := m.view()
@@ -215,7 +215,7 @@ func (f *filler) plan(ctx context.Context, v worktree.Surveyed) {
 	case f.m.unread(v) && !v.Entry.SameContent(want.Entry):
 		obs, err := f.copy.Keep(ctx, v.Path)
 		if err != nil || obs.Result != loop.Seen {
-			f.trouble = fmt.Errorf("%q cannot be saved as a conflict: %s", v.Path, obs.Why)
+			f.trouble = fmt.Errorf("%q cannot be saved as a copy: %s", v.Path, obs.Why)
 			return
 		}
 		v.Observation, why = obs, whyUnread

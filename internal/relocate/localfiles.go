@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/oldkernel"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
@@ -75,7 +76,7 @@ type bringer struct {
 	toGate    *vfs.Gate
 	from, to  *os.Root
 	ignores   func(p manifest.Path, isDir bool) bool
-	save      func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error // as a conflict
+	save      func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error // as a copy
 	committed func(manifest.Path) bool
 	treeLink  func(manifest.Path) bool // reports whether a link into another tree is committed there
 	res       *Result
@@ -93,7 +94,7 @@ func (m *Mover) bring(ctx context.Context, source sourceDir, dir string, gate *v
 	b.committed = func(p manifest.Path) bool { return !known || !view.Manifest.Entry(p).Absent() }
 	b.treeLink = func(p manifest.Path) bool { return known && view.Manifest.Entry(p).IsTreeLink() }
 	b.save = func(gate *vfs.Gate, root *os.Root, p manifest.Path, e entry) error {
-		return m.saveFile(gate, root, p, e, whyBoth, res)
+		return m.saveFile(gate, root, p, e, repair.SavedOlderAtMove, res)
 	}
 	if owner := m.cfg.RootOptions.Owner; owner.UID != nil || owner.GID != nil {
 		b.owners = false

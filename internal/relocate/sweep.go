@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/atomicfile"
 	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -28,9 +29,7 @@ const (
 	minSweepInterval = time.Second
 	maxSweepInterval = 30 * time.Second
 
-	whyHeld      = "it was held or refused when the tree moved to another directory"
 	whyOvertaken = "it was written to the old directory during a move, and the path has changed since"
-	whyBoth      = "it is an ignored file that differed between two directories of the tree, and the other one was newer"
 )
 
 // Run carries writes to directories that the tree has left over to the tree, until ctx ends.
@@ -284,7 +283,7 @@ func (s *sweeper) takeOver(ctx context.Context, v worktree.Surveyed) (u loop.Upd
 	case s.shared && (held || v.Entry.IsLeaf() && !s.m.unread(v)):
 		return u, true
 	case held:
-		why = whyHeld
+		why = repair.SavedHeldAtMove
 	case s.place.Followed:
 		err := t.Syncer.Carry(ctx, v.Path, v.Entry, func(there manifest.Entry) bool {
 			ownEarlier := committed.Author == string(cfg.Self) && there.Same(committed.Entry) && committed.Entry.MTime < v.Entry.MTime

@@ -89,7 +89,7 @@ func (r *report) event(e transfer.Event) {
 		r.limited += e.Count
 	case transfer.Saved:
 		if !r.quiet {
-			r.warn(fmt.Sprintf("files that were made or edited at the destination were saved as conflicts (%d); list them with: %s",
+			r.warn(fmt.Sprintf("files that were made or edited at the destination were saved as copies (%d); list them with: %s",
 				e.Count, r.to.ConflictsCommand(target.Summary{DataDir: e.Text, Program: r.brought})))
 		}
 	}

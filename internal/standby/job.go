@@ -134,7 +134,7 @@ func (g *Guard) startCollect(ctx context.Context, dir string) {
 	g.start(ctx, collectJob, func(ctx context.Context) error {
 		result, err := g.owner.Mover().Collect(ctx, dir)
 		if n := len(result.Conflicts); n > 0 {
-			g.logger.Warn("the mount has edits that no node had read; they are saved as conflicts", "files", n)
+			g.logger.Warn("the mount has edits that no node had read; they are saved as copies", "files", n)
 		}
 		return failure("read what was written on the mount", err)
 	}).ended = func(took time.Duration, err error) { g.collect = paced(time.Now(), took, 0, err) }

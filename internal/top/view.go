@@ -185,7 +185,7 @@ func (v *view) findings() {
 	if len(findings) == 0 {
 		return
 	}
-	v.head("NEEDS ATTENTION")
+	v.head(strings.ToUpper(diagnosis.Heading(findings)))
 	level := map[diagnosis.Severity]overview.Level{diagnosis.Problem: overview.Problem, diagnosis.Warning: overview.Warning}
 	for _, f := range findings {
 		lines := wrap("  ", f.Headline(), plain, v.width)

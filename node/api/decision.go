@@ -51,7 +51,7 @@ func (s *localService) affected(ctx context.Context, t *trees.Tree, d decision) 
 	}
 	if h.RootLost != "" {
 		if len(d.paths) > 0 {
-			return nil, fmt.Errorf("the whole tree is held, so name no path: %s", h.RootLost)
+			return nil, fmt.Errorf("the tree's directory cannot be used, so name no path: %s", h.RootLost)
 		}
 		items = append(items, heldItem(h.name, "", loop.Note{Guard: loop.GuardRoot, Why: h.RootLost}))
 	}

@@ -36,7 +36,7 @@ func (s *localService) BeginDeployment(ctx context.Context, req *pb.BeginDeploym
 	defer cancel()
 	r, base, err := t.Deployer.Begin(ctx, o, func(ctx context.Context) error { return s.catchUp(ctx, t.Config.Name) })
 	if hold := t.Release.Status().Hold; operation.GaveWay(err) && hold != nil && hold.Deployment == nil {
-		err = fmt.Errorf("it is held at revision %d: `gatesync hold --end %s` ends that", hold.Revision, t.Config.Name)
+		err = fmt.Errorf("it is pinned at revision %d: `gatesync hold --end %s` ends that", hold.Revision, t.Config.Name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot begin a deployment in tree %s: %w", t.Config.Name, err)

@@ -251,6 +251,7 @@ func (s *localService) Conflicts(ctx context.Context, req *pb.ConflictsRequest) 
 	list := req.GetAction() == "list"
 	open, missing := s.cfg.Trees.Ready(ctx, nil)
 	for _, t := range open {
+		view, _ := s.cfg.Log.View(t.Config.Name)
 		all, err := t.Syncer.Worktree().Conflicts()
 		if err != nil {
 			return nil, err
@@ -265,7 +266,7 @@ func (s *localService) Conflicts(ctx context.Context, req *pb.ConflictsRequest) 
 			delete(wanted, c.ID)
 			res.Conflicts = append(res.Conflicts, &pb.Conflict{
 				Id: c.ID, Tree: t.Config.Name, Path: []byte(c.Path), Lost: proto.FromEntry(c.Lost),
-				Winner: uint64(c.Winner), TimeNs: c.Time, Why: c.Why,
+				Winner: uint64(c.Winner), TimeNs: c.Time, Why: c.Why, Unusable: t.Syncer.Worktree().WhyUnusable(c, view.Manifest),
 			})
 		}
 	}

@@ -197,7 +197,7 @@ func (s *localService) commitTreeEdits(ctx context.Context, t *trees.Tree) error
 		return err
 	}
 	if _, what := trees.Waiting(st.Loop); what != "" {
-		return fmt.Errorf("a guard holds %s (see `gatesync held`)", what)
+		return fmt.Errorf("a decision is needed: %s (see `gatesync held`)", what)
 	}
 	return nil
 }

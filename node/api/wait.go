@@ -130,7 +130,7 @@ var (
 	errSilent = errors.New("it does not answer")
 	// errHeld means that the root of a tree is lost on a member. Nothing is applied there until
 	// an operator or a mount restores it.
-	errHeld = errors.New("a tree is held")
+	errHeld = errors.New("a tree's directory cannot be used")
 )
 
 // waitMembers waits for all members at the same time, and for the rollouts of the revision. The

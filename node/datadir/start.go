@@ -95,7 +95,7 @@ func (d Dir) setAside(f *NodeFile, logger *slog.Logger) error {
 		}
 	}
 	logger.Warn(what+": it archives its old log and rejoins as a non-voter; "+
-		"files that only this node has are saved as conflicts (`gatesync conflicts`)",
+		"files that only this node has are saved as copies (`gatesync conflicts`)",
 		"incarnation", f.YieldTo.String(), "old_log", aside)
 	f.Incarnation, f.YieldTo = f.YieldTo, 0
 	f.HasLog, f.Joiner, f.Adopt, f.FollowerAt = false, true, false, 0

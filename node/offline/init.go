@@ -63,7 +63,7 @@ func InitWithSecret(_ context.Context, cfg config.Config, secret transport.Secre
 		return made, err
 	}
 	if len(clusters) > 0 {
-		return made, fmt.Errorf("a tree's directory belongs to cluster %s already: to add this node to it use `gatesync join`; "+
+		return made, fmt.Errorf("a tree's directory belongs to cluster %s already: to add this node to it use `gatesync up ADDRESS`; "+
 			"to begin a new cluster delete the data directory of its old node, and the .gatesync directory in the tree if there is one", clusters[0])
 	}
 	if err := prepareShare(cfg, places); err != nil {

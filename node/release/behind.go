@@ -51,7 +51,7 @@ func (g *Gate) firstReason() reason { return cmp.Or(g.reasons()...) }
 func (r reason) String() string {
 	switch r.cause {
 	case causeHold:
-		return fmt.Sprintf("it is held at revision %d", r.revision)
+		return fmt.Sprintf("it is pinned at revision %d", r.revision)
 	case causeRollout:
 		return fmt.Sprintf("the rollout of revision %d has not reached this node yet", r.revision)
 	case causeCheck:
@@ -89,7 +89,7 @@ func (g *Gate) Lacks(p manifest.Path) string {
 	case causeDeployment:
 		return r.detail + " there, and changes of other nodes wait for its end"
 	case causeHold:
-		return fmt.Sprintf("the tree is held at revision %d: `gatesync hold --end` there ends that", r.revision)
+		return fmt.Sprintf("the tree is pinned at revision %d: `gatesync hold --end` there ends that", r.revision)
 	case causeRollout:
 		return "the rollout has not reached this node yet: `gatesync rollout status` shows how far it is"
 	default:

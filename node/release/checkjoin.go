@@ -85,7 +85,7 @@ func (g *Gate) saveClashing(ctx context.Context, tree holder, held heldPaths) er
 	if failed != nil || len(paths) == 0 {
 		return failed
 	}
-	g.cfg.Logger.Warn("the check refuses files that were here before the join, so they are saved as conflicts",
+	g.cfg.Logger.Warn("the check refuses files that were here before the join, so they are saved as copies",
 		"tree", g.cfg.Tree, "paths", paths, "why", why)
 	_, err := tree.Rule(ctx, loop.Restore, paths...)
 	return err

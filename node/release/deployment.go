@@ -30,7 +30,7 @@ func (g *Gate) holdForDeployment(r deploy.Record) (manifest.Revision, error) {
 	given, ok := g.given()
 	switch {
 	case g.hold != nil:
-		return 0, fmt.Errorf("it is held at revision %d: `gatesync hold --end` ends that", g.hold.Revision)
+		return 0, fmt.Errorf("it is pinned at revision %d: `gatesync hold --end` ends that", g.hold.Revision)
 	case !ok:
 		return 0, ErrNotRead
 	}

@@ -50,7 +50,7 @@ func (g *Gate) Propose(ctx context.Context, c manifest.Changeset) (manifest.Resu
 		return manifest.Result{}, cluster.NotCommitted(ErrDeploying)
 	}
 	if held {
-		return manifest.Result{}, cluster.NotCommitted(errors.New("the tree is held, so its edits wait: `gatesync hold --end`"))
+		return manifest.Result{}, cluster.NotCommitted(errors.New("the tree is pinned, so its edits wait: `gatesync hold --end`"))
 	}
 	if err := g.awaitRollout(ctx); err != nil {
 		return manifest.Result{}, cluster.NotCommitted(err)

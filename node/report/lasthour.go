@@ -105,6 +105,8 @@ func (r *Report) RecordLastHour(ctx context.Context) error {
 	logRead := false
 	periodic.Every(ctx, sampleInterval, func() {
 		in, out := r.Traffic()
+		logIn, logOut := r.Log.Traffic()
+		in.Wire, out.Wire = in.Wire+logIn, out.Wire+logOut
 		lag := time.Duration(0)
 		for _, t := range r.Trees.States() {
 			lag = max(lag, r.Trees.Lag(manifest.Revision(t.GetApplied())))

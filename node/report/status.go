@@ -181,6 +181,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 	}
 	for _, t := range h.State.GetTrees() {
 		st.Held, st.Conflicts = st.Held+t.GetHeld(), st.Conflicts+t.GetConflicts()
+		st.RoutineCopies += min(t.GetRoutineCopies(), t.GetConflicts())
 		stays := t.GetStays()
 		if r.awaitsRollout(t.GetName(), m.ID) {
 			stays = "" // the rollout has a remark of its own
@@ -269,10 +270,10 @@ func (r *Report) treeStatus(a treeAnswer) status.TreeStatus {
 	r.releaseStatus(&ts, t, st.Loop)
 	if st.Loop.Aside {
 		ts.Notices = append(ts.Notices, "this node has rejoined the cluster and is comparing its tree with it. "+
-			"Until that is done, files that the cluster does not have are saved as conflicts, new edits too")
+			"Until that is done, files that the cluster does not have are saved as copies, new edits too")
 	}
-	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
-		ts.Conflicts = conflicts
+	if all, routine, err := t.Syncer.Worktree().CountCopies(); err == nil {
+		ts.Conflicts, ts.RoutineCopies = all, routine
 	}
 	if st.Free >= 0 {
 		ts.Free, ts.DiskSize = &st.Free, st.DiskSize

@@ -68,8 +68,8 @@ func (r *Report) webTree(a treeAnswer) web.Tree {
 		wt.Rollout = v.Rollout.State.String()
 	}
 	wt.Lag = r.Trees.Lag(st.Loop.Applied)
-	if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
-		wt.Conflicts = conflicts
+	if all, routine, err := t.Syncer.Worktree().CountCopies(); err == nil {
+		wt.Conflicts, wt.LostEdits = all, all-routine
 	}
 	return wt
 }

@@ -139,6 +139,8 @@ type MemberStatus struct {
 	// that node.
 	Held      uint64 `json:"held,omitempty"`
 	Conflicts uint64 `json:"conflicts,omitempty"`
+	// RoutineCopies is the part of Conflicts that needs no decision, as in TreeStatus.
+	RoutineCopies uint64 `json:"routine_copies,omitempty"`
 	// Trees says which of its trees keep their files although the cluster has newer ones, and
 	// which hooks have failed there.
 	Trees  []string `json:"trees,omitempty"`
@@ -202,9 +204,11 @@ type TreeStatus struct {
 	Rejected   int    `json:"rejected"`
 	Busy       int    `json:"busy"`
 	Failing    int    `json:"failing"` // committed changes that cannot be written here; 100 means 100 or more
-	Pending    int    `json:"pending"` // paths on which work is under way
-	Unsent     int    `json:"unsent"`  // local edits that could not be committed so far
-	UnsentWhy  string `json:"unsent_why,omitempty"`
+	// Conflicts counts all saved copies. RoutineCopies counts those that are no lost edits, such as the copies of a join or a restore.
+	RoutineCopies int    `json:"routine_copies,omitempty"`
+	Pending       int    `json:"pending"` // paths on which work is under way
+	Unsent        int    `json:"unsent"`  // local edits that could not be committed so far
+	UnsentWhy     string `json:"unsent_why,omitempty"`
 	// ImportHeldOn names another member that holds the first import of the tree.
 	ImportHeldOn string `json:"import_held_on,omitempty"`
 	// Troubles has the first paths on which work cannot go on.

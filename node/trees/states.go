@@ -112,8 +112,8 @@ func (s *Set) Refresh(ctx context.Context) {
 			Name: t.Config.Name, Applied: uint64(disk.Revision), Held: uint64(held), HeldWhat: what, Gateway: gatewayState(disk),
 		}
 		state.HeldImport = heldImport(st.Loop)
-		if conflicts, err := t.Syncer.Worktree().CountConflicts(); err == nil {
-			state.Conflicts = uint64(conflicts)
+		if all, routine, err := t.Syncer.Worktree().CountCopies(); err == nil {
+			state.Conflicts, state.RoutineCopies = uint64(all), uint64(routine)
 		}
 		s.told.put(state, failing(state.GetName(), st.Loop.Failing))
 		t.catchUp(s.Work, st.Loop.Unsettled)
@@ -140,7 +140,7 @@ func (t *stateCache) put(state *pb.TreeState, failing string) {
 // neither do edits in a tree whose settings say that they may stay.
 func Waiting(st loop.Status) (paths int, what string) {
 	if st.RootLost != "" {
-		return 1, "the whole tree (" + st.RootLost + ")"
+		return 1, "its directory cannot be used (" + st.RootLost + ")"
 	}
 	var guards []loop.Guard
 	for g, noted := range st.Noted {

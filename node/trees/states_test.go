@@ -14,7 +14,7 @@ func TestWhatWaitsForAnOperator(t *testing.T) {
 		what   string
 	}{
 		{loop.Status{}, 0, ""},
-		{loop.Status{RootLost: "no marker"}, 1, "the whole tree (no marker)"},
+		{loop.Status{RootLost: "no marker"}, 1, "its directory cannot be used (no marker)"},
 		{loop.Status{Noted: map[loop.Guard][]manifest.Path{
 			loop.GuardMassDelete: {"d/a", "d/b"}, loop.GuardUnfit: {"pipe"}, loop.GuardUnread: {""},
 			loop.GuardLeft: {"left"}, loop.GuardJoiner: {"own"}, loop.GuardWrite: {"edit"},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -118,8 +119,11 @@ func Explain(f Facts) Answer {
 		say("refused", time.Time{}, "%s", f.Refused)
 	}
 	for _, c := range f.Conflicts {
-		say("conflict", time.Unix(0, c.Time),
-			"an edit lost a conflict (%s) and was saved: `gatesync conflicts show %s` on that node", c.Why, c.ID)
+		what := "local content was replaced"
+		if repair.IsConflict(c.Why) {
+			what = "an edit lost a conflict"
+		}
+		say("conflict", time.Unix(0, c.Time), "%s (%s) and was saved: `gatesync conflicts show %s` on that node", what, c.Why, c.ID)
 	}
 	if f.Rule == "" && !a.Same {
 		f.Missing = f.Missing && !f.NoDaemon // the next resync fetches the content
@@ -145,7 +149,7 @@ type explainer func(kind string, since time.Time, format string, args ...any)
 // held is about guards.
 func held(f Facts, say explainer) {
 	if f.Loop.RootLost != "" {
-		say("held", time.Time{}, "the whole tree is held: %s", f.Loop.RootLost)
+		say("held", time.Time{}, "the tree's directory cannot be used: %s", f.Loop.RootLost)
 		return
 	}
 	if n := f.Loop.Note; n.Guard == loop.GuardUnfit && n.Entry.IsLinkOut(f.Path) && f.Loop.Committed.Entry.Absent() {

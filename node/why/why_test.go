@@ -29,7 +29,7 @@ func TestExplain(t *testing.T) {
 		"held":           {why.Facts{Loop: loop.Explanation{Committed: committed, Note: loop.Note{Guard: loop.GuardMassDelete, Why: "W", Time: since.UnixNano()}}, Seen: loop.Observation{Result: loop.Gone}}, "nothing", false, []string{"held: (mass-delete): W"}},
 		"held above":     {why.Facts{Loop: loop.Explanation{Committed: committed, Above: "d", AboveNote: loop.Note{Guard: loop.GuardVolume, Why: "W"}}, Seen: loop.Observation{Result: loop.Gone}}, "nothing", false, []string{`held: "d" above it`}},
 		"rejected":       {why.Facts{Loop: loop.Explanation{Committed: committed, Note: loop.Note{Guard: loop.GuardRewritten, Why: "W"}}, Seen: loop.Observation{Result: loop.Seen, Entry: old}}, "file", false, []string{"rejected: W"}},
-		"root lost":      {why.Facts{Loop: loop.Explanation{RootLost: "no marker"}}, "not known", false, []string{"held: whole tree is held: no marker"}},
+		"root lost":      {why.Facts{Loop: loop.Explanation{RootLost: "no marker"}}, "not known", false, []string{"held: directory cannot be used: no marker"}},
 		"conflict":       {why.Facts{Loop: loop.Explanation{Committed: committed}, Seen: loop.Observation{Result: loop.Seen, Entry: committed.Entry}, Conflicts: []worktree.Conflict{{ID: "x-1", Time: 1}}}, "file", true, []string{"conflict: conflicts show x-1"}},
 		"busy":           {why.Facts{Loop: loop.Explanation{Working: true, Since: since}, Seen: loop.Observation{Result: loop.Busy, Why: "W"}}, "a file that changes", false, []string{"busy: W"}},
 		"unreadable":     {why.Facts{Loop: loop.Explanation{Since: since}, Seen: loop.Observation{Result: loop.Unreadable, Why: errors.ErrUnsupported.Error()}}, "something", false, []string{"unreadable: unsupported"}},

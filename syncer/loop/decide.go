@@ -1,6 +1,9 @@
 package loop
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // decideReady decides all marked paths. Then it starts what follows from that: judged
 // deletions, proposals and steps.
@@ -133,8 +136,19 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 		w.trouble.setbacks++
 		l.lookLater(w, delay)
 	default:
-		l.follow(w, f.sides, l.conflictReason(w, f.disk, "another node's change was committed first"))
+		l.follow(w, f.sides, l.conflictReason(w, f.disk, l.whyReplaced(f, repair.SavedAtJoin, "another node's change was committed first")))
 	}
+}
+
+// whyReplaced returns atJoin for a file that was here before the node joined, and lost for an edit.
+func (l *Loop) whyReplaced(f *pathFacts, atJoin, lost string) string {
+	switch {
+	case f.ruling == Restore:
+		return repair.SavedByRestore + ", after " + lost
+	case l.root.joinsWith(f.ancestor) && !l.root.recovering(), f.note.Guard == GuardJoiner && f.note.Entry.Same(f.disk):
+		return atJoin
+	}
+	return lost
 }
 
 const whyNotRestored = "it was written to a replaced directory before the committed version was restored there"

@@ -157,7 +157,7 @@ type RootLost struct{ Why string }
 // ancestor says nothing about it, and its files are unknown, as those of a joiner are.
 type RootBack struct {
 	Fresh bool
-	Aside bool // files that the log does not have are saved as conflicts, because they belong to an earlier incarnation
+	Aside bool // files that the log does not have are saved as copies, because they belong to an earlier incarnation
 }
 
 // LocationChanged says whether other nodes have the same directory, and whether this

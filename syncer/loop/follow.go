@@ -1,6 +1,9 @@
 package loop
 
-import "github.com/gatesync/gatesync/manifest"
+import (
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/manifest"
+)
 
 // This file prepares the steps by which the disk follows the log.
 
@@ -197,7 +200,7 @@ func (l *Loop) conflictReason(w *work, d manifest.Entry, why string) string {
 		return "it stood here before this node rejoined, and the cluster does not hold it"
 	}
 	if l.root.start == startRestoring && l.rulings[w.path] == Restore {
-		return whyClusterWins
+		return repair.SavedAtStart
 	}
 	return why
 }

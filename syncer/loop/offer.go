@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/internal/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -19,16 +20,16 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 		l.rulings[w.path] = Restore // kept until it succeeds, for this path alone
 	}
 	if l.rulings[w.path] == Restore {
-		l.follow(w, f.sides, l.conflictReason(w, f.disk, "restored to what is committed"))
+		l.follow(w, f.sides, l.conflictReason(w, f.disk, repair.SavedByRestore))
 		return
 	}
 	if l.replacedAbove(w.path) {
-		l.follow(w, f.sides, "its directory was replaced by another node")
+		l.follow(w, f.sides, l.whyReplaced(f, repair.SavedInTheWay, "its directory was replaced by another node"))
 		return
 	}
 	if w.dirToMake && !f.disk.IsDir() {
 		// The log has something below it, so the directory comes back.
-		l.follow(w, f.sides, "another node's change was committed below it")
+		l.follow(w, f.sides, l.whyReplaced(f, repair.SavedInTheWay, "another node's change was committed below it"))
 		return
 	}
 	if f.ruling != Approve && l.holdOrRepairEdit(w, f) {
@@ -88,7 +89,7 @@ func (l *Loop) holdOrRepairEdit(w *work, f *pathFacts) bool {
 		return true
 	}
 	if w.repair = f.needsRepair(); w.repair {
-		l.follow(w, f.sides, "edited on a node whose tree takes no edits (write: never)")
+		l.follow(w, f.sides, repair.SavedReadOnly)
 	}
 	return w.repair
 }

@@ -113,10 +113,10 @@ func (l *Loop) endJoining() {
 	if l.works.counted().due > 0 || !l.holdStuck(l.works.each) {
 		return
 	}
-	if l.root.rejoining() { // a file that cannot be saved as a conflict now must not count as an edit later
+	if l.root.rejoining() { // a file that cannot be saved as a copy now must not count as an edit later
 		l.works.each(func(w *work) bool {
 			if l.rulings[w.path] == Restore && w.obs.Result == Seen {
-				l.note(w.path, Note{Guard: GuardJoiner, Why: "could not be saved as a conflict: " + w.trouble.why, Entry: w.obs.Entry})
+				l.note(w.path, Note{Guard: GuardJoiner, Why: "could not be saved as a copy: " + w.trouble.why, Entry: w.obs.Entry})
 			}
 			return true
 		})

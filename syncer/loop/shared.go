@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -30,7 +31,7 @@ type sharedWork struct {
 	doubtAt  time.Time       // time of the first of them
 	beaten   manifest.Entry  // was proposed and refused, because another node was first
 	predates bool            // the path had earlier content when this node joined the directory
-	kept     manifest.Digest // the content that was saved as a conflict last
+	kept     manifest.Digest // the content that was saved as a copy last
 }
 
 func (w *work) onMount() *sharedWork {
@@ -238,7 +239,7 @@ func (l *Loop) sharedConflictReason(w *work, a Ancestor) string {
 		return whyNotRestored
 	}
 	if l.root.phase != member && a.Entry.Absent() {
-		return "it was written before this node had looked at what stands in this directory"
+		return repair.SavedAtSharedJoin
 	}
 	return "another node's change was committed first"
 }

@@ -14,8 +14,6 @@ const (
 	startRestoring                   // they have the ruling Restore
 )
 
-const whyClusterWins = "it differed from the cluster when this node started (cluster_wins)"
-
 // importing reports whether the files in the root are meant to become the cluster's, and have not all
 // been proposed yet. These are the files of a founder, and those of a joiner that adopts them.
 func (st State) importing(adopt bool) bool {

@@ -18,7 +18,7 @@ type Status struct {
 	Unread    []Trouble         // directories that the last complete scan could not list
 	Entries   int               // on which disk and log agree
 	Joiner    bool
-	Aside     bool // as a joiner: files that the log does not have are saved as conflicts
+	Aside     bool // as a joiner: files that the log does not have are saved as copies
 	Starting  bool // differences from the start of this run may be left (Config.ClusterWins)
 	Looking   int  // paths that are due for a look or looked at
 	Offering  int  // local edits on their way to the log

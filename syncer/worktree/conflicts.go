@@ -32,7 +32,7 @@ type Conflict struct {
 }
 
 // ErrNoConflict means that no conflict has this id.
-var ErrNoConflict = errors.New("no such conflict; `gatesync conflicts` lists them")
+var ErrNoConflict = errors.New("no such saved copy; `gatesync conflicts` lists them")
 
 // newConflict derives the id of a conflict from its content, so that recording it
 // again after a crash does not make a second one.
@@ -63,7 +63,7 @@ func (t *Tree) Conflicts() ([]Conflict, error) {
 	return out, err
 }
 
-// CountConflicts returns how many there are, without reading them. A node asks every second.
+// CountConflicts returns how many there are, without reading them.
 func (t *Tree) CountConflicts() (n int, err error) {
 	err = t.records.db.View(func(tx *sealed.Tx) error {
 		n = tx.Bucket(bucketConflicts).Len()
@@ -95,7 +95,7 @@ func (t *Tree) ConflictContent(id string) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if !c.Lost.HasContent() {
-		return nil, fmt.Errorf("conflict %q is a %s, which has no content", id, c.Lost)
+		return nil, fmt.Errorf("saved copy %q is a %s, which has no content", id, c.Lost)
 	}
 	return t.cfg.Blobs.Open(c.Lost.Digest)
 }
@@ -106,6 +106,20 @@ func (t *Tree) DropConflict(id string) error {
 		return err
 	}
 	return t.records.db.Update(Job{droppedConflicts: []string{id}}.write)
+}
+
+// WhyUnusable says why RestoreConflict cannot bring a copy to all nodes, or returns "". It does not touch the disk.
+// committed may be nil.
+func (t *Tree) WhyUnusable(c Conflict, committed *manifest.Manifest) string {
+	switch lost, _ := t.Root().State(); {
+	case t.cfg.Edits != manifest.EditsOffered:
+		return "the tree takes no edits on that node (write: never)"
+	case lost != "":
+		return "the tree's directory cannot be used on that node"
+	case committed != nil && c.Path.Dir() != "" && !committed.Entry(c.Path.Dir()).IsDir():
+		return "the cluster does not have its directory"
+	}
+	return ""
 }
 
 // RestoreConflict puts content back into the tree as an edit like any other. The
@@ -214,7 +228,7 @@ func (t *Tree) Live(fn func(p manifest.Path, e manifest.Entry, why string)) erro
 	}
 	for _, c := range conflicts {
 		if c.Lost.HasContent() {
-			fn(c.Path, c.Lost, "saved as conflict "+c.ID)
+			fn(c.Path, c.Lost, "saved as copy "+c.ID)
 		}
 	}
 	return t.records.db.View(func(tx *sealed.Tx) error {

@@ -135,9 +135,9 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 	why := "was edited while another node's change replaced it"
 	c, err := a.t.KeepAside(loop.Keep{Path: j.step.Path, Aside: loop.Aside{Lost: lost, Winner: j.step.New.Revision, Why: why}})
 	if err != nil {
-		a.t.logger.Error("cannot save an edit as a conflict", "path", j.step.Path, "err", err)
+		a.t.logger.Error("cannot save an edit as a copy", "path", j.step.Path, "err", err)
 		return
 	}
-	a.t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a conflict",
+	a.t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy",
 		"path", j.step.Path, "conflict", c.ID)
 }

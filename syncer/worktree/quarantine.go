@@ -154,7 +154,7 @@ func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displacedFile) error 
 		}
 		c := newConflict(d.path, lost, d.winner, "was edited while another node's change replaced it", t.cfg.Now())
 		rec.conflicts = append(rec.conflicts, c)
-		t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a conflict",
+		t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy",
 			"path", d.path, "conflict", c.ID)
 	}
 	if len(rec.conflicts) > 0 {

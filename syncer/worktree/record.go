@@ -30,7 +30,7 @@ const (
 	metaMarker     = "marker"     // name of the root's marker that the records belong to
 	metaPlace      = "place"      // the directory that the records describe: a rootPlace, as JSON
 	metaUnplanned  = "unplanned"  // present: staged files may belong to the plan of an earlier record file
-	metaAside      = "aside"      // present, with joiner: files that the log does not have are saved as conflicts
+	metaAside      = "aside"      // present, with joiner: files that the log does not have are saved as copies
 	metaGeneration = "generation" // of the marker that the records belong to
 	metaReached    = "reached"    // steps of revisions up to this one have begun
 	metaBegun      = "begun"      // present, with joiner: all revisions after metaFollowed are news to the disk

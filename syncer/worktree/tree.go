@@ -170,6 +170,8 @@ type Tree struct {
 	// writable for a moment. They are equal while there is none.
 	dirsOpened, dirsClosed atomic.Uint64
 	runPrefix              string // prefix of staged names, unique to this run
+
+	copies atomic.Pointer[copyCount]
 }
 
 // Opened is the result of Open.

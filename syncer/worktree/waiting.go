@@ -121,9 +121,9 @@ func (t *Tree) saveStranded(stranded edits) (saved []Conflict, err error) {
 		err = t.records.db.Update(Job{conflicts: saved}.write)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("save the edits of the former directory as conflicts: %w", err)
+		return nil, fmt.Errorf("save the edits of the former directory as copies: %w", err)
 	}
-	t.logger.Warn("uncommitted edits of the former directory are saved as conflicts: see `gatesync conflicts`", "count", len(saved))
+	t.logger.Warn("uncommitted edits of the former directory are saved as copies: see `gatesync conflicts`", "count", len(saved))
 	return saved, nil
 }
 

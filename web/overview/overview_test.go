@@ -37,7 +37,7 @@ func TestJudge(t *testing.T) {
 		"well": {change: func(*status.Status) {}, want: Verdict{Level: Well, Title: "All is well"}},
 		"held": {
 			change: func(s *status.Status) { s.Trees[0].Held = 3 },
-			want:   Verdict{Level: Problem, Title: "Tree server: 3 paths held back by guards", Command: "gatesync held"},
+			want:   Verdict{Level: Problem, Title: "Tree server: 3 paths held on this node", Command: "gatesync held"},
 		},
 		"another data directory": {
 			change: func(s *status.Status) { s.Trees[0].Rejected, s.Data.Path = 1, "/srv/gate sync" },

@@ -14,7 +14,7 @@ import (
 // that resolve it. The first command changes nothing.
 type Waiting struct {
 	Tree  string
-	What  string // held, rejected, conflict, blocked
+	What  string // held, unusable, rejected, conflict, blocked
 	Why   string
 	Count int
 	Paths []string // the first of them
@@ -66,8 +66,11 @@ func (c commandBuilder) held(items []*pb.HeldItem) (out []Waiting) {
 			trees[g.tree]++
 			guards = append(guards, g.guard)
 			what := "held"
-			if g.guard == guardRejected {
+			switch g.guard {
+			case guardRejected:
 				what = "rejected"
+			case "root":
+				what = "unusable"
 			}
 			out = append(out, Waiting{Tree: g.tree, What: what, Why: g.why})
 		}
@@ -88,10 +91,20 @@ func HeldActions(guard string) []string {
 	switch {
 	case guard == "root" || guard == "unfit" || guard == "volume" || strings.HasPrefix(guard, "unread"):
 		return nil
-	case guard == guardRejected:
+	case guard == "unlinked":
+		return []string{"retry"}
+	case guard == guardRejected, guard == "refused", guard == "room":
 		return []string{"retry", "restore"}
 	}
 	return []string{"restore", "approve"}
+}
+
+// ActionsFor is HeldActions without the commands that must fail for a path with this reason.
+func ActionsFor(guard, why string) []string {
+	if guard == "check" && !repair.ParseReason(why).Left {
+		return []string{"retry", "restore"} // an approval does not overrule the check
+	}
+	return HeldActions(guard)
 }
 
 // heldWays returns the commands that end a hold. alone is set if nothing else in the tree is
@@ -116,30 +129,40 @@ func (c commandBuilder) heldWays(w Waiting, guard string, alone bool) []Way {
 	case !alone:
 		return []Way{{c.line("held", "--all"), "lists each path"}}
 	}
-	list := Way{c.line("held", "--all"), "lists each path"}
-	restore := Way{c.line("restore", words...), "puts the cluster's files back here"}
-	if guard == guardRejected {
-		return []Way{list, {c.line("retry", words...), "offers the change to the gateway again"}, restore}
+	does := map[string]string{
+		"restore": "puts the cluster's files back here", "approve": "replicates the change to all nodes", "retry": "tries the change again",
 	}
-	return []Way{list, restore, {c.line("approve", words...), "replicates the change to all nodes"}}
+	if guard == guardRejected {
+		does["retry"] = "offers the change to the gateway again"
+	}
+	ways := []Way{{c.line("held", "--all"), "lists each path"}}
+	for _, action := range ActionsFor(guard, w.Why) {
+		ways = append(ways, Way{c.line(action, words...), does[action]})
+	}
+	return ways
 }
 
 func (c commandBuilder) conflicts(all []*pb.Conflict) (out []Waiting) {
 	trees := map[string]int{}
 	for _, x := range all {
+		if !repair.IsConflict(x.GetWhy()) {
+			continue
+		}
 		if trees[x.GetTree()]++; trees[x.GetTree()] > maxPaths {
 			continue
 		}
 		why := cmp.Or(x.GetWhy(), "another edit was committed first, as revision "+Count(x.GetWinner()))
-		out = append(out, Waiting{Tree: x.GetTree(), What: "conflict", Why: why, Count: 1, Paths: []string{string(x.GetPath())}, Ways: []Way{
-			{c.line("conflicts show", x.GetId()), "shows the saved edit"},
-			{c.line("conflicts restore", x.GetId()), "makes this edit the newest version"}, {c.line("conflicts drop", x.GetId()), "deletes it"},
-		}})
+		ways := []Way{{c.line("conflicts show", x.GetId()), "shows the saved edit"}}
+		if x.GetUnusable() == "" {
+			ways = append(ways, Way{c.line("conflicts restore", x.GetId()), "uses it on all nodes"})
+		}
+		ways = append(ways, Way{c.line("conflicts drop", x.GetId()), "deletes it"})
+		out = append(out, Waiting{Tree: x.GetTree(), What: "conflict", Why: why, Count: 1, Paths: []string{string(x.GetPath())}, Ways: ways})
 	}
 	for tree, n := range trees {
 		if n > maxPaths {
 			out = append(out, Waiting{
-				Tree: tree, What: "conflict", Why: "more edits were saved as conflicts", Count: n - maxPaths,
+				Tree: tree, What: "conflict", Why: "more edits lost a conflict", Count: n - maxPaths,
 				Ways: []Way{{c.line("conflicts"), "lists each one"}},
 			})
 		}

@@ -102,6 +102,7 @@ type fileView struct {
 	Shown         manifest.Revision // whose change Diff has; 0: the history has none
 	Diff, Content *browse.Diff      // only for an operator
 	Past          bool              // Content is not the committed one
+	NoRevert      string            // why Shown cannot be reverted
 
 	Same       []string     // nodes that have what the cluster has
 	Different  []why.Answer // the other nodes
@@ -168,7 +169,7 @@ func (d *fileView) readContent(ctx context.Context, shown browse.Version) {
 		entry, d.Past = change.New, d.Shown != d.Node.Revision
 		if !change.Old.Entry.Absent() { // the content says all about an addition
 			diff := d.browser.Diff(ctx, change)
-			d.Diff = &diff
+			d.Diff, d.NoRevert = &diff, d.browser.WhyNoRevert(d.Shown)
 		}
 	}
 	if !entry.Absent() {
@@ -200,6 +201,7 @@ func (v *visit) history(context.Context) (string, any, error) {
 type revisionView struct {
 	*visit
 	Revision revisionRow
+	NoRevert string // why it cannot be reverted
 	Changes  []changeRow
 	Paging   browse.Paging
 }
@@ -219,6 +221,7 @@ func (v *visit) revision(ctx context.Context) (string, any, error) {
 		return "", nil, err
 	}
 	d := revisionView{visit: v, Revision: v.Row(c), Paging: browse.Paginate(len(c.Changes), changesPerPage, v.page())}
+	d.NoRevert = v.browser.WhyNoRevert(n)
 	changes := c.Changes[d.Paging.From:d.Paging.To]
 	for _, change := range changes {
 		d.Changes = append(d.Changes, changeRow{Committed: change})

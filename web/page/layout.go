@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/web/overview"
 )
@@ -33,10 +35,10 @@ func Templates(markup string) *template.Template {
 		"plural": overview.Plural[int], "more": func(n, shown int) int { return n - shown },
 		"int": func(n int) uint64 { return uint64(n) }, // of entries and files, which are never negative
 
-		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": overview.HeldActions,
+		"link": link, "plain": plain, "ago": ago, "verb": verb, "rolloutLevel": rolloutLevel, "heldActions": pathActions,
 		"revision": revisionText, "unix": func(ns int64) time.Time { return time.Unix(0, ns) },
 		"role": diagnosis.RoleName, "revisions": diagnosis.Span,
-		"capital": func(word string) string { return strings.ToUpper(word[:1]) + word[1:] },
+		"button": buttonLabel, "heading": diagnosis.Heading, "isConflict": repair.IsConflict, "copies": text.SavedCopies,
 	}).Parse(layout + markup))
 }
 
@@ -85,7 +87,7 @@ type tab struct {
 func tabs(current string) []tab {
 	all := []tab{
 		{Title: "Overview", Link: "/"}, {Title: "Nodes", Link: "/nodes"}, {Title: "Files", Link: "/files"},
-		{Title: "History", Link: "/history"}, {Title: "Conflicts", Link: "/conflicts"}, {Title: "Held", Link: "/held"},
+		{Title: "History", Link: "/history"}, {Title: "Saved copies", Link: "/conflicts"}, {Title: "Held", Link: "/held"},
 		{Title: "Rollouts", Link: "/rollouts"},
 	}
 	for i := range all {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/browse"
 	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/web/overview"
@@ -77,6 +78,9 @@ func (v *visit) nodes(ctx context.Context) (string, any, error) {
 	d.Nodes = d.Nodes[d.Paging.From:d.Paging.To]
 	return "Nodes", d, nil
 }
+
+// LostEdits counts the saved copies that are conflicts.
+func (r nodeRow) LostEdits() uint64 { return r.Conflicts - r.RoutineCopies }
 
 func (r nodeRow) urgency() int {
 	levels := []overview.Level{overview.Warning, overview.Problem}
@@ -162,7 +166,7 @@ func listsOf[T any](v *visit, s browse.Survey[T]) surveyView[T] {
 
 func (v *visit) conflicts(ctx context.Context) (string, any, error) {
 	s, err := v.browser.AllConflicts(ctx, v.query.Get("node"), v.page())
-	return "Conflicts", listsOf(v, s), err
+	return "Saved copies", listsOf(v, s), err
 }
 
 type conflictView struct {
@@ -181,7 +185,7 @@ func (v *visit) conflict(ctx context.Context) (string, any, error) {
 		diff := v.browser.ConflictDiff(ctx, c)
 		d.Diff = &diff
 	}
-	return "Conflict", d, nil
+	return "Saved copy", d, nil
 }
 
 type heldEditView struct {
@@ -222,7 +226,7 @@ func (v *visit) held(ctx context.Context) (string, any, error) {
 // decisions sums up held paths, which are in the order of their trees.
 func decisions(items []*pb.HeldItem) (out []decision) {
 	for _, item := range items {
-		actions := overview.HeldActions(item.GetGuard())
+		actions := overview.ActionsFor(item.GetGuard(), item.GetWhy())
 		if len(actions) == 0 {
 			continue
 		}
@@ -231,8 +235,9 @@ func decisions(items []*pb.HeldItem) (out []decision) {
 		}
 		d := &out[len(out)-1]
 		d.Paths++
+		imported := repair.ParseReason(item.GetWhy()).Import // a node refuses to discard a whole first import
 		for _, a := range actions {
-			if !slices.Contains(d.Actions, a) {
+			if (a != "restore" || !imported) && !slices.Contains(d.Actions, a) {
 				d.Actions = append(d.Actions, a)
 			}
 		}

@@ -36,7 +36,7 @@ func (s service) HoldTree(ctx context.Context, req *pb.HoldTreeRequest) (*pb.Hol
 	}
 	defer end()
 	if others := p.SharedWith(ctx); others != "" && !req.GetEnd() {
-		return nil, status.Errorf(codes.FailedPrecondition, "tree %s cannot be held, because its directory is shared with %s, "+
+		return nil, status.Errorf(codes.FailedPrecondition, "tree %s cannot be pinned, because its directory is shared with %s, "+
 			"whose writes reach this gateway at once: `gatesync drain` takes the gateway out of the load balancer, "+
 			"and `gatesync move DIR` gives it a directory of its own", p.name, others)
 	}

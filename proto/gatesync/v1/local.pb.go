@@ -1938,6 +1938,7 @@ type Conflict struct {
 	Winner        uint64                 `protobuf:"varint,5,opt,name=winner,proto3" json:"winner,omitempty"` // the revision that is in the tree
 	TimeNs        int64                  `protobuf:"varint,6,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`
 	Why           string                 `protobuf:"bytes,7,opt,name=why,proto3" json:"why,omitempty"`
+	Unusable      string                 `protobuf:"bytes,8,opt,name=unusable,proto3" json:"unusable,omitempty"` // why it cannot be restored now; empty in older versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2017,6 +2018,13 @@ func (x *Conflict) GetTimeNs() int64 {
 func (x *Conflict) GetWhy() string {
 	if x != nil {
 		return x.Why
+	}
+	return ""
+}
+
+func (x *Conflict) GetUnusable() string {
+	if x != nil {
+		return x.Unusable
 	}
 	return ""
 }
@@ -5306,7 +5314,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x13FetchContentRequest\x12+\n" +
 	"\x05blobs\x18\x01 \x03(\v2\x15.gatesync.v1.BlobInfoR\x05blobs\"0\n" +
 	"\x14FetchContentResponse\x12\x18\n" +
-	"\amissing\x18\x01 \x03(\fR\amissing\"\xad\x01\n" +
+	"\amissing\x18\x01 \x03(\fR\amissing\"\xc9\x01\n" +
 	"\bConflict\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04tree\x18\x02 \x01(\tR\x04tree\x12\x12\n" +
@@ -5314,7 +5322,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x04lost\x18\x04 \x01(\v2\x12.gatesync.v1.EntryR\x04lost\x12\x16\n" +
 	"\x06winner\x18\x05 \x01(\x04R\x06winner\x12\x17\n" +
 	"\atime_ns\x18\x06 \x01(\x03R\x06timeNs\x12\x10\n" +
-	"\x03why\x18\a \x01(\tR\x03why\"N\n" +
+	"\x03why\x18\a \x01(\tR\x03why\x12\x1a\n" +
+	"\bunusable\x18\b \x01(\tR\bunusable\"N\n" +
 	"\x10ConflictsRequest\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x10\n" +
 	"\x03ids\x18\x02 \x03(\tR\x03ids\x12\x10\n" +

@@ -798,20 +798,21 @@ func (x *LongWork) GetSecondsLeft() float64 {
 }
 
 type TreeState struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Applied   uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
-	Held      uint64                 `protobuf:"varint,3,opt,name=held,proto3" json:"held,omitempty"`
-	Conflicts uint64                 `protobuf:"varint,4,opt,name=conflicts,proto3" json:"conflicts,omitempty"`
-	Unfit     bool                   `protobuf:"varint,50,opt,name=unfit,proto3" json:"unfit,omitempty"`                        // its root is lost or does not answer, so the node cannot be a steward
-	HeldWhat  string                 `protobuf:"bytes,51,opt,name=held_what,json=heldWhat,proto3" json:"held_what,omitempty"`   // summary of what an operator can approve or restore, for people
-	Stays     string                 `protobuf:"bytes,71,opt,name=stays,proto3" json:"stays,omitempty"`                         // why it keeps its files although the cluster has newer ones, for people
-	Failed    string                 `protobuf:"bytes,72,opt,name=failed,proto3" json:"failed,omitempty"`                       // the hook that has failed last, and the reason, for people
-	Rules     *TreeRules             `protobuf:"bytes,70,opt,name=rules,proto3" json:"rules,omitempty"`                         // missing from older versions
-	Hooks     []*HookRun             `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                        // how apply and health ended last
-	HooksDue  uint64                 `protobuf:"varint,111,opt,name=hooks_due,json=hooksDue,proto3" json:"hooks_due,omitempty"` // the first revision for which they have not run yet; 0: there is none
-	Health    *TreeHealth            `protobuf:"bytes,120,opt,name=health,proto3" json:"health,omitempty"`
-	Gateway   *GatewayState          `protobuf:"bytes,130,opt,name=gateway,proto3" json:"gateway,omitempty"` // missing from older versions
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Applied       uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
+	Held          uint64                 `protobuf:"varint,3,opt,name=held,proto3" json:"held,omitempty"`
+	Conflicts     uint64                 `protobuf:"varint,4,opt,name=conflicts,proto3" json:"conflicts,omitempty"`                                // all saved copies
+	RoutineCopies uint64                 `protobuf:"varint,180,opt,name=routine_copies,json=routineCopies,proto3" json:"routine_copies,omitempty"` // those that are no lost edits; 0 in older versions
+	Unfit         bool                   `protobuf:"varint,50,opt,name=unfit,proto3" json:"unfit,omitempty"`                                       // its root is lost or does not answer, so the node cannot be a steward
+	HeldWhat      string                 `protobuf:"bytes,51,opt,name=held_what,json=heldWhat,proto3" json:"held_what,omitempty"`                  // summary of what an operator can approve or restore, for people
+	Stays         string                 `protobuf:"bytes,71,opt,name=stays,proto3" json:"stays,omitempty"`                                        // why it keeps its files although the cluster has newer ones, for people
+	Failed        string                 `protobuf:"bytes,72,opt,name=failed,proto3" json:"failed,omitempty"`                                      // the hook that has failed last, and the reason, for people
+	Rules         *TreeRules             `protobuf:"bytes,70,opt,name=rules,proto3" json:"rules,omitempty"`                                        // missing from older versions
+	Hooks         []*HookRun             `protobuf:"bytes,110,rep,name=hooks,proto3" json:"hooks,omitempty"`                                       // how apply and health ended last
+	HooksDue      uint64                 `protobuf:"varint,111,opt,name=hooks_due,json=hooksDue,proto3" json:"hooks_due,omitempty"`                // the first revision for which they have not run yet; 0: there is none
+	Health        *TreeHealth            `protobuf:"bytes,120,opt,name=health,proto3" json:"health,omitempty"`
+	Gateway       *GatewayState          `protobuf:"bytes,130,opt,name=gateway,proto3" json:"gateway,omitempty"` // missing from older versions
 	// The digest of the held deletions that count as this node's own decision. It is empty if there
 	// are none, and in older versions.
 	Deletions     []byte `protobuf:"bytes,160,opt,name=deletions,proto3" json:"deletions,omitempty"`
@@ -874,6 +875,13 @@ func (x *TreeState) GetHeld() uint64 {
 func (x *TreeState) GetConflicts() uint64 {
 	if x != nil {
 		return x.Conflicts
+	}
+	return 0
+}
+
+func (x *TreeState) GetRoutineCopies() uint64 {
+	if x != nil {
+		return x.RoutineCopies
 	}
 	return 0
 }
@@ -3635,12 +3643,13 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x10items_per_second\x18\b \x01(\x01R\x0eitemsPerSecond\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12!\n" +
 	"\fseconds_left\x18\n" +
-	" \x01(\x01R\vsecondsLeft\"\xeb\x03\n" +
+	" \x01(\x01R\vsecondsLeft\"\x93\x04\n" +
 	"\tTreeState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04held\x18\x03 \x01(\x04R\x04held\x12\x1c\n" +
-	"\tconflicts\x18\x04 \x01(\x04R\tconflicts\x12\x14\n" +
+	"\tconflicts\x18\x04 \x01(\x04R\tconflicts\x12&\n" +
+	"\x0eroutine_copies\x18\xb4\x01 \x01(\x04R\rroutineCopies\x12\x14\n" +
 	"\x05unfit\x182 \x01(\bR\x05unfit\x12\x1b\n" +
 	"\theld_what\x183 \x01(\tR\bheldWhat\x12\x14\n" +
 	"\x05stays\x18G \x01(\tR\x05stays\x12\x16\n" +

@@ -18,7 +18,7 @@ import (
 // conflict plans to restore or to drop the content that has lost a conflict.
 func (p Planner) conflict(ctx context.Context, r Request) (Plan, error) {
 	id, verb := r.Query.Get("id"), strings.TrimPrefix(r.Verb, "conflict-")
-	plan := Plan{Title: "Resolve a conflict", Back: "/conflicts"}
+	plan := Plan{Title: "Saved copy", Back: "/conflicts"}
 	holder, node, err := p.connect(r.Query.Get("node"))
 	if err != nil {
 		return plan, err
@@ -30,10 +30,14 @@ func (p Planner) conflict(ctx context.Context, r Request) (Plan, error) {
 	on := text.Name(node)
 	i := slices.IndexFunc(list.GetConflicts(), func(c *pb.Conflict) bool { return c.GetId() == id })
 	if i < 0 {
-		plan.Effects = []string{on + " does not have this conflict. It may have been resolved already."}
+		plan.Effects = []string{on + " does not have this saved copy. It may have been resolved already."}
 		return plan, nil
 	}
 	c := list.GetConflicts()[i]
+	if why := c.GetUnusable(); why != "" && verb == "restore" {
+		plan.Effects = []string{"The copy cannot be used on all nodes, because " + why + "."}
+		return plan, nil
+	}
 	change, current, err := p.compareConflict(ctx, holder, c)
 	if err != nil {
 		return plan, err
@@ -41,7 +45,7 @@ func (p Planner) conflict(ctx context.Context, r Request) (Plan, error) {
 	plan.Fingerprint = fingerprint(r.Verb, node, id, c.GetTree(), string(c.GetPath()), fmt.Sprint(current))
 	said := fmt.Sprintf("The saved version is in the tree of %s again, which replicates it like any edit.", on)
 	if verb == "restore" {
-		plan.Title, plan.Button, change.What = "Restore the version that "+on+" has saved", "Restore", "change"
+		plan.Title, plan.Button, change.What = "Use the version that "+on+" has saved", "Use on all nodes", "change"
 		plan.Effects = []string{"The saved version (+) replaces the current file (-) on all nodes. The history keeps the current file."}
 	} else {
 		plan.Title, plan.Button, plan.Danger, change.What = "Drop the version that "+on+" has saved", "Drop", true, "discard"

@@ -144,8 +144,8 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 				"Every file that it lacks is deleted on all nodes, so an empty directory deletes all files.", on, tree))
 		}
 	case "restore":
-		plan.Title, plan.Button = fmt.Sprintf("Undo %s on %s", count, on), "Restore"
-		plan.Effects = []string{fmt.Sprintf("%s gets the cluster's files back, and saves its own content as conflicts. "+
+		plan.Title, plan.Button = fmt.Sprintf("Discard %s on %s", count, on), "Discard on "+on
+		plan.Effects = []string{fmt.Sprintf("%s gets the cluster's files back, and saves its own content as copies. "+
 			"The other nodes do not change.", on)}
 	default:
 		plan.Title, plan.Button = "Retry on "+on, "Retry"
@@ -158,7 +158,7 @@ func describeHeld(verb, node string, items []*pb.HeldItem) Plan {
 }
 
 func heldBy(it *pb.HeldItem) string {
-	return fmt.Sprintf("tree %s by the guard %s", text.Name(it.GetTree()), text.Name(it.GetGuard()))
+	return fmt.Sprintf("tree %s (%s)", text.Name(it.GetTree()), text.Name(it.GetGuard()))
 }
 
 // heldChange describes an item. If all items are alike, it leaves out the tree and the guard.
@@ -199,7 +199,7 @@ func resolve(ctx context.Context, daemon pb.LocalClient, verb, node string, name
 			}
 		}
 	}
-	done := map[string]string{"approve": "Approved", "restore": "Restored", "retry": "Retried"}[verb]
+	done := map[string]string{"approve": "Approved", "restore": "Discarded the changes of", "retry": "Retried"}[verb]
 	said := fmt.Sprintf("%s %s on %s.", done, text.Plural(resolved, "path"), text.Name(node))
 	for _, hooks := range again {
 		said += " Started again in " + hooks + "."

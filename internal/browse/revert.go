@@ -1,0 +1,29 @@
+package browse
+
+import (
+	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// WhyNoRevert says why a revert of a revision must fail. It returns "" if the revert may succeed.
+func (b Browser) WhyNoRevert(revision manifest.Revision) string {
+	c, err := b.Commit(revision)
+	if err != nil {
+		return err.Error()
+	}
+	now, err := b.view(c.Tree)
+	if err != nil {
+		return err.Error()
+	}
+	why := "Nothing is left to revert."
+	for _, ch := range c.Changes {
+		switch is := now.Manifest.Entry(ch.Path); {
+		case is.Same(ch.Old.Entry):
+		case is.Same(ch.New), is.IsDir() && ch.New.IsDir():
+			why = ""
+		default:
+			return "A later revision has changed " + text.Name(string(ch.Path)) + ", so revert that one first."
+		}
+	}
+	return why
+}

@@ -1,0 +1,33 @@
+package worktree
+
+import (
+	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/sealed"
+)
+
+// copyCount is the result of CountCopies for one version of the records.
+type copyCount struct{ version, all, routine int }
+
+// CountCopies returns the number of saved copies, and how many of them are no conflicts.
+// It reads them only if the records have changed, because a node asks every second.
+func (t *Tree) CountCopies() (all, routine int, err error) {
+	count := t.copies.Load()
+	err = t.records.db.View(func(tx *sealed.Tx) error {
+		if count != nil && count.version == tx.Version() {
+			return nil
+		}
+		count = &copyCount{version: tx.Version()}
+		return tx.Bucket(bucketConflicts).ForEach(func(k, v []byte) error {
+			c, err := decodeConflict(string(k), v)
+			if count.all++; !repair.IsConflict(c.Why) {
+				count.routine++
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return 0, 0, err
+	}
+	t.copies.Store(count)
+	return count.all, count.routine, nil
+}
