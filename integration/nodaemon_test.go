@@ -96,7 +96,7 @@ func TestNoDaemon_AdviceOfResyncWorks(t *testing.T) {
 	a.term()
 	expectAnswer(t, b.ask("conflicts"), 0, "a.xml")
 	expectAnswer(t, b.ask("conflicts", "drop", "--all"), 0, "dropped")
-	expectAnswer(t, b.ask("conflicts"), 0, "no conflicts")
+	expectAnswer(t, b.ask("conflicts"), 0, "no saved copies")
 	offline := b.ask("cat", "a.xml")
 	if offline.code != 0 || offline.stdout != "last" || !strings.Contains(offline.stderr, "no answer from "+a.name) {
 		t.Fatalf("cat without the cluster: %+v", offline)

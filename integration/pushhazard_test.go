@@ -143,7 +143,7 @@ func TestPromise_NoLoss_PushMeetsWhatWasMadeThere(t *testing.T) {
 		t.Fatalf("kept: %q\n%s", got, list)
 	}
 	runIn(t, "conflicts", "--data-dir", b.data, "drop", id)
-	if list := runIn(t, "conflicts", "--data-dir", b.data); !strings.Contains(list, "no conflicts") {
+	if list := runIn(t, "conflicts", "--data-dir", b.data); !strings.Contains(list, "no saved copies") {
 		t.Fatalf("%s", list)
 	}
 }

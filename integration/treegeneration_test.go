@@ -98,7 +98,7 @@ func TestFailoverAndRescueNeedNoQuorum(t *testing.T) {
 	requireReplication(sites...)
 	s.must("hold", "server")
 	voter.waitForStatus(time.Minute, "pinned at revision")
-	voter.refusesMove("where it is held", s.directory())
+	voter.refusesMove("where it is pinned", s.directory())
 }
 
 func TestStandbyFollowsALinkThatWasSwitchedByHand(t *testing.T) {

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -9,9 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/client"
 	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func TestCopyOfAJoinIsANoteAndALostEditIsAWarning(t *testing.T) {
@@ -22,12 +26,7 @@ func TestCopyOfAJoinIsANoteAndALostEditIsAWarning(t *testing.T) {
 	}
 	a.write("a.xml", "first\n")
 	a.run()
-	eventually(t, func() error {
-		if s := a.status(); len(s.Trees) == 0 || s.Trees[0].Files != 1 {
-			return errors.New("the file is not committed")
-		}
-		return nil
-	})
+	a.awaitStatus(func(s status.Status) bool { return len(s.Trees) > 0 && s.Trees[0].Files == 1 })
 	b.write("a.xml", "stock\n")
 	if err := b.join(a, a.token(time.Minute, 1)); err != nil {
 		t.Fatal(err)
@@ -37,7 +36,10 @@ func TestCopyOfAJoinIsANoteAndALostEditIsAWarning(t *testing.T) {
 	reports := func(g *gateway, copies uint64, want string) {
 		t.Helper()
 		eventually(t, func() error {
-			s := g.status()
+			s, err := g.status()
+			if err != nil {
+				return err
+			}
 			var got []string
 			for _, f := range diagnosis.Diagnose(s, time.Now()) {
 				if f.Code == diagnosis.Conflicts || f.Code == diagnosis.MemberConflicts || f.Code == diagnosis.SavedCopies {
@@ -60,12 +62,7 @@ func TestCopyOfAJoinIsANoteAndALostEditIsAWarning(t *testing.T) {
 	b.stop()
 	b.write("a.xml", "the loser\n")
 	a.write("a.xml", "the winner\n")
-	eventually(t, func() error {
-		if a.status().Trees[0].Bytes != int64(len("the winner\n")) {
-			return errors.New("the edit is not committed")
-		}
-		return nil
-	})
+	a.awaitStatus(func(s status.Status) bool { return s.Trees[0].Bytes == int64(len("the winner\n")) })
 	b.run()
 	reports(b, 2, "warning conflicts, note saved-copies")
 	reports(a, 2, "warning member-conflicts")
@@ -74,22 +71,26 @@ func TestCopyOfAJoinIsANoteAndALostEditIsAWarning(t *testing.T) {
 func TestLastHourCountsSmallEdits(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
-	traffic := func(g *gateway) (received, sent uint64, sampled bool) {
-		steps := g.status().LastHour.Steps
+	traffic := func(g *gateway) (received, sent uint64) {
+		var steps []status.HourStep
+		eventually(t, func() error {
+			return g.local(func(ctx context.Context, c pb.LocalClient) error {
+				s, err := client.OverviewSource{LocalClient: c}.Status(ctx)
+				if err != nil || len(s.LastHour.Steps) == 0 {
+					return cmp.Or(err, errors.New("the node does not count yet"))
+				}
+				steps = s.LastHour.Steps
+				return nil
+			})
+		})
 		for _, s := range steps {
 			received, sent = received+s.ReceivedBytes, sent+s.SentBytes
 		}
-		return received, sent, len(steps) > 0
+		return received, sent
 	}
 	var received, sent [3]uint64
 	for i, n := range g {
-		eventually(t, func() error {
-			var sampled bool
-			if received[i], sent[i], sampled = traffic(n); !sampled {
-				return errors.New("the node does not count yet")
-			}
-			return nil
-		})
+		received[i], sent[i] = traffic(n)
 	}
 	content := make([]byte, 4000)
 	if _, err := rand.Read(content); err != nil {
@@ -98,7 +99,7 @@ func TestLastHourCountsSmallEdits(t *testing.T) {
 	g[1].write("a.bin", string(content))
 	for i, n := range g {
 		eventually(t, func() error {
-			if in, out, _ := traffic(n); i == 1 && out < sent[i]+4000 || i != 1 && in < received[i]+4000 {
+			if in, out := traffic(n); i == 1 && out < sent[i]+4000 || i != 1 && in < received[i]+4000 {
 				return fmt.Errorf("gw%d has received %d bytes and sent %d", i+1, in-received[i], out-sent[i])
 			}
 			return nil

@@ -18,10 +18,24 @@ const (
 
 // IsConflict reports whether a saved copy with this reason is an edit that lost against another change.
 // An unknown reason counts as a conflict, so that no lost edit goes unreported.
-func IsConflict(why string) bool {
-	switch why {
-	case SavedAtJoin, SavedInTheWay, SavedAtSharedJoin, SavedAtStart, SavedReadOnly, SavedByAbort, SavedHeldAtMove, SavedOlderAtMove:
-		return false
+func IsConflict(why string) bool { return CopyCause(why) == "" }
+
+// CopyCause names the command or the setting that has caused a copy. It returns "" for a conflict.
+func CopyCause(why string) string {
+	if strings.HasPrefix(why, SavedByRestore) {
+		return "restore"
 	}
-	return !strings.HasPrefix(why, SavedByRestore)
+	switch why {
+	case SavedAtJoin, SavedInTheWay, SavedAtSharedJoin:
+		return "join"
+	case SavedAtStart:
+		return "cluster_wins"
+	case SavedReadOnly:
+		return "write: never"
+	case SavedByAbort:
+		return "deploy"
+	case SavedHeldAtMove, SavedOlderAtMove:
+		return "move"
+	}
+	return ""
 }

@@ -89,7 +89,7 @@ func TestOneDaemonPerDataDirectory(t *testing.T) {
 
 func TestNodeFile(t *testing.T) {
 	d := Dir(t.TempDir())
-	if _, err := d.ReadNode(); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "gatesync init") {
+	if _, err := d.ReadNode(); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "gatesync up") {
 		t.Errorf("none: %v", err)
 	}
 	if err := d.WriteNode(NodeFile{Node: "n-0123456789abcdef", Name: "gw1", Cluster: "c-1", Trees: []TreeFile{{Name: "server", ID: "t-1"}}}); err != nil {

@@ -67,9 +67,12 @@ func (a *app) adviseUnknownConflict(err error) error {
 		return err
 	}
 	id, unknown := strings.CutSuffix(message(err), worktree.ErrNoConflict.Error())
+	if !unknown { // the words of older versions
+		id, unknown = strings.CutSuffix(message(err), "no such conflict; `gatesync conflicts` lists them")
+	}
 	if !unknown {
 		return err
 	}
-	advice := a.advise("no such conflict on this node; find its node with `gatesync conflicts --all`, and add --node NAME")
+	advice := a.advise("no such saved copy on this node; find its node with `gatesync conflicts --all`, and add --node NAME")
 	return &advisedError{id + advice, err}
 }

@@ -11,8 +11,9 @@ import (
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/repair"
 	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -95,7 +96,7 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 	on.treeFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == (len(args) > 0) {
-			return usage(cmd, errors.New("name the conflicts by id, or use --all"))
+			return usage(cmd, errors.New("name the saved copies by id, or use --all"))
 		}
 		if on.trees != nil && !all {
 			return usage(cmd, errors.New("--tree needs --all, because an id names one saved copy"))
@@ -126,7 +127,7 @@ func (a *app) resolveConflicts(action, short, done, long string) *cobra.Command 
 				return a.printJSON(newJSONConflicts(res.GetConflicts()))
 			}
 			if len(res.GetConflicts()) == 0 {
-				fmt.Fprintln(a.Stdout, "no conflicts")
+				fmt.Fprintln(a.Stdout, "no saved copies")
 			}
 			for _, x := range res.GetConflicts() {
 				fmt.Fprintf(a.Stdout, "%s %s  %s\n", done, x.GetId(), text.Path(string(x.GetPath())))
@@ -154,23 +155,19 @@ func (a *app) listConflicts(cmd *cobra.Command, on nodeChoice) error {
 			return a.printJSON(newJSONConflicts(all))
 		}
 		if len(all) == 0 {
-			if fmt.Fprintln(a.Stdout, "no conflicts"); a.isHere(on) && on.trees == nil {
-				a.pointToOthers(ctx, c, diagnosis.MemberConflicts, "gatesync conflicts --all")
+			if fmt.Fprintln(a.Stdout, "no saved copies"); a.isHere(on) && on.trees == nil {
+				a.pointToOthers(ctx, c, func(m status.MemberStatus) bool { return m.Conflicts > 0 }, "gatesync conflicts --all")
 			}
 			return nil
 		}
-		rows := [][]string{{"ID", "TREE", "TIME", "WINNER", "SIZE", "PATH"}}
+		rows := [][]string{{"ID", "TREE", "TIME", "REASON", "SIZE", "PATH"}}
 		for _, x := range all {
-			winner := "the cluster" // no revision has the path
-			if x.GetWinner() > 0 {
-				winner = "revision " + text.Count(x.GetWinner())
-			}
-			rows = append(rows, []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), winner,
+			rows = append(rows, []string{x.GetId(), x.GetTree(), stamp(x.GetTimeNs()), copyReason(x),
 				text.Size(x.GetLost().GetSize()), text.Path(string(x.GetPath()))})
 		}
 		table(a.Stdout, rows)
 		fmt.Fprintln(a.Stderr, a.advise(
-			"\n`gatesync conflicts show ID` prints the content; `restore ID` restores it as a new edit; `drop ID` deletes it"))
+			"\n`gatesync conflicts show ID` prints the content; `restore ID` uses it on all nodes; `drop ID` deletes it"))
 		return nil
 	})
 }
@@ -182,6 +179,17 @@ func savedCopies(ctx context.Context, c pb.LocalClient, on nodeChoice) ([]*pb.Co
 		return nil, err
 	}
 	return inChosenTree(ctx, c, on, res.GetConflicts())
+}
+
+// copyReason says in a few words why a copy was saved.
+func copyReason(x *pb.Conflict) string {
+	switch cause := repair.CopyCause(x.GetWhy()); {
+	case cause != "":
+		return cause
+	case x.GetWinner() > 0:
+		return "conflict with revision " + text.Count(x.GetWinner())
+	}
+	return "conflict"
 }
 
 // jsonConflict is the JSON of a conflict.

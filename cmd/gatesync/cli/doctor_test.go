@@ -18,7 +18,7 @@ func TestDoctorIncludesTheStatus(t *testing.T) {
 	}{
 		"full disk":    {status.TreeStatus{Failing: 1, Troubles: []status.TroubleStatus{{Path: "a.xml", Why: "no space"}}}, "a.xml: no space"},
 		"no rights":    {status.TreeStatus{Failing: 1, Troubles: []status.TroubleStatus{{Path: "a.xml", Why: "permission denied"}}}, "a.xml: permission denied"},
-		"emptied tree": {status.TreeStatus{Held: 6018}, "6,018 paths held back by guards"},
+		"emptied tree": {status.TreeStatus{Held: 6018}, "6,018 paths held on this node"},
 	} {
 		c.tree.Name = "server"
 		s := status.Status{Quorum: true, CaughtUp: true, Trees: []status.TreeStatus{c.tree}}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -70,7 +70,7 @@ edits up to the last resync.`,
 				return err
 			}
 			if len(items) == 0 && a.isHere(on) && on.trees == nil {
-				defer a.pointToOthers(ctx, c, diagnosis.MemberHeld, "gatesync held --all")
+				defer a.pointToOthers(ctx, c, func(m status.MemberStatus) bool { return m.Held > 0 }, "gatesync held --all")
 			}
 			return a.showHeld(items, *all)
 		})
@@ -110,7 +110,7 @@ func (a *app) showHeld(items []*pb.HeldItem, all bool) error {
 			where = "on " + text.Name(a.otherNode)
 		}
 		fmt.Fprint(a.Stderr, a.advise(
-			"\n`gatesync restore [PATH…]` restores the cluster's files "+where+", and saves the local ones as conflicts.\n"+
+			"\n`gatesync restore [PATH…]` restores the cluster's files "+where+", and saves the local ones as copies.\n"+
 				"`gatesync approve [PATH…]` replicates the held changes, unless the check refuses them.\n"))
 	}
 	if unfit {

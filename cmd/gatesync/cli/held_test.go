@@ -44,3 +44,14 @@ func TestJoinLine(t *testing.T) {
 		t.Errorf("%s", got)
 	}
 }
+
+func TestAppliedLineSetsFailedNodesApart(t *testing.T) {
+	res := &pb.WaitResponse{Revision: 5, Applied: []string{"gw", "gw2"}}
+	if got := appliedLine(res); got != "revision 5 is applied by gw, gw2" {
+		t.Error(got)
+	}
+	res.Failed = []string{"gw2: tree conf: apply has failed"}
+	if got := appliedLine(res); got != "revision 5 is applied by gw\nits files are on gw2, but a hook has failed there" {
+		t.Error(got)
+	}
+}

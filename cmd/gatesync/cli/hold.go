@@ -92,12 +92,12 @@ func (a *app) hold(ctx context.Context, c pb.LocalClient, req *pb.HoldTreeReques
 	}
 	switch {
 	case !end:
-		fmt.Fprintf(a.Stdout, "tree %s is held at revision %s; %s releases it\n",
+		fmt.Fprintf(a.Stdout, "tree %s is pinned at revision %s; %s releases it\n",
 			tree, text.Count(res.GetRevision()), a.fromOtherNode("`gatesync hold --end "+tree+"`"))
 	case res.GetRevision() == 0:
-		fmt.Fprintf(a.Stdout, "tree %s was not held\n", tree)
+		fmt.Fprintf(a.Stdout, "tree %s was not pinned\n", tree)
 	default:
-		fmt.Fprintf(a.Stdout, "tree %s receives changes again; it was held at revision %s\n", tree, text.Count(res.GetRevision()))
+		fmt.Fprintf(a.Stdout, "tree %s receives changes again; it was pinned at revision %s\n", tree, text.Count(res.GetRevision()))
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ For machines that never return, the setting "leave_on_stop" does the same on SIG
 			return err
 		}
 		if n := res.GetConflicts(); n > 0 {
-			fmt.Fprintf(a.Stderr, "only this node has %s: keep its data directory if you need them\n", text.Plural(int(n), "saved conflict"))
+			fmt.Fprintf(a.Stderr, "only this node has %s: keep its data directory if you need them\n", text.SavedCopies(int(n)))
 		}
 		if err := a.awaitStop(cmd.Context()); err != nil {
 			return err

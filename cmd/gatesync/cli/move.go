@@ -156,7 +156,7 @@ func describeMove(res relocate.Result) string {
 			res.Written, res.Removed, res.Local, res.Carried)
 	}
 	if len(res.Conflicts) > 0 {
-		line("  saved as conflicts: %d, such as %q; `gatesync conflicts` lists them", len(res.Conflicts), res.Conflicts[0])
+		line("  saved as copies: %d, such as %q; `gatesync conflicts` lists them", len(res.Conflicts), res.Conflicts[0])
 	}
 	for _, w := range res.Warnings {
 		line("  warning: %s", w)

@@ -8,14 +8,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/diagnosis"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -92,13 +90,13 @@ func (a *app) onNodes(ctx context.Context, c nodeChoice, here func(context.Conte
 	return errors.Join(printErr, failures)
 }
 
-// pointToOthers follows an empty list of this node with the command for all nodes, if another one has such a finding.
-func (a *app) pointToOthers(ctx context.Context, c pb.LocalClient, code diagnosis.Code, command string) {
+// pointToOthers follows an empty list of this node with the command for all nodes, if another one has entries.
+func (a *app) pointToOthers(ctx context.Context, c pb.LocalClient, has func(status.MemberStatus) bool, command string) {
 	if a.json {
 		return
 	}
 	s, err := client.Status(ctx, c)
-	if err == nil && slices.ContainsFunc(diagnosis.Diagnose(s, time.Now()), func(f status.Finding) bool { return f.Code == code }) {
+	if err == nil && slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.ID != s.Node.ID && m.Alive && has(m) }) {
 		fmt.Fprintln(a.Stderr, a.advise("other nodes have some: `"+command+"` lists them"))
 	}
 }

@@ -98,7 +98,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 	s.want(s.command("conflicts", "show", id, "--node", "edge"), exitDone, "the loser")
 	s.want(s.command("conflicts", "show", id), exitFailed, "`gatesync conflicts --all"+here)
 	s.want(s.command("conflicts", "restore", id), exitFailed, "add --node NAME")
-	s.want(s.command("conflicts", "drop", "--all"), exitDone, "no conflicts") // only those of gw1
+	s.want(s.command("conflicts", "drop", "--all"), exitDone, "no saved copies") // only those of gw1
 	s.want(s.command("conflicts", "restore", id, "--node", "edge"), exitDone, "restored "+id)
 	soon(exitDone, "the loser", "cat", "api/1.xml")
 
@@ -116,7 +116,7 @@ func TestRemediesWorkFromAnotherNode(t *testing.T) {
 		t.Errorf("doctor has not examined edge: %+v", r)
 	}
 	s.want(s.command("move", "--back", "--node", "edge"), exitFailed, "edge: ")
-	s.want(run(t, "hold", "conf", "--node", "gw1", "--data-dir", s.path("edge")), exitDone, "is held")
+	s.want(run(t, "hold", "conf", "--node", "gw1", "--data-dir", s.path("edge")), exitDone, "is pinned")
 
 	me, err := user.Current()
 	if err != nil {

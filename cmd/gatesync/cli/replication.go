@@ -25,7 +25,7 @@ func hooksText(runs []client.HookRun) string {
 var stateTexts = map[string]string{
 	"applied": "has the revision",
 	"late":    "does not have the revision yet",
-	"held":    "does not run the revision, because a guard holds a change there",
+	"held":    "does not run the revision, because it waits for a decision there",
 	"away":    "is offline, and gets the revision when it reconnects",
 }
 

@@ -236,7 +236,7 @@ func (r *resyncReport) summaryLine() string {
 	}
 	conflicts := ""
 	if s.GetConflicts() > 0 {
-		conflicts = fmt.Sprintf("; %s saved, see `gatesync conflicts`", text.Plural(s.GetConflicts(), "conflict"))
+		conflicts = fmt.Sprintf("; %s, see `gatesync conflicts`", text.SavedCopies(int(s.GetConflicts())))
 	}
 	return fmt.Sprintf("in sync at revision %s%s%s%s", text.Count(s.GetRevision()), held, conflicts, transferSummary(s))
 }

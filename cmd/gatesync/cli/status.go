@@ -182,7 +182,7 @@ func writeStatus(w io.Writer, s status.Status, now time.Time) {
 		writeTargets(w, s.Targets, now)
 	}
 	if len(findings) > 0 {
-		fmt.Fprintln(w, "\nneeds attention:")
+		fmt.Fprintf(w, "\n%s:\n", strings.ToLower(diagnosis.Heading(findings)))
 		for _, f := range findings {
 			fmt.Fprintf(w, "  ! %s\n", f.Headline())
 			for line := range strings.Lines(diagnosis.Explanation(f)) {
@@ -229,7 +229,7 @@ func writeTrees(w io.Writer, s status.Status) {
 	for _, t := range s.Trees {
 		trees = append(trees, []string{
 			t.Name, text.Count(t.Files), text.Size(t.Bytes), text.Count(t.Applied),
-			text.Count(t.Held), text.Count(t.Conflicts), text.Count(t.Rejected), text.Count(t.Busy), text.Path(t.Path),
+			text.Count(t.Held), text.Count(t.Conflicts - t.RoutineCopies), text.Count(t.Rejected), text.Count(t.Busy), text.Path(t.Path),
 		})
 	}
 	table(w, trees)

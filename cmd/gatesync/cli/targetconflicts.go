@@ -28,7 +28,7 @@ func (a *app) listKept(on nodeChoice) error {
 		return a.printJSON(rows)
 	}
 	if len(list) == 0 {
-		fmt.Fprintln(a.Stdout, "no conflicts")
+		fmt.Fprintln(a.Stdout, "no saved copies")
 		return nil
 	}
 	rows := [][]string{{"ID", "TREE", "TIME", "SIZE", "PATH", "WHY"}}
@@ -58,7 +58,7 @@ func (a *app) dropKept(action string, ids []string, all bool, on nodeChoice) err
 		}
 	}
 	if len(ids) == 0 && !a.json {
-		fmt.Fprintln(a.Stdout, "no conflicts")
+		fmt.Fprintln(a.Stdout, "no saved copies")
 	}
 	for _, id := range ids {
 		if err := target.DropKept(a.dataDir, id); err != nil {

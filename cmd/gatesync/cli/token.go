@@ -63,12 +63,12 @@ standard error. --json prints both.`,
 			if err != nil {
 				return err
 			}
-			then := "Then `gatesync run` starts it. With `up` in place of `join`, one command does both."
+			up, then := "gatesync up", "It joins and runs in the foreground. With --service it runs as a service."
 			if config.HasService(a.dataDir) {
-				line = strings.Replace(line, "gatesync join", "sudo gatesync up --service", 1)
+				up = "sudo gatesync up --service"
 				then = "It runs there as a service, with its directories at the same paths as here."
 			}
-			then += note
+			line, then = strings.Replace(line, "gatesync join", up, 1), then+note
 			fmt.Fprintf(a.Stderr, "\nvalid for %s until %s. On the new machine, with gatesync installed:\n  %s\n%s\n",
 				text.Plural(int(uses), "node"), stamp(res.GetExpiresNs()), line, then)
 			return nil

@@ -191,13 +191,13 @@ func (a *app) checkNoConflicts(ctx context.Context, tree string) error {
 		for _, t := range s.Trees {
 			if t.Name == tree && t.Conflicts > 0 {
 				return fmt.Errorf("tree %s has %s on this node: restore or drop what `gatesync conflicts` lists, or add --force",
-					tree, text.Plural(t.Conflicts, "saved conflict"))
+					tree, text.SavedCopies(t.Conflicts))
 			}
 		}
 		return err
 	})
 	if off := new(local.NotRunningError); errors.As(err, &off) {
-		fmt.Fprintln(a.Stderr, "no daemon runs, so the tree was not checked for saved conflicts")
+		fmt.Fprintln(a.Stderr, "no daemon runs, so the tree was not checked for saved copies")
 		return nil
 	}
 	return err

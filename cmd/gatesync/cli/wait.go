@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,25 +123,38 @@ func (a *app) showWait(res *pb.WaitResponse) error {
 			list(res.GetFailed()), list(client.HookRuns(res)),
 		})
 	}
-	by := "no live member"
-	if len(res.GetApplied()) > 0 {
-		by = strings.Join(res.GetApplied(), ", ")
-	}
 	if res.GetRollout() == "" {
-		fmt.Fprintf(a.Stdout, "revision %s is applied by %s\n", text.Count(res.GetRevision()), by)
+		fmt.Fprintln(a.Stdout, appliedLine(res))
 	}
 	if at := res.GetTargets(); len(at) > 0 {
-		fmt.Fprintf(a.Stdout, "and by the targets %s\n", strings.Join(at, ", "))
+		fmt.Fprintf(a.Stdout, "it is applied by the targets %s\n", strings.Join(at, ", "))
 	}
 	if dead := res.GetDead(); len(dead) > 0 {
 		fmt.Fprintf(a.Stderr, "did not wait for these nodes, because they do not answer: %s\n", strings.Join(dead, ", "))
 	}
 	if held := res.GetHeld(); len(held) > 0 {
-		fmt.Fprintf(a.Stderr, "held back by guards:\n  %s\n"+
+		fmt.Fprintf(a.Stderr, "waiting for a decision:\n  %s\n"+
 			"%s lists the changes, with the reason and the command that resolves each\n",
 			strings.Join(held, "\n  "), a.advise("`gatesync held --all`"))
 	}
 	return nil
+}
+
+// appliedLine names the nodes that run the revision, apart from those that have its files and a failed hook.
+func appliedLine(res *pb.WaitResponse) string {
+	var well, failed []string
+	for _, name := range res.GetApplied() {
+		if slices.ContainsFunc(res.GetFailed(), func(why string) bool { return strings.HasPrefix(why, name+": ") }) {
+			failed = append(failed, name)
+		} else {
+			well = append(well, name)
+		}
+	}
+	line := fmt.Sprintf("revision %s is applied by %s", text.Count(res.GetRevision()), cmp.Or(strings.Join(well, ", "), "no live member"))
+	if len(failed) > 0 {
+		line += "\nits files are on " + strings.Join(failed, ", ") + ", but a hook has failed there"
+	}
+	return line
 }
 
 // list returns s, or an empty slice for nil, which JSON would show as null.
