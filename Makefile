@@ -55,7 +55,7 @@ IN_PROCESS   = $(shell go list ./... | grep -v -e '/integration$$' -e '/integrat
 # All of their tests run in `make test`.
 SEQUENTIAL  := integration/sim|sealed|delta|raftstore/machine|syncer/loop
 # These packages coordinate the operations on a tree.
-COORDINATE  := node/(opener|internal/.*|trees|release)|internal/(relocate|standby|deploy|client|operation|treestate)
+COORDINATE  := node/(opener|internal/.*|trees|release)|internal/(relocate|standby|deploy|command/client|policy/operation|state/treestate)
 COORDINATING = $(shell go list ./... | grep -E '^$(MODULE)/($(COORDINATE))$$')
 # The other packages for the race detector. The tests of the command line start whole daemons, whose code package node
 # covers. Under the race detector they take four minutes, so only `make test-unit` runs all of them that way.

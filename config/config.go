@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/reserve"
+	"github.com/gatesync/gatesync/internal/policy/reserve"
 )
 
 // fileName is the settings' name inside the data directory.

@@ -4,8 +4,8 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/gatesync/gatesync/internal/atomicfile"
-	"github.com/gatesync/gatesync/internal/smallfile"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 )
 
 // editFile replaces a file, so that a crash leaves the old or the new one. It keeps the mode, and

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/gatesync/gatesync/internal/smallfile"
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 )
 
 // EnvPrefix begins every variable that sets a key.

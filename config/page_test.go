@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/setting"
+	"github.com/gatesync/gatesync/internal/policy/setting"
 	"github.com/gatesync/gatesync/internal/testbed/docpage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/setting"
+	"github.com/gatesync/gatesync/internal/policy/setting"
 )
 
 // ParseTree reads the --tree flag:

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/redact"
+	"github.com/gatesync/gatesync/internal/base/redact"
 	"github.com/gatesync/gatesync/manifest"
 )
 

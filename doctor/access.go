@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/fsuser"
-	"github.com/gatesync/gatesync/internal/text"
 )
 
 // triedAs returns the user as whom a tree was examined.

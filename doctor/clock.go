@@ -3,7 +3,7 @@ package doctor
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 )
 
 // maxClockSkew is the difference from a file server's clock at which gateways may misjudge file times.

@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/node/status"
 )
 

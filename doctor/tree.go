@@ -6,8 +6,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/gatesync/gatesync/internal/diagnosis"
-	"github.com/gatesync/gatesync/internal/reserve"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/internal/policy/reserve"
 )
 
 func checkTrees(s *checkBuilder, f Facts) {

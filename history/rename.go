@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 func (n *node) lockArgs(script string, flags ...string) []string {

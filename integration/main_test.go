@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 	"github.com/gatesync/gatesync/testkit/program"
 	"github.com/gatesync/gatesync/wait"
 )

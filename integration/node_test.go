@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // node is a gateway with its data directory, its tree and its daemon. Only ask and

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/pair"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/pulse"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/peers"
 	"github.com/gatesync/gatesync/node/report"

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/checkup"
+	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/internal/remote"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/lineage"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
+	"github.com/gatesync/gatesync/node/internal/lineage"
 	"github.com/gatesync/gatesync/transport"
 )
 

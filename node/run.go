@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/lineage"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
+	"github.com/gatesync/gatesync/node/internal/lineage"
 	"github.com/gatesync/gatesync/node/members"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/lineage"
-	"github.com/gatesync/gatesync/internal/pair"
+	"github.com/gatesync/gatesync/internal/policy/pair"
+	"github.com/gatesync/gatesync/node/internal/lineage"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"

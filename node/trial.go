@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/checkup"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/command/checkup"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

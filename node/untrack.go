@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/remote"
-	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/members"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 )
 
 // accessInterval is how soon a new account or a new rule `access` takes effect on files that do not change.

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/gatesync/gatesync/internal/deploy"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"

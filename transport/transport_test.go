@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/oldkernel"
+	"github.com/gatesync/gatesync/internal/base/oldkernel"
 )
 
 // SyncFSReportsErrors reports whether syncfs of the running kernel returns an error for

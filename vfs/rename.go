@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/oldkernel"
+	"github.com/gatesync/gatesync/internal/base/oldkernel"
 )
 
 // Renamer renames files and directories of the daemon's own, outside of any tree. It

@@ -3,7 +3,7 @@ package vfs
 import (
 	"os"
 
-	"github.com/gatesync/gatesync/internal/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 )
 
 // ReplaceFile replaces a file of the daemon's own, outside of any tree. After a crash either

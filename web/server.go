@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/redact"
+	"github.com/gatesync/gatesync/internal/base/redact"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/web/page"
 )

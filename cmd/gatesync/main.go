@@ -11,8 +11,8 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/cli"
-	"github.com/gatesync/gatesync/internal/sandbox"
-	"github.com/gatesync/gatesync/internal/systemd"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 )
 
 // version is set by the build: -ldflags "-X main.version=v1.2.3".

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/blob"
-	"github.com/gatesync/gatesync/internal/saved"
+	"github.com/gatesync/gatesync/internal/state/saved"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/loss"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
 )
 
 // SSH is a target that is reached by ssh: ssh://[user@]host[:port]/path.

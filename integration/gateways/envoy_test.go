@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // TestEnvoy keeps the routes that Envoy reads from a file. It follows each new version by itself.

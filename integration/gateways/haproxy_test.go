@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // TestHAProxy keeps a directory of configuration files, one for each backend.

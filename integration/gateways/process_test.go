@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // patience ends a wait that would otherwise hang. On a busy machine, Synapse needs over a minute to start.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // restarts restarts each daemon and each gateway in turn, behind an HAProxy that asks the nodes'

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/integration/gateways/synapse"
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // TestSynapse keeps the APIs of Apache Synapse.

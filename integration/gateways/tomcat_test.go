@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 const servletNamespace = `xmlns="https://jakarta.ee/xml/ns/jakartaee" version="6.0"`

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
 // authoritySetup starts Pebble, and a balancer that gives each of its three validation requests to another gateway.

@@ -1,5 +1,5 @@
 // Package guides runs the guides of the manual as they are written, on hosts with a booted systemd
-// (internal/booted), the built Debian package, and the gateways' unchanged Debian packages.
+// (internal/testbed/booted), the built Debian package, and the gateways' unchanged Debian packages.
 // `make test-guides` runs it, as root.
 //
 // # Comments in a page

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
 // tokenPlaceholder is what the guides print instead of a token.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
 // The other tests are only worth something if the hosts behave like separate machines.

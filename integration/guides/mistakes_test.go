@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
 // mistakeTime is how long a mistake gets to reach another gateway.

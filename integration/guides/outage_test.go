@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
 // maxLag replaces the default of ready.max_lag, so that each outage can outlast it. All other settings are those of `up`.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
 // debian11 returns the root file system of Debian 11, which has systemd 247.

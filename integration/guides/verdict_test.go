@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 )
 
 // verdictHost boots a machine with the package, and runs a script there.

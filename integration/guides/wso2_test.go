@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/gatesync/gatesync/integration/gateways/synapse"
-	"github.com/gatesync/gatesync/internal/booted"
+	"github.com/gatesync/gatesync/internal/testbed/booted"
 	"github.com/gatesync/gatesync/manifest"
 )
 

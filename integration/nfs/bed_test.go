@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // bed is the network inside the guest. It has a file server and three hosts, each with its

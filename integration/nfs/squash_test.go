@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // The users of these tests. The service has the capabilities of the packaged unit, which NFS ignores.

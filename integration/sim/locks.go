@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/lease"
+	"github.com/gatesync/gatesync/internal/policy/lease"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
-	"github.com/gatesync/gatesync/internal/logformat"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"

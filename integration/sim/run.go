@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/logformat"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

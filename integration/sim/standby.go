@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/standby"
 )

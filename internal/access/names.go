@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/gatesync/gatesync/internal/account"
+	"github.com/gatesync/gatesync/internal/base/account"
 	"github.com/gatesync/gatesync/manifest"
 )
 

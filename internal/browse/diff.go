@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/history"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -1,7 +1,7 @@
 package browse
 
 import (
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 )
 

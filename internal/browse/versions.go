@@ -3,7 +3,7 @@ package browse
 import (
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 )
 
 // The lock file tells the daemon whether the programs of a deployment still run. The command line

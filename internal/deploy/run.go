@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/atomicfile"
-	"github.com/gatesync/gatesync/internal/backoff"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/wait"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gatesync/gatesync/internal/account"
-	"github.com/gatesync/gatesync/internal/oldkernel"
+	"github.com/gatesync/gatesync/internal/base/account"
+	"github.com/gatesync/gatesync/internal/base/oldkernel"
 )
 
 // Nobody is the user to which file servers map users that they do not trust.

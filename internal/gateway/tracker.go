@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/backoff"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 

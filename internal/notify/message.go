@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/diagnosis"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 )
 
 // The states of an event.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/diagnosis"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 )
 
 var held = diagnosis.Finding{

@@ -16,7 +16,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
-	"github.com/gatesync/gatesync/internal/reserve"
+	"github.com/gatesync/gatesync/internal/policy/reserve"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"

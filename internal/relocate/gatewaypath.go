@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/hookservice"
-	"github.com/gatesync/gatesync/internal/oldkernel"
-	"github.com/gatesync/gatesync/internal/sandbox"
+	"github.com/gatesync/gatesync/internal/base/oldkernel"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 	"github.com/gatesync/gatesync/vfs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/syncer/worktree"

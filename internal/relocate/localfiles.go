@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/oldkernel"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/base/oldkernel"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"

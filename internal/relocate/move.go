@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/vfs"

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/atomicfile"
-	"github.com/gatesync/gatesync/internal/operation"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/policy/operation"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer"
 	"github.com/gatesync/gatesync/syncer/loop"

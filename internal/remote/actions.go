@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/repair"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

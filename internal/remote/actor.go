@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/account"
+	"github.com/gatesync/gatesync/internal/base/account"
 	"github.com/gatesync/gatesync/node/local"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 )
 
 const (

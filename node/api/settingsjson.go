@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/gatesync/gatesync/internal/redact"
+	"github.com/gatesync/gatesync/internal/base/redact"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node/local"
 )

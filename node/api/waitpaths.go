@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/history"
-	"github.com/gatesync/gatesync/internal/repair"
-	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

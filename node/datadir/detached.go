@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/gatesync/gatesync/internal/atomicfile"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 )
 
 // DetachedPath is a file that exists while the records of a tree describe a directory that the node has given up.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/periodic"
+	"github.com/gatesync/gatesync/internal/base/periodic"
 )
 
 // presenceInterval is how often a daemon looks whether its data directory still exists.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
-	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/base/backoff"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

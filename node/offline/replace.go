@@ -13,7 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/pair"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
 )

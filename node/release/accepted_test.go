@@ -3,7 +3,7 @@ package release
 import (
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/gateway"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 

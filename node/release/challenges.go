@@ -3,7 +3,7 @@ package release
 import (
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 

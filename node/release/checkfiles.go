@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/hookservice"
-	"github.com/gatesync/gatesync/internal/sandbox"
-	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )

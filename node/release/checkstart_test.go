@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/sandbox"
-	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 	"github.com/gatesync/gatesync/manifest"
 )
 

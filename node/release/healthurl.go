@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/redact"
+	"github.com/gatesync/gatesync/internal/base/redact"
 )
 
 // get asks a URL. Any status below 400 is a success. A redirect is an answer, and is not followed.

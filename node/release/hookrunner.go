@@ -11,7 +11,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/gateway"
-	"github.com/gatesync/gatesync/internal/reload"
+	"github.com/gatesync/gatesync/internal/hook/workers"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
@@ -243,12 +243,12 @@ func (r *hookRunner) execute(ctx context.Context, hook gateway.Hook) {
 // runHook runs a hook. If apply reloads a master that can be watched, it ends when the master has
 // switched to new workers or has failed to.
 func (r *hookRunner) runHook(ctx context.Context, hook gateway.Hook) (o Outcome, switched bool) {
-	var watch *reload.Watch
+	var watch *workers.Watch
 	if hook == gateway.Apply {
 		words, _ := config.CommandWords(r.cfg.Hooks.Apply) // validated
 		// It may read the gateway's configuration. If that hangs, so does the hook.
-		watch, _ = vfs.Pass(r.mount, "read", func() (*reload.Watch, error) {
-			return reload.Begin(ctx, config.CommandArgs(words, r.cfg.Path), r.cfg.Path, r.cfg.Hooks.PIDFile), nil
+		watch, _ = vfs.Pass(r.mount, "read", func() (*workers.Watch, error) {
+			return workers.Begin(ctx, config.CommandArgs(words, r.cfg.Path), r.cfg.Path, r.cfg.Hooks.PIDFile), nil
 		}, nil)
 	}
 	if o = r.runProgram(ctx, hook); !o.OK || watch == nil {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/gatesync/gatesync/internal/hookservice"
-	"github.com/gatesync/gatesync/internal/sandbox"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 )
 
 // hookStarter returns the starter of apply and health. Under the service they lose the daemon's

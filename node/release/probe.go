@@ -12,7 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/gateway"
-	"github.com/gatesync/gatesync/internal/reload"
+	"github.com/gatesync/gatesync/internal/hook/workers"
 )
 
 // This file finds out whether a failure belongs to new files, or to a gateway that is stopped or was failing before.
@@ -56,7 +56,7 @@ func (r *hookRunner) process(ctx context.Context) gateway.Process {
 	switch {
 	case h.HealthEvery == 0 && !r.cfg.AuthorFirst:
 		return ""
-	case h.PIDFile != "" && reload.Runs(h.PIDFile):
+	case h.PIDFile != "" && workers.Runs(h.PIDFile):
 		return gateway.Running
 	}
 	words, _ := config.CommandWords(h.Health) // validated, or empty

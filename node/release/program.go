@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/redact"
-	"github.com/gatesync/gatesync/internal/sandbox"
+	"github.com/gatesync/gatesync/internal/base/redact"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
 )
 
 // Outcome is the result of the last run of a program.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
 )
 

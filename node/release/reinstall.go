@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/reload"
+	"github.com/gatesync/gatesync/internal/hook/workers"
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
@@ -25,7 +25,7 @@ const (
 func (r *hookRunner) notePurge(disk loop.Placement) {
 	switch pidFile := r.cfg.Hooks.PIDFile; {
 	case !r.cfg.AuthorFirst || pidFile == "" || !disk.Known:
-	case disk.Missing > 0 && !reload.Runs(pidFile):
+	case disk.Missing > 0 && !workers.Runs(pidFile):
 		r.purged.Store(true)
 	case disk.Missing == 0 && !disk.Changing && disk.Refused == "" && disk.Uncommitted == 0:
 		r.purged.Store(false)

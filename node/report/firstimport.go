@@ -3,7 +3,7 @@ package report
 import (
 	"slices"
 
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/logformat"
-	"github.com/gatesync/gatesync/internal/pair"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/leader"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"

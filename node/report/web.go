@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/internal/logformat"
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/web"
 )

@@ -12,8 +12,8 @@ import (
 
 	gproto "google.golang.org/protobuf/proto"
 
-	"github.com/gatesync/gatesync/internal/periodic"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/base/periodic"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"

@@ -1,8 +1,8 @@
 package loop
 
 import (
-	"github.com/gatesync/gatesync/internal/loss"
-	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/internal/policy/loss"
+	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -3,8 +3,8 @@ package loop
 import (
 	"time"
 
-	"github.com/gatesync/gatesync/internal/backoff"
-	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 

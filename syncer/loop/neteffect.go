@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
 

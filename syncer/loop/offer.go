@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/backoff"
-	"github.com/gatesync/gatesync/internal/repair"
-	"github.com/gatesync/gatesync/internal/tempname"
+	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/internal/policy/tempname"
 	"github.com/gatesync/gatesync/manifest"
 )
 

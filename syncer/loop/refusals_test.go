@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/loss"
+	"github.com/gatesync/gatesync/internal/policy/loss"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/loss"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/policy/loss"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 

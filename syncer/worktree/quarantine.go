@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/backoff"
+	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/vfs"

@@ -1,7 +1,7 @@
 package worktree
 
 import (
-	"github.com/gatesync/gatesync/internal/reserve"
+	"github.com/gatesync/gatesync/internal/policy/reserve"
 	"github.com/gatesync/gatesync/vfs"
 )
 

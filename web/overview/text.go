@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
 )
 
 // Name returns a name as it can be shown anywhere. Characters that are invisible, or that

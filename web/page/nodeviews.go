@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/browse"
-	"github.com/gatesync/gatesync/internal/diagnosis"
-	"github.com/gatesync/gatesync/internal/repair"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/web/overview"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/internal/demo"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/demo"
 )
 
 func (a *app) demoCmd() *cobra.Command {

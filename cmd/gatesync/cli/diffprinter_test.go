@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/history"
-	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
 )
 

@@ -1,6 +1,6 @@
 // Package cli is the gatesync command line, with one file for each command.
 // It parses flags, and prints text for people and JSON for programs. The work is done by
-// the daemon and by other packages, such as internal/client.
+// the daemon and by other packages, such as internal/command/client.
 //
 // Program.Run takes arguments and returns an exit code, so a test starts the same
 // program as a user. Errors reach exit.go unchanged, the one place that maps them to

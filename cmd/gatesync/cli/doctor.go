@@ -12,8 +12,8 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
-	"github.com/gatesync/gatesync/internal/checkup"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/checkup"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

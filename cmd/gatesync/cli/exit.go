@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/rsync/transfer"
+	"github.com/gatesync/gatesync/internal/command/client"
 )
 
 // The exit codes, documented in the root command's help.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/command/setup"
 )
 
 func TestGatewayWritesOrdinarySettings(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/internal/remote"
-	"github.com/gatesync/gatesync/internal/repair"
-	"github.com/gatesync/gatesync/internal/text"
 	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )

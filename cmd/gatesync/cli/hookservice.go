@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/internal/hookservice"
+	"github.com/gatesync/gatesync/internal/hook/hookservice"
 )
 
 // hookServiceCmd is what systemd starts for each check and reload. Its standard input is the connection.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/daemontest"
-	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 func (s *secretTrial) putFiles(t *testing.T, files ...string) {

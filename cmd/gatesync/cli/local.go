@@ -9,8 +9,8 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/internal/account"
-	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/base/account"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/local"

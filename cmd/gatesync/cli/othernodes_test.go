@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
 	"github.com/gatesync/gatesync/internal/remote"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
 // startMember joins a node to gw1, and waits until it takes commands from there.

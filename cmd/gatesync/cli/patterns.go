@@ -12,12 +12,12 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/fullpath"
-	"github.com/gatesync/gatesync/internal/push"
+	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/policy/fullpath"
+	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/internal/remote"
-	"github.com/gatesync/gatesync/internal/rules"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )

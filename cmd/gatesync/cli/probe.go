@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/internal/setup"
+	"github.com/gatesync/gatesync/internal/command/setup"
 )
 
 // probeTimeout is how long a probe waits for the answer of a URL.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
 )
 
 // pushReport prints the result of a push.

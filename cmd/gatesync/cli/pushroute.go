@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/internal/push"
-	"github.com/gatesync/gatesync/internal/smallfile"
+	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/transport"
 )
 

@@ -16,10 +16,10 @@ import (
 	"github.com/zeebo/blake3"
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
-	"github.com/gatesync/gatesync/internal/account"
-	"github.com/gatesync/gatesync/internal/push"
+	"github.com/gatesync/gatesync/internal/base/account"
 	"github.com/gatesync/gatesync/transport"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/status"

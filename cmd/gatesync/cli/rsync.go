@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/push"
-	"github.com/gatesync/gatesync/internal/rsync"
-	"github.com/gatesync/gatesync/internal/rsync/transfer"
 )
 
 // rsyncExits is the text about the exit codes of `gatesync rsync`.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/systemd"
-	"github.com/gatesync/gatesync/internal/up"
 	"github.com/gatesync/gatesync/node"
 )
 

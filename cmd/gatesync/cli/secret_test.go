@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 	"github.com/gatesync/gatesync/transport"
 )
 

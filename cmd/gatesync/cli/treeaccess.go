@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/fsuser"
-	"github.com/gatesync/gatesync/internal/systemd"
 )
 
 // checkTreeAccess refuses a new node whose daemon could not use one of its trees on NFS.

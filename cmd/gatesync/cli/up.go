@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/up"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/text"
-	"github.com/gatesync/gatesync/internal/up"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"

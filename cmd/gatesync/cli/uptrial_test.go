@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 	"github.com/gatesync/gatesync/node/status"
 )
 

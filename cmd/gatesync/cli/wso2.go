@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/gatesync/gatesync/doctor"
-	"github.com/gatesync/gatesync/internal/checkup"
+	"github.com/gatesync/gatesync/internal/command/checkup"
 	"github.com/gatesync/gatesync/node/datadir"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gatesync/gatesync/internal/access"
-	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/internal/treelink"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/checkout"
-	"github.com/gatesync/gatesync/internal/rules"
+	"github.com/gatesync/gatesync/internal/policy/rules"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"

@@ -14,10 +14,10 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/standby"
-	"github.com/gatesync/gatesync/internal/treestate"
+	"github.com/gatesync/gatesync/internal/state/treestate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/content"
 	"github.com/gatesync/gatesync/node/datadir"

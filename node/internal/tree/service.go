@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/policy/operation"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

@@ -1,7 +1,7 @@
 package tree
 
 import (
-	"github.com/gatesync/gatesync/internal/operation"
+	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/syncer"

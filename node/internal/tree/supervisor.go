@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/operation"
-	"github.com/gatesync/gatesync/internal/setting"
+	"github.com/gatesync/gatesync/internal/policy/operation"
+	"github.com/gatesync/gatesync/internal/policy/setting"
 	"github.com/gatesync/gatesync/wait"
 )
 

@@ -360,7 +360,7 @@ func (x *DoctorRequest) GetTrial() bool {
 
 type DoctorResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`         // of `doctor --json`, which package internal/checkup defines
+	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"`         // of `doctor --json`, which package internal/command/checkup defines
 	Failed        []string               `protobuf:"bytes,820,rep,name=failed,proto3" json:"failed,omitempty"`   // with trial: what does not work
 	Untried       []string               `protobuf:"bytes,821,rep,name=untried,proto3" json:"untried,omitempty"` // with trial: what could not be tried yet
 	unknownFields protoimpl.UnknownFields

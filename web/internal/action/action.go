@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/client"
+	"github.com/gatesync/gatesync/internal/command/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

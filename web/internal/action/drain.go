@@ -3,8 +3,8 @@ package action
 import (
 	"context"
 
-	"github.com/gatesync/gatesync/internal/client"
-	"github.com/gatesync/gatesync/internal/text"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/client"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 

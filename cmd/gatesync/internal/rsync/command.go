@@ -1,0 +1,230 @@
+package rsync
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
+	"github.com/gatesync/gatesync/fallback/target"
+)
+
+// Command is a command line of rsync.
+type Command struct {
+	transfer.Options
+	Help, Version bool
+
+	host           target.SSH // without a Host for a copy on this machine
+	remoteArgument string     // as it was typed
+	shell, program string
+	bringProgram   bool
+	newOption      string // one that a push does not have
+
+	quiet  bool
+	units  int            // how often -h was given
+	format string         // of a changed path; "" lists none
+	info   map[string]int // the levels of --info, and those that other options imply
+}
+
+// parser reads a command line.
+type parser struct {
+	command  *Command
+	options  map[string]option
+	rest     []string
+	operands []string
+	negated  map[string]bool // the names of the options that were turned off last
+
+	rules               filter.Parser
+	list                string
+	archive, cvs, stats bool
+	verbose, itemize    int
+	filterFlags         int
+}
+
+// Parse reads the arguments of rsync. Options may stand anywhere before "--". Errors are of type *transfer.Error.
+func Parse(args []string, env Environment) (*Command, error) {
+	if len(args) == 1 && args[0] == "-h" { // with other arguments it means --human-readable
+		return &Command{Help: true}, nil
+	}
+	c := &Command{info: map[string]int{}}
+	p := &parser{command: c, options: map[string]option{}, rest: args, negated: map[string]bool{}, rules: filter.Parser{Read: env.read}}
+	for _, g := range p.table() {
+		for _, o := range g.options {
+			for name := range strings.FieldsSeq(o.names) {
+				p.options[name] = o
+			}
+		}
+	}
+	err := p.run()
+	if err == nil && !c.Help && !c.Version {
+		err = p.finish(env)
+	}
+	if err != nil {
+		return nil, transfer.WithCode(transfer.ExitSyntax, err)
+	}
+	return c, nil
+}
+
+func (p *parser) run() error {
+	for len(p.rest) > 0 {
+		arg := p.rest[0]
+		p.rest = p.rest[1:]
+		var err error
+		switch {
+		case arg == "--":
+			p.operands, p.rest = append(p.operands, p.rest...), nil
+		case strings.HasPrefix(arg, "--"):
+			err = p.long(arg[2:])
+		case len(arg) > 1 && arg[0] == '-':
+			err = p.bundle(arg[1:])
+		default:
+			p.operands = append(p.operands, arg)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *parser) long(arg string) error {
+	name, value, hasValue := strings.Cut("--"+arg, "=")
+	o, on := p.options[name]
+	if rest, ok := strings.CutPrefix(name, "--no-"); ok && !on {
+		if o = p.options["--"+rest]; len(rest) == 1 {
+			o = p.options["-"+rest]
+		}
+		o.parse = nil
+	}
+	if o.set != nil && hasValue {
+		return fmt.Errorf("%s takes no value", name)
+	}
+	return p.use(o, name, on, value, hasValue)
+}
+
+// bundle reads short options. The first one that takes a value gets the rest, or the next argument.
+func (p *parser) bundle(letters string) error {
+	for i, letter := range letters {
+		name := "-" + string(letter)
+		o := p.options[name]
+		if err := p.use(o, name, true, strings.TrimPrefix(letters[i+1:], "="), i+1 < len(letters)); err != nil || o.parse != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *parser) use(o option, name string, on bool, value string, hasValue bool) error {
+	if o.help != "" && !strings.Contains(pushOptions, " "+name+" ") {
+		p.command.newOption = name
+	}
+	switch {
+	case o.set != nil:
+		p.negated[o.names] = !on
+		o.set(on)
+		return nil
+	case name == "--server" || name == "--daemon":
+		return fmt.Errorf("the option %s is for rsync's own protocol, which gatesync does not speak; use gatesync on both hosts", name)
+	case o.parse == nil:
+		return fmt.Errorf("the option %s is not supported; `gatesync rsync --help` lists the supported ones", name)
+	case !hasValue && len(p.rest) == 0:
+		return fmt.Errorf("%s needs a value", name)
+	case !hasValue:
+		value, p.rest = p.rest[0], p.rest[1:]
+	}
+	if err := o.parse(value); err != nil {
+		return fmt.Errorf("%s %q: %w", name, value, err)
+	}
+	return nil
+}
+
+func (p *parser) filterFiles() {
+	rule := filter.Rule{Pattern: ".rsync-filter"}
+	if p.filterFlags++; p.filterFlags == 1 {
+		rule = filter.Rule{Pattern: "/.rsync-filter", PerDirectory: true}
+	}
+	p.rules.Rules = append(p.rules.Rules, rule)
+}
+
+// finish sets what the options imply together.
+func (p *parser) finish(env Environment) error {
+	c := p.command
+	if err := c.setOperands(p.operands); err != nil {
+		return err
+	}
+	c.Recursive = c.Recursive || p.archive && !c.Listed
+	if c.Listed {
+		list, err := env.read(p.list)
+		if err != nil {
+			return transfer.Errorf(transfer.ExitSyntax, "--files-from needs a file of this machine: %v", err)
+		}
+		c.Files, c.Relative, c.Dirs = filter.Lines(list, p.rules.Null), !p.negated[p.options["-R"].names], !p.negated[p.options["-d"].names]
+	}
+	if c.Delete && !c.Recursive && !c.Dirs {
+		return errors.New("--delete needs -r, -a or -d")
+	}
+	if p.cvs {
+		own, _ := env.read(env.Host.Home + "/.cvsignore") // most users have none
+		if err := p.rules.CVS(string(own) + " " + env.CVSIgnore); err != nil {
+			return err
+		}
+	}
+	c.Rules = p.rules.Rules
+	p.chooseOutput()
+	return nil
+}
+
+func (p *parser) chooseOutput() {
+	c, verbose := p.command, min(p.verbose, 1)
+	implied := map[string]int{"name": verbose, "del": verbose, "flist": verbose, "stats": verbose}
+	if c.Progress {
+		implied["name"], implied["flist"], implied["progress"] = 1, 1, 1
+	}
+	if p.stats {
+		implied["stats"] = 2
+	}
+	maps.Copy(implied, c.info)
+	switch c.info = implied; {
+	case c.format != "" || p.itemize > 0:
+		c.format, c.info["del"] = cmp.Or(c.format, "%i %n%L"), 1
+	case c.info["name"] > 0:
+		c.format = "%n%L"
+	}
+	c.Progress, c.ListUnchanged = c.info["progress"] > 0 && !c.quiet, p.itemize > 1
+}
+
+// setOperands finds out which end is on another host.
+func (c *Command) setOperands(operands []string) error {
+	last := len(operands) - 1
+	switch {
+	case last < 1:
+		return errors.New("name a source and a destination, as in `gatesync rsync -a SRC/ user@host:DEST`")
+	case operands[last] == "":
+		return errors.New(`the destination is empty; write "." for the working directory`)
+	case slices.Contains(operands, ""):
+		return transfer.Errorf(transfer.ExitPartial, `a source is empty; write "." for the working directory`)
+	}
+	for i, operand := range operands {
+		at, remote, err := push.SplitRemote(operand)
+		if c.Pull && i < last && operand[0] == ':' {
+			at, err = target.SSH{User: c.host.User, Host: c.host.Host, Path: operand[1:]}, nil
+		}
+		switch c.Pull = c.Pull || i == 0 && remote; {
+		case err != nil:
+			return err
+		case i == last && remote && c.Pull:
+			return errors.New("the source and the destination cannot both be on other hosts")
+		case i < last && (remote != c.Pull || i > 0 && (at.Host != c.host.Host || at.User != c.host.User)):
+			return errors.New("all sources must be on one host; write ./NAME for a local name with a colon")
+		case remote:
+			c.host, c.remoteArgument, operands[i] = at, operand, cmp.Or(at.Path, ".")
+		}
+	}
+	c.Sources, c.Destination = operands[:last], operands[last]
+	return nil
+}

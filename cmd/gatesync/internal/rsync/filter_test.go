@@ -1,0 +1,114 @@
+package rsync
+
+import (
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// Generated rules leave the same paths as they do in rsync, with and without a slash after the source.
+func TestFilterAgreesWithRsync(t *testing.T) {
+	if _, err := exec.LookPath("rsync"); err != nil {
+		t.Skip("needs rsync: apt-get install rsync")
+	}
+	top := t.TempDir()
+	var all []string // directories end with a slash
+	for _, dir := range []string{"", "a/", "ab/", "a/a/", "a/ab/", "ab/a/", "a/ab/a/"} {
+		all = append(all, dir, dir+"b", dir+"a.x", dir+"{b,c} ", dir+`\b`)
+	}
+	for _, p := range all {
+		err := os.MkdirAll(filepath.Dir(top+"/a/"+p), 0o755)
+		if err == nil && p != "" && !strings.HasSuffix(p, "/") {
+			err = os.WriteFile(top+"/a/"+p, nil, 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	for i := range 160 {
+		var f filter.Parser
+		args := []string{"-rn", "--out-format=%n"}
+		for range 1 + random.IntN(3) {
+			var names []string
+			for range 1 + random.IntN(3) {
+				name := pick("a", "a", "ab", "b", "*", "**", "a*", "*.x", "a**", "**b", "?", "[!a]", "[[:alpha:]]b", "{b,c} ", `\b`)
+				names = append(names, name)
+			}
+			pattern := pick("", "", "+ ") + pick("", "/") + strings.Join(names, "/") + pick("", "", "", "/", "/***")
+			if err := f.Pattern(pattern, false); err != nil {
+				t.Fatal(err)
+			}
+			args = append(args, "--exclude="+pattern)
+		}
+		dir, source := "", top+"/a/"
+		if i%2 == 1 {
+			dir, source = "a", top+"/a"
+		}
+		out, err := exec.Command("rsync", append(args, source, top+"/none")...).Output()
+		if err != nil {
+			t.Fatalf("%q: %v", args, err)
+		}
+		var want []string
+		for line := range strings.SplitSeq(string(out), "\n") {
+			if p := strings.TrimPrefix(line, dir+"/"); p != "" && p != "./" && !strings.HasPrefix(p, "created directory") {
+				want = append(want, p)
+			}
+		}
+		slices.Sort(want)
+		if got := leftBy(t, f.Rules, dir, all[1:]); !slices.Equal(got, want) {
+			t.Errorf("%q in %q:\n got %q\nwant %q", args[2:], dir, got, want)
+		}
+	}
+}
+
+// leftBy returns the paths of a directory at the top of the transfer that a filter does not exclude.
+func leftBy(t *testing.T, rules []filter.Rule, dir string, paths []string) (left []string) {
+	t.Helper()
+	excludes := func(dir, p string) bool {
+		ignore, err := manifest.NewIgnore("", ignoreRulesOf(rules).patterns(dir, ""))
+		if err != nil {
+			t.Fatal(err)
+		}
+		name, isDir := strings.CutSuffix(p, "/")
+		inCopy, inPush := false, ignore.Match(manifest.Path(name), isDir)
+		for q := (filter.Query{Path: filepath.Join(dir, name), IsDir: isDir}); q.Path != "."; q.Path, q.IsDir = filepath.Dir(q.Path), true {
+			inCopy = inCopy || filter.NewScope(rules).Excludes(q)
+		}
+		if inCopy != inPush {
+			t.Errorf("%+v: a copy excludes %q: %v, and a push: %v", rules, p, inCopy, inPush)
+		}
+		return inCopy
+	}
+	if dir != "" && excludes("", dir+"/") {
+		return nil
+	}
+	left = slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return excludes(dir, p) })
+	slices.Sort(left)
+	return left
+}
+
+// No rule makes the parser or the matcher fail, and a rule that includes excludes nothing.
+func FuzzFilter(f *testing.F) {
+	for _, rule := range []string{"- *.bak", "+ /a/***", "P,p [[:alpha:]]\\*", ":n- .rules", "merge,w self", "-C", "!", "+! [!"} {
+		f.Add(rule, "a/b.bak")
+	}
+	f.Fuzz(func(t *testing.T, rule, path string) {
+		p := filter.Parser{Read: func(string) ([]byte, error) { return []byte(rule), nil }}
+		if p.Filter(rule) != nil {
+			return
+		}
+		scope, err := filter.NewScope(p.Rules).Enter("/top", p.Read)
+		if err == nil && scope.Excludes(filter.Query{Path: path}) && rule[0] == '+' {
+			t.Errorf("%q excludes %q", rule, path)
+		}
+	})
+}

@@ -1,0 +1,245 @@
+package transfer
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"io/fs"
+	"os"
+	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/base/oldkernel"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// maxOpenDirs is how many directories a root keeps open between two operations.
+const maxOpenDirs = 64
+
+// root reaches the paths below a destination without following links. One goroutine at a time may use it.
+type root struct {
+	top      *os.File // nil in a dry run for a missing destination
+	dirs     map[string]*os.File
+	followed map[string]bool // the links that -K keeps
+}
+
+func (r *root) dir(path string) (int, error) {
+	switch {
+	case r.top == nil:
+		return 0, fs.ErrNotExist
+	case path == "":
+		return fd(r.top), nil
+	case r.dirs[path] == nil:
+		above, name := split(path)
+		at, err := r.dir(above)
+		if err != nil {
+			return 0, err
+		}
+		if r.dirs[path], err = openAt(at, name, unix.O_PATH|unix.O_DIRECTORY, r.followed[path]); err != nil {
+			return 0, err
+		}
+	}
+	return fd(r.dirs[path]), nil
+}
+
+// at calls fn with the open directory that contains a path, and its name there. fn must not call at.
+func (r *root) at(path string, fn func(dir int, name string) error) error {
+	if len(r.dirs) > maxOpenDirs {
+		r.forget()
+	}
+	above, name := split(path)
+	if path == "" || r.followed[path] {
+		above, name = path, "."
+	}
+	dir, err := r.dir(above)
+	if err != nil {
+		return err
+	}
+	return fn(dir, name)
+}
+
+func (r *root) forget() {
+	for _, dir := range r.dirs {
+		release(dir)
+	}
+	clear(r.dirs)
+}
+
+func (r *root) close() {
+	r.forget()
+	release(r.top)
+}
+
+// look returns nil if nothing has the path.
+func (r *root) look(path string) (*existing, error) {
+	old := &existing{}
+	err := r.at(path, func(dir int, name string) (err error) {
+		old.Entry, old.stamp, err = look(dir, name, false)
+		return err
+	})
+	if old.Path = path; err == nil {
+		return old, nil
+	} else if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return nil, err
+}
+
+func (r *root) open(path string, flags int) (f *os.File, err error) {
+	err = r.at(path, func(dir int, name string) (err error) {
+		f, _, err = openRegular(dir, name, flags, false)
+		return err
+	})
+	return f, err
+}
+
+func (r *root) names(path string) (names []string, err error) {
+	err = r.at(path, func(at int, name string) error {
+		dir, found, err := readNames(at, name, false)
+		release(dir)
+		names = found
+		return err
+	})
+	return names, err
+}
+
+func (r *root) rename(from, to string) error {
+	return r.at(to, func(dir int, name string) error {
+		above, staged := split(from)
+		source, err := r.dir(above)
+		if err != nil {
+			return err
+		}
+		return unix.Renameat(source, staged, dir, name)
+	})
+}
+
+func (r *root) mkdir(path string) error {
+	return r.at(path, func(dir int, name string) error { return unix.Mkdirat(dir, name, 0o700) })
+}
+
+// remove removes a file or an empty directory. One that is missing is no error.
+func (r *root) remove(path string, isDir bool) error {
+	flags := 0
+	if isDir {
+		flags = unix.AT_REMOVEDIR
+		release(r.dirs[path])
+		delete(r.dirs, path)
+	}
+	if err := r.at(path, func(dir int, name string) error { return unix.Unlinkat(dir, name, flags) }); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// removeStaged removes a staged file, or a directory of such files.
+func (r *root) removeStaged(path string) error {
+	names, notDir := r.names(path)
+	for _, name := range names {
+		if err := r.remove(join(path, name), false); err != nil {
+			return err
+		}
+	}
+	return r.remove(path, notDir == nil)
+}
+
+// set gives a path those attributes of e that a change names.
+func (r *root) set(path string, e Entry, c Change) error {
+	return r.at(path, func(dir int, name string) error {
+		f, err := openAt(dir, name, unix.O_PATH, false)
+		if err != nil {
+			return err
+		}
+		defer release(f)
+		var st unix.Stat_t
+		if err := unix.Fstat(fd(f), &st); err != nil || st.Mode&unix.S_IFMT != e.kind() {
+			return cmp.Or(err, vfs.ErrChanged)
+		}
+		chmod := func(mode uint32) error {
+			if err := unix.Chmod("/proc/self/fd/"+strconv.Itoa(fd(f)), mode); !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			return unix.Fchmodat(dir, name, mode, unix.AT_SYMLINK_NOFOLLOW)
+		}
+		return cmp.Or(setAccess(f, &st, e, c, chmod), setTime(dir, name, e, c))
+	})
+}
+
+// setAccess sets the owner and the mode of an open entry. At no moment does the new owner have the old permissions.
+func setAccess(f *os.File, is *unix.Stat_t, e Entry, c Change, chmod func(uint32) error) (err error) {
+	mode, has := e.Mode&permissionBits, is.Mode&permissionBits
+	if c&(NewOwner|NewGroup) != 0 && (e.UID != anyID && e.UID != is.Uid || e.GID != anyID && e.GID != is.Gid) {
+		if !e.IsLink() && has&^mode&0o077 != 0 {
+			has &= mode
+			err = os.NewSyscallError("chmod", chmod(has))
+		}
+		if failed := unix.Fchownat(fd(f), "", int(int32(e.UID)), int(int32(e.GID)), unix.AT_EMPTY_PATH); failed != nil {
+			err, mode = os.NewSyscallError("chown", failed), mode&^(unix.S_ISUID|unix.S_ISGID)
+		}
+		if c |= NewMode; !e.IsDir() {
+			has &^= mode & (unix.S_ISUID | unix.S_ISGID) // chown clears them
+		}
+	}
+	if c&NewMode != 0 && !e.IsLink() && has != mode {
+		err = cmp.Or(err, os.NewSyscallError("chmod", chmod(mode)))
+	}
+	return err
+}
+
+func setTime(dir int, name string, e Entry, c Change) error {
+	if c&NewTime == 0 {
+		return nil
+	}
+	at, err := unix.TimeToTimespec(time.Unix(e.Sec, e.Nsec))
+	if err == nil {
+		err = unix.UtimesNanoAt(dir, name, []unix.Timespec{{Nsec: unix.UTIME_OMIT}, at}, unix.AT_SYMLINK_NOFOLLOW)
+	}
+	return os.NewSyscallError("cannot set the time", err)
+}
+
+// umaskIn returns the permissions that new entries of a directory do not get. Its default access list replaces the umask.
+func umaskIn(dir string, umask uint32) uint32 {
+	const header, size, owner, group, mask, others = 4, 8, 0x01, 0x04, 0x10, 0x20 // the mask follows the group
+	list := make([]byte, 4096)
+	n, _ := unix.Getxattr(dir, "system.posix_acl_default", list) // most have none
+	for i := header; i+size <= n; i += size {
+		if shift, ok := map[uint16]int{owner: 6, group: 3, mask: 3, others: 0}[binary.LittleEndian.Uint16(list[i:])]; ok {
+			umask = umask&^(7<<shift) | uint32(^list[i+2]&7)<<shift
+		}
+	}
+	return umask
+}
+
+// flusher makes files durable: a few one by one, and many with one call for each file system.
+type flusher struct {
+	together bool
+	systems  map[uint64]*os.File
+}
+
+func newFlusher(files int) *flusher {
+	return &flusher{together: files > 32 && vfs.SyncFSReportsErrors(), systems: map[uint64]*os.File{}}
+}
+
+func (l *flusher) add(f *os.File) error {
+	if !l.together {
+		return f.Sync()
+	}
+	var st unix.Stat_t
+	if err := unix.Fstat(fd(f), &st); err != nil || l.systems[uint64(st.Dev)] != nil {
+		return err
+	}
+	second, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err == nil {
+		l.systems[uint64(st.Dev)] = os.NewFile(uintptr(second), f.Name())
+	}
+	return err
+}
+
+func (l *flusher) finish() (err error) {
+	for _, f := range l.systems {
+		err = errors.Join(err, oldkernel.Syncfs(fd(f)), f.Close())
+	}
+	return err
+}

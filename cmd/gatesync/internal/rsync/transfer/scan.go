@@ -1,0 +1,289 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// MaxList is the largest file of names or rules.
+const MaxList = 64 << 20
+
+// listing has what the receiver needs beside the entries.
+type listing struct {
+	Users, Groups map[uint32]string
+	Hidden        []string          // some excluded paths, as evidence for the guard
+	RuleFiles     map[string][]byte // by their paths in the transfer
+	Incomplete    bool              // something could not be read
+}
+
+// folder is a directory of the source.
+type folder struct {
+	disk     string // with a final slash, or "" for the working directory
+	absolute string
+	path     string // in the transfer
+	id       identity
+	scope    filter.Scope
+	parent   *folder
+}
+
+// offer is an entry of the source.
+type offer struct {
+	Entry
+	in    *folder
+	stamp stamp
+	key   string
+}
+
+// scanner lists the sources.
+type scanner struct {
+	session
+	listing
+	rules   filter.Scope
+	offers  map[string]*offer
+	folders map[[2]string]*folder // those that lead to operands, by their places on the disk and in the transfer
+}
+
+// scan returns the entries in the order of the transfer.
+func (s session) scan() ([]*offer, listing, error) {
+	c := &scanner{session: s, rules: filter.NewScope(s.Rules), offers: map[string]*offer{}, folders: map[[2]string]*folder{}}
+	c.RuleFiles = map[string][]byte{}
+	operands, err := s.operands()
+	for i := 0; err == nil && i < len(operands); i++ {
+		err = c.operand(operands[i])
+	}
+	offers := slices.SortedFunc(maps.Values(c.offers), func(a, b *offer) int { return strings.Compare(a.key, b.key) })
+	if s.PruneEmpty {
+		offers = withoutEmptyDirs(offers)
+	}
+	if s.HardLinks {
+		markHardLinks(offers)
+	}
+	c.Users, c.Groups = s.ownerNames(offers)
+	return offers, c.listing, err
+}
+
+func (c *scanner) unreadable(disk string, err error) {
+	c.Incomplete = true
+	c.report.text(Failed, `cannot read "%s": %v`, disk, err)
+}
+
+func (c *scanner) operand(op operand) error {
+	path := strings.Join(op.names, "/")
+	disk, follow := cmp.Or(op.top+path, "."), op.contents || c.CopyLinks
+	e, st, err := look(unix.AT_FDCWD, disk, follow)
+	if err == nil && op.contents && !e.IsDir() {
+		err = unix.ENOTDIR
+	}
+	switch e.Path = path; {
+	case err != nil:
+		c.unreadable(disk, err)
+		return nil
+	case e.IsDir() && !c.Recursive && !c.Dirs:
+		c.report.text(Noticed, "skipping directory %s", cmp.Or(path, "."))
+		return nil
+	case slices.ContainsFunc(op.names, isOwn):
+		c.report.text(Noticed, "skipping gatesync's own %s", path)
+		return nil
+	}
+	in, err := c.leadTo(op)
+	if err != nil {
+		return err
+	}
+	excluded := path != "" && c.excludes(in, e)
+	for dir := in; dir != nil && (dir.path != "" || op.withTop) && (!excluded || !c.Recursive); dir = dir.parent {
+		implied, st, err := look(unix.AT_FDCWD, dir.disk+".", true)
+		if implied.Path = dir.path; err != nil {
+			return fmt.Errorf("%s: %w", dir.disk, err)
+		}
+		c.add(implied, st, dir, dir.disk+".")
+	}
+	if excluded {
+		return nil
+	}
+	if o := c.add(e, st, in, disk); e.IsDir() && (c.Recursive || op.contents) {
+		return c.descend(o, st.ID, in, unix.AT_FDCWD, disk, follow)
+	}
+	return nil
+}
+
+// leadTo returns the directory that contains an operand, or the top if that is the operand.
+func (c *scanner) leadTo(op operand) (in *folder, err error) {
+	disk, path := op.top, ""
+	for i := range max(len(op.names), 1) {
+		if i > 0 {
+			disk, path = disk+op.names[i-1]+"/", join(path, op.names[i-1])
+		}
+		key := [2]string{disk, path}
+		if c.folders[key] == nil {
+			_, st, err := look(unix.AT_FDCWD, disk+".", true)
+			if err != nil {
+				return nil, Errorf(ExitPartial, `cannot read "%s": %v`, disk, err)
+			}
+			if c.folders[key], err = c.enter(in, disk, path, st.ID); err != nil {
+				return nil, err
+			}
+		}
+		in = c.folders[key]
+	}
+	return in, nil
+}
+
+func (c *scanner) enter(parent *folder, disk, path string, id identity) (f *folder, err error) {
+	f = &folder{disk: disk, path: path, id: id, parent: parent, scope: c.rules}
+	if _, name := split(path); parent != nil {
+		f.scope, f.absolute = parent.scope, filepath.Join(parent.absolute, name)
+	} else {
+		f.absolute = realPath(disk + ".")
+	}
+	f.scope, err = f.scope.Enter(f.absolute, func(name string) ([]byte, error) {
+		content, err := readRules(name)
+		if err == nil && c.DeleteAfter && filepath.Dir(name) == f.absolute {
+			c.RuleFiles[join(path, filepath.Base(name))] = content
+		}
+		return content, err
+	})
+	if err != nil {
+		return nil, WithCode(ExitSyntax, err)
+	}
+	return f, nil
+}
+
+func readRules(name string) ([]byte, error) {
+	if _, err := os.Lstat(name); err != nil { // also in a directory that may not be searched
+		return nil, fs.ErrNotExist
+	}
+	f, _, err := openRegular(unix.AT_FDCWD, name, unix.O_RDONLY, true)
+	if err != nil {
+		return nil, err
+	}
+	defer release(f)
+	return ReadList(f)
+}
+
+// ReadList reads a file of names or rules.
+func ReadList(r io.Reader) ([]byte, error) {
+	content, err := io.ReadAll(io.LimitReader(r, MaxList+1))
+	if len(content) > MaxList {
+		return nil, fmt.Errorf("the list is larger than %d MB; split it", MaxList>>20)
+	}
+	return content, err
+}
+
+func (c *scanner) excludes(in *folder, e Entry) bool {
+	excluded := in.scope.Excludes(filter.Query{Path: e.Path, IsDir: e.IsDir()})
+	if excluded && c.Delete && len(c.Hidden) < batchSize {
+		c.Hidden = append(c.Hidden, e.Path)
+	}
+	return excluded
+}
+
+// add returns the offer for a path. The first entry with that path counts, but a directory wins over other kinds.
+func (c *scanner) add(e Entry, st stamp, in *folder, disk string) *offer {
+	if first := c.offers[e.Path]; first != nil && (first.IsDir() || !e.IsDir()) {
+		return first
+	}
+	if e.Attributes = c.attributes(disk, !e.IsLink()); !e.IsLink() {
+		e.Mode &^= vfs.MaskOnlyAt(disk, e.Mode&0o777)
+	}
+	o := &offer{Entry: e, in: in, stamp: st, key: e.SortKey()}
+	c.offers[e.Path] = o
+	return o
+}
+
+// descend lists the directory o, which has a name in the open directory at.
+func (c *scanner) descend(o *offer, id identity, in *folder, at int, name string, follow bool) (err error) {
+	if _, last := split(o.Path); last != "" {
+		if in, err = c.enter(in, in.disk+last+"/", o.Path, id); err != nil {
+			return err
+		}
+	}
+	dir, names, err := readNames(at, name, follow)
+	defer release(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		c.report(Event{What: Vanished, Text: o.Path})
+		return nil
+	} else if err != nil {
+		c.unreadable(in.disk, err)
+		return nil
+	}
+	o.Complete = true
+	for _, name := range names {
+		if err := c.child(in, fd(dir), name); err != nil {
+			return err
+		}
+	}
+	return context.Cause(c.peer.ctx)
+}
+
+func (c *scanner) child(in *folder, at int, name string) error {
+	e, st, err := look(at, name, false)
+	vanished := errors.Is(err, fs.ErrNotExist)
+	if e.IsLink() && c.CopyLinks {
+		if e, st, err = look(at, name, true); err == nil && in.liesIn(st.ID) {
+			err = unix.ELOOP
+		}
+	}
+	switch e.Path = join(in.path, name); {
+	case isOwn(name) && isRoutine(name, e), c.excludes(in, e):
+	case isOwn(name):
+		c.report.text(Warned, "%s is not copied, because gatesync reserves its name", e.Path)
+	case vanished:
+		c.report(Event{What: Vanished, Text: e.Path})
+	case err != nil:
+		c.unreadable(in.disk+name, err)
+	default:
+		if o := c.add(e, st, in, in.disk+name); e.IsDir() && c.Recursive && (!c.OneFileSystem || st.ID.Dev == in.id.Dev) {
+			return c.descend(o, st.ID, in, at, name, c.CopyLinks)
+		}
+	}
+	return nil
+}
+
+func (f *folder) liesIn(id identity) bool { return f != nil && (f.id == id || f.parent.liesIn(id)) }
+
+// readNames opens and lists a directory. Release it also after an error.
+func readNames(at int, name string, follow bool) (dir *os.File, names []string, err error) {
+	if dir, err = openAt(at, name, unix.O_RDONLY|unix.O_DIRECTORY, follow); err == nil {
+		names, err = dir.Readdirnames(0)
+	}
+	return dir, names, err
+}
+
+func withoutEmptyDirs(offers []*offer) []*offer {
+	needed := map[string]bool{"": true}
+	for _, o := range offers {
+		for path := o.Path; !o.IsDir() && !needed[path]; path, _ = split(path) {
+			needed[path] = true
+		}
+	}
+	return slices.DeleteFunc(offers, func(o *offer) bool { return !needed[o.Path] })
+}
+
+// markHardLinks sets SameAs. A file with one name is no hard link, although -L or two sources may list it twice.
+func markHardLinks(offers []*offer) {
+	first := map[identity]string{}
+	for _, o := range offers {
+		var st unix.Stat_t
+		switch _, name := split(o.Path); {
+		case o.IsDir():
+		case first[o.stamp.ID] == "":
+			first[o.stamp.ID] = o.Path
+		case o.IsLink() || unix.Stat(o.in.disk+name, &st) != nil || st.Nlink > 1:
+			o.SameAs = first[o.stamp.ID]
+		}
+	}
+}

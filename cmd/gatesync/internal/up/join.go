@@ -1,0 +1,94 @@
+package up
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/smallfile"
+	"github.com/gatesync/gatesync/node/offline"
+	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// token returns the token for a join, or "" if there is none yet. The file is read each time, because
+// a member writes and renews it.
+func (o Options) token() (string, error) {
+	if o.Join.Token != "" || o.TokenFile == "" {
+		return o.Join.Token, nil
+	}
+	b, err := smallfile.Read(o.TokenFile, smallfile.Token)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("--token-file: %w", err)
+	}
+	text, err := config.Text(b)
+	if err != nil {
+		return "", fmt.Errorf("--token-file: %w", err)
+	}
+	return config.Typed(text), nil
+}
+
+// renewalTimeout is how long a node waits for the members to replace a refused token in its file.
+const renewalTimeout = 5 * time.Second
+
+// tokenRenewed reports whether the token file soon has another token than the refused one.
+func (o Options) tokenRenewed(ctx context.Context, refused string) bool {
+	if o.Join.Token != "" || refused == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, renewalTimeout)
+	defer cancel()
+	for wait.For(ctx, minAttemptInterval) == nil {
+		if token, err := o.token(); err == nil && token != refused {
+			return true
+		}
+	}
+	return false
+}
+
+// joinAny joins through the first member that admits this node. retry is set if a later attempt may succeed.
+func joinAny(ctx context.Context, cfg config.Config, o offline.JoinOptions, members []string) (made offline.Made, retry bool, err error) {
+	var errs []error
+	for _, o.Via = range members {
+		if made, err = offline.Join(ctx, cfg, o); err == nil {
+			return made, false, nil
+		}
+		retry = retry || isTemporary(err)
+		if len(errs) == 0 || errs[len(errs)-1].Error() != err.Error() {
+			errs = append(errs, err)
+		}
+	}
+	return made, retry, errors.Join(errs...)
+}
+
+// isTemporary reports whether a join has failed for a reason that can end without a person.
+func isTemporary(err error) bool {
+	var (
+		unreachable *transport.UnreachableError
+		busy        *transport.BusyError
+		notLeader   *cluster.NotLeaderError
+	)
+	code := status.Code(err)
+	return errors.As(err, &unreachable) || errors.As(err, &busy) || errors.As(err, &notLeader) ||
+		errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrNotCommitted) || errors.Is(err, context.DeadlineExceeded) ||
+		code == codes.Unavailable || code == codes.Canceled || code == codes.DeadlineExceeded
+}
+
+// wrongPorts returns an error if other programs answer at all addresses, because waiting does not correct that.
+func wrongPorts(seats []seat) error {
+	var errs []error
+	for _, s := range seats {
+		if foreign := (*transport.NotGatesyncError)(nil); !s.self && !errors.As(s.err, &foreign) {
+			return nil
+		}
+		errs = append(errs, s.err)
+	}
+	return errors.Join(errs...)
+}

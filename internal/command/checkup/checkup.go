@@ -1,0 +1,168 @@
+package checkup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/doctor/probe"
+	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/internal/standby"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/offline"
+	"github.com/gatesync/gatesync/node/status"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// Report is the result of a checkup, and the JSON of `gatesync doctor`.
+type Report struct {
+	Problems int             `json:"problems"`
+	Warnings int             `json:"warnings"`
+	Checks   []doctor.Check  `json:"checks"`
+	Facts    json.RawMessage `json:"facts"` // a doctor.Facts, which is written for people and cannot be read back
+}
+
+// Run examines the node with these settings, and the machine that it is on.
+func Run(ctx context.Context, cfg config.Config) (Report, error) {
+	facts, now, err := gatherFacts(ctx, cfg)
+	if err != nil {
+		return Report{}, err
+	}
+	checks := doctor.Examine(facts)
+	trees := &checks[slices.IndexFunc(checks, func(c doctor.Check) bool { return c.Name == "trees" })]
+	trees.Findings = slices.Concat(trees.Findings, fullPathPatterns(cfg), linkedFolders(cfg, facts.Trees), missingSafeguards(cfg))
+	if now != nil {
+		checks = append(checks, doctor.StatusCheck(diagnosis.Diagnose(*now, time.Now()), checks, now.Data.Path))
+	} else if found := unsafeSwitches(datadir.WithClusterRules(cfg)); len(found) > 0 {
+		checks = append(checks, doctor.StatusCheck(found, checks, cfg.DataDir))
+	}
+	raw, err := json.Marshal(facts)
+	return Report{doctor.Count(checks, doctor.Problem), doctor.Count(checks, doctor.Warning), checks, raw}, err
+}
+
+// unsafeSwitches returns the findings about standby copies that a daemon would report for these settings.
+func unsafeSwitches(cfg config.Config) (found []status.Finding) {
+	for _, t := range cfg.Trees {
+		if risk := standby.SwitchRisk(t); t.Standby != "" && risk != "" {
+			f := diagnosis.UnsafeSwitch(risk)
+			f.Tree = t.Name
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// gatherFacts collects the facts, and the daemon's status if it answers. It visits all
+// trees at the same time, so that one that hangs does not delay the others.
+func gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Facts, now *status.Status, err error) {
+	cfg = datadir.WithClusterRules(cfg)
+	s, err := offline.Survey(ctx, cfg)
+	if err != nil {
+		return f, nil, err
+	}
+	var machine probe.Machine
+	f.Now, f.User = time.Now(), doctor.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	f.Data = machine.Data(cfg.DataDir, s.KeyFile, int64(cfg.FreeReserve))
+	f.Data.Damaged, f.Data.DaemonPID, f.Data.DaemonHung, f.Data.DaemonStopped = s.Damaged, s.DaemonPID, s.DaemonHung, s.DaemonStopped
+	f.Data.DaemonUID = machine.Owner(s.DaemonPID)
+	f.Limits, f.WSO2 = machine.Limits(s.DaemonPID), WSO2Facts(cfg)
+	if s.DaemonPID == 0 {
+		f.Ports = append(f.Ports, machine.Port(ctx, "listen", cfg.Listen))
+		if cfg.HTTP != "" {
+			f.Ports = append(f.Ports, machine.Port(ctx, "http", cfg.HTTP))
+		}
+	}
+	daemon := machine.DaemonUser(s.DaemonPID, f.Data.UID)
+	ignores, err := datadir.CompileIgnores(cfg)
+	if err != nil {
+		return f, nil, err
+	}
+	visits := make([]*probe.Visit, len(cfg.Trees))
+	var under sync.WaitGroup
+	for i, t := range cfg.Trees {
+		under.Go(func() {
+			visits[i] = machine.Visit(probe.Asked{Name: t.Name, Path: t.Path, Storage: t.Storage, Preset: t.Preset, UID: f.User.UID,
+				Daemon: daemon, Ignore: ignores[t.Name],
+				Judge: func(marker []byte) error { return s.JudgeMarker(t.Name, marker) }})
+		})
+	}
+	if cfg.Share != "" {
+		under.Go(func() {
+			v := machine.Visit(probe.Asked{Name: "share", Path: cfg.Share, UID: f.User.UID, Daemon: daemon,
+				Judge: func([]byte) error { return nil }})
+			v.Close()
+			f.Share = &v.Tree
+		})
+	}
+	under.Wait()
+	nonces := map[string]string{}
+	for _, v := range visits {
+		if v.Nonce != "" {
+			nonces[v.Tree.Name] = v.Nonce
+		}
+	}
+	f.Cluster = s.Ask(ctx, nonces)
+	if f.Cluster.Running {
+		now = compareWithStatus(ctx, cfg.DataDir, &f.Cluster)
+	}
+	for _, v := range visits {
+		v.Close()
+		f.Trees = append(f.Trees, v.Tree)
+	}
+	for i := range f.Trees {
+		f.Trees[i].ReadOnly = now != nil && slices.ContainsFunc(now.Trees, func(t status.TreeStatus) bool {
+			return t.Name == f.Trees[i].Name && t.RootReadOnly
+		})
+	}
+	doctor.Nest(f.Trees, cfg.DataDir)
+	return f, now, nil
+}
+
+// compareWithStatus records which members the daemon can reach, and returns its status.
+// It returns nil when the daemon has stopped answering.
+func compareWithStatus(ctx context.Context, dataDir string, c *doctor.Cluster) *status.Status {
+	conn, err := local.Dial(ctx, dataDir)
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	s, err := client.Status(ctx, pb.NewLocalClient(conn))
+	if err != nil {
+		return nil
+	}
+	c.Address, c.LeaderOf = s.Node.Address, diagnosis.VotersOf(s).Leader
+	for i := range c.Members {
+		for _, m := range s.Members {
+			if m.Name == c.Members[i].Name && m.Address == c.Members[i].Address {
+				c.Members[i].Heard, c.Members[i].Successor = m.Alive, diagnosis.Successor(s, m)
+				c.Members[i].BrieflySilent = diagnosis.BrieflySilent(m, time.Now())
+			}
+		}
+	}
+	return &s
+}
+
+// WSO2Facts collects the facts about the role of a WSO2 gateway. It returns nil if the node has no such tree.
+func WSO2Facts(cfg config.Config) *doctor.WSO2 {
+	facts, found := doctor.WSO2{RoleSet: cfg.GatewayRole != ""}, false
+	for _, t := range cfg.Trees {
+		if write, _ := cfg.Direction(t); manifest.Refuses(t.Preset) {
+			found, facts.TakesEdits = true, facts.TakesEdits || write != "never"
+		}
+	}
+	file, err := datadir.Dir(cfg.DataDir).ReadNode()
+	if !found || err != nil { // a damaged node.json has a message of its own
+		return nil
+	}
+	facts.Role, facts.WorkerPID = cmp.Or(cfg.GatewayRole, file.GatewayRole), probe.Machine{}.WSO2Worker()
+	return &facts
+}

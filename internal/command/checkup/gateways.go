@@ -1,0 +1,84 @@
+package checkup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/gatesync/gatesync/internal/fsuser"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/doctor/probe"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/node/datadir"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// linkedFolders names the folders that look like a part of a tree and are not replicated, and such certificates.
+func linkedFolders(cfg config.Config, visited []doctor.Tree) (found []doctor.Finding) {
+	trees := slices.DeleteFunc(slices.Clone(datadir.WithClusterRules(cfg).Trees), func(t config.Tree) bool {
+		return slices.ContainsFunc(visited, func(v doctor.Tree) bool { return v.Name == t.Name && v.Hung != "" })
+	})
+	for _, t := range trees {
+		for _, what := range setup.UnloadedCertificates(t, trees) {
+			found = append(found, doctor.Finding{
+				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what,
+				Remedy: "renew it on each machine, or keep it in a tree with `hooks.shared_with: " + t.Name + "`",
+			})
+		}
+		for _, what := range setup.LinkedFolders(t, trees) {
+			found = append(found, doctor.Finding{
+				Code: "doctor-trees", Severity: doctor.Warning, Check: "trees", Subject: t.Name, What: what, Remedy: setup.LinkRemedy,
+			})
+		}
+	}
+	return found
+}
+
+// missingSafeguards names the command that gives the gateways of a node the defaults of a new set-up.
+func missingSafeguards(cfg config.Config) []doctor.Finding {
+	arguments := ""
+	for _, t := range datadir.WithClusterRules(cfg).Trees {
+		if setup.KindOf(t) == "" {
+			continue
+		}
+		for _, s := range setup.Additions(t, setup.WithSafeguards(t)) {
+			arguments += " " + s[0] + " " + text.Quote(s[1])
+		}
+	}
+	if arguments == "" {
+		return nil
+	}
+	return []doctor.Finding{{
+		Code: "doctor-trees", Severity: doctor.Note, Check: "trees",
+		What:   "this node lacks the settings that keep a mistake on one machine; adopt them when all nodes are upgraded",
+		Remedy: "`" + diagnosis.Localize(status.Finding{Command: "gatesync config set" + arguments}, cfg.DataDir).Command + "`",
+	}}
+}
+
+// TryWrite writes, renames and removes a file under .gatesync in a directory, with the rights of this process.
+func TryWrite(dir string) error {
+	v := probe.Machine{}.Visit(probe.Asked{
+		Name: "trial", Path: dir, UID: uint32(os.Geteuid()), Daemon: fsuser.Self(), Judge: func([]byte) error { return nil },
+	})
+	v.Close()
+	switch t := v.Tree; {
+	case t.Hung != "":
+		return fmt.Errorf("%s does not answer (%s hangs): %w", dir, t.Hung, context.DeadlineExceeded)
+	case t.Err != "":
+		return fmt.Errorf("%s cannot be used: %s", dir, t.Err)
+	case t.Trial != nil:
+		bad, failed := t.Trial.Failed("make a directory", "create", "write", "flush", "read back", "rename", "change mode", "remove")
+		if failed && bad.TimedOut {
+			return fmt.Errorf("%s in %s: %w", bad.Op, dir, context.DeadlineExceeded)
+		}
+		if failed {
+			return fmt.Errorf("the daemon cannot write to %s: %s: %s", dir, bad.Op, bad.Err)
+		}
+	}
+	return nil
+}

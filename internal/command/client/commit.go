@@ -1,0 +1,171 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/local"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// CommitOptions say who commits an edit and why, and which nodes to wait for.
+type CommitOptions struct {
+	Message, Author string
+	Wait            string // none, live or all
+	Timeout         time.Duration
+	DryRun          bool
+	NoCheck         bool // no node runs its check hook
+	IfChanged       bool // if nothing differs, commit nothing and do not wait for the nodes
+}
+
+// Edit is a changeset that is committed completely or not at all. Publish, Rollback and Revert prepare one.
+type Edit struct {
+	Tree    string
+	Summary string            // the default message, like "rolled back to revision 7"
+	To      manifest.Revision // the revision that a rollback returns to
+
+	rollout Rollout
+	// plan returns the changes to the newest state of the tree. It is called again after a concurrent change.
+	plan func(context.Context) ([]manifest.Committed, error)
+	// content opens content that the cluster does not have yet. It is nil if the cluster has everything.
+	content func(manifest.Committed) io.Reader
+}
+
+// Result is the outcome of Commit.
+type Result struct {
+	Revision   manifest.Revision // 0 after a dry run, and if nothing differs
+	Changes    []manifest.Committed
+	StepByStep bool // a rollout has begun
+	// The gateways must run Content after a deployment, and need ContentRevision for that. Other edits have neither.
+	Content         deploy.Content
+	ContentRevision manifest.Revision
+}
+
+// maxAttempts is how often an edit is planned while other writers change its files.
+const maxAttempts = 5
+
+// Commit plans an edit and commits it. It does not wait for the nodes.
+func (c Client) Commit(ctx context.Context, e Edit, o CommitOptions) (Result, error) {
+	// Uncommitted edits on this node would otherwise be committed afterwards, and overwrite this one.
+	switch err := c.settle(ctx, min(settleTimeout, o.Timeout)); {
+	case errors.Is(err, cluster.ErrNoQuorum):
+		return Result{}, err
+	case err != nil:
+		c.Notice(fmt.Sprintf("uncommitted edits on this node may be committed after this change: %v", err))
+	}
+	for attempt := 1; ; attempt++ {
+		changes, err := e.plan(ctx)
+		// With NoCheck, a revision without changes makes nodes take the files that they have refused.
+		if err != nil || o.DryRun || len(changes) == 0 && (!o.NoCheck || o.IfChanged) {
+			return Result{Changes: changes}, err
+		}
+		res, err := c.propose(ctx, e, o, changes)
+		switch {
+		case err != nil:
+			return Result{}, err
+		case res.Revision == 0 && len(res.Refused) == 0: // another writer has just made the same changes
+			return Result{}, nil
+		case len(res.Refused) == 0:
+			return Result{Revision: res.Revision, Changes: changes, StepByStep: res.StepByStep}, nil
+		case attempt == maxAttempts || !raceLost(res):
+			return Result{}, refusedError(res)
+		}
+	}
+}
+
+func (c Client) propose(ctx context.Context, e Edit, o CommitOptions, changes []manifest.Committed) (manifest.Result, error) {
+	proposal := local.Proposal{
+		Tree: e.Tree, Atomic: true, Message: cmp.Or(o.Message, e.Summary), Author: o.Author, Timeout: o.Timeout,
+		Rollout: e.rollout.Rules, AtOnce: e.rollout.AtOnce || len(changes) == 0, Unchecked: o.NoCheck,
+		Undoes: e.rollout.undoes && !o.NoCheck,
+	}
+	for _, ch := range changes {
+		change := local.Change{Change: manifest.Change{Path: ch.Path, Expect: ch.Old.Revision, New: ch.New}}
+		change.New.MTime = 0 // a new one, because gateways load files whose time differs
+		if e.content != nil && ch.New.HasContent() && !ch.New.SameContent(ch.Old.Entry) {
+			change.New.Digest, change.Content = manifest.Digest{}, e.content(ch) // the size lets the daemon refuse it unread
+		}
+		proposal.Changes = append(proposal.Changes, change)
+	}
+	res, err := local.Propose(ctx, c, proposal)
+	if err != nil && !errors.Is(err, cluster.ErrNotCommitted) {
+		err = fmt.Errorf("it is not known whether this was committed; check with `gatesync log --limit 1`: %w", err)
+	}
+	return res, err
+}
+
+// raceLost reports whether a changeset was refused because files changed at the same time.
+func raceLost(res manifest.Result) bool {
+	return slices.ContainsFunc(res.Refused, func(r manifest.Refusal) bool { return r.Reason == manifest.Conflict })
+}
+
+// refusedError explains why an atomic changeset was refused.
+func refusedError(res manifest.Result) error {
+	var why []string
+	for _, r := range res.Refused {
+		name := text.Path(string(r.Path))
+		switch r.Reason {
+		case manifest.Aborted: // because of the others
+			continue
+		case manifest.Conflict:
+			why = append(why, fmt.Sprintf("%s has changed, in revision %d", name, r.Current))
+		case manifest.NotEmpty:
+			why = append(why, fmt.Sprintf("directory %s has other files, or files that this node ignores", name))
+		default:
+			why = append(why, fmt.Sprintf("%s: %s", name, r.Reason))
+		}
+	}
+	if len(why) > maxRefusalsShown {
+		why = append(why[:maxRefusalsShown], fmt.Sprintf("and %s", text.Plural(len(why)-maxRefusalsShown, "other path")))
+	}
+	return fmt.Errorf("nothing was committed: %s", strings.Join(why, "; "))
+}
+
+// maxRefusalsShown is how many paths an error names.
+const maxRefusalsShown = 5
+
+// settleTimeout bounds the wait for edits on this node that are not committed yet.
+const settleTimeout = 10 * time.Second
+
+// settle waits until the edits on this node are committed.
+func (c Client) settle(ctx context.Context, timeout time.Duration) error {
+	s, err := Status(ctx, c)
+	if err != nil {
+		return err
+	}
+	if diagnosis.AwaitsRollout(s, s.Node.Name) { // its edits wait, too
+		timeout = min(timeout, time.Second)
+	}
+	_, err = c.Wait(ctx, &pb.WaitRequest{Only: []string{s.Node.ID}, TimeoutNs: int64(timeout)})
+	return err
+}
+
+// readReplicated reads the paths of a tree that are not ignored, as of a revision. 0 is the newest, with
+// everything that was committed before this call. If only names paths, it may read just those and the directories above them.
+func (c Client) readReplicated(ctx context.Context, tree string, rev manifest.Revision, only ...manifest.Path) (*manifest.Manifest, error) {
+	req := &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Linearizable: rev == 0, Unignored: true}
+	named, size := map[manifest.Path]bool{"": true}, 0
+	for _, p := range only {
+		for ; !named[p] && size <= maxNamedBytes; p = p.Dir() {
+			named[p], size, req.Paths = true, size+len(p), append(req.Paths, []byte(p))
+		}
+	}
+	if size > maxNamedBytes {
+		req.Paths = nil
+	}
+	return c.read(ctx, req)
+}
+
+// maxNamedBytes bounds the paths in one request.
+const maxNamedBytes = 256 << 10

@@ -1,0 +1,242 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/gatesync/gatesync/history"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/proto"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+// Location is a tree, paths and a revision, resolved from the user's arguments.
+type Location struct {
+	Tree     string
+	Paths    []manifest.Path
+	Revision manifest.Revision
+	Newest   manifest.Revision
+}
+
+// Find asks the daemon for the tree, the paths and the revision that are meant. The
+// tree may be unknown ("") if the cluster has several and there is no path.
+func (c Client) Find(ctx context.Context, tree string, paths []string, at history.Point) (Location, error) {
+	tree, paths, err := c.ShellPaths(ctx, tree, paths)
+	if err != nil {
+		return Location{}, err
+	}
+	req := &pb.LocateRequest{Tree: tree, Revision: uint64(at.Revision)}
+	if !at.Time.IsZero() {
+		req.TimeNs = at.Time.UnixNano()
+	}
+	for _, typed := range paths {
+		req.Paths = append(req.Paths, []byte(typed))
+	}
+	res, err := c.Locate(ctx, req)
+	if err != nil {
+		return Location{}, err
+	}
+	l := Location{Tree: res.GetTree(), Revision: manifest.Revision(res.GetRevision()), Newest: manifest.Revision(res.GetNewest())}
+	for _, b := range res.GetPaths() {
+		l.Paths = append(l.Paths, manifest.Path(b))
+	}
+	return l, nil
+}
+
+// FindTree is Find for commands that need one tree. It defaults to the only tree of this node.
+func (c Client) FindTree(ctx context.Context, tree string, paths []string, at history.Point) (Location, error) {
+	l, err := c.Find(ctx, tree, paths, at)
+	if err != nil || l.Tree != "" {
+		return l, err
+	}
+	s, err := Status(ctx, c)
+	if err != nil {
+		return l, err
+	}
+	if len(s.Trees) == 1 {
+		return c.Find(ctx, s.Trees[0].Name, paths, at)
+	}
+	var names []string
+	for _, t := range s.Trees {
+		names = append(names, t.Name)
+	}
+	return l, fmt.Errorf("choose a tree with --tree: %s", strings.Join(names, ", "))
+}
+
+// View reads a tree as of a revision, or only what exists at and below the paths.
+func (c Client) View(ctx context.Context, tree string, rev manifest.Revision, paths []manifest.Path) (*manifest.Manifest, error) {
+	req := &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Below: true}
+	for _, path := range paths {
+		req.Paths = append(req.Paths, []byte(path))
+	}
+	return c.read(ctx, req)
+}
+
+func (c Client) read(ctx context.Context, req *pb.ReadTreeRequest) (*manifest.Manifest, error) {
+	m := manifest.New()
+	_, err := local.Read(ctx, c, req, func(path manifest.Path, n manifest.Node) error {
+		m.Set(path, n)
+		return nil
+	})
+	return m, err
+}
+
+// Commits reads revisions, the newest first.
+func (c Client) Commits(ctx context.Context, req *pb.LogRequest, fn func(manifest.Commit) error) error {
+	stream, err := c.Log(ctx, req)
+	return Each(stream, err, func(m *pb.Commit) error {
+		commit, err := proto.ToCommit(m)
+		if err != nil {
+			return err
+		}
+		return fn(commit)
+	})
+}
+
+// maxFetchBatch is how many blobs one call fetches.
+const maxFetchBatch = 5000
+
+// fetch copies the content of entries to this node, and returns the digests that no member has.
+func (c Client) fetch(ctx context.Context, entries []manifest.Entry) (map[manifest.Digest]bool, error) {
+	gone := map[manifest.Digest]bool{}
+	req := &pb.FetchContentRequest{}
+	for i, e := range entries {
+		if e.HasContent() {
+			req.Blobs = append(req.Blobs, &pb.BlobInfo{Digest: e.Digest[:], Size: e.Size})
+		}
+		if len(req.Blobs) == 0 || len(req.Blobs) < maxFetchBatch && i < len(entries)-1 {
+			continue
+		}
+		res, err := c.FetchContent(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range res.GetMissing() {
+			d, err := manifest.DigestFromBytes(b)
+			if err != nil {
+				return nil, err
+			}
+			gone[d] = true
+		}
+		req.Blobs = nil
+	}
+	return gone, nil
+}
+
+// fetchFor brings the content that changes need to this node. It returns the changes whose
+// content no member has any more.
+func (c Client) fetchFor(ctx context.Context, changes []manifest.Committed) (lost []manifest.Committed, err error) {
+	var needed []manifest.Entry
+	for _, ch := range changes {
+		if !ch.New.SameContent(ch.Old.Entry) {
+			needed = append(needed, ch.New)
+		}
+	}
+	gone, err := c.fetch(ctx, needed)
+	for _, ch := range changes {
+		if ch.New.HasContent() && gone[ch.New.Digest] {
+			lost = append(lost, ch)
+		}
+	}
+	return lost, err
+}
+
+// lostContent returns the message for the changes that fetchFor has reported as lost.
+func lostContent(lost []manifest.Committed, rev manifest.Revision) string {
+	what := text.Path(string(lost[0].Path))
+	if len(lost) > 1 {
+		what += " and " + text.Plural(len(lost)-1, "other file")
+	}
+	return fmt.Sprintf("no reachable member has the content of %s as of revision %d", what, rev)
+}
+
+// copyContent writes the content of an entry, which fetch has brought to this node.
+func (c Client) copyContent(ctx context.Context, e manifest.Entry, w io.Writer) error {
+	stream, err := c.Content(ctx, &pb.ContentRequest{Digest: e.Digest[:]})
+	return Each(stream, err, func(m *pb.ContentChunk) error {
+		_, err := w.Write(m.GetData())
+		return err
+	})
+}
+
+// maxInMemorySize is the size of the largest content that is compared in memory.
+const maxInMemorySize = 8 << 20
+
+// openSide opens an entry for a comparison. closeSide releases its resources.
+func (c Client) openSide(ctx context.Context, e manifest.Entry) (s history.Side, closeSide func(), err error) {
+	s.Entry = e
+	if e.Size <= maxInMemorySize {
+		var b bytes.Buffer
+		err := c.copyContent(ctx, e, &b)
+		s.Content = bytes.NewReader(b.Bytes())
+		return s, func() {}, err
+	}
+	f, err := os.CreateTemp("", "gatesync-compare-")
+	if err != nil {
+		return s, func() {}, err
+	}
+	closeSide = func() { _ = f.Close() } // the file is deleted and is not read again
+	s.Content = f
+	return s, closeSide, errors.Join(os.Remove(f.Name()), c.copyContent(ctx, e, f))
+}
+
+// Difference is a compared path. Lost is set if no member has the content that the
+// comparison needs.
+type Difference struct {
+	history.Difference
+	Lost bool
+}
+
+// Compare compares the entries of many paths, and calls fn for each.
+func (c Client) Compare(ctx context.Context, changes []manifest.Committed, fn func(Difference) error) error {
+	var needed []manifest.Entry
+	for _, ch := range changes {
+		if history.Needs(ch.Old.Entry, ch.New) {
+			needed = append(needed, ch.Old.Entry, ch.New)
+		}
+	}
+	gone, err := c.fetch(ctx, needed)
+	if err != nil {
+		return err
+	}
+	for _, ch := range changes {
+		d, err := c.compareOne(ctx, ch, gone)
+		if err != nil {
+			return fmt.Errorf("compare %s: %w", text.Path(string(ch.Path)), err)
+		}
+		if err := fn(d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c Client) compareOne(ctx context.Context, ch manifest.Committed, gone map[manifest.Digest]bool) (Difference, error) {
+	sides := [2]history.Side{{Entry: ch.Old.Entry}, {Entry: ch.New}}
+	lost := false
+	if history.Needs(ch.Old.Entry, ch.New) {
+		for i, s := range sides {
+			switch {
+			case !s.Entry.HasContent():
+			case gone[s.Entry.Digest]:
+				lost = true
+			default:
+				s, closeSide, err := c.openSide(ctx, s.Entry)
+				defer closeSide()
+				if err != nil {
+					return Difference{}, err
+				}
+				sides[i] = s
+			}
+		}
+	}
+	d, err := history.Compare(ch.Path, sides[0], sides[1])
+	return Difference{d, lost}, err
+}

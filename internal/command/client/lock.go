@@ -1,0 +1,159 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/policy/lease"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// LockOptions say which lock a command needs.
+type LockOptions struct {
+	Name    string
+	Timeout time.Duration // for getting the lock; 0 means no limit
+	Skip    bool          // give up with ErrLockTaken if the lock has a living holder
+}
+
+// ErrLockTaken means that another run holds a lock.
+var ErrLockTaken = errors.New("the lock is taken")
+
+const (
+	// lockVariable has the id of the run in the environment of its programs.
+	lockVariable = "GATESYNC_LOCK_ID"
+	// lockSyncTimeout bounds the wait for this node's files, before and after the command.
+	lockSyncTimeout = 5 * time.Minute
+)
+
+// locker is one run of Locked.
+type locker struct {
+	daemon     Client
+	node       string       // id
+	lease      *lease.Lease // belongs to renew while that runs
+	validUntil atomic.Pointer[time.Time]
+}
+
+// Locked runs a command while it holds a lock. The node has all committed files before the command starts, and the
+// command's changes are committed before the lock is released.
+func (c Client) Locked(ctx context.Context, command Command, o LockOptions) error {
+	s, err := Status(ctx, c)
+	if err = cmp.Or(err, command.find()); err != nil {
+		return err
+	}
+	id := rand.Text()
+	l := &locker{daemon: c, node: s.Node.ID, lease: lease.New(o.Name, id, s.Node.Name)}
+	uncommitted := false
+	defer func() {
+		if !uncommitted { // otherwise the lock expires, which gives the changes more time
+			_, _ = l.send(context.WithoutCancel(ctx), pb.PutLock_RELEASE) // it also expires if this fails
+		}
+	}()
+	if err := l.take(ctx, o); err != nil {
+		return err
+	}
+	holding, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	defer stop()
+	renewing.Go(func() { l.renew(holding); stop() })
+
+	before, err := l.sync(ctx)
+	switch {
+	case err == nil && len(before.GetApplied()) == 0:
+		err = errors.Join(WaitError(before, lockSyncTimeout), errors.New("see `gatesync status`"))
+	case err == nil && l.mustStop() != "":
+		err = errors.New(l.mustStop())
+	}
+	if err != nil {
+		return fmt.Errorf("the command did not run, because this node may lack committed files: %w", err)
+	}
+	ran := command.supervised(ctx, supervision{
+		marker: lockVariable + "=" + id, orphaned: syscall.SIGKILL, mustStop: l.mustStop, stopTimeout: lease.StopTime - 2*time.Second,
+	})
+	after, err := l.sync(holding)
+	if uncommitted = err != nil; uncommitted {
+		return errors.Join(ran, fmt.Errorf("the command's changes may not be committed yet: %w", err))
+	}
+	if held := after.GetHeld(); ran == nil && len(held) > 0 && !slices.Equal(held, before.GetHeld()) {
+		return fmt.Errorf("changes of the command are %w: %s", ErrHeld, strings.Join(held, "; "))
+	}
+	return ran
+}
+
+// send makes one request, and returns the state of the lock.
+func (l *locker) send(ctx context.Context, action pb.PutLock_Action) (*pb.Lock, error) {
+	ctx, cancel := context.WithTimeout(ctx, lease.RequestTimeout+time.Second) // the daemon explains its own timeout
+	defer cancel()
+	sent := time.Now()
+	req := l.lease.Request(action, sent)
+	out, err := l.daemon.SetLock(ctx, req)
+	if err == nil {
+		l.lease.Answered(req, out.GetLock(), sent, time.Now())
+	}
+	l.validUntil.Store(new(l.lease.ValidUntil()))
+	return out.GetLock(), err
+}
+
+// take waits for the lock. It gives up if the cluster does not answer for as long as a lease is valid.
+func (l *locker) take(ctx context.Context, o LockOptions) error {
+	pause := backoff.Backoff{First: 100 * time.Millisecond, Max: time.Second}
+	for begun, answered := time.Now(), time.Now(); ; {
+		state, err := l.send(ctx, pb.PutLock_TAKE)
+		if err == nil {
+			answered = time.Now()
+		}
+		switch late := o.Timeout > 0 && time.Since(begun) >= o.Timeout; {
+		case o.Skip && l.lease.WasInUse():
+			return ErrLockTaken
+		case l.mustStop() == "":
+			return nil
+		case err != nil && (late || time.Since(answered) > lease.Validity):
+			return fmt.Errorf("the command did not run: %w", err)
+		case late:
+			return fmt.Errorf("the command did not run, because %s still holds the lock after %s", text.Name(state.GetNode()), o.Timeout)
+		}
+		if err := wait.For(ctx, pause.Next()); err != nil {
+			return err
+		}
+	}
+}
+
+// renew keeps the lock until ctx ends or the lease has run out.
+func (l *locker) renew(ctx context.Context) {
+	for wait.For(ctx, lease.RenewInterval) == nil && l.mustStop() == "" {
+		_, _ = l.send(ctx, pb.PutLock_RENEW) // mustStop reports failures that last
+	}
+}
+
+// mustStop says why the run may not work, or returns "".
+func (l *locker) mustStop() string {
+	if time.Now().Before(*l.validUntil.Load()) {
+		return ""
+	}
+	return "the lock could not be renewed"
+}
+
+// sync waits until this node has committed its edits and has the newest revision. It outlasts a restart of the daemon.
+func (l *locker) sync(ctx context.Context) (*pb.WaitResponse, error) {
+	for end := time.Now().Add(lease.Validity); ; {
+		res, err := l.daemon.Wait(ctx, &pb.WaitRequest{Only: []string{l.node}, TimeoutNs: int64(lockSyncTimeout)})
+		if why := l.mustStop(); err != nil && why != "" {
+			return nil, errors.New(why)
+		}
+		if err == nil || time.Now().After(end) || wait.For(ctx, time.Second) != nil {
+			return res, err
+		}
+	}
+}

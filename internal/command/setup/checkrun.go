@@ -1,0 +1,189 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/gatesync/gatesync/internal/base/smallfile"
+)
+
+// CheckRun is one run of a check hook, under the conditions that nginx or HAProxy has now.
+type CheckRun struct {
+	Args, Env  []string
+	Tree, Copy string // the tree's directory, and that of the files to check
+
+	asRoot bool   // Args test the configuration of a master that is root
+	build  string // the output of `nginx -V`, or "" if the check is no nginx that can run
+}
+
+// gatewayStart is how a gateway is started. The zero value means that this is unknown.
+type gatewayStart struct {
+	args []string
+	env  map[string]string
+	dir  string
+	root bool
+}
+
+// gatewayOf returns "nginx" or "haproxy" for a command line that starts one of them, and otherwise "".
+func gatewayOf(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return map[string]string{"nginx": "nginx", "nginx-debug": "nginx", "openresty": "nginx", "haproxy": "haproxy"}[filepath.Base(args[0])]
+}
+
+// RunsGateway reports whether the check is nginx or HAProxy itself, and not a script.
+func (c CheckRun) RunsGateway() bool { return gatewayOf(c.Args) != "" }
+
+// AsGateway gives a check the environment and the arguments of the gateway. They come from the gateway's
+// systemd unit, or else from the process in its pid file. Both names may be empty.
+func (m Machine) AsGateway(ctx context.Context, c CheckRun, unitName, pidFile string) CheckRun {
+	var build string
+	var beside sync.WaitGroup
+	if args := c.Args; gatewayOf(args) == "nginx" {
+		beside.Go(func() { build, _ = run(ctx, args[0], "-V") }) // the check itself reports why
+	}
+	var start gatewayStart
+	if unitName != "" {
+		u := m.unit(ctx, unitName)
+		start = gatewayStart{args: u.args, env: u.env, dir: cmp.Or(u.dir, "/"), root: u.user == "" || u.user == "root" || u.user == "0"}
+	}
+	if gatewayOf(start.args) == "" && len(start.args) > 0 && c.RunsGateway() { // the unit starts a wrapper
+		c = c.with(gatewayStart{args: c.Args[:1], env: start.env}) // the environment of a root process cannot be read
+	}
+	if gatewayOf(start.args) == "" && pidFile != "" {
+		start = m.startOfProcess(pidFile)
+	}
+	beside.Wait()
+	c.build = build
+	return c.with(start)
+}
+
+// haproxyInternal matches the variables in which HAProxy's master and systemd keep their own state.
+var haproxyInternal = regexp.MustCompile(`^(HAPROXY_(MWORKER.*|PROCESSES|CFGFILES|(MASTER_)?CLI|LOAD_SUCCESS|STARTUP.*)|NOTIFY_SOCKET)$`)
+
+func (m Machine) startOfProcess(pidFile string) gatewayStart {
+	content, _ := smallfile.Read(pidFile, smallfile.PID) // an unreadable file names no process
+	pid := submatch(`^\s*(\d+)`, string(content))
+	if pid == "" {
+		return gatewayStart{}
+	}
+	read := func(name string) string {
+		return strings.TrimRight(contentOf(filepath.Join(m.Proc, pid, name)), "\x00")
+	}
+	s := gatewayStart{args: strings.Split(read("cmdline"), "\x00"), root: submatch(`(?m)^Uid:\s+\d+\s+(\d+)`, read("status")) == "0"}
+	if title, ok := strings.CutPrefix(s.args[0], "nginx: master process "); ok {
+		s.args = strings.Fields(title) // the title has overwritten the environment
+		return s
+	}
+	s.dir, _ = os.Readlink(filepath.Join(m.Proc, pid, "cwd")) // unknown for another user's process
+	s.env = map[string]string{}
+	for variable := range strings.SplitSeq(read("environ"), "\x00") {
+		if name, value, ok := strings.Cut(variable, "="); ok && !haproxyInternal.MatchString(name) {
+			s.env[name] = value
+		}
+	}
+	return s
+}
+
+// with returns the check for a gateway that is started like s.
+func (c CheckRun) with(s gatewayStart) CheckRun {
+	kind := gatewayOf(s.args)
+	if kind == "" {
+		return c
+	}
+	c.Env = slices.Clone(c.Env)
+	for _, name := range slices.Sorted(maps.Keys(s.env)) {
+		at := slices.IndexFunc(c.Env, func(variable string) bool { return strings.HasPrefix(variable, name+"=") })
+		switch {
+		case at < 0:
+			c.Env = append(c.Env, name+"="+s.env[name])
+		case c.RunsGateway() && name != "PATH": // a script keeps the daemon's values
+			c.Env[at] = name + "=" + s.env[name]
+		}
+	}
+	switch {
+	case kind != gatewayOf(c.Args):
+	case kind == "nginx":
+		c.Args, c.asRoot = c.nginxArgs(s.args), s.root
+	default:
+		c.Args = c.haproxyArgs(s)
+	}
+	return c
+}
+
+// copied returns where the copy has an absolute path, and reports whether that path is in the tree.
+func (c CheckRun) copied(path string) (string, bool) {
+	if rel, ok := below(c.Tree, path); ok {
+		return filepath.Join(c.Copy, rel), true
+	}
+	return path, false
+}
+
+// nginxArgs takes the options -c, -p and -g from nginx's own command line. The check keeps a -g of its own,
+// and a -p that leads into the copy.
+func (c CheckRun) nginxArgs(started []string) []string {
+	args := slices.Clone(c.Args)
+	set := func(option, value string) {
+		if at := slices.Index(args[:len(args)-1], option); at >= 0 {
+			args[at+1] = value
+		} else {
+			args = append(args, option, value)
+		}
+	}
+	prefix := cmp.Or(optionValues(started, "-p")...)
+	if filepath.IsAbs(prefix) && !strings.HasPrefix(cmp.Or(optionValues(args, "-p")...), c.Copy) {
+		set("-p", prefix)
+	}
+	for _, conf := range optionValues(started, "-c") {
+		if copied, inTree := c.copied(absolute(prefix, conf)); inTree {
+			set("-c", copied)
+		}
+	}
+	// Neither systemd nor a process title shows the quotation marks around the directives.
+	if directives := submatch(` -g (.*;)`, strings.Join(started, " ")); directives != "" && !slices.Contains(args, "-g") {
+		set("-g", directives)
+	}
+	return args
+}
+
+// haproxyArgs makes a check of HAProxy's own command line. It keeps a check that has options of the operator's
+// choice, and one whose tree that command line does not name.
+func (c CheckRun) haproxyArgs(s gatewayStart) []string {
+	chosen := func(arg string) bool {
+		return strings.HasPrefix(arg, "-") && !slices.Contains([]string{"-c", "-f", "-q", "-W", "-Ws"}, arg)
+	}
+	args, readsTree := []string{c.Args[0], "-c"}, false
+	dir := absolute(s.dir, cmp.Or(optionValues(s.args, "-C")...))
+	if filepath.IsAbs(dir) {
+		copied, _ := c.copied(dir)
+		args = append(args, "-C", copied)
+	}
+	option := ""
+	for _, arg := range s.args[1:] {
+		switch {
+		case strings.HasPrefix(arg, "-"):
+			if option = arg; arg == "-W" || arg == "-Ws" {
+				args = append(args, "-W")
+			} else if arg == "-dr" || arg == "-dW" {
+				args = append(args, arg)
+			}
+		case option == "-f" || option == "--":
+			copied, inTree := c.copied(absolute(dir, arg))
+			args, readsTree = append(args, "-f", copied), readsTree || inTree
+		case slices.Contains([]string{"-L", "-n", "-N", "-m"}, option):
+			args = append(args, option, arg)
+		}
+	}
+	if !readsTree || slices.ContainsFunc(c.Args, chosen) {
+		return c.Args
+	}
+	return args
+}

@@ -1,0 +1,94 @@
+package hookservice
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/hook/sandbox"
+)
+
+func policy() Policy {
+	return PolicyOf(config.Config{DataDir: "/var/lib/gatesync", Trees: []config.Tree{
+		{Name: "site", Path: "/etc/nginx", Preset: "nginx"},
+		{Name: "app", Path: `/srv/50% "$x`, Hooks: config.Hooks{Apply: "/usr/bin/systemctl restart app@1"}},
+		{Name: "bound", Path: "/opt/conf", Hooks: config.Hooks{Switch: "mount --bind {dir} /opt/conf"}},
+	}}, map[string][]string{"bound": {"/srv/standby"}, "site": {"/srv/site"}})
+}
+
+func TestOnlyListedSwitchesAreAllowed(t *testing.T) {
+	for _, c := range []struct{ tree, dir, want string }{
+		{"bound", "/srv/standby", "mount --bind /srv/standby /opt/conf"},
+		{"bound", "/srv/site", ""},
+		{"site", "/srv/site", ""},
+	} {
+		command, refusal := policy().command(request{Tree: c.tree, SwitchTo: c.dir, Args: []string{"true"}}, unix.Ucred{Uid: 999})
+		if got := strings.Join(command.Args, " "); got != c.want || (refusal == "") == (c.want == "") {
+			t.Errorf("%+v: runs %q, refusal %q", c, got, refusal)
+		}
+	}
+}
+
+func TestOnlyTheReloadsOfTheSettingsAreAllowed(t *testing.T) {
+	for command, want := range map[string]string{
+		"systemctl reload nginx":          "systemctl reload nginx.service",
+		"/tmp/systemctl reload nginx":     "systemctl reload nginx.service",
+		"systemctl restart app@1.service": "systemctl restart app@1.service",
+		"systemctl restart nginx":         "",
+		"systemctl reload haproxy":        "",
+		"systemctl reload nginx ssh":      "",
+		"systemctl reload --all":          "",
+		"touch reload nginx":              "",
+		"":                                "",
+	} {
+		c, refusal := policy().command(request{Args: strings.Fields(command), Env: []string{"FROM=daemon"}}, unix.Ucred{Uid: 999})
+		if got := strings.Join(c.Args, " "); got != want || (refusal == "") == (want == "") || slices.Contains(c.Env, "FROM=daemon") {
+			t.Errorf("%q: runs %q, refusal %q", command, got, refusal)
+		}
+	}
+}
+
+func TestCheckRunsAsItsCallerOnAKnownTree(t *testing.T) {
+	req := request{Check: true, Tree: "site", Args: []string{"nginx", "-t"}, Logs: []string{"/srv/logs", "/dev", "/", "logs", "/a/../proc"}}
+	c, refusal := policy().command(req, unix.Ucred{Uid: 999, Gid: 998})
+	if refusal != "" || c.View.Tree != "/etc/nginx" || c.View.Copy != "/var/lib/gatesync/check/site" {
+		t.Fatalf("%+v, %q", c, refusal)
+	}
+	if is := c.Confinement; is.UID != 999 || is.GID != 998 || !slices.Equal(is.Logs, []string{"/srv/logs", "/var/log"}) {
+		t.Errorf("%+v", is)
+	}
+	for path, want := range map[string]string{"/srv/site": "/srv/site", "/srv/standby": "/etc/nginx"} {
+		req.Path = path
+		if c, _ := policy().command(req, unix.Ucred{}); c.View.Tree != want {
+			t.Errorf("a tree at %s is checked at %s, want %s", path, c.View.Tree, want)
+		}
+	}
+	req.Tree = "../site"
+	if _, refusal := policy().command(req, unix.Ucred{}); refusal == "" {
+		t.Error("an unknown tree is checked")
+	}
+}
+
+func TestUnitQuotesPaths(t *testing.T) {
+	unit := string(Units(policy(), "/usr/bin/gatesync", "gatesync")["gatesync-hooks@.service"])
+	want := `"--tree" "app=/srv/50%% \"$$x" "--tree" "bound=/opt/conf" "--tree" "site=/etc/nginx" "--allow" "reload nginx.service"`
+	if !strings.Contains(unit, want) {
+		t.Error(unit)
+	}
+}
+
+func TestACheckSeesASecondTreeOnlyAtItsKnownPath(t *testing.T) {
+	p := Policy{DataDir: "/data", Trees: map[string]string{"site": "/site", "certs": "/certs"}}
+	req := request{Check: true, Tree: "site", BesideTree: "certs", BesidePath: "/elsewhere"}
+	c, refusal := p.command(req, unix.Ucred{})
+	if refusal != "" || *c.View.Beside != (sandbox.View{Tree: "/certs", Copy: "/data/check/certs"}) {
+		t.Errorf("%+v, %q", c.View, refusal)
+	}
+	req.BesideTree = "unknown"
+	if _, refusal := p.command(req, unix.Ucred{}); refusal == "" {
+		t.Error("an unknown tree is shown")
+	}
+}

@@ -1,0 +1,45 @@
+package workers
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/gatesync/gatesync/config"
+)
+
+func TestParse(t *testing.T) {
+	for command, want := range map[string]target{
+		"nginx -s reload": {gateway: nginx, direct: true},
+		"sudo -n /usr/sbin/nginx -p /a -c b -s reload": {gateway: nginx, direct: true, conf: "b", prefix: "/a"},
+		"sh -c 'nginx -t && nginx -s reload'":          {gateway: nginx, direct: true},
+		"systemctl reload haproxy.service":             {unit: haproxy, pidFile: "/run/haproxy.pid"},
+		"service edge reload":                          {unit: "edge"},
+		"kill -USR2 12":                                {gateway: haproxy, pid: 12},
+		`sh -c 'kill -s HUP "$(cat /run/a.pid)"'`:      {gateway: nginx, pidFile: "/run/a.pid"},
+		"pkill -USR2 -F /run/a.pid":                    {gateway: haproxy, pidFile: "/run/a.pid"},
+		"kill -USR1 12":                                {},
+		"nginx -s reopen":                              {},
+		"docker exec edge nginx -s reload":             {},
+		"systemctl -H other reload nginx":              {},
+		"sh -c 'cmp a b || nginx -s reload'":           {},
+	} {
+		words, err := config.CommandWords(command)
+		if got := parse(words); err != nil || got != want {
+			t.Errorf("%s: %+v, %v; want %+v", command, got, err, want)
+		}
+	}
+}
+
+func TestMissingMasterIsNotWatched(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "pid")
+	for _, text := range []string{"", "no number", "999999999"} {
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if w := Begin(t.Context(), []string{"true"}, dir, file); w != nil {
+			t.Errorf("%q: %+v", text, w)
+		}
+	}
+}

@@ -1,0 +1,6 @@
+// Package workers finds out whether nginx or HAProxy has really reloaded.
+//
+// A reload command only sends a signal. The master process then reads the files, starts new workers
+// and tells the old ones to stop. If it cannot, for example because a port is in use, it keeps the
+// old workers. The package watches the workers in /proc, and reads only what every user may read.
+package workers

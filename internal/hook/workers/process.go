@@ -1,0 +1,113 @@
+package workers
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// The gateways whose masters are recognised.
+const (
+	nginx   = "nginx"
+	haproxy = "haproxy"
+)
+
+// process is the state of a running process at one moment.
+type process struct {
+	id
+	parent int
+	name   string
+	busy   bool // it runs, or waits for a disk
+}
+
+// id names a process. The start time tells it from a later one with the same number.
+type id struct {
+	pid     int
+	started string
+}
+
+// procFile returns a file of a process, or "" if it cannot be read.
+func procFile(pid int, name string) string {
+	text, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/" + name)
+	return string(text)
+}
+
+// readProcess returns a process, and reports whether it is alive.
+func readProcess(pid int) (process, bool) {
+	const stateField, parentField, startField = 0, 1, 19 // counted after the name
+	stat := procFile(pid, "stat")
+	from, to := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
+	fields := strings.Fields(stat[to+1:])
+	if from < 0 || to < from || len(fields) <= startField {
+		return process{}, false
+	}
+	parent, _ := strconv.Atoi(fields[parentField])
+	state := fields[stateField]
+	return process{id{pid, fields[startField]}, parent, stat[from+1 : to], state == "R" || state == "D"}, state != "Z" && state != "X"
+}
+
+func allProcesses() []process {
+	entries, _ := os.ReadDir("/proc") // without /proc, no master is found
+	names := make([]string, len(entries))
+	for i, e := range entries {
+		names[i] = e.Name()
+	}
+	return readProcesses(names)
+}
+
+func readProcesses(pids []string) (list []process) {
+	for _, text := range pids {
+		if pid, err := strconv.Atoi(text); err == nil {
+			if p, alive := readProcess(pid); alive {
+				list = append(list, p)
+			}
+		}
+	}
+	return list
+}
+
+func (p process) title() string { return strings.ReplaceAll(procFile(p.pid, "cmdline"), "\x00", " ") }
+
+// status returns the values of one line of the process's status.
+func (p process) status(key string) []string {
+	_, rest, _ := strings.Cut(procFile(p.pid, "status"), "\n"+key+":")
+	line, _, _ := strings.Cut(rest, "\n")
+	return strings.Fields(line)
+}
+
+// gateway returns the gateway whose master this is, or "".
+func (p process) gateway() string {
+	if strings.HasPrefix(p.title(), "nginx: master process") {
+		return nginx
+	}
+	if p.name != haproxy {
+		return ""
+	}
+	if parent, _ := readProcess(p.parent); parent.name != haproxy && (strings.Contains(p.title(), " -W") || len(p.children()) > 0) {
+		return haproxy
+	}
+	return ""
+}
+
+func (p process) children() (list []process) {
+	candidates := readProcesses(strings.Fields(procFile(p.pid, "task/"+strconv.Itoa(p.pid)+"/children")))
+	if len(candidates) == 0 { // not every kernel has that file
+		candidates = allProcesses()
+	}
+	for _, c := range candidates {
+		if c.parent == p.pid {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// handles reports whether the process has a handler for a signal, and does not block it.
+func (p process) handles(signal syscall.Signal) bool {
+	has := func(key string) bool {
+		mask, _ := strconv.ParseUint(strings.Join(p.status(key), ""), 16, 64)
+		return mask&(1<<(signal-1)) != 0
+	}
+	return has("SigCgt") && !has("SigBlk")
+}

@@ -1,0 +1,125 @@
+package workers
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	pollInterval = 5 * time.Millisecond
+	// handoverTimeout is how long new workers must live if old ones stay. An old worker of HAProxy
+	// finishes its connections, and /proc does not show other users that it accepts no new ones.
+	// From version 3.1, a new worker that cannot open a port exits after two seconds.
+	handoverTimeout = 2400 * time.Millisecond
+	// readyTimeout bounds the wait for the end of an earlier reload.
+	readyTimeout = 3 * time.Second
+	// maxBusyFactor is how many times longer than the timeout a master may take while it is busy.
+	maxBusyFactor = 6
+)
+
+// Watch follows one reload of a master. One goroutine at a time may use it.
+type Watch struct {
+	find    func() (process, bool)
+	master  process
+	gateway string // "" for another master that a pid file names
+	old     map[id]bool
+}
+
+// Begin notes the workers of the master that a command is about to reload. dir is the command's
+// working directory. pidFile names the master; if it is "", the command must do so. Begin returns
+// nil if it finds no master with workers.
+func Begin(ctx context.Context, args []string, dir, pidFile string) *Watch {
+	w := &Watch{old: map[id]bool{}, find: func() (process, bool) {
+		if pidFile == "" {
+			return parse(args).find(dir)
+		}
+		p, alive := readProcess(readPID(pidFile))
+		return p, alive && (p.pid != 1 || p.gateway() != "") // 1 is the usual number in another container
+	}}
+	var found bool
+	if w.master, found = w.find(); !found {
+		return nil
+	}
+	w.gateway = w.master.gateway()
+	// HAProxy loses a signal that arrives while it starts or reloads.
+	for end := time.Now().Add(readyTimeout); !w.ready() && time.Now().Before(end); {
+		if wait.For(ctx, pollInterval) != nil {
+			return nil
+		}
+	}
+	for _, p := range w.workers() {
+		w.old[p.id] = true
+	}
+	if len(w.old) == 0 {
+		return nil
+	}
+	return w
+}
+
+// ready reports whether the master would act on a reload signal now.
+func (w *Watch) ready() bool { return w.gateway != haproxy || w.master.handles(syscall.SIGUSR2) }
+
+// workers returns the children of the master that may accept connections.
+func (w *Watch) workers() (list []process) {
+	for _, p := range w.master.children() {
+		if w.gateway != "" && p.name != w.master.name {
+			continue
+		}
+		if title := p.title(); w.gateway != nginx || !strings.Contains(title, "process is") && !strings.HasPrefix(title, "nginx: cache") {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// Await waits until the master has replaced its workers, or a new master runs. It returns an error
+// if neither begins within the timeout. certain is true if no old worker accepts connections any more.
+func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool, err error) {
+	begun, firstSeen := time.Now(), map[id]time.Time{}
+	for {
+		master, alive := readProcess(w.master.pid)
+		alive = alive && master.id == w.master.id
+		if !alive {
+			if _, restarted := w.find(); restarted {
+				return false, nil
+			}
+		}
+		old, fresh, settled := w.count(firstSeen)
+		switch waited := time.Since(begun); {
+		case fresh > 0 && old == 0 && w.ready():
+			return true, nil
+		case settled:
+			return w.gateway == haproxy && w.ready(), nil
+		case waited < timeout, waited < maxBusyFactor*timeout+handoverTimeout && (fresh > 0 || alive && master.busy):
+		case !alive:
+			return false, fmt.Errorf("%s (process %d) has exited during the reload: see its log", w.master.name, w.master.pid)
+		default:
+			return false, fmt.Errorf("%s (process %d) has not reloaded within %s and keeps its old workers: see its log; a port may be in use",
+				w.master.name, w.master.pid, timeout)
+		}
+		if err := wait.For(ctx, max(pollInterval, time.Since(begun)/100)); err != nil {
+			return false, err
+		}
+	}
+}
+
+// count counts the old and the new workers, and notes when it first saw each new one. settled is
+// true if a new one has lived for handoverTimeout.
+func (w *Watch) count(firstSeen map[id]time.Time) (old, fresh int, settled bool) {
+	for _, p := range w.workers() {
+		if w.old[p.id] {
+			old++
+			continue
+		}
+		if firstSeen[p.id].IsZero() {
+			firstSeen[p.id] = time.Now()
+		}
+		fresh, settled = fresh+1, settled || time.Since(firstSeen[p.id]) > handoverTimeout
+	}
+	return old, fresh, settled
+}

@@ -1,0 +1,63 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// failedChanges describes the changes of a tree that have made gateways fail.
+func failedChanges(t status.TreeStatus) (out []Finding) {
+	if b := t.Breakage; b != nil {
+		cause, command := fmt.Sprintf("revision %d", b.To), "gatesync revert "+Span(*b)
+		if b.From < b.To {
+			cause, command = fmt.Sprintf("revisions %d to %d", b.From, b.To), command+" --tree "+t.Name
+		}
+		out = append(out, Finding{
+			Code: GatewaysBroken, Severity: Problem, Command: command,
+			Title:  fmt.Sprintf("%s broke %d of %s", cause, len(b.Broken), text.Plural(b.Gateways, "gateway")),
+			Detail: lines("Healthy before, and failing since: "+strings.Join(b.Broken, ", ")+".", indented(b.Why)),
+			Advice: fmt.Sprintf("This command undoes the change on all nodes. `gatesync show %d` shows it.", b.To),
+		})
+	}
+	if b := t.TakenBack; b != nil {
+		f := Finding{
+			Code: ChangeTakenBack, Severity: Note, Title: fmt.Sprintf("a change was taken back, and is kept as revision %d", b.From),
+			Detail: indented(b.Why), Command: fmt.Sprintf("gatesync show %d", b.From),
+			Advice: fmt.Sprintf("Make the edit again without the mistake. If it had none, `gatesync revert %d` tries it again.", b.By),
+		}
+		if b.Newest {
+			f.Severity = Warning
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// Span returns the revisions of a breakage as `gatesync revert` takes them.
+func Span(b status.Breakage) string {
+	if b.From < b.To {
+		return fmt.Sprintf("%d..%d", b.From, b.To)
+	}
+	return strconv.FormatUint(b.To, 10)
+}
+
+// preferRevert replaces the retry of failed hooks if a change of another tree has broken this gateway.
+// The trees of a gateway fail together.
+func (d *diagnoser) preferRevert() {
+	for _, t := range d.status.Trees {
+		if t.Breakage == nil || !slices.Contains(t.Breakage.Broken, d.status.Node.Name) {
+			continue
+		}
+		for i, f := range d.findings {
+			if (f.Code == ApplyFailed || f.Code == HealthFailed) && strings.HasPrefix(f.Command, runRetry) {
+				f.Command, f.Advice = failedChanges(t)[0].Command, "This command undoes the change of tree "+t.Name+" that broke this gateway."
+				d.findings[i] = Localize(f, d.status.Data.Path)
+			}
+		}
+	}
+}

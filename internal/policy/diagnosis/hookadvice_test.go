@@ -1,0 +1,46 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/node/release"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+func TestFailedHookAdvisesRetryOnlyWithoutAKnownCause(t *testing.T) {
+	for want, tree := range map[string]status.TreeStatus{
+		runRetry:               {},
+		"gatesync revert 4":    {Breakage: &status.Breakage{From: 4, To: 4}},
+		"gatesync diff --held": {CheckRefuses: []status.TroubleStatus{{Path: "a", Why: repair.Untried + "it does not run"}}},
+	} {
+		tree.Release = &release.Status{Health: &release.Outcome{}}
+		if found := hooks(tree); found[len(found)-1].Command != want {
+			t.Errorf("got %+v, want the command %q", found, want)
+		}
+	}
+}
+
+func TestAStoppedGatewayIsToBeStarted(t *testing.T) {
+	found := hooks(status.TreeStatus{Release: &release.Status{Health: &release.Outcome{}, Stopped: true}})
+	if len(found) != 1 || found[0].Command != "" || !strings.HasPrefix(found[0].Advice, "Start the gateway") {
+		t.Errorf("%+v", found)
+	}
+}
+
+func TestFailedHookFollowsTheBreakageOfAnotherTree(t *testing.T) {
+	for broken, want := range map[string]string{"gw1": "gatesync revert 4", "gw2": runRetry} {
+		s := status.Status{Trees: []status.TreeStatus{
+			{Name: "tenants", Release: &release.Status{Health: &release.Outcome{}}},
+			{Name: "server", Breakage: &status.Breakage{From: 4, To: 4, Broken: []string{broken}}},
+		}}
+		s.Node.Name = "gw1"
+		found := Diagnose(s, time.Time{})
+		if !slices.ContainsFunc(found, func(f Finding) bool { return f.Code == HealthFailed && f.Command == want }) {
+			t.Errorf("got %+v, want the command %q", found, want)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package diagnosis
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/node/status"
+)
+
+// State is a short label for the condition of a member or a tree.
+type State struct {
+	Severity Severity // empty if it is well
+	Label    string
+}
+
+// Current is the label of a member or a tree whose gateway runs the newest revision.
+const Current = "current"
+
+// label returns the words that replace "current" while a finding lasts. It returns "" for
+// findings that do not keep a gateway from running the cluster's files.
+func label(c Code) string {
+	switch c {
+	case NotReady, MemberNotReady:
+		return "not ready"
+	case ReadyDespiteHold, MemberReadyDespiteHold:
+		return "serves, lacks files"
+	case Diverged, MemberDiverged:
+		return "diverged"
+	case Removed:
+		return "removed"
+	case Stuck, MemberStuck:
+		return "stuck"
+	case DataDisk, TreeDiskFull:
+		return "disk problem"
+	case LeaderUnreachable, MemberNoLeader:
+		return "hears no leader"
+	case MemberTree:
+		return "needs attention"
+	case PathsHeld, MemberHeld:
+		return "waits for a decision"
+	case ContentUnavailable:
+		return "lacks content"
+	case TreeUnusable:
+		return "cannot be used"
+	case StandbyActive, StandbyMountBack:
+		return "on standby copy"
+	case TreeOnHold:
+		return "pinned"
+	case TreeDeploying:
+		return "deploying"
+	case PathsFailing:
+		return "cannot replicate"
+	case PathsRejected:
+		return "files rejected"
+	case EditsReadOnly:
+		return "edited locally"
+	case EditsRefused, RevisionRefused:
+		return "check failed"
+	case EditsUntried:
+		return "edits wait"
+	case ApplyWaits:
+		return "not loaded"
+	case ApplyFailed:
+		return "apply failed"
+	case HealthFailed:
+		return "unhealthy"
+	}
+	return ""
+}
+
+// firstState returns the state of the most urgent finding that matches and has a label.
+func firstState(findings []Finding, matches func(Finding) bool) (State, bool) {
+	for _, f := range findings {
+		if l := label(f.Code); l != "" && matches(f) {
+			return State{f.Severity, l}, true
+		}
+	}
+	return State{}, false
+}
+
+// MemberState says how a member is. findings are those of Diagnose.
+func MemberState(s status.Status, findings []Finding, m status.MemberStatus, now time.Time) State {
+	self := m.ID == s.Node.ID
+	state, found := firstState(findings, func(f Finding) bool { return f.Member == m.Name || self && f.Member == "" })
+	switch {
+	case !m.Alive && m.LastSeen != nil:
+		return State{Problem, "down " + text.Span(now.Sub(*m.LastSeen))}
+	case !m.Alive:
+		return State{Problem, "down"}
+	case self && len(s.Unready) > 0 && found:
+		return State{state.Severity, label(NotReady)}
+	case found:
+		return state
+	case s.Node.Role == RoleRemoved: // its view of the others is old
+		return State{Warning, "unknown"}
+	case m.Loading || self && slices.ContainsFunc(s.Trees, loading):
+		return State{Warning, "loading"}
+	case m.Applied < s.Revision && AwaitsRollout(s, m.Name):
+		return State{Label: "waits for a rollout"}
+	case m.Applied < s.Revision:
+		return State{Warning, text.Count(s.Revision-m.Applied) + " behind"}
+	case m.ID == s.Leader:
+		return State{Label: "leads"}
+	case m.Role == "witness":
+		return State{Label: "witness"}
+	}
+	return State{Label: Current}
+}
+
+// TreeState says how a tree of this node is. findings are those of Diagnose.
+func TreeState(s status.Status, findings []Finding, t status.TreeStatus) State {
+	if state, found := firstState(findings, func(f Finding) bool { return f.Tree == t.Name }); found {
+		return state
+	}
+	state, found := firstState(findings, func(f Finding) bool { return f.Tree == "" && f.Member == "" })
+	switch {
+	case found:
+		return state
+	case loading(t):
+		return State{Warning, "loading"}
+	case t.Applied < s.Revision && AwaitsRollout(s, s.Node.Name):
+		return State{Label: "waits for a rollout"}
+	case lag(t) >= time.Second:
+		return State{Warning, text.Span(lag(t)) + " behind"}
+	case t.Applied < s.Revision:
+		return State{Warning, "catching up"}
+	}
+	return State{Label: Current}
+}
+
+// LastReadyGateway reports whether this node is a ready gateway, and knows no other one.
+func LastReadyGateway(s status.Status) bool {
+	return s.Ready && len(s.Trees) > 0 && !slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool {
+		return m.ID != s.Node.ID && m.Alive && m.Unready == "" && !m.Witness && m.Role != "witness"
+	})
+}

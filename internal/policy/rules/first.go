@@ -1,0 +1,20 @@
+package rules
+
+import (
+	"strconv"
+
+	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/policy/loss"
+)
+
+// First returns the cluster's rules with which a new tree begins.
+func First(preset string) Set {
+	first := Set{Access: {string(access.Group)}, Touch: archives(preset), Pairs: {PairsWait}}
+	if count := loss.PresetCount(preset); count > 0 {
+		first[DeleteCount] = []string{strconv.Itoa(count)}
+	}
+	return first.clone()
+}
+
+// Gateway is the key under which the nodes record the kind of gateway that reads a tree. It changes no setting.
+const Gateway = "gateway"
