@@ -55,7 +55,8 @@ func (o rolloutAction) run(ctx context.Context, daemon client.Client) error {
 	if err != nil {
 		return err
 	}
-	why := fmt.Sprintf("%s by %s", map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[o.action], cmp.Or(o.app.person(), "somebody"))
+	verb := map[string]string{"pause": "paused", "resume": "resumed", "finish": "finished", "abort": "aborted"}[o.action]
+	why := fmt.Sprintf("%s by %s", verb, cmp.Or(o.app.person(), "somebody"))
 	if o.message != "" {
 		why += ": " + o.message
 	}
