@@ -26,6 +26,8 @@ ListenStream=%s
 SocketUser=%s
 SocketMode=0600
 Accept=yes
+# Each tree keeps one connection open, and the default allows 64.
+MaxConnections=1024
 RemoveOnStop=yes
 TriggerLimitIntervalSec=0
 `
