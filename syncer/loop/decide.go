@@ -136,16 +136,20 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 		w.trouble.setbacks++
 		l.lookLater(w, delay)
 	default:
-		l.follow(w, f.sides, l.conflictReason(w, f.disk, l.whyReplaced(f, repair.SavedAtJoin, "another node's change was committed first")))
+		l.follow(w, f.sides, l.conflictReason(w, f.disk, l.whyReplaced(w, f, repair.SavedAtJoin, "another node's change was committed first")))
 	}
 }
 
 // whyReplaced returns atJoin for a file that was here before the node joined, and lost for an edit.
-func (l *Loop) whyReplaced(f *pathFacts, atJoin, lost string) string {
+func (l *Loop) whyReplaced(w *work, f *pathFacts, atJoin, lost string) string {
 	switch {
 	case f.ruling == Restore:
 		return repair.SavedByRestore + ", after " + lost
-	case l.root.joinsWith(f.ancestor) && !l.root.recovering(), f.note.Guard == GuardJoiner && f.note.Entry.Same(f.disk):
+	case f.note.Guard == GuardJoiner && f.note.Entry.Same(f.disk):
+		return atJoin
+	case w.evidence.here, l.root.replaced, l.root.recovering(): // written during the join, or on a node that was a member before
+		return lost
+	case l.root.joinsWith(f.ancestor):
 		return atJoin
 	}
 	return lost

@@ -24,12 +24,12 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 		return
 	}
 	if l.replacedAbove(w.path) {
-		l.follow(w, f.sides, l.whyReplaced(f, repair.SavedInTheWay, "its directory was replaced by another node"))
+		l.follow(w, f.sides, l.whyReplaced(w, f, repair.SavedInTheWay, "its directory was replaced by another node"))
 		return
 	}
 	if w.dirToMake && !f.disk.IsDir() {
 		// The log has something below it, so the directory comes back.
-		l.follow(w, f.sides, l.whyReplaced(f, repair.SavedInTheWay, "another node's change was committed below it"))
+		l.follow(w, f.sides, l.whyReplaced(w, f, repair.SavedInTheWay, "another node's change was committed below it"))
 		return
 	}
 	if f.ruling != Approve && l.holdOrRepairEdit(w, f) {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/backoff"
-	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -239,7 +238,7 @@ func (l *Loop) sharedConflictReason(w *work, a Ancestor) string {
 		return whyNotRestored
 	}
 	if l.root.phase != member && a.Entry.Absent() {
-		return repair.SavedAtSharedJoin
+		return "it was written before this node had looked at what stands in this directory"
 	}
 	return "another node's change was committed first"
 }

@@ -5,15 +5,14 @@ import "strings"
 // The reasons of routine copies, which an operator's command or setting has caused. They are stored in data directories,
 // so their texts must not change.
 const (
-	SavedAtJoin       = "it was here before this node joined, and the cluster has another version"
-	SavedInTheWay     = "it was here before this node joined, and was in the way of the cluster's files"
-	SavedAtSharedJoin = "it was written before this node had looked at what stands in this directory"
-	SavedByRestore    = "restored to what is committed"
-	SavedAtStart      = "it differed from the cluster when this node started (cluster_wins)"
-	SavedReadOnly     = "edited on a node whose tree takes no edits (write: never)"
-	SavedByAbort      = "it was held, and an aborted deployment overwrote it"
-	SavedHeldAtMove   = "it was held or refused when the tree moved to another directory"
-	SavedOlderAtMove  = "it is an ignored file that differed between two directories of the tree, and the other one was newer"
+	SavedAtJoin      = "it was here before this node joined, and the cluster has another version"
+	SavedInTheWay    = "it was here before this node joined, and was in the way of the cluster's files"
+	SavedByRestore   = "restored to what is committed"
+	SavedAtStart     = "it differed from the cluster when this node started (cluster_wins)"
+	SavedReadOnly    = "edited on a node whose tree takes no edits (write: never)"
+	SavedByAbort     = "it was held, and an aborted deployment overwrote it"
+	SavedHeldAtMove  = "it was held or refused when the tree moved to another directory"
+	SavedOlderAtMove = "it is an ignored file that differed between two directories of the tree, and the other one was newer"
 )
 
 // IsConflict reports whether a saved copy with this reason is an edit that lost against another change.
@@ -26,7 +25,7 @@ func CopyCause(why string) string {
 		return "restore"
 	}
 	switch why {
-	case SavedAtJoin, SavedInTheWay, SavedAtSharedJoin:
+	case SavedAtJoin, SavedInTheWay:
 		return "join"
 	case SavedAtStart:
 		return "cluster_wins"
