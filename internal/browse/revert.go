@@ -19,7 +19,8 @@ func (b Browser) WhyNoRevert(revision manifest.Revision) string {
 	for _, ch := range c.Changes {
 		switch is := now.Manifest.Entry(ch.Path); {
 		case is.Same(ch.Old.Entry):
-		case is.Same(ch.New), is.IsDir() && ch.New.IsDir():
+		case ch.Old.Entry.Absent() && ch.New.IsDir() && now.Manifest.HasChildren(ch.Path): // it stays or goes with its files
+		case is.Same(ch.New):
 			why = ""
 		default:
 			return "A later revision has changed " + text.Name(string(ch.Path)) + ", so revert that one first."

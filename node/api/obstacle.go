@@ -72,7 +72,7 @@ func rootLost(t *pb.TreeState) bool { return t.GetUnfit() && t.GetHeld() > 0 }
 func firstObstacle(states []*pb.TreeState, rev manifest.Revision) *pb.Obstacle {
 	for _, t := range states {
 		if rootLost(t) {
-			return &pb.Obstacle{Why: "it holds " + t.GetHeldWhat(), PatienceNs: int64(lostGracePeriod)}
+			return &pb.Obstacle{Why: "it is stuck: " + t.GetHeldWhat(), PatienceNs: int64(lostGracePeriod)}
 		}
 		if o := t.GetGateway().GetObstacle(); o != nil && o.GetRevision() <= uint64(rev) {
 			return o

@@ -64,26 +64,53 @@ func (r *Report) breakage(tree string) *status.Breakage {
 	if b.From, b.To = inForce(commits, manifest.Revision(failed)); b.To == 0 {
 		return nil
 	}
+	b.ChangedSince = changedSince(commits, manifest.Revision(b.To))
 	return &b
+}
+
+// changedSince reports whether a revert of the commits up to a revision would overwrite one of the later commits.
+func changedSince(commits []manifest.Commit, upTo manifest.Revision) bool {
+	for _, v := range versionsAround(commits, upTo) {
+		staysDir := v.before.Absent() && v.after.IsDir() && v.now.IsDir()
+		if !v.before.Same(v.after) && !v.now.Same(v.after) && !v.now.Same(v.before) && !staysDir {
+			return true
+		}
+	}
+	return false
+}
+
+// pathVersions has the entries of a path around a range of revisions, and its newest one.
+type pathVersions struct{ before, after, now manifest.Entry }
+
+// versionsAround returns the paths that the commits up to a revision have changed.
+func versionsAround(commits []manifest.Commit, upTo manifest.Revision) map[manifest.Path]pathVersions {
+	paths := map[manifest.Path]pathVersions{}
+	for _, c := range commits {
+		for _, ch := range c.Changes {
+			v, seen := paths[ch.Path]
+			if !seen {
+				v.before = ch.Old.Entry
+			}
+			if c.Revision <= upTo {
+				paths[ch.Path] = pathVersions{v.before, ch.New, ch.New}
+			} else if seen {
+				paths[ch.Path] = pathVersions{v.before, v.after, ch.New}
+			}
+		}
+	}
+	return paths
 }
 
 // inForce returns the first and the last of the commits up to a revision. Both are 0 if later commits have
 // restored all files of those.
 func inForce(commits []manifest.Commit, upTo manifest.Revision) (from, to uint64) {
-	was, is := map[manifest.Path]manifest.Entry{}, map[manifest.Path]manifest.Entry{}
 	for _, c := range commits {
 		if c.Revision <= upTo {
 			from, to = cmp.Or(from, uint64(c.Revision)), uint64(c.Revision)
 		}
-		for _, ch := range c.Changes {
-			if _, seen := was[ch.Path]; !seen && c.Revision <= upTo {
-				was[ch.Path] = ch.Old.Entry
-			}
-			is[ch.Path] = ch.New
-		}
 	}
-	for p, e := range was {
-		if !e.Same(is[p]) {
+	for _, v := range versionsAround(commits, upTo) {
+		if !v.before.Same(v.now) {
 			return from, to
 		}
 	}

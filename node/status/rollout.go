@@ -40,6 +40,8 @@ type Breakage struct {
 	Broken   []string `json:"broken"`   // names of the members
 	Gateways int      `json:"gateways"` // members with the tree
 	Why      string   `json:"why"`      // on the first of them
+	// ChangedSince is set if a later revision has changed one of their files again, so that a revert needs --force.
+	ChangedSince bool `json:"changed_since,omitempty"`
 }
 
 // TakenBack is a change that a rollout has reverted. Its files stay in the history.

@@ -118,6 +118,8 @@ func (t *Tree) WhyUnusable(c Conflict, committed *manifest.Manifest) string {
 		return "the tree's directory cannot be used on that node"
 	case committed != nil && c.Path.Dir() != "" && !committed.Entry(c.Path.Dir()).IsDir():
 		return "the cluster does not have its directory"
+	case committed != nil && committed.HasChildren(c.Path):
+		return "the cluster has a directory with files at its path"
 	}
 	return ""
 }

@@ -1,10 +1,14 @@
 package page_test
 
 import (
+	"errors"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/gatesync/gatesync/internal/policy/repair"
+	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -37,6 +41,24 @@ func TestPageOffersOnlyActionsThatCanSucceed(t *testing.T) {
 		_, body := getView(viewsOf(c, true), tc.link)
 		if words := viewWords(body); !strings.Contains(words, tc.has) || strings.Contains(words, tc.lacks) {
 			t.Errorf("%s: want %q and no %q: %s", name, tc.has, tc.lacks, words)
+		}
+	}
+}
+
+func TestOverviewOffersNoRevertOverLaterChanges(t *testing.T) {
+	for _, changed := range []bool{false, true} {
+		s := healthy()
+		s.status.Trees[0].Breakage = &status.Breakage{From: 4, To: 4, Broken: []string{"gw1"}, Gateways: 3, ChangedSince: changed}
+		res, err := http.Get(serve(t, s))
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(res.Body)
+		if err := errors.Join(err, res.Body.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if page := string(body); strings.Contains(page, "/act/revert") == changed || strings.Contains(page, "Review the changes") != changed {
+			t.Errorf("changed since: %v: %s", changed, page)
 		}
 	}
 }

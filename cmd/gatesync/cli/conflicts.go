@@ -43,8 +43,8 @@ the local files that pushes have replaced.`,
 	a.jsonFlag(cmd)
 	ls := a.jsonFlag(&cobra.Command{
 		Use: "list", Short: "List the saved copies", Args: noArgs,
-		Long: `List the saved copies of a node: id, tree, path, size, and the revision
-that won.`,
+		Long: `List the saved copies of a node: id, tree, path, size, and why each
+was saved.`,
 		Example: "  gatesync conflicts list --json",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.listConflicts(cmd, on) },
 	})

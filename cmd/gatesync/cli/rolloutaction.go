@@ -22,7 +22,7 @@ func (a *app) rolloutActionCmd(action, short, long string) *cobra.Command {
 	o := rolloutAction{app: a, action: action, timeout: 30 * time.Second}
 	cmd := &cobra.Command{
 		Use: action, Short: short, Long: long, Args: noArgs,
-		Example: "  gatesync rollout " + action + "",
+		Example: "  gatesync rollout " + action,
 	}
 	cmd.Flags().StringVar(&o.tree, "tree", "", "the tree (needed if several have a rollout)")
 	cmd.Flags().StringVarP(&o.message, "message", "m", "", "reason to show to other operators")

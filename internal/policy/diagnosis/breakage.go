@@ -17,11 +17,14 @@ func failedChanges(t status.TreeStatus) (out []Finding) {
 		if b.From < b.To {
 			cause, command = fmt.Sprintf("revisions %d to %d", b.From, b.To), command+" --tree "+t.Name
 		}
+		if b.ChangedSince {
+			command += " --force --dry-run"
+		}
 		out = append(out, Finding{
 			Code: GatewaysBroken, Severity: Problem, Command: command,
 			Title:  fmt.Sprintf("%s broke %d of %s", cause, len(b.Broken), text.Plural(b.Gateways, "gateway")),
 			Detail: lines("Healthy before, and failing since: "+strings.Join(b.Broken, ", ")+".", indented(b.Why)),
-			Advice: fmt.Sprintf("This command undoes the change on all nodes. `gatesync show %d` shows it.", b.To),
+			Advice: fmt.Sprintf("%s `gatesync show %d` shows the change.", revertAdvice(*b, "the change on all nodes"), b.To),
 		})
 	}
 	if b := t.TakenBack; b != nil {
@@ -36,6 +39,14 @@ func failedChanges(t status.TreeStatus) (out []Finding) {
 		out = append(out, f)
 	}
 	return out
+}
+
+// revertAdvice says what the command for a breakage does.
+func revertAdvice(b status.Breakage, change string) string {
+	if b.ChangedSince {
+		return "Without --dry-run, this command undoes " + change + ", and overwrites the later changes of its files."
+	}
+	return "This command undoes " + change + "."
 }
 
 // Span returns the revisions of a breakage as `gatesync revert` takes them.
@@ -55,7 +66,7 @@ func (d *diagnoser) preferRevert() {
 		}
 		for i, f := range d.findings {
 			if (f.Code == ApplyFailed || f.Code == HealthFailed) && strings.HasPrefix(f.Command, runRetry) {
-				f.Command, f.Advice = failedChanges(t)[0].Command, "This command undoes the change of tree "+t.Name+" that broke this gateway."
+				f.Command, f.Advice = failedChanges(t)[0].Command, revertAdvice(*t.Breakage, "the change of tree "+t.Name+" that broke this gateway")
 				d.findings[i] = Localize(f, d.status.Data.Path)
 			}
 		}

@@ -13,9 +13,10 @@ import (
 
 func TestFailedHookAdvisesRetryOnlyWithoutAKnownCause(t *testing.T) {
 	for want, tree := range map[string]status.TreeStatus{
-		runRetry:               {},
-		"gatesync revert 4":    {Breakage: &status.Breakage{From: 4, To: 4}},
-		"gatesync diff --held": {CheckRefuses: []status.TroubleStatus{{Path: "a", Why: repair.Untried + "it does not run"}}},
+		runRetry:                              {},
+		"gatesync revert 4":                   {Breakage: &status.Breakage{From: 4, To: 4}},
+		"gatesync revert 4 --force --dry-run": {Breakage: &status.Breakage{From: 4, To: 4, ChangedSince: true}},
+		"gatesync diff --held":                {CheckRefuses: []status.TroubleStatus{{Path: "a", Why: repair.Untried + "it does not run"}}},
 	} {
 		tree.Release = &release.Status{Health: &release.Outcome{}}
 		if found := hooks(tree); found[len(found)-1].Command != want {

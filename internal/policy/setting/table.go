@@ -38,7 +38,7 @@ func NodeKeys() []Key {
 			"files](design/files.md#images-with-old-files)."},
 		{"write", Restart, "`any`", "with `never`, edits on this node are not replicated."},
 		{"edits", Restart, "`repair`", "what happens to such edits. `repair` restores the committed file and saves the edit as a " +
-			"conflict (`gatesync conflicts`). `report` lists the edit in `status` and `held`, and leaves it in place until another node " +
+			"copy (`gatesync conflicts`). `report` lists the edit in `status` and `held`, and leaves it in place until another node " +
 			"changes the file."},
 		{"guard.max_delete.count", Live, "", "deletions are [held](guarantees.md#nosurprisedelete) if they lose more files than this " +
 			"within a minute, and more than the percentage. The value 20 does not override the cluster's rule, which is 4 for new nginx and" +
