@@ -20,7 +20,8 @@ func TestHold(t *testing.T) {
 	held.must("hold", "server")
 	write(t, first.tree, "a.xml", "new")
 	write(t, held.tree, "b.xml", "its own")
-	if out := first.ask("wait", "--timeout", "3s"); out.code != 1 || !strings.Contains(out.stderr, held.name+": tree server: it is pinned at revision") {
+	if out := first.ask("wait", "--timeout", "3s"); out.code != 1 ||
+		!strings.Contains(out.stderr, held.name+": tree server: it is pinned at revision") {
 		t.Errorf("a wait for a held node: %+v", out)
 	}
 	held.kill()
@@ -45,7 +46,8 @@ func TestHold(t *testing.T) {
 	held.must("hold", fmt.Sprintf("server@%d", first.revision()+1))
 	c.revised(first, "a.xml", "the last one")
 	write(t, first.tree, "a.xml", "too new")
-	if out := first.ask("wait", "--timeout", "3s"); out.code != 1 || !strings.Contains(out.stderr, held.name+": tree server: it is pinned at revision") {
+	if out := first.ask("wait", "--timeout", "3s"); out.code != 1 ||
+		!strings.Contains(out.stderr, held.name+": tree server: it is pinned at revision") {
 		t.Errorf("a wait for a node that is held at a later revision: %+v", out)
 	}
 	if err := checkFile(held.tree, "a.xml", "the last one"); err != nil {

@@ -31,7 +31,8 @@ func (e *GoneError) Error() string {
 		what = e.Part + " in " + what
 	}
 	return fmt.Sprintf("%s was deleted, moved or unmounted while the daemon ran, so this node stops. The files of the gateway are as they were. "+
-		"If the directory still exists elsewhere, put it back and start the daemon. If not, run `gatesync remove %s` on another node, then `gatesync up` here, with the flags that the node was made with",
+		"If the directory still exists elsewhere, put it back and start the daemon. "+
+		"If not, run `gatesync remove %s` on another node, then `gatesync up` here, with the flags that the node was made with",
 		what, e.Name)
 }
 

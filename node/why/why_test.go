@@ -22,14 +22,15 @@ func TestExplain(t *testing.T) {
 		same  bool
 		want  []string // "kind: part of the text"
 	}{
-		"all is well":    {why.Facts{Loop: loop.Explanation{Committed: committed}, Seen: loop.Observation{Result: loop.Seen, Entry: committed.Entry}}, "file, 20", true, nil},
-		"nowhere":        {why.Facts{Seen: loop.Observation{Result: loop.Gone}}, "nothing", true, nil},
-		"ignored":        {why.Facts{Path: "a.back", Matched: "a.back", Rule: "R", Seen: loop.Observation{Result: loop.Seen, Entry: old}}, "file, 5 B", false, []string{"ignored: by R"}},
-		"ignored above":  {why.Facts{Path: "d/a", Matched: "d", Rule: "R", Seen: loop.Observation{Result: loop.Gone}}, "nothing", true, []string{`ignored: matches "d" above it`}},
-		"held":           {why.Facts{Loop: loop.Explanation{Committed: committed, Note: loop.Note{Guard: loop.GuardMassDelete, Why: "W", Time: since.UnixNano()}}, Seen: loop.Observation{Result: loop.Gone}}, "nothing", false, []string{"held: (mass-delete): W"}},
-		"held above":     {why.Facts{Loop: loop.Explanation{Committed: committed, Above: "d", AboveNote: loop.Note{Guard: loop.GuardVolume, Why: "W"}}, Seen: loop.Observation{Result: loop.Gone}}, "nothing", false, []string{`held: "d" above it`}},
-		"rejected":       {why.Facts{Loop: loop.Explanation{Committed: committed, Note: loop.Note{Guard: loop.GuardRewritten, Why: "W"}}, Seen: loop.Observation{Result: loop.Seen, Entry: old}}, "file", false, []string{"rejected: W"}},
-		"root lost":      {why.Facts{Loop: loop.Explanation{RootLost: "no marker"}}, "not known", false, []string{"held: directory cannot be used: no marker"}},
+		"all is well":   {why.Facts{Loop: loop.Explanation{Committed: committed}, Seen: loop.Observation{Result: loop.Seen, Entry: committed.Entry}}, "file, 20", true, nil},
+		"nowhere":       {why.Facts{Seen: loop.Observation{Result: loop.Gone}}, "nothing", true, nil},
+		"ignored":       {why.Facts{Path: "a.back", Matched: "a.back", Rule: "R", Seen: loop.Observation{Result: loop.Seen, Entry: old}}, "file, 5 B", false, []string{"ignored: by R"}},
+		"ignored above": {why.Facts{Path: "d/a", Matched: "d", Rule: "R", Seen: loop.Observation{Result: loop.Gone}}, "nothing", true, []string{`ignored: matches "d" above it`}},
+		"held":          {why.Facts{Loop: loop.Explanation{Committed: committed, Note: loop.Note{Guard: loop.GuardMassDelete, Why: "W", Time: since.UnixNano()}}, Seen: loop.Observation{Result: loop.Gone}}, "nothing", false, []string{"held: (mass-delete): W"}},
+		"held above":    {why.Facts{Loop: loop.Explanation{Committed: committed, Above: "d", AboveNote: loop.Note{Guard: loop.GuardVolume, Why: "W"}}, Seen: loop.Observation{Result: loop.Gone}}, "nothing", false, []string{`held: "d" above it`}},
+		"rejected":      {why.Facts{Loop: loop.Explanation{Committed: committed, Note: loop.Note{Guard: loop.GuardRewritten, Why: "W"}}, Seen: loop.Observation{Result: loop.Seen, Entry: old}}, "file", false, []string{"rejected: W"}},
+		"root lost": {why.Facts{Loop: loop.Explanation{RootLost: "no marker"}}, "not known", false,
+			[]string{"held: directory cannot be used: no marker"}},
 		"conflict":       {why.Facts{Loop: loop.Explanation{Committed: committed}, Seen: loop.Observation{Result: loop.Seen, Entry: committed.Entry}, Conflicts: []worktree.Conflict{{ID: "x-1", Time: 1}}}, "file", true, []string{"conflict: conflicts show x-1"}},
 		"busy":           {why.Facts{Loop: loop.Explanation{Working: true, Since: since}, Seen: loop.Observation{Result: loop.Busy, Why: "W"}}, "a file that changes", false, []string{"busy: W"}},
 		"unreadable":     {why.Facts{Loop: loop.Explanation{Since: since}, Seen: loop.Observation{Result: loop.Unreadable, Why: errors.ErrUnsupported.Error()}}, "something", false, []string{"unreadable: unsupported"}},

@@ -127,7 +127,7 @@ func layerBreaches(pkgs []pkg) (breaches []string) {
 	for _, p := range pkgs {
 		from, ok := family(p.ImportPath)
 		if !ok {
-			breaches = append(breaches, fmt.Sprintf("%s: has no level; give it a row in tools/lint/layers.go and in docs/design/architecture.md", p.ImportPath))
+			breaches = append(breaches, fmt.Sprintf("%s: has no level; give it a row in tools/lint/layers.go and in %s", p.ImportPath, mapPage))
 			continue
 		}
 		for _, imp := range p.Imports {
