@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
@@ -19,6 +20,7 @@ import (
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // changeSettings makes an edit of the settings file, and has a running daemon apply it. An edit that
@@ -185,5 +187,23 @@ func (a *app) updateService(ctx context.Context, cfg config.Config, changed []st
 	if err := systemd.Install(ctx, layout); err != nil {
 		return err
 	}
-	return a.awaitDaemon(ctx)
+	if err := a.awaitDaemon(ctx); err != nil {
+		return err
+	}
+	a.awaitUsable(ctx, placed)
+	return nil
+}
+
+// openAfterRestart is how long a restarted daemon may take to find a leader and open a new tree.
+const openAfterRestart = 10 * time.Second
+
+// awaitUsable waits until a restarted daemon can use these trees, or has had the time for it.
+func (a *app) awaitUsable(ctx context.Context, trees []config.Tree) {
+	ctx, cancel := context.WithTimeout(ctx, openAfterRestart)
+	defer cancel()
+	for a.checkUsable(ctx, trees) != nil {
+		if wait.For(ctx, 100*time.Millisecond) != nil {
+			return
+		}
+	}
 }
