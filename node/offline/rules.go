@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -62,7 +63,7 @@ func takeRules(cfg config.Config, common []*pb.TreeRules) (config.Config, []Tree
 	for i := range cfg.Trees {
 		t := &cfg.Trees[i]
 		at := slices.IndexFunc(common, func(r *pb.TreeRules) bool { return r.GetTree() == t.Name })
-		if at < 0 || t.Preset != "" && t.Preset != common[at].GetPreset() {
+		if at < 0 || t.Preset != "" && t.Preset != cmp.Or(common[at].GetPreset(), "plain") {
 			continue
 		}
 		all := cluster.Rules{Preset: common[at].GetPreset(), Ignore: common[at].GetIgnore()}.With(t.Ignore)

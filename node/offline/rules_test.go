@@ -42,3 +42,12 @@ func TestOnlyANewTreeIgnoresRenderedFiles(t *testing.T) {
 		t.Errorf("the old tree ignores %q, and the new one %q", got[0].Ignore, got[1].Ignore)
 	}
 }
+
+// The command that `token` prints says preset=plain for a tree without a preset.
+func TestAPlainJoinerTakesThePatternsOfATreeWithoutAPreset(t *testing.T) {
+	own := config.Config{Trees: []config.Tree{{Name: "acme", Preset: "plain"}}}
+	after, _ := takeRules(own, []*pb.TreeRules{{Tree: "acme", Ignore: []string{"*~"}}})
+	if got := after.Trees[0].Ignore; !slices.Equal(got, []string{"*~"}) {
+		t.Errorf("ignore %q", got)
+	}
+}
