@@ -292,7 +292,8 @@ func (s *joinServer) fits(req *pb.JoinRequest, clusterID string) error {
 	if len(missing) > 0 {
 		say += fmt.Sprintf("; the joining node lacks %s", strings.Join(missing, ", "))
 	}
-	return status.Error(codes.FailedPrecondition, say+": name each with --tree NAME=PATH. A new tree is first added to gatesync.yaml of a member")
+	return status.Error(codes.FailedPrecondition, say+": name each with --tree NAME=PATH, as in the command that `gatesync token` prints. "+
+		"A new tree is first added on a member, with `gatesync trees add`")
 }
 
 // tokenAdvice adds to the machine's error what the operator can do.
@@ -318,7 +319,8 @@ func isCode(err error, code machine.Code) bool {
 }
 
 // knownMembers lists the members for a joiner, each with its newest address and with the format
-// of the log that it understands.
+// of the log that it understands. The addresses can still include a member that the joiner has just
+// replaced. It gets the log's format, because the joiner would take it for an old release otherwise.
 func (s *joinServer) knownMembers() []*pb.Member {
 	formats := map[cluster.NodeID]uint32{}
 	for _, m := range s.cfg.Log.Members() {
@@ -326,7 +328,7 @@ func (s *joinServer) knownMembers() []*pb.Member {
 	}
 	known := s.cfg.Addresses()
 	for i := range known {
-		known[i].Format = formats[known[i].ID]
+		known[i].Format = max(formats[known[i].ID], s.cfg.Log.Format())
 	}
 	return peers.ToMessages(known)
 }
