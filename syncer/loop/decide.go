@@ -131,7 +131,7 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 	case l.isEarlierRevision(w, f.sides):
 		l.follow(w, f.sides, "")
 	case l.awaitsRestore(w, f.ancestor):
-		l.follow(w, f.sides, l.conflictReason(w, f.disk, whyNotRestored))
+		l.follow(w, f.sides, l.conflictReason(w, f.disk, l.whyRefilled(w)))
 	case delay > 0 && !l.location.shared():
 		w.trouble.setbacks++
 		l.lookLater(w, delay)
@@ -156,6 +156,14 @@ func (l *Loop) whyReplaced(w *work, f *pathFacts, atJoin, lost string) string {
 }
 
 const whyNotRestored = "it was written to a replaced directory before the committed version was restored there"
+
+// whyRefilled tells a file that an operator's restore has found in a replaced directory from one that was written later.
+func (l *Loop) whyRefilled(w *work) string {
+	if l.root.refilling() && !l.root.rejoining() && !w.evidence.here && !l.location.shared() {
+		return repair.SavedByRestore + ", after " + whyNotRestored
+	}
+	return whyNotRestored
+}
 
 // awaitsRestore reports whether the committed entry is older than this root, and has not been written to it yet.
 // Other content at the path is not based on that entry, even if this node was its author.
