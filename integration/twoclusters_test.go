@@ -27,7 +27,11 @@ func TestPromise_Truth_TwoClustersBehindOneList(t *testing.T) {
 		})
 	}
 	empty.unready("this cluster has no files")
-	if got := full.ask("status"); strings.Contains(got.stdout, "NO (/readyz)") {
-		t.Errorf("the cluster with files is not ready:\n%s", got.stdout)
-	}
+	eventually(t, time.Minute, "the cluster with files is ready", func() error {
+		s, err := full.status()
+		if err == nil && !s.Ready {
+			err = fmt.Errorf("not ready: %q", s.Unready)
+		}
+		return err
+	})
 }
