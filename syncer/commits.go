@@ -9,6 +9,9 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
+// outdatedInterval is how often Config.Outdated is asked again.
+const outdatedInterval = 100 * time.Millisecond
+
 // watchLog informs the loop about committed revisions.
 func (s *Syncer) watchLog(ctx context.Context) {
 	ch, stop := s.cfg.Log.Watch()
@@ -18,7 +21,11 @@ func (s *Syncer) watchLog(ctx context.Context) {
 	for {
 		pulse.Busy(ctx, pulse.Short)
 		caughtUp := s.hasCaughtUp()
-		n := s.readLog(joining, alone)
+		var again <-chan time.Time
+		n, outdated := s.readLog(joining, alone)
+		if outdated {
+			again = time.After(outdatedInterval)
+		}
 		if caughtUp && s.logRead {
 			joining = false
 		}
@@ -31,6 +38,7 @@ func (s *Syncer) watchLog(ctx context.Context) {
 			if alone = s.cfg.Alone != nil && s.cfg.Alone(); !s.logRead {
 				leaderDue = time.After(leaderTimeout)
 			}
+		case <-again:
 		case <-s.started:
 		case _, ok := <-ch:
 			if !ok {
@@ -51,7 +59,7 @@ func (s *Syncer) hasCaughtUp() bool {
 
 // readLog posts the commits since the last call, and returns their number. See loop.Committed for joining.
 // alone is set if this member of a pair has waited in vain for a leader, so that its own log counts.
-func (s *Syncer) readLog(joining, alone bool) int {
+func (s *Syncer) readLog(joining, alone bool) (posted int, outdated bool) {
 	view, ok := s.cfg.Log.View(s.cfg.Tree)
 	// Raft restarts at its snapshot and applies the log again. Until that has
 	// reached the revisions that this disk may have, the log has no news.
@@ -59,13 +67,16 @@ func (s *Syncer) readLog(joining, alone bool) int {
 		s.readUpTo, s.initial = 0, loop.State{Joiner: true, Lost: s.initial.Lost} // from another incarnation, or from a root that was given up
 	}
 	if !ok || view.Revision < s.readUpTo || !s.logRead && uint64(view.Revision) < s.agreedFloor.Load() || s.logRead && view.Revision == s.readUpTo {
-		return 0
+		return 0, false
 	}
 	// Without the records it is unknown which revisions the disk has followed. A
 	// log that is still being read would bring back files that were deleted long
 	// ago. Likewise, a start with ClusterWins would remove files that were committed last.
 	if !s.logRead && (s.initial.Lost || s.starting.Load() && !alone) && !s.cfg.Log.CaughtUp() {
-		return 0
+		return 0, false
+	}
+	if !joining && view.Revision > s.readUpTo && s.cfg.Outdated != nil && s.cfg.Outdated(view.Revision) {
+		return 0, true
 	}
 	ev := loop.Committed{View: view, Joining: joining}
 	commits, whole := s.unreadCommits()
@@ -84,7 +95,7 @@ func (s *Syncer) readLog(joining, alone bool) int {
 	}
 	s.readUpTo, s.logRead, s.initial = view.Revision, true, loop.State{}
 	s.inbox.post(ev)
-	return len(ev.Commits)
+	return len(ev.Commits), false
 }
 
 // unreadCommits returns the commits that the loop has not seen, and whether these are all. A new joiner

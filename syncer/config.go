@@ -61,6 +61,9 @@ type Config struct {
 	Alone func() bool
 	// VoterFull is like Alone, but each batch gets a short try, because a nearly full voter commits small ones.
 	VoterFull func() bool
+	// Outdated reports whether the disk may be newer than a revision that its records have not reached. The
+	// tree does not take that revision then. One goroutine calls it. It may be nil.
+	Outdated func(manifest.Revision) bool
 	// Placed is called after steps have changed files of the tree. It must not block. It
 	// may be nil.
 	Placed func()

@@ -71,6 +71,12 @@ type treeAnswer struct {
 	err    error
 }
 
+// hasFiles reports whether the tree has had a revision, in this run or before it.
+func (a treeAnswer) hasFiles() bool {
+	is := a.status.Loop
+	return is.Applied > 0 || is.Scanned && !is.Joiner && !is.Starting && a.tree.Syncer.Floor() > 0
+}
+
 // askTrees asks all trees at once, so that a busy one leaves the others their time.
 func (r *Report) askTrees(ctx context.Context) []treeAnswer {
 	all := r.Trees.All()
@@ -100,7 +106,7 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 	f.AwaitsVote = leader.AwaitsVote(r.Log.Members(), r.File.Node, now)
 	f.Silence, f.Told = r.History.Silence(now)
 	// A joiner that has never had the files is no survivor.
-	hasFiles := f.Told || slices.ContainsFunc(answers, func(a treeAnswer) bool { return a.status.Loop.Applied > 0 })
+	hasFiles := f.Told || slices.ContainsFunc(answers, treeAnswer.hasFiles)
 	f.AloneInPair = hasFiles && r.servesInPair(limits.WithoutQuorum) && r.aloneInPair()
 	for _, stuck := range r.Loops.Stuck(now) {
 		if strings.HasPrefix(stuck.Name, TreePart) { // without the other loops the files still come

@@ -82,6 +82,9 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		settings.Loop.ClusterIgnore = rules.Ignored(rules.Of(common, t.Name))
 		settings.Log = &ruledLog{Log: released, opened: t, upTo: ruledUpTo, newest: n.Newest, read: n.Members.LogRead}
 	}
+	if (first || !n.Members.LogRead() && !at.Moved) && !n.DryRun { // a failover does not wait for a leader
+		settings.Outdated = n.newCatchUp(t.Name, released.Stays).outdated
+	}
 	if released.HasHooks() {
 		settings.Alone = func() bool {
 			if n.Log.Quorum() {
