@@ -20,7 +20,7 @@ const (
 	ReadingLog Code = "reading-log"
 	// `/readyz` answers 503, so load balancers send no traffic
 	NotReady Code = "not-ready"
-	// it lacks held files and [stays ready](design/monitoring.md#when-every-gateway-is-held), because no better gateway is ready
+	// it lacks held files and [stays ready](design/monitoring.md#when-every-gateway-lacks-files), because no better gateway is ready
 	ReadyDespiteHold Code = "ready-despite-hold"
 	// content is damaged here, and no reachable member has it
 	ContentLost Code = "content-lost"
