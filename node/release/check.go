@@ -46,28 +46,36 @@ func newJudge(cfg Config) *checker {
 	return j
 }
 
+// takeTurn waits until no other check runs. It reports false if ctx ends first.
+func (j *checker) takeTurn(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-j.turn:
+		return true
+	}
+}
+
+func (j *checker) endTurn() { j.turn <- struct{}{} }
+
 // try checks a tree that follows another one, with some held paths. With an error, nothing was judged.
 func (j *checker) try(ctx context.Context, from, m *manifest.Manifest, held heldPaths) (Outcome, error) {
 	if j.own == nil {
 		return j.withCopy(ctx, m, held, func() (Outcome, error) { return j.runProgram(ctx, changedPaths(from, m), nil) })
 	}
-	select {
-	case <-ctx.Done():
+	if !j.takeTurn(ctx) {
 		return Outcome{}, ctx.Err()
-	case <-j.turn:
 	}
-	defer func() { j.turn <- struct{}{} }()
+	defer j.endTurn()
 	return j.tryFiles(ctx, from, m)
 }
 
 // withCopy calls run while the copy has a tree with some held paths.
 func (j *checker) withCopy(ctx context.Context, m *manifest.Manifest, held heldPaths, run func() (Outcome, error)) (Outcome, error) {
-	select {
-	case <-ctx.Done():
+	if !j.takeTurn(ctx) {
 		return Outcome{}, ctx.Err()
-	case <-j.turn:
 	}
-	defer func() { j.turn <- struct{}{} }()
+	defer j.endTurn()
 	m, err := j.withHeld(m, held)
 	if err != nil {
 		return Outcome{At: time.Now(), Why: err.Error()}, err
@@ -96,12 +104,10 @@ func (j *checker) runProgram(ctx context.Context, env []string, beside *checkSta
 
 // probe finds out before the first change whether the check would read the tree instead of the copy.
 func (j *checker) probe(ctx context.Context, m *manifest.Manifest) {
-	select {
-	case <-ctx.Done():
+	if !j.takeTurn(ctx) {
 		return
-	case <-j.turn:
 	}
-	defer func() { j.turn <- struct{}{} }()
+	defer j.endTurn()
 	if j.own != nil {
 		_ = os.RemoveAll(j.cfg.Copy) // an earlier version may have left a copy, which only takes space
 		return

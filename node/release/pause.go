@@ -17,11 +17,9 @@ func (g *Gate) PauseHooks(ctx context.Context) (resume func(), err error) {
 	if g.judge == nil {
 		return resumeApply, nil
 	}
-	select {
-	case <-ctx.Done():
+	if !g.judge.takeTurn(ctx) {
 		resumeApply()
 		return nil, ctx.Err()
-	case <-g.judge.turn:
-		return func() { g.judge.turn <- struct{}{}; resumeApply() }, nil
 	}
+	return func() { g.judge.endTurn(); resumeApply() }, nil
 }
