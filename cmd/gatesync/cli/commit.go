@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -43,10 +42,8 @@ func (o *commitFlags) check(cmd *cobra.Command) error {
 
 // person returns the login name of the user. With sudo it is the user who ran sudo.
 func (a *app) person() string {
-	for _, kv := range a.Environ {
-		if name, ok := strings.CutPrefix(kv, "SUDO_USER="); ok && name != "" {
-			return name
-		}
+	if name := a.variable("SUDO_USER"); name != "" {
+		return name
 	}
 	if u, err := account.Current(); err == nil {
 		return u.Username

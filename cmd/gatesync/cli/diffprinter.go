@@ -23,10 +23,7 @@ type diffPrinter struct {
 
 func (a *app) diffPrinter() *diffPrinter {
 	terminal := isTerminal(a.Stdout)
-	plain := false
-	for _, kv := range a.Environ {
-		plain = plain || kv == "TERM=dumb" || strings.HasPrefix(kv, "NO_COLOR=") && kv != "NO_COLOR="
-	}
+	plain := a.variable("TERM") == "dumb" || a.variable("NO_COLOR") != ""
 	return &diffPrinter{w: bufio.NewWriter(unescaped(a.Stdout)), terminal: terminal, colours: terminal && !plain}
 }
 

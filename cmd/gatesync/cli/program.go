@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -98,13 +99,7 @@ then, the change is only on its own node.
 
 // env returns the GATESYNC_ variable of that name, or otherwise when it is not set.
 func (a *app) env(name, otherwise string) string {
-	prefix := config.EnvPrefix + name + "="
-	for _, kv := range a.Environ {
-		if v, ok := strings.CutPrefix(kv, prefix); ok && config.Typed(v) != "" {
-			return config.Typed(v)
-		}
-	}
-	return otherwise
+	return cmp.Or(config.Typed(a.variable(config.EnvPrefix+name)), otherwise)
 }
 
 // jsonFlag adds --json to a command that prints facts.
@@ -119,4 +114,14 @@ func buildVersion() string {
 		return info.Main.Version
 	}
 	return "devel"
+}
+
+// variable returns a variable of the environment, or "".
+func (a *app) variable(name string) (value string) {
+	for _, variable := range a.Environ {
+		if v, ok := strings.CutPrefix(variable, name+"="); ok {
+			value = v
+		}
+	}
+	return value
 }

@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/zeebo/blake3"
@@ -125,15 +124,11 @@ func (a *app) receiveTrees(cfg *target.ReceiverConfig, trees []string, dataDirSe
 // stdioDataDir returns the default data directory of a single push. It is below the
 // user's state directory, and every tree has another one. It is "" if the user has no home directory.
 func (a *app) stdioDataDir(trees []config.Tree) string {
-	base := ""
-	for _, kv := range a.Environ {
-		if v, ok := strings.CutPrefix(kv, "XDG_STATE_HOME="); ok && filepath.IsAbs(v) {
-			base = v
-		} else if v, ok := strings.CutPrefix(kv, "HOME="); ok && base == "" && filepath.IsAbs(v) {
-			base = filepath.Join(v, ".local", "state")
-		}
+	base := a.variable("XDG_STATE_HOME")
+	if !filepath.IsAbs(base) {
+		base = filepath.Join(a.variable("HOME"), ".local", "state")
 	}
-	if base == "" { // as in some services and containers
+	if !filepath.IsAbs(base) { // as in some services and containers
 		u, err := account.Current()
 		if err != nil || !filepath.IsAbs(u.HomeDir) {
 			return ""

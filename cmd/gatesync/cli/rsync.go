@@ -77,16 +77,6 @@ func (a *app) serveCopy(ctx context.Context, dataDirSet bool) error {
 	return transfer.Serve(ctx, a.stdio(), host)
 }
 
-// variable returns a variable of the environment, or "".
-func (a *app) variable(name string) (value string) {
-	for _, variable := range a.Environ {
-		if v, ok := strings.CutPrefix(variable, name+"="); ok {
-			value = v
-		}
-	}
-	return value
-}
-
 // umask returns the umask of the process. The system call could only read it by changing it.
 func umask() uint32 {
 	status, _ := os.ReadFile("/proc/self/status") // without it, the usual mask applies

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -45,19 +44,9 @@ Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.
 				return o, err
 			}
 			if terminal, ok := unescaped(a.Stdout).(*os.File); ok && isTerminal(terminal) {
-				return top.Watch(cmd.Context(), source, a.Stdin, terminal, a.noColour() == "")
+				return top.Watch(cmd.Context(), source, a.Stdin, terminal, a.variable("NO_COLOR") == "")
 			}
 			return top.Print(cmd.Context(), source, a.Stdout)
 		},
 	})
-}
-
-// noColour returns the value of NO_COLOR, which asks every program for plain text.
-func (a *app) noColour() string {
-	for _, kv := range a.Environ {
-		if name, value, _ := strings.Cut(kv, "="); name == "NO_COLOR" {
-			return value
-		}
-	}
-	return ""
 }
