@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/gatesync/gatesync/internal/base/realpath"
 )
 
 // diskTimeout bounds the look at the disk, because a mount may hang.
@@ -74,19 +76,11 @@ func inside(root, dir string) (string, bool) {
 	if top, _, _ := strings.Cut(dir[1:], "/"); !exists("/" + top) { // ordinary patterns do not touch the tree's mount
 		return "", false
 	}
-	rel, err := filepath.Rel(resolve(root), resolve(dir))
+	rel, err := filepath.Rel(realpath.Of(root), realpath.Of(dir))
 	return rel, err == nil && filepath.IsLocal(rel)
 }
 
 func exists(name string) bool {
 	_, err := os.Lstat(name)
 	return err == nil
-}
-
-// resolve follows the links in the part of an absolute path that exists.
-func resolve(name string) string {
-	if resolved, err := filepath.EvalSymlinks(name); err == nil || name == "/" {
-		return resolved
-	}
-	return filepath.Join(resolve(filepath.Dir(name)), filepath.Base(name))
 }

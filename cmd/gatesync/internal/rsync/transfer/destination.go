@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -58,28 +59,13 @@ func (d destination) create(parents bool, mode fs.FileMode) error {
 	return nil
 }
 
-// realPath returns an absolute path without links, as far as it exists.
-func realPath(path string) string {
-	if wd, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
-		path = wd + "/" + path
-	}
-	if resolved, err := filepath.EvalSymlinks(path); err == nil {
-		return resolved
-	}
-	dir, name := filepath.Split(strings.TrimRight(path, "/"))
-	if dir == "" {
-		return path
-	}
-	return filepath.Join(realPath(dir), name)
-}
-
 // checkOverlap refuses a local copy that would delete in one of its own sources.
 func (r *receiver) checkOverlap() error {
 	if !r.local || !r.Delete || r.Listed {
 		return nil
 	}
 	for _, source := range r.Sources {
-		path, inside := strings.CutPrefix(realPath(source), strings.TrimSuffix(r.real, "/")+"/")
+		path, inside := strings.CutPrefix(realpath.Of(source), strings.TrimSuffix(r.real, "/")+"/")
 		op := divide(source, r.Relative)
 		e, _, err := look(unix.AT_FDCWD, source, r.CopyLinks)
 		if inside && err == nil && e.IsDir() && r.byPath[path] != nil && path != strings.Join(op.names, "/") {

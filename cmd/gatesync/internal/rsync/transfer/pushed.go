@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
@@ -35,7 +36,7 @@ func (r *receiver) inheritPushes(destination string, entries []Entry) error {
 				r.remember(path, brought{Sum: linkSum(e.Target)})
 			}
 		})
-		if err == nil && !r.FreshRoot && looksUnmounted(realPath(dir), was.FileSystem) { // a copy works without the records
+		if err == nil && !r.FreshRoot && looksUnmounted(realpath.Of(dir), was.FileSystem) { // a copy works without the records
 			return errNotMounted(dir, "another file system")
 		}
 	}

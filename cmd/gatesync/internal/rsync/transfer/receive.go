@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -132,7 +133,7 @@ func (r *receiver) open(entries []Entry) (err error) {
 	}
 	machine, _ := os.Hostname() // it only tells the users of a shared mount apart
 	r.stagedPrefix = fmt.Sprintf("%s-copy-%x", manifest.MarkerDir, sumOf(machine + cmp.Or(r.data.path, rand.Text()))[:4])
-	r.real, r.records = realPath(r.to.dir), readCache[records](r.data.records)
+	r.real, r.records = realpath.Of(r.to.dir), readCache[records](r.data.records)
 	if r.records.Brought == nil {
 		r.records.Brought, r.dirty = map[string]brought{}, true
 		err = r.inheritPushes(key, entries)

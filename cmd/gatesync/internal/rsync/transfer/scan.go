@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/filter"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -147,7 +148,7 @@ func (c *scanner) enter(parent *folder, disk, path string, id identity) (f *fold
 	if _, name := split(path); parent != nil {
 		f.scope, f.absolute = parent.scope, filepath.Join(parent.absolute, name)
 	} else {
-		f.absolute = realPath(disk + ".")
+		f.absolute = realpath.Of(disk + ".")
 	}
 	f.scope, err = f.scope.Enter(f.absolute, func(name string) ([]byte, error) {
 		content, err := readRules(name)

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/delta"
+	"github.com/gatesync/gatesync/internal/base/realpath"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -70,7 +71,7 @@ func (s session) send() error {
 	if err := s.peer.send(message{Listing: &l}); err != nil {
 		return err
 	}
-	cache := s.host.CacheFile(fmt.Sprintf("%q %q", realPath("."), s.Sources))
+	cache := s.host.CacheFile(fmt.Sprintf("%q %q", realpath.Of("."), s.Sources))
 	x := &sender{session: s, offers: offers, used: map[stamp]sum{}, summer: newSummer(), codec: delta.NewCodec()}
 	x.cached = readCache[map[stamp]sum](cache)
 	err = x.answer()
