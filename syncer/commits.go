@@ -75,7 +75,7 @@ func (s *Syncer) readLog(joining, alone bool) (posted int, outdated bool) {
 	if !s.logRead && (s.initial.Lost || s.starting.Load() && !alone) && !s.cfg.Log.CaughtUp() {
 		return 0, false
 	}
-	if !joining && view.Revision > s.readUpTo && s.cfg.Outdated != nil && s.cfg.Outdated(view.Revision) {
+	if view.Revision > s.readUpTo && s.cfg.Outdated != nil && s.cfg.Outdated(view.Revision) {
 		return 0, true
 	}
 	ev := loop.Committed{View: view, Joining: joining}

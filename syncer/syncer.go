@@ -109,6 +109,9 @@ func (s *Syncer) begin(known loop.State) {
 	s.readUpTo = known.Followed
 	s.agreedFloor.Store(uint64(known.Floor()))
 	s.initial = known
+	if known.Joiner && !known.Begun {
+		s.cfg.Outdated = nil // it fetches content while the log still arrives
+	}
 	if known.Ancestors != nil {
 		s.initial.Ancestors = known.Ancestors.Clone()
 	}

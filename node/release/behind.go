@@ -73,6 +73,17 @@ func (g *Gate) Stays() string {
 	return r.String()
 }
 
+// Upcoming returns the revision that the tree gets if the check passes. It is 0 while the check refuses one.
+func (g *Gate) Upcoming() manifest.Revision {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.refused != nil {
+		return 0
+	}
+	v, _ := g.newest()
+	return v.Revision
+}
+
 // Lacks says why a path does not get its committed version. It returns "" if nothing keeps
 // it here.
 func (g *Gate) Lacks(p manifest.Path) string {

@@ -75,15 +75,12 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		MakeRoot: func() error { return makeRoot(at.Root) },
 		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
-		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(),
+		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(), Outdated: p.outdatedFor(released, at.Since),
 	}
 	if n.Newest != nil && !n.DryRun {
 		_, common := n.Newest()
 		settings.Loop.ClusterIgnore = rules.Ignored(rules.Of(common, t.Name))
 		settings.Log = &ruledLog{Log: released, opened: t, upTo: ruledUpTo, newest: n.Newest, read: n.Members.LogRead}
-	}
-	if (first || !n.Members.LogRead() && !at.Moved) && !n.DryRun { // a failover does not wait for a leader
-		settings.Outdated = n.newCatchUp(t.Name, released.Stays).outdated
 	}
 	if released.HasHooks() {
 		settings.Alone = func() bool {
