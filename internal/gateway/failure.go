@@ -38,12 +38,21 @@ func (t *Tracker) noteFailure(now time.Time, hook Hook, process Process) {
 			ran := t.seenHealthy && (hook == Health || t.hooks.HealthEvery > 0) || hook == Health && t.hooks.Apply != ""
 			r.Failure.ByChange = ran && r.Healthy.Generation > 0
 		}
-		// A running gateway may have read an edit whose revision the record does not have yet.
-		if (t.disk.Changing || t.onTrial) && t.files.Revision == r.Healthy.Revision && process != Stopped {
+		if process != Stopped && t.suspectsNewerFiles() {
 			r.Failure.Revision++
 		}
 	}
 	r.Failure.Process = process
+}
+
+// suspectsNewerFiles reports whether a running gateway may have failed with files that came after those of the last run.
+func (t *Tracker) suspectsNewerFiles() bool {
+	r, findsFiles := t.record, t.hooks.Apply == ""
+	newer := t.disk.Changing || findsFiles && r.Placed.Revision > t.files.Revision
+	if t.files.Revision == r.Healthy.Revision {
+		return newer || t.onTrial
+	}
+	return newer && findsFiles && r.Healthy.Generation == 0 // its first run has met them
 }
 
 // Probed records how the gateway answered just before `apply`, which tells whether new files cause a failure.

@@ -1,0 +1,51 @@
+package gateway
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/loop"
+)
+
+// A gateway that seems to have failed before a change stops no rollout of it.
+func TestFailureOfAHealthCheckThatBeganBeforeAnEdit(t *testing.T) {
+	t.Parallel()
+	before := loop.Placement{Known: true, Revision: 2, Checksum: 2}
+	edited := loop.Placement{Known: true, Revision: 2, Checksum: 2, Changing: true}
+	committed := loop.Placement{Known: true, Revision: 3, Checksum: 3}
+	for name, tc := range map[string]struct {
+		passed  int // earlier runs of the hooks
+		apply   string
+		disk    loop.Placement
+		process Process
+		want    manifest.Revision
+	}{
+		"no edit":             {passed: 1, disk: before, want: 2},
+		"an edit":             {passed: 1, disk: edited, want: 3},
+		"a commit":            {passed: 1, disk: committed, want: 3},
+		"first run, no edit":  {disk: before, want: 2},
+		"first run, an edit":  {disk: edited, want: 3},
+		"first run, a commit": {disk: committed, want: 3},
+		"a stopped gateway":   {passed: 1, disk: committed, process: Stopped, want: 2},
+		"not reloaded yet":    {passed: 2, apply: "reload", disk: committed, want: 2},
+	} {
+		now := time.Unix(1, 0)
+		tracker := New(Hooks{Apply: tc.apply, Health: "probe", HealthEvery: time.Second}, Record{})
+		tracker.Observe(now, before)
+		for range tc.passed {
+			now = now.Add(time.Minute)
+			tracker.Next(now, false)
+			tracker.Finish(now, Run{OK: true})
+		}
+		now = now.Add(time.Minute)
+		if hook, _ := tracker.Next(now, false); hook != Health {
+			t.Fatalf("%s: the next hook is %q", name, hook)
+		}
+		tracker.Observe(now, tc.disk)
+		tracker.Finish(now, Run{Process: tc.process})
+		if got := tracker.Record().Failure.Revision; got != tc.want {
+			t.Errorf("%s: it has failed since revision %d, want %d", name, got, tc.want)
+		}
+	}
+}
