@@ -35,6 +35,8 @@ func failedChanges(t status.TreeStatus) (out []Finding) {
 		}
 		if b.Newest {
 			f.Severity = Warning
+		} else {
+			f.Advice = fmt.Sprintf("The tree has changed since, and this note ends after a day. `gatesync revert %d` tries the change again.", b.By)
 		}
 		out = append(out, f)
 	}

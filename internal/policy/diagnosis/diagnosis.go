@@ -55,7 +55,8 @@ func Diagnose(s status.Status, now time.Time) []Finding {
 
 // Heading names a list of findings. The lasting notes of a healthy cluster need no attention.
 func Heading(findings []Finding) string {
-	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity != Note || f.Code != TwoVoters && f.Code != SavedCopies }) {
+	lasting := []Code{TwoVoters, SavedCopies, ChangeTakenBack}
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity != Note || !slices.Contains(lasting, f.Code) }) {
 		return "Needs attention"
 	}
 	return "Notes"

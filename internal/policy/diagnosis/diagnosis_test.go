@@ -340,3 +340,13 @@ func TestHealthyPairWarnsOnlyIfBothVote(t *testing.T) {
 		}
 	}
 }
+
+func TestTakenBackChangeNeedsAttentionUntilTheNextOne(t *testing.T) {
+	for newest, want := range map[bool]string{true: "Needs attention", false: "Notes"} {
+		s := healthyStatus()
+		s.Trees[0].TakenBack = &status.TakenBack{From: 18, By: 19, Newest: newest}
+		if f := Diagnose(s, testTime()); len(f) != 1 || Heading(f) != want {
+			t.Errorf("newest is %t: %+v, want the heading %q", newest, f, want)
+		}
+	}
+}
