@@ -238,12 +238,13 @@ decision (see ` + "`gatesync held`" + `).`,
 		a.printAddress(made)
 		a.printRestoredRules(cfg.Trees, made.Rules)
 		fmt.Fprintf(a.Stdout, `
+a backup has no hooks: add --gateway KIND to `+"`gatesync up`"+`, so that changes are checked and loaded
+
 next:
   %s     # start the daemon; it fills the trees
   gatesync token%s     # create a token for the next node
 on a machine that still has a data directory of the old cluster:
   gatesync join ADDRESS --token TOKEN --again
-a backup has no hooks: add --gateway KIND to `+"`gatesync up`"+`, so that changes are checked and loaded
 `, config.StartCommand(a.dataDir), a.dataDirFlag())
 		fmt.Fprintln(a.Stderr, "\nmake sure that all nodes of the old cluster are stopped, or they keep running as a separate cluster")
 		return nil
