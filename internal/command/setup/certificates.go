@@ -117,6 +117,24 @@ func (p *Plan) connect(others []config.Tree) {
 	}
 }
 
+// certificateTrees returns the trees that are to share the gateway's hooks on an existing node. These are the typed
+// ones, or all with certificates if the gateway's tree has no hooks yet, as after a restore.
+func (p Plan) certificateTrees(trees []config.Tree) (connected []config.Tree) {
+	if len(p.Trees) == 0 || p.Trees[0].Hooks.Apply == "" {
+		return nil
+	}
+	at := indexOfPath(trees, p.Trees[0].Path)
+	if at < 0 || HasHooks(trees[at]) {
+		return p.connected
+	}
+	for _, t := range trees {
+		if indexOfPath(p.Trees, t.Path) < 0 && hasCertificates(t, p.certificates) {
+			connected = append(connected, config.Tree{Path: t.Path, Hooks: config.Hooks{SharedWith: trees[at].Name}})
+		}
+	}
+	return connected
+}
+
 // UnloadedCertificates describes the files that the gateway of a tree names, and whose renewal on another node would not reach it.
 func UnloadedCertificates(t config.Tree, all []config.Tree) (found []string) {
 	for _, file := range slices.Compact(slices.Sorted(slices.Values(certificatesOf(t)))) {

@@ -80,19 +80,8 @@ func Missing(p Plan, trees []config.Tree) (lines []string) {
 }
 
 // HooksFor returns the keys and values that give the hooks of a plan to those trees of a node that have none.
-// If the gateway's tree is among them, as after a restore, the node's trees of certificates are connected to it.
 func (p Plan) HooksFor(trees []config.Tree) (settings [][2]string) {
-	if len(p.Trees) > 0 && p.Trees[0].Hooks.Apply != "" {
-		if at := indexOfPath(trees, p.Trees[0].Path); at >= 0 && !HasHooks(trees[at]) {
-			p.connected = nil
-			for _, t := range trees {
-				if indexOfPath(p.Trees, t.Path) < 0 && hasCertificates(t, p.certificates) {
-					p.connected = append(p.connected, config.Tree{Path: t.Path, Hooks: config.Hooks{SharedWith: trees[at].Name}})
-				}
-			}
-		}
-	}
-	for _, want := range slices.Concat(p.Trees, p.connected) {
+	for _, want := range slices.Concat(p.Trees, p.certificateTrees(trees)) {
 		if at := indexOfPath(trees, want.Path); at >= 0 && !HasHooks(trees[at]) {
 			settings = append(settings, Additions(trees[at], want)...)
 		}
