@@ -238,7 +238,7 @@ decision (see ` + "`gatesync held`" + `).`,
 		a.printAddress(made)
 		a.printRestoredRules(cfg.Trees, made.Rules)
 		fmt.Fprintf(a.Stdout, `
-a backup has no hooks: add --gateway KIND to `+"`gatesync up`"+`, so that changes are checked and loaded
+a backup has no hooks: to check and load changes, start the daemon with `+"`gatesync up --gateway KIND`"+`
 
 next:
   %s     # start the daemon; it fills the trees
