@@ -73,14 +73,14 @@ func (g *Gate) Stays() string {
 	return r.String()
 }
 
-// Upcoming returns the revision that the tree gets if the check passes. It is 0 while the check refuses one.
+// Upcoming returns the revision that the tree gets if the check passes. It is 0 if the check has refused its files.
 func (g *Gate) Upcoming() manifest.Revision {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.refused != nil {
+	v, ok := g.newest()
+	if !ok || g.refused != nil && same(g.failed, v.Manifest) {
 		return 0
 	}
-	v, _ := g.newest()
 	return v.Revision
 }
 
