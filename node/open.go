@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/node/status"
@@ -48,6 +49,8 @@ type Options struct {
 	Supervise func(ctx context.Context, stuck func() []string) error
 	// Launcher is the path of a gatesync program. Without it, a check sees a change only in {dir}.
 	Launcher string
+	// Host has the network, the file events and the hooks' programs. The zero value is the real machine.
+	Host platform.Host
 }
 
 // Node is one gatesync daemon. Open builds it, and Run runs and closes it. Close is for a

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/checkup"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/pulse"
@@ -38,6 +39,7 @@ type consoleService struct {
 	journal  *remote.Journal
 	settings func() config.Config
 	trial    func(context.Context) *pb.DoctorResponse
+	host     platform.Host
 }
 
 // Actions implements pb.LocalServer.
@@ -55,7 +57,7 @@ func (s consoleService) Doctor(ctx context.Context, req *pb.DoctorRequest) (*pb.
 	if req.GetTrial() {
 		return s.trial(ctx), nil
 	}
-	report, err := checkup.Run(ctx, s.settings())
+	report, err := checkup.Run(platform.With(ctx, s.host), s.settings())
 	if err != nil {
 		return nil, err
 	}

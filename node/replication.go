@@ -44,9 +44,9 @@ func (n *replication) open() {
 	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.logger}
 	n.voterControl.Lacks = n.keeper.LacksBlobs
 	n.supervisors = tree.NewGroup(tree.Node{
-		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: bootID(), DryRun: n.opts.DryRun,
+		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: n.opts.Host.BootID(), DryRun: n.opts.DryRun,
 		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
-		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings,
+		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings, Host: n.opts.Host,
 		Stuck: func(id cluster.NodeID) []string {
 			h, _ := n.peers.Last(id)
 			return h.State.GetStuck()

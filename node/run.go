@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/halt"
 	"github.com/gatesync/gatesync/node/internal/lineage"
@@ -19,7 +20,7 @@ import (
 // part fails for good, Run stops the others and returns its error.
 func (n *Node) Run(ctx context.Context) error {
 	s := newStages(n.logger, n.opts.Patience)
-	s.loops = &n.loops
+	s.loops, s.host = &n.loops, n.opts.Host
 	n.start(s)
 	n.logger.Info("running", "node", n.file.Node, "name", n.file.Name, "cluster", n.file.Cluster,
 		"listen", n.server.Addr().String(), "address", n.file.Address, "version", n.opts.Version)
@@ -57,6 +58,7 @@ func (n *Node) Run(ctx context.Context) error {
 // Serve runs the node of a data directory until ctx ends. If the cluster was recovered
 // without this node, or its state is not the cluster's, Serve opens it again, and it rejoins.
 func Serve(ctx context.Context, cfg config.Config, o Options) error {
+	ctx = platform.With(ctx, o.Host)
 	for {
 		endTurn, err := datadir.Dir(cfg.DataDir).AwaitTurn(ctx, func() {
 			if o.Log != nil {

@@ -112,14 +112,14 @@ func (n *servers) openDoors() (err error) {
 			n.page.SetTokenAlways(c.HTTPTokenAlways)
 		})
 		console := page.NewConsole(n.page, links.sessions, n.file.Name, n.router.Client)
-		cfg := web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger}
+		cfg := web.Config{Listen: n.cfg.HTTP, Source: n.report, Page: n.page, Console: console, Log: n.logger, Host: n.opts.Host}
 		n.web, err = listenHTTP(cfg, n.cfg.HTTPUnset)
 		if err != nil {
 			return err
 		}
 		n.report.HTTP, links.address = n.web.Addr(), n.web.Addr()
 	}
-	if n.local, err = local.Listen(n.cfg.DataDir); err != nil {
+	if n.local, err = local.ListenOn(n.opts.Host, n.cfg.DataDir); err != nil {
 		return err
 	}
 	n.localSrv = n.router.SocketServer(service)
@@ -183,6 +183,7 @@ func (n *servers) localService() pb.LocalServer {
 	}
 	return consoleService{
 		LocalServer: n.supervisors.Serve(api.NewLocal(cfg)), journal: n.journal, settings: n.settings.current, trial: n.trial,
+		host: n.opts.Host,
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/report"
 	"github.com/gatesync/gatesync/pulse"
 )
@@ -18,6 +19,7 @@ import (
 type stages struct {
 	logger *slog.Logger
 	loops  *pulse.Board // each part is one, and may have further ones
+	host   platform.Host
 	list   []*stage
 	failed chan error // the first part that ended by itself with an error
 	// patience is how much longer all parts that flush may take together. A busy disk needs
@@ -43,7 +45,7 @@ func newStages(logger *slog.Logger, patience time.Duration) *stages {
 
 // run starts a part: fn works until its context ends.
 func (s *stages) run(name string, limit time.Duration, fn func(context.Context) error) *stage {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(platform.With(context.Background(), s.host))
 	done := make(chan struct{})
 	st := &stage{name: name, stop: cancel, done: done, limit: limit}
 	s.list = append(s.list, st)

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -79,7 +78,7 @@ func (n *storage) open() (err error) {
 		return err
 	}
 	n.cfg.Name = n.file.NameFor(n.cfg.Name)
-	n.ahead = opener.ReadAhead(n.cfg, bootID())
+	n.ahead = opener.ReadAhead(n.cfg, n.opts.Host.BootID())
 	n.settings = newSettings(n.cfg, n.opts.Settings)
 	n.cfg.Trees = nil // only the settings know them
 	if level := n.opts.LogLevel; level != nil {
@@ -144,7 +143,9 @@ func (n *storage) start(s *stages) {
 	s.run("members", time.Second, func(ctx context.Context) error { return n.members.Run(ctx, n.server, n.instances) }).flushes()
 	s.run("formats", time.Second, n.format.Run)
 	s.run("compression", time.Second, func(ctx context.Context) error { return n.blobs.CompressLater(ctx, n.log) })
-	s.run("memory", time.Second, n.memory.run)
+	if n.opts.Host.OwnsRuntime() {
+		s.run("memory", time.Second, n.memory.run)
+	}
 }
 
 // close gives up parts that were never started.
@@ -226,7 +227,7 @@ func (n *storage) listen(instance transport.Instance) (err error) {
 		Resolve: n.book.Address, Found: n.book.Found, Failed: n.book.Failed, Member: n.mayConnect, Lookup: n.members.Lookup, Log: n.logger,
 		Formats:  transport.Formats{Knows: logformat.Max, Active: n.format.Active, Outdated: n.format.Outdated},
 		Instance: instance, Instances: n.instances, Refused: n.refused, Proof: n.life.Proof, Outsider: n.metOutsider,
-		MemoryBudget: n.memory.budget.budget, History: &n.lineage, Arbiter: n.arbiter,
+		MemoryBudget: n.memory.budget.budget, History: &n.lineage, Arbiter: n.arbiter, Host: n.opts.Host,
 		Arrived: func() { n.log.Redial() }, // the log is open before the server runs
 	})
 	if err != nil {
@@ -329,13 +330,4 @@ func (n *storage) sayProxy() {
 	if proxy != "" {
 		n.logger.Info("members are reached through the HTTP proxy of HTTPS_PROXY; NO_PROXY exempts hosts", "proxy", proxy, "members", via)
 	}
-}
-
-// bootID returns an id of this boot of the machine, or "" if the kernel has none.
-func bootID() string {
-	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(b))
 }

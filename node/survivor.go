@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/node/internal/lineage"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -96,7 +97,7 @@ func (s *survivor) replaced(ctx context.Context, voter cluster.Member, key strin
 	if !known {
 		address = voter.Address
 	}
-	if _, member, err := transport.AskStandby(ctx, address, []byte(key), nil); err != nil || member {
+	if _, member, err := transport.AskStandby(platform.With(ctx, n.opts.Host), address, []byte(key), nil); err != nil || member {
 		return false
 	}
 	if wait.For(ctx, lineage.SurveyDelay-time.Since(n.started)) != nil {

@@ -72,7 +72,7 @@ func (n *servers) tryTree(ctx context.Context, name string) error {
 		if st.Loop.RootLost != "" {
 			return fmt.Errorf("its directory cannot be used: %s", st.Loop.RootLost)
 		}
-		if err := checkup.TryWrite(cmp.Or(t.Gate.Real(), t.Config.Path)); err != nil {
+		if err := checkup.TryWrite(n.opts.Host, cmp.Or(t.Gate.Real(), t.Config.Path)); err != nil {
 			if t.Config.Storage == "direct" {
 				return fmt.Errorf("%w, because only other nodes can write it: %w", errUntried, err)
 			}

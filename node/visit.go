@@ -12,6 +12,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/local"
@@ -74,7 +75,9 @@ func Visit(ctx context.Context, cfg config.Config, o VisitOptions, fn func(conte
 
 // runFor opens the node, and runs it until work returns.
 func runFor(ctx context.Context, cfg config.Config, o VisitOptions, work func(context.Context, *Node) error) error {
-	n, err := Open(cfg, Options{Version: o.Version, Log: o.Logger, Visit: true, DryRun: o.ReadOnly, Launcher: o.Launcher})
+	n, err := Open(cfg, Options{
+		Version: o.Version, Log: o.Logger, Visit: true, DryRun: o.ReadOnly, Launcher: o.Launcher, Host: platform.From(ctx),
+	})
 	if err != nil {
 		return err
 	}

@@ -133,7 +133,7 @@ func (c *closeWatch) run(ctx context.Context) {
 	buf := make([]byte, 64*unix.SizeofInotifyEvent)
 	for {
 		pulse.Idle(ctx)
-		n, err := inotify.Read(buf)
+		n, err := c.s.cfg.Host.ReadEvents(inotify, buf)
 		pulse.Busy(ctx, pulse.Short)
 		if err != nil {
 			break

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 )
@@ -16,7 +17,7 @@ func TestOnlyTheEventOfAnOwnMoveNeedsNoLook(t *testing.T) {
 	b := newBox(t, newHub(), "a")
 	s := b.open() // it does not run, so the hints stay in its inbox
 	defer s.Close()
-	n, err := newNotifier(b.root, nil)
+	n, err := newNotifier(platform.Host{}, b.root, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 	"github.com/tidwall/btree"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
@@ -41,7 +42,7 @@ type fileEvent struct {
 type notifier struct {
 	base   string    // path of the root
 	gate   *vfs.Gate // nil: the file system does not hang
-	watch  *fsnotify.Watcher
+	watch  platform.Watcher
 	hangs  atomic.Bool // a call into fsnotify has hung and was abandoned
 	ended  atomic.Bool
 	closed chan struct{} // closed by close
@@ -54,8 +55,8 @@ type notifier struct {
 	count atomic.Int64                 // the length of dirs, for those that must not wait for order
 }
 
-func newNotifier(base string, gate *vfs.Gate) (*notifier, error) {
-	w, err := fsnotify.NewBufferedWatcher(maxEventBatch)
+func newNotifier(host platform.Host, base string, gate *vfs.Gate) (*notifier, error) {
+	w, err := host.NewWatcher(maxEventBatch)
 	if err != nil {
 		return nil, fmt.Errorf("inotify: %w", err)
 	}

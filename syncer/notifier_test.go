@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fsnotify/fsnotify"
+
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -16,7 +19,7 @@ import (
 func TestEventsGoOnAfterAMovedDirectoryIsRemoved(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	n, err := newNotifier(root, nil)
+	n, err := newNotifier(platform.Host{}, root, nil)
 	must(t, err)
 	must(t, n.add(""))
 	seen := make(chan manifest.Path, 1024)
@@ -66,15 +69,15 @@ func TestEventsGoOnAfterAMovedDirectoryIsRemoved(t *testing.T) {
 func TestADirectoryTakesOnlyItsOwnWatchesWithIt(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	n, err := newNotifier(root, nil)
+	n, err := newNotifier(platform.Host{}, root, nil)
 	must(t, err)
 	stays := map[manifest.Path]bool{"": true, "a": true, "b": false, "b/c": false, "b/c/d": false, "b-c": true, "bc": true}
 	for dir := range stays {
 		must(t, os.MkdirAll(n.abs(dir), 0o755))
 		must(t, n.add(dir))
 	}
-	if !n.drop("b") || n.drop("b") || n.len() != 4 || len(n.watch.WatchList()) != 4 {
-		t.Errorf("%d are left: %v", n.len(), n.watch.WatchList())
+	if !n.drop("b") || n.drop("b") || n.len() != 4 || len(n.watch.Watches.(*fsnotify.Watcher).WatchList()) != 4 {
+		t.Errorf("%d are left: %v", n.len(), n.watch.Watches.(*fsnotify.Watcher).WatchList())
 	}
 	for dir, want := range stays {
 		if n.watches(dir) != want {
@@ -87,7 +90,7 @@ func TestADirectoryTakesOnlyItsOwnWatchesWithIt(t *testing.T) {
 // `status` counts the watches while others change them, and it must not wait for a mount.
 func TestWatchesAreCountedWhileTheyChange(t *testing.T) {
 	t.Parallel()
-	n, err := newNotifier(t.TempDir(), nil)
+	n, err := newNotifier(platform.Host{}, t.TempDir(), nil)
 	must(t, err)
 	counted := make(chan int, 1)
 	go func() { counted <- n.len() }()

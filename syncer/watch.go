@@ -40,7 +40,7 @@ func newWatcher(s *Syncer) *watcher {
 // reset begins again for a newly opened root. The next scan sets the watches. It
 // also sees what changed before it.
 func (w *watcher) reset(root vfs.FS) {
-	n, err := newNotifier(root.Path(), vfs.GateOf(root))
+	n, err := newNotifier(w.s.cfg.Host, root.Path(), vfs.GateOf(root))
 	w.mu.Lock()
 	old, said := w.notifier, w.incomplete
 	w.notifier, w.incomplete = n, ""

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 const (
@@ -224,7 +225,8 @@ func (f *firstThenDial) take() *peerConn {
 // clientOver makes a gRPC connection from an open connection and waits until it
 // is ready.
 func clientOver(ctx context.Context, c *peerConn, again func(context.Context) (*peerConn, error)) (*grpc.ClientConn, error) {
-	f := &firstThenDial{first: c, again: again}
+	host := platform.From(ctx) // gRPC dials with a context of its own
+	f := &firstThenDial{first: c, again: func(ctx context.Context) (*peerConn, error) { return again(platform.With(ctx, host)) }}
 	cc, err := newClient(f.dial, FromStatus, minWindow)
 	if err != nil {
 		_ = c.Close()

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // Dial returns the gRPC connection to a member. There is one for each member,
@@ -43,7 +44,7 @@ func (s *Server) connect(ctx context.Context, id cluster.NodeID, proto string) (
 	if !ok {
 		return nil, "", &UnknownAddressError{Node: id}
 	}
-	c, _, err := s.dialer().dial(ctx, addr, proto, id)
+	c, _, err := s.dialer().dial(platform.With(ctx, s.cfg.Host), addr, proto, id)
 	switch {
 	case err == nil:
 		s.live.add(c)
@@ -69,7 +70,7 @@ func (s *Server) dialer() dialer {
 // DialAddr connects to an address. Any member may be there, and DialAddr returns
 // which one it is. The connection is open, and the caller must close it.
 func (s *Server) DialAddr(ctx context.Context, addr string) (*grpc.ClientConn, cluster.NodeID, error) {
-	return s.dialer().open(ctx, addr)
+	return s.dialer().open(platform.With(ctx, s.cfg.Host), addr)
 }
 
 // elsewhere reports whether an attempt failed because the member may have another

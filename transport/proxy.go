@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // maxProxyResponse is how many bytes a proxy may send before the tunnel begins.
@@ -30,7 +32,7 @@ func connect(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, err
 	}
 	if proxy == nil {
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		return platform.From(ctx).Dial(ctx, "tcp", addr)
 	}
 	c, err := dialProxy(ctx, proxy)
 	if err != nil {
@@ -94,7 +96,7 @@ func dialProxy(ctx context.Context, u *url.URL) (net.Conn, error) {
 	if u.Port() == "" {
 		addr = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
 	}
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	c, err := platform.From(ctx).Dial(ctx, "tcp", addr)
 	if err != nil || u.Scheme == "http" {
 		return c, err
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // A node that was forgotten is refused on the protocols of members. It uses the protocol of
@@ -37,7 +38,7 @@ func (s *Server) dialReturn(ctx context.Context, addr string) (*peerConn, error)
 		}
 		return dates(addr, nameOf(chain[0]), chain, s.cfg.Now(), time.Time{})
 	}
-	c, g, err := shake(ctx, s.cfg.HandshakeTimeout, addr, "", conf)
+	c, g, err := shake(platform.With(ctx, s.cfg.Host), s.cfg.HandshakeTimeout, addr, "", conf)
 	if err != nil {
 		return nil, err
 	}

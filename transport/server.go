@@ -15,6 +15,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/backoff"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/pulse"
 )
 
@@ -67,6 +68,8 @@ type Config struct {
 	Now func() time.Time
 	// MemoryBudget is how many bytes this process may use; 0: any amount. It sizes the windows of members.
 	MemoryBudget int64
+	// Host is the machine; the zero value is the real one.
+	Host platform.Host
 
 	HandshakeTimeout time.Duration // 0: 10 s
 	MaxHandshakes    int           // at a time; 0: 128. A further one closes the oldest.
@@ -132,7 +135,7 @@ func Listen(cfg Config) (*Server, error) {
 	if cfg.MaxJoins <= 0 {
 		cfg.MaxJoins = 32
 	}
-	l, err := net.Listen("tcp", cfg.Listen)
+	l, err := cfg.Host.Listen("tcp", cfg.Listen)
 	if err != nil {
 		return nil, config.ListenError("`listen` (gatesync.yaml)", cfg.Listen, err)
 	}

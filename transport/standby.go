@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -48,6 +49,8 @@ type StandbyConfig struct {
 	Called func(host string)            // is called when a member of some cluster tries to connect
 	// AddressKey is a second key, whose holder only learns that this node has the address. It may be empty.
 	AddressKey string
+	// Host is the machine; the zero value is the real one.
+	Host platform.Host
 }
 
 // Standby is the port of a node that belongs to no cluster yet. To members and joiners it looks
@@ -68,7 +71,7 @@ func ListenStandby(cfg StandbyConfig) (*Standby, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", cfg.Listen)
+	l, err := cfg.Host.Listen("tcp", cfg.Listen)
 	if err != nil {
 		return nil, config.ListenError("--listen", cfg.Listen, err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -52,7 +53,7 @@ func (r *Root) openFile(dirfd int, name string) (*file, error) {
 }
 
 // Opened implements File.
-func (f *file) Opened() Stat { return f.opened }
+func (f *file) Opened() Stat { return f.opened.on(f.root.host) }
 
 // Stat implements File.
 func (f *file) Stat() (st Stat, err error) {
@@ -64,7 +65,7 @@ func (f *file) Stat() (st Stat, err error) {
 		return err
 	})
 	st.Volume = f.opened.Volume
-	return st, pathError("stat", f.name, err)
+	return st.on(f.root.host), pathError("stat", f.name, err)
 }
 
 // Read implements File.
@@ -122,6 +123,7 @@ type wfile struct {
 	file  *os.File
 	stage *stagingArea
 	name  string
+	host  platform.Host
 	ino   uint64
 	size  int64 // what was written, holes included
 	back  Writeback
@@ -173,7 +175,10 @@ func (w *wfile) Chtimes(mtime int64) error {
 }
 
 // Stat implements WFile.
-func (w *wfile) Stat() (Stat, error) { return statFile(w.file) }
+func (w *wfile) Stat() (Stat, error) {
+	st, err := statFile(w.file)
+	return st.on(w.host), err
+}
 
 // Close implements WFile. Kernels whose SyncFS does not report failed writes need a
 // flush of each file, and this is the last moment at which the file is known.

@@ -3,12 +3,12 @@ package vfs
 import (
 	"errors"
 	"os"
-	"os/signal"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -18,6 +18,7 @@ import (
 // a signal can get lost (a library masks it, a thread ends). It has one goroutine from
 // newLeaseKeeper to close.
 type leaseKeeper struct {
+	host    platform.Host
 	pid     int
 	signals chan os.Signal
 	taken   wait.Signal // wakes run: there is a lease to poll for
@@ -28,14 +29,17 @@ type leaseKeeper struct {
 	leases  map[*lease]struct{} // those that are held
 	polling bool                // run knows that there are some
 	closed  bool
+	// unsubscribe ends the signals. It is nil before the first lease, because many roots never take one.
+	unsubscribe func()
 }
 
 // leasePollInterval is how long a writer waits at most if the signal is lost. The kernel itself breaks
 // a lease after 45 s.
 const leasePollInterval = 100 * time.Millisecond
 
-func newLeaseKeeper() *leaseKeeper {
+func newLeaseKeeper(host platform.Host) *leaseKeeper {
 	k := &leaseKeeper{
+		host:    host,
 		pid:     os.Getpid(),
 		signals: make(chan os.Signal, 1), // one pending signal is as good as many
 		taken:   wait.NewSignal(),
@@ -43,14 +47,12 @@ func newLeaseKeeper() *leaseKeeper {
 		done:    make(chan struct{}),
 		leases:  map[*lease]struct{}{},
 	}
-	signal.Notify(k.signals, unix.SIGIO)
 	go k.run()
 	return k
 }
 
 func (k *leaseKeeper) run() {
 	defer close(k.done)
-	defer signal.Stop(k.signals)
 	ticker := time.NewTicker(leasePollInterval)
 	defer ticker.Stop()
 	ticker.Stop()
@@ -88,6 +90,9 @@ func (k *leaseKeeper) take(f *descriptor) (*lease, error) {
 	defer k.mu.Unlock()
 	if k.closed {
 		return nil, os.ErrClosed
+	}
+	if k.unsubscribe == nil {
+		k.unsubscribe = k.host.Notify(k.signals, unix.SIGIO)
 	}
 	err := f.do(func(fd int) error {
 		// Without an owner the kernel sends the signal to the current thread, which can
@@ -156,6 +161,9 @@ func (k *leaseKeeper) close() {
 	for l := range k.leases {
 		l.intact = false
 		k.drop(l)
+	}
+	if k.unsubscribe != nil {
+		k.unsubscribe()
 	}
 	k.mu.Unlock()
 	close(k.stop)

@@ -49,7 +49,7 @@ func (r *Root) PlaceNew(name string, p manifest.Path) (st Stat, err error) {
 		st, _ = lstatat(dirfd, base) // the file is in place, whatever has become of it since
 		return nil
 	})
-	return st, err
+	return st.on(r.host), err
 }
 
 // Replace implements Mover.

@@ -70,6 +70,9 @@ func (r *Root) list(p manifest.Path, look func(fd int, list []Entry) error) (lis
 	if err != nil {
 		return nil, err
 	}
+	for i := range list {
+		list[i].Stat = list[i].Stat.on(r.host)
+	}
 	return slices.DeleteFunc(list, func(e Entry) bool { return e.Name == "" }), nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -27,6 +28,8 @@ type Options struct {
 	Lock bool
 	// ReadOnly opens the root for looking only. It has no staging directory, and OpenRoot writes nothing.
 	ReadOnly bool
+	// Host is the machine; the zero value is the real one.
+	Host platform.Host
 
 	// pause is called between a look and the change that rests on it: tests act as
 	// the gateway's user there.
@@ -46,6 +49,7 @@ type Root struct {
 	leases  *leaseKeeper
 	caps    Capabilities
 	owner   Owner
+	host    platform.Host
 	lock    *os.File // see Lock; nil: not taken
 	pause   func()   // see Options
 }
@@ -64,7 +68,7 @@ func OpenRoot(path string, o Options) (*Root, error) {
 			return nil, fmt.Errorf("make the root: %w", err)
 		}
 	}
-	r := &Root{path: abs, beneath: beneath, owner: o.Owner, pause: o.pause}
+	r := &Root{path: abs, beneath: beneath, owner: o.Owner, host: o.Host, pause: o.pause}
 	if o.Staging == "" {
 		r.node = o.Node
 	}
@@ -95,7 +99,7 @@ func OpenRoot(path string, o Options) (*Root, error) {
 		}
 		return nil, err
 	}
-	r.leases = newLeaseKeeper()
+	r.leases = newLeaseKeeper(o.Host)
 	if o.ReadOnly {
 		r.caps.Leases = r.leasable()
 	} else if r.caps, err = r.probe(); err != nil {
@@ -217,13 +221,13 @@ func (r *Root) Free() (free int64, err error) {
 func (r *Root) Lstat(p manifest.Path) (st Stat, err error) {
 	if p == "" {
 		err = r.root.do(func(fd int) (err error) { st, err = fstat(fd); return err })
-		return st, pathError("lstat", "", err)
+		return st.on(r.host), pathError("lstat", "", err)
 	}
 	err = r.in("lstat", p, func(dirfd int, name string) (err error) {
 		st, err = lstatWithMask(dirfd, name)
 		return err
 	})
-	return st, err
+	return st.on(r.host), err
 }
 
 // Readlink implements Looker.

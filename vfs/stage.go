@@ -38,7 +38,7 @@ func (r *Root) Create(name string, mode uint32) (WFile, error) {
 			_ = unix.Unlinkat(dirfd, name, 0)
 			return err
 		}
-		w = &wfile{file: os.NewFile(uintptr(fd), name), stage: r.stage, name: name, ino: st.Ino}
+		w = &wfile{file: os.NewFile(uintptr(fd), name), stage: r.stage, host: r.host, name: name, ino: st.Ino}
 		return nil
 	})
 	if err != nil {
@@ -73,7 +73,7 @@ func (r *Root) Adopt(name string, mode uint32, file string) (WFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &wfile{file: f, stage: r.stage, name: name, ino: st.Ino}, nil
+	return &wfile{file: f, stage: r.stage, host: r.host, name: name, ino: st.Ino}, nil
 }
 
 // StageLink implements Stager.
@@ -84,7 +84,7 @@ func (r *Root) StageLink(name, target string) error {
 // StatStaged implements Stager.
 func (r *Root) StatStaged(name string) (st Stat, err error) {
 	err = r.staged("lstat", name, func(dirfd int) (err error) { st, err = lstatWithMask(dirfd, name); return err })
-	return st, err
+	return st.on(r.host), err
 }
 
 // OpenStaged implements Stager.

@@ -3,6 +3,7 @@ package vfs
 import (
 	"golang.org/x/sys/unix"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -36,6 +37,12 @@ type Stat struct {
 
 // SameFile reports whether s and o belong to the same inode.
 func (s Stat) SameFile(o Stat) bool { return s.Ino == o.Ino && s.Dev == o.Dev }
+
+// on returns s with its ctime on the clock of a machine. Each Stat that leaves a Root passes through it.
+func (s Stat) on(host platform.Host) Stat {
+	s.CTime = host.ChangeTime(s.CTime)
+	return s
+}
 
 // Entry is a name in a directory.
 type Entry struct {

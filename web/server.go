@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/redact"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/web/page"
 )
@@ -27,6 +28,8 @@ type Config struct {
 	Log    *slog.Logger
 	// Console adds sessions and actions to Page. If it is nil, the page is read-only.
 	Console *page.Console
+	// Host is the machine; the zero value is the real one.
+	Host platform.Host
 }
 
 // Server listens as soon as Listen returns it, and answers while Run runs.
@@ -37,7 +40,7 @@ type Server struct {
 
 // Listen opens the port. The caller has to call Run or Close afterwards.
 func Listen(cfg Config) (*Server, error) {
-	ln, err := net.Listen("tcp", cfg.Listen)
+	ln, err := cfg.Host.Listen("tcp", cfg.Listen)
 	if err != nil {
 		return nil, config.ListenError("`http` (gatesync.yaml, where \"\" switches it off)", cfg.Listen, err)
 	}

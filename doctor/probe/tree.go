@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
 	"github.com/gatesync/gatesync/internal/fsuser"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -42,6 +43,8 @@ type Asked struct {
 	Daemon fsuser.User
 	// Ignore has the tree's rules. It is nil for a directory that is no tree.
 	Ignore *manifest.Ignore
+	// Host is the machine; the zero value is the real one.
+	Host platform.Host
 }
 
 // Visit examines a tree's directory and tries out file operations in it.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -43,7 +44,7 @@ func (v *Visit) try(ask Asked) {
 		return
 	}
 	v.Nonce = nonce
-	trial{dir: dir, uid: ask.UID, visit: v}.run()
+	trial{dir: dir, uid: ask.UID, host: ask.Host, visit: v}.run()
 }
 
 // staleTrialAge is the age at which the remains of another doctor are removed.
@@ -79,6 +80,7 @@ func (v *Visit) step(op string, fn func() error) bool {
 type trial struct {
 	dir   string
 	uid   uint32
+	host  platform.Host
 	visit *Visit
 }
 
@@ -99,7 +101,7 @@ func (x trial) run() {
 		return
 	}
 	v.Tree.Trial.Owner = st.Uid
-	clock(v.Tree.Trial, time.Unix(st.Mtim.Sec, st.Mtim.Nsec), before, time.Now())
+	clock(v.Tree.Trial, time.Unix(0, x.host.ChangeTime(st.Mtim.Nano())), before, time.Now())
 	v.step("flush", func() error { return flush(a, x.dir) })
 	v.step("change mode", func() error { return chmod(a) })
 	if x.uid == 0 {
@@ -121,7 +123,7 @@ func (x trial) features(a string) {
 	var caps vfs.Capabilities
 	if v.step("stage", func() error {
 		// The daemon finds out the same in the same way. The staging directory is here.
-		root, err := vfs.OpenRoot(v.Tree.Real, vfs.Options{Staging: x.path("staging")})
+		root, err := vfs.OpenRoot(v.Tree.Real, vfs.Options{Staging: x.path("staging"), Host: x.host})
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/sealed"
@@ -50,7 +51,7 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHell
 			return openRoot(tree, hello.GetDryRun())
 		},
 		Records: records, Blobs: r.blobs, Ignore: ignore, ModeMask: modeMask(tree), Reserve: r.cfg.Reserve,
-		Unmarked: hello.GetUnmarked, BootID: bootID(), Logger: r.cfg.Log,
+		Unmarked: hello.GetUnmarked, BootID: platform.Host{}.BootID(), Logger: r.cfg.Log,
 	}
 	var t *worktree.Target
 	missing, err := makeRoot(tree.Path, records, hello)
@@ -108,12 +109,4 @@ func makeRoot(path, records string, hello *pb.PushHello) (missing bool, err erro
 		return true, refused(CodeRoot, "%v; create the directory, or name another path", err)
 	}
 	return true, nil
-}
-
-func bootID() string {
-	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(b))
 }

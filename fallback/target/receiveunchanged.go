@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -81,7 +82,8 @@ func (x *treeReceiver) noteIdentity(f *footprint) error {
 	if x.hello.GetUnmarked() { // the first such push opens the tree, which removes the marker file
 		f.note([]byte("unmarked"))
 	}
-	f.note(fmt.Appendf(nil, "%q %q %q %q %o %q", marker, x.tree.Path, x.tree.Preset, x.tree.Ignore, modeMask(x.tree), bootID()))
+	boot := platform.Host{}.BootID()
+	f.note(fmt.Appendf(nil, "%q %q %q %q %o %q", marker, x.tree.Path, x.tree.Preset, x.tree.Ignore, modeMask(x.tree), boot))
 	return nil
 }
 

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -102,7 +103,7 @@ func Dial(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	if err != nil {
 		return nil, &NotRunningError{DataDir: dir, Cause: err}
 	}
-	pid := pidOf(c)
+	pid, host := pidOf(c), platform.From(ctx)
 	_ = c.Close() // it was only to find out
 	opts := append(transport.StatusDialOptions(),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -111,7 +112,9 @@ func Dial(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 		grpc.WithChainUnaryInterceptor(hungUnary(dir)),
 		grpc.WithChainStreamInterceptor(hungStream(dir)),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dialSocket(ctx, dir) }))
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			return dialSocket(platform.With(ctx, host), dir)
+		}))
 	conn, err := grpc.NewClient("passthrough:///gatesync.sock", opts...)
 	if err != nil {
 		return nil, err
@@ -220,7 +223,7 @@ func pidOf(c net.Conn) int {
 
 func dialSocket(ctx context.Context, dataDir string) (c net.Conn, err error) {
 	err = withSocketPath(dataDir, func(path string) error {
-		c, err = new(net.Dialer).DialContext(ctx, "unix", path)
+		c, err = platform.From(ctx).Dial(ctx, "unix", path)
 		return err
 	})
 	return c, err
@@ -229,18 +232,27 @@ func dialSocket(ctx context.Context, dataDir string) (c net.Conn, err error) {
 // Listen opens the socket. The caller has locked the data directory, so Listen may remove
 // the socket of an earlier daemon.
 func Listen(dataDir string) (*net.UnixListener, error) {
+	ln, err := ListenOn(platform.Host{}, dataDir)
+	socket, _ := ln.(*net.UnixListener) // nil after an error
+	return socket, err
+}
+
+// ListenOn is Listen on any machine.
+func ListenOn(host platform.Host, dataDir string) (net.Listener, error) {
 	if err := os.Remove(Socket(dataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("remove the old socket: %w", err)
 	}
-	var ln *net.UnixListener
+	var ln net.Listener
 	err := withSocketPath(dataDir, func(path string) (err error) {
-		ln, err = net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+		ln, err = host.Listen("unix", path)
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the local socket: %w", err)
 	}
-	ln.SetUnlinkOnClose(false) // the path may lead through a descriptor; the daemon removes the socket itself
+	if socket, ok := ln.(*net.UnixListener); ok {
+		socket.SetUnlinkOnClose(false) // the path may lead through a descriptor; the daemon removes the socket itself
+	}
 	if err := os.Chmod(Socket(dataDir), 0o600); err != nil {
 		return nil, errors.Join(err, ln.Close())
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
@@ -31,7 +32,7 @@ func joinSurvivor(ctx context.Context, cfg config.Config, o JoinOptions, noQuoru
 	var called atomic.Bool
 	key := rand.Text()
 	port, err := transport.ListenStandby(transport.StandbyConfig{
-		Listen: cfg.Listen, Key: []byte(key), Called: func(string) {},
+		Listen: cfg.Listen, Key: []byte(key), Called: func(string) {}, Host: platform.From(ctx),
 		Answer: func([]byte) []byte { called.Store(true); return nil },
 	})
 	if err != nil {

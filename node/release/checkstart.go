@@ -14,6 +14,7 @@ import (
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
@@ -54,7 +55,8 @@ func newCheckStarter(cfg Config) *checkStarter {
 
 // start implements starter.
 func (s *checkStarter) start(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
-	machine := setup.Machine{Environ: append(os.Environ(), s.env...), Proc: "/proc"}
+	ctx = platform.With(ctx, s.cfg.Host)
+	machine := setup.Machine{Environ: append(os.Environ(), s.env...), Proc: s.cfg.Host.Proc()}
 	apply, _ := config.CommandWords(s.cfg.Hooks.Apply) // validated
 	_, unit, _ := strings.Cut(strings.TrimSuffix(hookservice.ReloadOf(apply), ".service"), " ")
 	run, err := vfs.PassLong(s.mount, "read", func() (setup.CheckRun, error) { // the pid file may be in the tree

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -67,6 +68,8 @@ type Config struct {
 	Shared *sync.Map
 	// Pairs reports whether half of a pair waits on the node where it was written. It may be nil.
 	Pairs func() bool
+	// Host runs the hooks; the zero value is the real machine.
+	Host platform.Host
 
 	spare *hookservice.Spare // set by New
 }
@@ -189,6 +192,7 @@ func (g *Gate) Watch() (<-chan struct{}, func()) {
 
 // Run releases views and runs the hooks that follow a change, until ctx ends.
 func (g *Gate) Run(ctx context.Context, s Syncer) {
+	ctx = platform.With(ctx, g.cfg.Host)
 	defer g.cfg.spare.Close()
 	context.AfterFunc(ctx, g.mount.Hurry) // Run may return before ctx ends
 	var wg sync.WaitGroup

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/redact"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // get asks a URL. Any status below 400 is a success. A redirect is an answer, and is not followed.
@@ -19,7 +20,7 @@ func get(ctx context.Context, url string, limit time.Duration) (o Outcome) {
 		o.Why = err.Error()
 		return o
 	}
-	t := &http.Transport{DisableKeepAlives: true} // the gateway of this machine needs no proxy
+	t := &http.Transport{DisableKeepAlives: true, DialContext: platform.From(ctx).Dial} // the gateway of this machine needs no proxy
 	defer t.CloseIdleConnections()
 	client := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	res, err := client.Do(req)

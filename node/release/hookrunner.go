@@ -10,8 +10,10 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hook/workers"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
 	"github.com/gatesync/gatesync/wait"
@@ -52,7 +54,7 @@ type hookRunner struct {
 	observing chan struct{} // has a token while no observation is under way, so that they arrive in order
 
 	main                  atomic.Pointer[hookRunner] // of the tree that hooks.shared_with names, as it was last seen
-	reloading             sync.Mutex                 // held while this tree's apply runs for any tree
+	reloading             longlock.Mutex             // held while this tree's apply runs for any tree
 	reloaded              atomic.Pointer[sharedReload]
 	unchecked             atomic.Bool // see checkBeforeReload
 	mainClosed, gathering stopwatch
@@ -273,7 +275,7 @@ func (r *hookRunner) runCommand(ctx context.Context, hook gateway.Hook) Outcome 
 	command := r.cfg.Hooks.Apply
 	if hook == gateway.Health {
 		if command = r.cfg.Hooks.Health; config.IsURL(command) {
-			return get(ctx, command, r.cfg.Hooks.Limit())
+			return get(platform.With(ctx, r.cfg.Host), command, r.cfg.Hooks.Limit())
 		}
 	}
 	words, _ := config.CommandWords(command)                                                                       // validated

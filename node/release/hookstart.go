@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/hook/sandbox"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // hookStarter returns the starter of apply and health. Under the service they lose the daemon's
@@ -15,6 +16,7 @@ import (
 func hookStarter(cfg Config) starter {
 	service := hookservice.Client{Socket: cfg.HookSocket, Spare: cfg.spare}
 	return func(ctx context.Context, args []string, output *tail) (sandbox.Result, error) {
+		ctx = platform.With(ctx, cfg.Host)
 		c := sandbox.Command{
 			Args: args, Dir: cfg.Path, Env: os.Environ(),
 			Launcher: cfg.Launcher, NoFileRights: service.Installed() && !cfg.Hooks.Privileged,

@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/gateway"
 	"github.com/gatesync/gatesync/internal/hook/workers"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // This file finds out whether a failure belongs to new files, or to a gateway that is stopped or was failing before.
@@ -56,12 +57,12 @@ func (r *hookRunner) process(ctx context.Context) gateway.Process {
 	switch {
 	case h.HealthEvery == 0 && !r.cfg.AuthorFirst:
 		return ""
-	case h.PIDFile != "" && workers.Runs(h.PIDFile):
+	case h.PIDFile != "" && workers.Runs(r.cfg.Host, h.PIDFile):
 		return gateway.Running
 	}
 	words, _ := config.CommandWords(h.Health) // validated, or empty
 	if i := slices.IndexFunc(words, config.IsURL); i >= 0 {
-		return listens(ctx, words[i])
+		return listens(ctx, r.cfg.Host, words[i])
 	}
 	if h.PIDFile != "" {
 		return gateway.Stopped
@@ -69,12 +70,14 @@ func (r *hookRunner) process(ctx context.Context) gateway.Process {
 	return ""
 }
 
-func listens(ctx context.Context, address string) gateway.Process {
+func listens(ctx context.Context, host platform.Host, address string) gateway.Process {
 	u, err := url.Parse(address)
 	if err != nil {
 		return ""
 	}
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)))
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	conn, err := host.Dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)))
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return gateway.Stopped

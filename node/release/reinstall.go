@@ -25,7 +25,7 @@ const (
 func (r *hookRunner) notePurge(disk loop.Placement) {
 	switch pidFile := r.cfg.Hooks.PIDFile; {
 	case !r.cfg.AuthorFirst || pidFile == "" || !disk.Known:
-	case disk.Missing > 0 && !workers.Runs(pidFile):
+	case disk.Missing > 0 && !workers.Runs(r.cfg.Host, pidFile):
 		r.purged.Store(true)
 	case disk.Missing == 0 && !disk.Changing && disk.Refused == "" && disk.Uncommitted == 0:
 		r.purged.Store(false)
@@ -45,7 +45,7 @@ func (r *hookRunner) reinstalled(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
+	res, err := (&http.Transport{DisableKeepAlives: true, DialContext: r.cfg.Host.Dial}).RoundTrip(req)
 	if err != nil {
 		return false
 	}

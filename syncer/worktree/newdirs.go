@@ -161,6 +161,7 @@ func (n *NewDirs) write(batch []*member) error {
 	for _, m := range batch {
 		if e := m.step.New.Entry; err == nil {
 			m.stat, err = vfs.WriteNew(dir, m.step.Path.Base(), n.t.diskMode(e), newMTime(e.MTime, 0, n.t.cfg.Now()), m.content)
+			m.stat.CTime = n.t.cfg.Host.ChangeTime(m.stat.CTime)
 		}
 		if err != nil {
 			m.stat = vfs.Stat{}

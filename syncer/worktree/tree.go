@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/access"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -88,6 +89,8 @@ type Config struct {
 
 	Logger *slog.Logger     // nil: silent
 	Now    func() time.Time // nil: time.Now
+	// Host is the machine; the zero value is the real one.
+	Host platform.Host
 }
 
 // DefaultModeMask removes the write permission for others, and all bits that are

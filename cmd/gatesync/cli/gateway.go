@@ -61,7 +61,7 @@ func (f *gatewayFlags) readGateways(cmd *cobra.Command, a *app) error {
 
 // machine returns this machine, and the options for its plans.
 func (f *gatewayFlags) machine(a *app) (setup.Machine, setup.Options) {
-	m := setup.Machine{Environ: a.Environ, Proc: "/proc"}
+	m := setup.Machine{Environ: a.Environ, Proc: a.host.Proc()}
 	o := setup.Options{Service: f.service, Root: os.Geteuid() == 0, Program: m.Program(f.service), Health: f.health, DryRun: f.dryRun}
 	return m, o
 }

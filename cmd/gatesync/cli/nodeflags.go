@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -75,7 +74,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	a.fromEnvironment(cmd, &cfg)
 	cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key = f.ca, f.cert, f.key
 	if f.named = cfg.Name != ""; !f.named {
-		cfg.Name = hostName()
+		cfg.Name = a.hostName()
 	}
 	if cfg.Name == "" {
 		return cfg, usage(cmd, errors.New("--name is missing: a name for this node, like gw1"))
@@ -117,7 +116,7 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	case f.dryRun: // opens no port
 	case !chosen:
 		cfg.Listen = a.freeListen(cfg.Listen)
-	case f.startsNow && inUse(cfg.Listen):
+	case f.startsNow && a.inUse(cfg.Listen):
 		return cfg, fmt.Errorf("another program uses %s: stop it, or choose another port with --listen; nothing was changed", cfg.Listen)
 	}
 	return cfg, nil
@@ -135,8 +134,8 @@ func treeMissing(cmd *cobra.Command) error {
 }
 
 // inUse reports whether a program listens on an address of this machine.
-func inUse(address string) bool {
-	l, err := net.Listen("tcp", address)
+func (a *app) inUse(address string) bool {
+	l, err := a.host.Listen("tcp", address)
 	if err == nil {
 		_ = l.Close()
 	}
@@ -155,8 +154,8 @@ func (a *app) fromEnvironment(cmd *cobra.Command, cfg *config.Config) {
 
 // hostName returns the first part of this machine's name as a name for a node, or "" if the
 // machine has none that can be used.
-func hostName() string {
-	name, err := os.Hostname()
+func (a *app) hostName() string {
+	name, err := a.host.Hostname()
 	if err != nil {
 		return ""
 	}
@@ -177,7 +176,7 @@ func (a *app) freeListen(usual string) string {
 	}
 	for _, p := range []int{first, first + 2, first + 4, first + 6, first + 8} { // the port after each is for HTTP
 		address := net.JoinHostPort(host, strconv.Itoa(p))
-		if inUse(address) {
+		if a.inUse(address) {
 			continue
 		}
 		if p != first {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // defaultDataDir is the data directory of a node that runs as a service.
@@ -29,6 +30,7 @@ type Program struct {
 // app is one run of a Program, with the flags that several commands have.
 type app struct {
 	Program
+	host    platform.Host
 	dataDir string
 	json    bool
 	daemon  daemonLinks
@@ -42,7 +44,7 @@ func (p Program) Run(ctx context.Context, args []string) int {
 		p.Version = buildVersion()
 	}
 	p.Stdout, p.Stderr = escapingWriter{p.Stdout}, escapingWriter{p.Stderr}
-	a := &app{Program: p, dataDir: defaultDataDir}
+	a := &app{Program: p, host: platform.From(ctx), dataDir: defaultDataDir}
 	if dir := a.env("DATA_DIR", ""); dir != "" {
 		var err error
 		if a.dataDir, err = dataDirPath(dir); err != nil {

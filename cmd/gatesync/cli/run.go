@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"os/signal"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -111,7 +110,7 @@ func (a *app) serve(cmd *cobra.Command, flags map[string]string, credential func
 	settings := func() (config.Config, []config.Setting, error) { return config.Explain(a.dataDir, src) }
 	return node.Serve(cmd.Context(), cfg, node.Options{
 		Version: a.Version, Log: logger, Reload: a.daemon.reload, Settings: settings, LogLevel: level, Credential: credential,
-		Supervise: a.withSetup(a.supervisor(cfg), logger), Launcher: a.Launcher,
+		Supervise: a.withSetup(a.supervisor(cfg), logger), Launcher: a.Launcher, Host: a.host,
 	})
 }
 
@@ -131,7 +130,7 @@ func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
 			return run(cmd, args)
 		}
 		a.daemon = daemonLinks{reload: make(chan struct{}, 1), notifier: systemd.NewNotifier(a.Environ)}
-		defer onHangup(a.daemon.reload)()
+		defer a.onHangup(a.daemon.reload)()
 		if a.daemon.notifier != nil {
 			// By default, Go exits with 2 after a panic or the watchdog's SIGABRT, and the unit takes that for wrong usage.
 			debug.SetTraceback("crash")
@@ -172,9 +171,9 @@ func (a *app) supervisor(cfg config.Config) superviseFunc {
 }
 
 // onHangup sends to ch at each SIGHUP until the returned function is called.
-func onHangup(ch chan<- struct{}) (stop func()) {
+func (a *app) onHangup(ch chan<- struct{}) (stop func()) {
 	hup, done := make(chan os.Signal, 1), make(chan struct{})
-	signal.Notify(hup, syscall.SIGHUP)
+	unsubscribe := a.host.Notify(hup, syscall.SIGHUP)
 	go func() {
 		defer close(done)
 		for range hup {
@@ -185,7 +184,7 @@ func onHangup(ch chan<- struct{}) (stop func()) {
 		}
 	}()
 	return func() {
-		signal.Stop(hup)
+		unsubscribe()
 		close(hup)
 		<-done
 	}

@@ -85,7 +85,7 @@ func (a *app) withGateways(ctx context.Context, line string) (changed, note stri
 	if err != nil {
 		return line, ""
 	}
-	flags, complete := setup.Machine{Environ: a.Environ, Proc: "/proc"}.JoinFlags(ctx, datadir.WithClusterRules(cfg).Trees)
+	flags, complete := setup.Machine{Environ: a.Environ, Proc: a.host.Proc()}.JoinFlags(ctx, datadir.WithClusterRules(cfg).Trees)
 	if len(flags) > 0 && flags[0][0] == "--gateway" {
 		line, _, _ = strings.Cut(line, " \\\n")
 	} else {

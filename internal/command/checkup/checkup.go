@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/doctor"
 	"github.com/gatesync/gatesync/doctor/probe"
 	"github.com/gatesync/gatesync/internal/command/client"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/manifest"
@@ -91,13 +92,13 @@ func gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Facts, now *s
 	for i, t := range cfg.Trees {
 		under.Go(func() {
 			visits[i] = machine.Visit(probe.Asked{Name: t.Name, Path: t.Path, Storage: t.Storage, Preset: t.Preset, UID: f.User.UID,
-				Daemon: daemon, Ignore: ignores[t.Name],
+				Daemon: daemon, Ignore: ignores[t.Name], Host: platform.From(ctx),
 				Judge: func(marker []byte) error { return s.JudgeMarker(t.Name, marker) }})
 		})
 	}
 	if cfg.Share != "" {
 		under.Go(func() {
-			v := machine.Visit(probe.Asked{Name: "share", Path: cfg.Share, UID: f.User.UID, Daemon: daemon,
+			v := machine.Visit(probe.Asked{Name: "share", Path: cfg.Share, UID: f.User.UID, Daemon: daemon, Host: platform.From(ctx),
 				Judge: func([]byte) error { return nil }})
 			v.Close()
 			f.Share = &v.Tree

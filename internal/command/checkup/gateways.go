@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/fsuser"
+	"github.com/gatesync/gatesync/internal/platform"
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
@@ -61,9 +62,9 @@ func missingSafeguards(cfg config.Config) []doctor.Finding {
 }
 
 // TryWrite writes, renames and removes a file under .gatesync in a directory, with the rights of this process.
-func TryWrite(dir string) error {
+func TryWrite(host platform.Host, dir string) error {
 	v := probe.Machine{}.Visit(probe.Asked{
-		Name: "trial", Path: dir, UID: uint32(os.Geteuid()), Daemon: fsuser.Self(), Judge: func([]byte) error { return nil },
+		Host: host, Name: "trial", Path: dir, UID: uint32(os.Geteuid()), Daemon: fsuser.Self(), Judge: func([]byte) error { return nil },
 	})
 	v.Close()
 	switch t := v.Tree; {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/deploy"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // Command is the program of a deployment or a lock. It runs in the process group of this process, so that it
@@ -81,42 +82,59 @@ type supervision struct {
 	stopTimeout time.Duration // between the first signal and SIGKILL
 }
 
-func (c Command) supervised(ctx context.Context, s supervision) error {
+// child is a process of the kernel.
+type child struct{ cmd *exec.Cmd }
+
+func (c child) Signal(s os.Signal) error { return c.cmd.Process.Signal(s) }
+
+func (c child) Wait() (syscall.WaitStatus, error) {
+	if err := c.cmd.Wait(); c.cmd.ProcessState == nil {
+		return 0, err
+	}
+	status, _ := c.cmd.ProcessState.Sys().(syscall.WaitStatus)
+	return status, nil
+}
+
+func (c Command) start(host platform.Host, s supervision) (platform.Process, error) {
+	if host.Processes != nil {
+		return host.Processes.Start(platform.Program{Args: c.Args, Output: c.Stdout})
+	}
 	cmd := exec.Command(c.Args[0], c.Args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Stdin, c.Stdout, c.Stderr
 	cmd.Env, cmd.ExtraFiles = append(slices.Clone(c.Environ), s.marker), s.inherit
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: s.orphaned}
 	cmd.WaitDelay = time.Second // for streams that are no files, which a background program may keep open
+	return child{cmd}, cmd.Start()
+}
 
-	signals := make(chan os.Signal, 1)
+func (c Command) supervised(ctx context.Context, s supervision) error {
+	host, signals := platform.From(ctx), make(chan os.Signal, 1)
 	for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		if !signal.Ignored(s) {
-			signal.Notify(signals, s)
+			defer host.Notify(signals, s)()
 		}
 	}
-	defer signal.Stop(signals)
 
 	runtime.LockOSThread() // the kernel sends Pdeathsig when the starting thread ends
 	defer runtime.UnlockOSThread()
-	if err := cmd.Start(); err != nil {
+	process, err := c.start(host, s)
+	if err != nil {
 		return fmt.Errorf("cannot run the command: %w", err)
 	}
-	job := job{command: cmd.Process, supervision: s, exited: make(chan struct{})}
-	var waitErr error
+	job := job{command: process, supervision: s, exited: make(chan struct{})}
+	var status syscall.WaitStatus
 	go func() {
 		defer close(job.exited)
-		waitErr = cmd.Wait()
+		status, err = process.Wait()
 	}()
 	stopWith, stopped := job.supervise(ctx, signals)
 	if stopped != "" {
 		job.stop(stopWith)
 	}
-	<-job.exited
-	if cmd.ProcessState == nil {
-		return waitErr
+	if <-job.exited; err != nil {
+		return err
 	}
-	failure := &CommandError{Name: c.Args[0], What: stopped, ExitCode: cmd.ProcessState.ExitCode()}
-	status, _ := cmd.ProcessState.Sys().(syscall.WaitStatus)
+	failure := &CommandError{Name: c.Args[0], What: stopped, ExitCode: status.ExitStatus()}
 	if status.Signaled() {
 		failure.ExitCode = 128 + int(status.Signal())
 	}
@@ -140,7 +158,7 @@ const interrupted = "was interrupted"
 // job is a running command with the programs that it has started.
 type job struct {
 	supervision
-	command *os.Process
+	command platform.Process
 	exited  chan struct{} // closed when the command has ended
 }
 
@@ -197,11 +215,15 @@ func (j job) signal(sig syscall.Signal) bool {
 
 // children leaves out programs that have left the session, as servers do.
 func (j job) children() (pids []int) {
+	command, ok := j.command.(child)
+	if !ok {
+		return nil
+	}
 	session, _ := unix.Getsid(0)
 	entries, _ := os.ReadDir("/proc") // without /proc only the command gets the signal
 	for _, e := range entries {
 		pid, err := strconv.Atoi(e.Name())
-		if err != nil || pid == j.command.Pid {
+		if err != nil || pid == command.cmd.Process.Pid {
 			continue
 		}
 		if sid, err := unix.Getsid(pid); err != nil || sid != session {

@@ -1,7 +1,9 @@
 package setup
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/account"
 	"github.com/gatesync/gatesync/internal/fsuser"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // commandTimeout bounds each program that is asked for facts.
@@ -64,14 +67,27 @@ func run(ctx context.Context, words ...string) (string, error) { return runWith(
 func runWith(ctx context.Context, env, words []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Env = env
-	out, err := cmd.CombinedOutput()
+	out, err := combinedOutput(ctx, env, words)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: %s", filepath.Base(words[0]), err,
 			strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "; "))
 	}
 	return string(out), nil
+}
+
+func combinedOutput(ctx context.Context, env, words []string) ([]byte, error) {
+	processes := platform.From(ctx).Processes
+	if processes == nil {
+		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+		cmd.Env = env
+		return cmd.CombinedOutput()
+	}
+	var out bytes.Buffer
+	exit, err := platform.Program{Args: words, Output: &out}.Run(ctx, processes)
+	if exit != "" {
+		err = errors.New(exit)
+	}
+	return out.Bytes(), err
 }
 
 // tryCheck runs a check on the live tree.

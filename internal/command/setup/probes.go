@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/gatesync/gatesync/internal/base/smallfile"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // ProbeHTTP returns an error unless a URL answers with a status below 500.
@@ -30,6 +31,7 @@ func statusOf(ctx context.Context, url string) (int, error) {
 		return 0, err
 	}
 	t := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // see above
+	t.DialContext = platform.From(ctx).Dial
 	defer t.CloseIdleConnections()
 	res, err := t.RoundTrip(req)
 	if err != nil {

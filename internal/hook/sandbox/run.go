@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // Command is a program and the conditions under which it runs.
@@ -122,6 +124,9 @@ func (w *detachableWriter) detach() {
 // run prefers the launcher also for a plain command. Without it, the child changes its directory before
 // exec, and a mount that hangs there stops all goroutines of this process.
 func run(ctx context.Context, c Command, output io.Writer) (Result, error) {
+	if processes := platform.From(ctx).Processes; processes != nil {
+		return runOn(ctx, processes, c, output)
+	}
 	if c.View != nil || c.UserNamespace || c.NoFileRights {
 		return launch(ctx, c, output)
 	}
@@ -134,6 +139,19 @@ func run(ctx context.Context, c Command, output io.Writer) (Result, error) {
 		return Result{}, err
 	}
 	return resultOf(cmd)
+}
+
+// runOn runs a command on a machine that starts its programs itself, and can show them any View.
+func runOn(ctx context.Context, processes platform.Processes, c Command, output io.Writer) (Result, error) {
+	if len(c.Args) == 0 {
+		return Result{}, nil
+	}
+	p := platform.Program{Args: c.Args, Dir: c.Dir, Output: output, Mounts: map[string]string{}}
+	for v := c.View; v != nil; v = v.Beside {
+		p.Mounts[v.Tree] = v.Copy
+	}
+	exit, err := p.Run(ctx, processes)
+	return Result{Exit: exit}, err
 }
 
 func newCmd(ctx context.Context, args []string, output io.Writer) *exec.Cmd {

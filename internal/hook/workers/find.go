@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/internal/base/smallfile"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 var (
@@ -19,21 +20,21 @@ var (
 const stockNginxConf = "/etc/nginx/nginx.conf"
 
 // find returns the master, and reports whether there is exactly one. dir is the command's working directory.
-func (t target) find(dir string) (process, bool) {
+func (t target) find(proc procFS, dir string) (process, bool) {
 	if t.direct {
 		t.pidFile = t.nginxPIDFile(dir)
 	}
 	if t.pidFile != "" {
 		t.pid = readPID(below(dir, t.pidFile))
 	}
-	if p, alive := readProcess(t.pid); alive && t.accepts(p) {
+	if p, alive := proc.readProcess(t.pid); alive && t.accepts(p) {
 		return p, true
 	}
 	if t.unit == "" && !t.byName && (!t.direct || t.pid != 0) {
 		return process{}, false
 	}
 	var found []process
-	for _, p := range allProcesses() {
+	for _, p := range proc.allProcesses() {
 		inContainer := func() bool { return len(p.status("NSpid")) > 1 }
 		if t.accepts(p) && !inContainer() && t.describes(p) {
 			found = append(found, p)
@@ -55,7 +56,7 @@ func (t target) accepts(p process) bool {
 func (t target) describes(p process) bool {
 	switch {
 	case t.unit != "":
-		return strings.Contains(procFile(p.pid, "cgroup"), "/"+t.unit+".service\n")
+		return strings.Contains(p.proc.file(p.pid, "cgroup"), "/"+t.unit+".service\n")
 	case t.direct:
 		args := strings.Fields(p.title())
 		conf := option(args, "-c")
@@ -94,7 +95,7 @@ func readPID(file string) int {
 }
 
 // Runs reports whether the process of a pid file is alive.
-func Runs(pidFile string) bool {
-	_, alive := readProcess(readPID(pidFile))
+func Runs(host platform.Host, pidFile string) bool {
+	_, alive := procFS(host.Proc()).readProcess(readPID(pidFile))
 	return alive
 }

@@ -13,9 +13,13 @@ const (
 	haproxy = "haproxy"
 )
 
+// procFS is the directory of the proc file system.
+type procFS string
+
 // process is the state of a running process at one moment.
 type process struct {
 	id
+	proc   procFS
 	parent int
 	name   string
 	busy   bool // it runs, or waits for a disk
@@ -27,16 +31,16 @@ type id struct {
 	started string
 }
 
-// procFile returns a file of a process, or "" if it cannot be read.
-func procFile(pid int, name string) string {
-	text, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/" + name)
+// file returns a file of a process, or "" if it cannot be read.
+func (proc procFS) file(pid int, name string) string {
+	text, _ := os.ReadFile(string(proc) + "/" + strconv.Itoa(pid) + "/" + name)
 	return string(text)
 }
 
 // readProcess returns a process, and reports whether it is alive.
-func readProcess(pid int) (process, bool) {
+func (proc procFS) readProcess(pid int) (process, bool) {
 	const stateField, parentField, startField = 0, 1, 19 // counted after the name
-	stat := procFile(pid, "stat")
+	stat := proc.file(pid, "stat")
 	from, to := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
 	fields := strings.Fields(stat[to+1:])
 	if from < 0 || to < from || len(fields) <= startField {
@@ -44,22 +48,22 @@ func readProcess(pid int) (process, bool) {
 	}
 	parent, _ := strconv.Atoi(fields[parentField])
 	state := fields[stateField]
-	return process{id{pid, fields[startField]}, parent, stat[from+1 : to], state == "R" || state == "D"}, state != "Z" && state != "X"
+	return process{id{pid, fields[startField]}, proc, parent, stat[from+1 : to], state == "R" || state == "D"}, state != "Z" && state != "X"
 }
 
-func allProcesses() []process {
-	entries, _ := os.ReadDir("/proc") // without /proc, no master is found
+func (proc procFS) allProcesses() []process {
+	entries, _ := os.ReadDir(string(proc)) // without /proc, no master is found
 	names := make([]string, len(entries))
 	for i, e := range entries {
 		names[i] = e.Name()
 	}
-	return readProcesses(names)
+	return proc.readProcesses(names)
 }
 
-func readProcesses(pids []string) (list []process) {
+func (proc procFS) readProcesses(pids []string) (list []process) {
 	for _, text := range pids {
 		if pid, err := strconv.Atoi(text); err == nil {
-			if p, alive := readProcess(pid); alive {
+			if p, alive := proc.readProcess(pid); alive {
 				list = append(list, p)
 			}
 		}
@@ -67,11 +71,13 @@ func readProcesses(pids []string) (list []process) {
 	return list
 }
 
-func (p process) title() string { return strings.ReplaceAll(procFile(p.pid, "cmdline"), "\x00", " ") }
+func (p process) title() string {
+	return strings.ReplaceAll(p.proc.file(p.pid, "cmdline"), "\x00", " ")
+}
 
 // status returns the values of one line of the process's status.
 func (p process) status(key string) []string {
-	_, rest, _ := strings.Cut(procFile(p.pid, "status"), "\n"+key+":")
+	_, rest, _ := strings.Cut(p.proc.file(p.pid, "status"), "\n"+key+":")
 	line, _, _ := strings.Cut(rest, "\n")
 	return strings.Fields(line)
 }
@@ -84,16 +90,16 @@ func (p process) gateway() string {
 	if p.name != haproxy {
 		return ""
 	}
-	if parent, _ := readProcess(p.parent); parent.name != haproxy && (strings.Contains(p.title(), " -W") || len(p.children()) > 0) {
+	if parent, _ := p.proc.readProcess(p.parent); parent.name != haproxy && (strings.Contains(p.title(), " -W") || len(p.children()) > 0) {
 		return haproxy
 	}
 	return ""
 }
 
 func (p process) children() (list []process) {
-	candidates := readProcesses(strings.Fields(procFile(p.pid, "task/"+strconv.Itoa(p.pid)+"/children")))
+	candidates := p.proc.readProcesses(strings.Fields(p.proc.file(p.pid, "task/"+strconv.Itoa(p.pid)+"/children")))
 	if len(candidates) == 0 { // not every kernel has that file
-		candidates = allProcesses()
+		candidates = p.proc.allProcesses()
 	}
 	for _, c := range candidates {
 		if c.parent == p.pid {

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -34,11 +35,12 @@ type Watch struct {
 // working directory. pidFile names the master; if it is "", the command must do so. Begin returns
 // nil if it finds no master with workers.
 func Begin(ctx context.Context, args []string, dir, pidFile string) *Watch {
+	proc := procFS(platform.From(ctx).Proc())
 	w := &Watch{old: map[id]bool{}, find: func() (process, bool) {
 		if pidFile == "" {
-			return parse(args).find(dir)
+			return parse(args).find(proc, dir)
 		}
-		p, alive := readProcess(readPID(pidFile))
+		p, alive := proc.readProcess(readPID(pidFile))
 		return p, alive && (p.pid != 1 || p.gateway() != "") // 1 is the usual number in another container
 	}}
 	var found bool
@@ -82,7 +84,7 @@ func (w *Watch) workers() (list []process) {
 func (w *Watch) Await(ctx context.Context, timeout time.Duration) (certain bool, err error) {
 	begun, firstSeen := time.Now(), map[id]time.Time{}
 	for {
-		master, alive := readProcess(w.master.pid)
+		master, alive := w.master.proc.readProcess(w.master.pid)
 		alive = alive && master.id == w.master.id
 		if !alive {
 			if _, restarted := w.find(); restarted {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/standby"
@@ -57,6 +58,7 @@ type Node struct {
 	Carrier  *content.Carrier
 	Trees    *trees.Set // gets each opening
 	Launcher string
+	Host     platform.Host
 	Logger   *slog.Logger
 	// Peer returns what another member has reported about its trees, and whether it runs.
 	Peer func(cluster.NodeID) (states []*pb.TreeState, alive bool)

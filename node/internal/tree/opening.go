@@ -144,7 +144,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 		Unmarked: func() bool { return n.Log.Format() >= machine.UnattendedFormat }, KeepMarker: t.Storage == syncer.StorageDirect,
 		Blobs: n.Blobs, Ignore: ignore, Reserve: int64(n.Fixed.FreeReserve),
 		Evidence:  evidenceOf(cmp.Or(n.Fixed.GatewayRole, n.File.GatewayRole), edits),
-		InHistory: p.mounts.InHistory, BootID: n.BootID, Logger: n.Logger,
+		InHistory: p.mounts.InHistory, Host: n.Host, BootID: n.BootID, Logger: n.Logger,
 		Access: n.accessPolicy(t.Name), Owner: vfs.Owner{UID: uid, GID: gid},
 		Connected: func() treelink.Dirs { return treelink.Connected(n.Trees.Wanted(), t.Name) },
 	}
@@ -156,7 +156,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 	}
 	return relocate.Config{
 		Tree: t, DataDir: n.Fixed.DataDir, Self: n.File.Node, Worktree: w, Launcher: n.Launcher, Carrier: n.Carrier, Logger: n.Logger,
-		RootOptions: vfs.Options{Node: string(n.File.Node), Owner: w.Owner},
+		RootOptions: vfs.Options{Node: string(n.File.Node), Owner: w.Owner, Host: n.Host},
 	}, nil
 }
 
@@ -209,7 +209,7 @@ func (p *parts) release(t config.Tree, hookPath string, ignore *manifest.Ignore)
 	return release.New(release.Config{
 		HookSocket: hookSocket, Launcher: n.Launcher, Record: record, SaveRecord: p.files.SaveGateway, Hold: hold, SaveHold: p.files.SaveHold,
 		Self: string(n.File.Node), Tree: t.Name, Path: path, Hooks: t.Hooks, Copy: copied, Rollout: t.Rollout.Rules(),
-		AuthorFirst: t.Rollout.AuthorFirst, OthersServe: p.othersServe, Pass: p.pass, Shared: n.gates,
+		AuthorFirst: t.Rollout.AuthorFirst, OthersServe: p.othersServe, Pass: p.pass, Shared: n.gates, Host: n.Host,
 		Pairs: func() bool { return rules.Of(n.Log.Rules(), t.Name).Value(rules.Pairs) == rules.PairsWait },
 		Log:   n.Counted, Has: n.Blobs.Has, Fetch: n.Carrier.Fetch, Ignore: ignore, Logger: n.Logger,
 		Content: func(d manifest.Digest) (io.ReadCloser, error) { return n.Blobs.Open(d) },

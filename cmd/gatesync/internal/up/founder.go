@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/web"
@@ -68,7 +69,7 @@ func (s *founder) serve(ctx context.Context, cfg config.Config) (stop func(), er
 	var wg sync.WaitGroup
 	stop = func() { cancel(); wg.Wait() }
 	port, err := transport.ListenStandby(transport.StandbyConfig{
-		Listen: cfg.Listen, Key: s.key, AddressKey: s.addressKey, Answer: s.answer, Called: s.called,
+		Listen: cfg.Listen, Key: s.key, AddressKey: s.addressKey, Answer: s.answer, Called: s.called, Host: platform.From(ctx),
 	})
 	if err != nil {
 		stop()
@@ -78,7 +79,7 @@ func (s *founder) serve(ctx context.Context, cfg config.Config) (stop func(), er
 	if cfg.HTTP == "" {
 		return stop, nil
 	}
-	health, err := web.Listen(web.Config{Listen: cfg.HTTP, Source: healthSource{s, cfg.Name}})
+	health, err := web.Listen(web.Config{Listen: cfg.HTTP, Source: healthSource{s, cfg.Name}, Host: platform.From(ctx)})
 	switch {
 	case err == nil:
 		wg.Go(func() { _ = health.Run(ctx) }) // a failure shows in the health check

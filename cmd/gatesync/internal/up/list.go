@@ -4,13 +4,13 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/node/peers"
 )
 
@@ -85,7 +85,7 @@ func identify(ctx context.Context, cfg config.Config, fullName string) identity 
 
 // machineName returns the full name of this machine, like `hostname -f`.
 func machineName(ctx context.Context) string {
-	name, err := os.Hostname()
+	name, err := platform.From(ctx).Hostname()
 	if err != nil || strings.Contains(name, ".") {
 		return name
 	}
