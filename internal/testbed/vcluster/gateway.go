@@ -1,0 +1,141 @@
+package vcluster
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
+)
+
+// A gateway is broken by files that contain these words.
+const (
+	// Typo is a syntax error. nginx refuses all files then, and WSO2 this one.
+	Typo = "TYPO"
+	// Harmful passes the check, and makes the gateway answer 502.
+	Harmful = "HARMFUL"
+)
+
+// Gateway is the model of the server that reads a node's trees.
+type Gateway struct {
+	product
+	n *Node
+
+	mu     sync.Mutex
+	task   *vhost.Task // of the last start
+	loaded Files
+	loads  int
+}
+
+func (g *Gateway) say(event string) { g.n.c.Timeline.Add(g.n.Name+" "+string(g.kind), event) }
+
+// Start starts the gateway unless it runs. nginx does not start with files that it refuses.
+func (g *Gateway) Start() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.runs() || g.n.IsOff() {
+		return
+	}
+	if g.loaded = nil; !g.load(g.n.Files()) {
+		return
+	}
+	task := g.n.Machine.NewTask()
+	port, err := task.Listen("tcp", ":"+g.port)
+	if g.n.c.check(err); err != nil {
+		return
+	}
+	g.task = task
+	go func() { _ = http.Serve(port, http.HandlerFunc(g.answer)) }() // it ends with its task
+	go func() {
+		for g.pollEvery > 0 && g.n.Machine.Sleep(task.Context(), g.pollEvery) {
+			g.reload(g.n.Files())
+		}
+	}()
+}
+
+// Stop stops the gateway.
+func (g *Gateway) Stop() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.runs() {
+		g.task.Kill()
+		g.n.c.check(g.hideProcesses())
+	}
+}
+
+func (g *Gateway) runs() bool { return g.task != nil && g.task.Context().Err() == nil }
+
+// Serves returns the files that the gateway has loaded, or nil if it does not run. The caller must not change them.
+func (g *Gateway) Serves() Files {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch {
+	case !g.runs():
+		return nil
+	case g.kind == Plain:
+		return g.n.Files()
+	}
+	return g.loaded
+}
+
+// Loads counts the starts and the reloads that have succeeded.
+func (g *Gateway) Loads() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.loads
+}
+
+func (g *Gateway) answer(w http.ResponseWriter, _ *http.Request) {
+	if g.Serves().Containing(Harmful) != "" {
+		w.WriteHeader(http.StatusBadGateway)
+	}
+}
+
+// Containing returns the name of a file with a word, or "".
+func (f Files) Containing(word string) string {
+	for name, content := range f {
+		if strings.Contains(content, word) {
+			return name
+		}
+	}
+	return ""
+}
+
+func (g *Gateway) reload(files Files) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.runs() {
+		g.load(files)
+	}
+}
+
+// load reports whether the gateway has taken the files. Its caller holds the lock.
+func (g *Gateway) load(files Files) bool {
+	switch g.kind {
+	case Nginx:
+		if err := nginxTest(files); err != nil {
+			g.say("refuses its files: " + err.Error())
+			return false
+		}
+		g.n.c.check(g.showProcesses())
+	case WSO2:
+		for name := files.Containing(Typo); name != ""; name = files.Containing(Typo) {
+			if files[name] = g.loaded[name]; files[name] == "" {
+				delete(files, name)
+			}
+		}
+		if g.loaded != nil && maps.Equal(files, g.loaded) {
+			return true
+		}
+	}
+	g.loaded = files
+	g.loads++
+	if name := files.Containing(Harmful); name != "" {
+		g.say("is broken by " + name)
+	} else {
+		g.say(fmt.Sprintf("has loaded %d files", len(files)))
+	}
+	return true
+}

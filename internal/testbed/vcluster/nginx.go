@@ -1,0 +1,104 @@
+package vcluster
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
+)
+
+const (
+	nginxParseTime  = 30 * time.Millisecond
+	nginxSwitchTime = 100 * time.Millisecond // from the signal to new workers
+	// Needs and the name of a file make a configuration invalid without that file.
+	Needs = "needs="
+)
+
+func (g *Gateway) pidFile() string { return filepath.Join(g.n.Machine.Proc, "nginx.pid") }
+
+// nginxCommand is the program nginx, with -V, -t or -s reload.
+func (g *Gateway) nginxCommand(j *vhost.Job) int {
+	if slices.Contains(j.Args, "-V") {
+		fmt.Fprintf(j.Output, "nginx version: nginx/1.22.1\nconfigure arguments: --prefix=%s --conf-path=%s --pid-path=%s\n",
+			g.n.Machine.Dir, g.n.Path("nginx/nginx.conf"), g.pidFile())
+		return 0
+	}
+	err := nginxTest(g.n.filesAt(j.Path))
+	if j.Sleep(nginxParseTime) && err == nil && slices.Contains(j.Args, "reload") {
+		err = g.signalReload()
+	}
+	if err != nil {
+		fmt.Fprintln(j.Output, "nginx: [emerg]", err)
+		return 1
+	}
+	return 0
+}
+
+// signalReload returns before the master has switched.
+func (g *Gateway) signalReload() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.runs() {
+		return errors.New("there is no master process")
+	}
+	master, files := g.task.Context(), g.n.Files()
+	go func() {
+		if g.n.Machine.Sleep(master, nginxSwitchTime) {
+			g.reload(files)
+		}
+	}()
+	return nil
+}
+
+// nginxTest refuses a Typo, a missing file that another one Needs, and a needed certificate NAME.crt that does not match NAME.key.
+func nginxTest(files Files) error {
+	if files["nginx/nginx.conf"] == "" {
+		return errors.New("nginx.conf is missing")
+	}
+	if name := files.Containing(Typo); name != "" {
+		return fmt.Errorf("unknown directive in %s", name)
+	}
+	for name, content := range files {
+		_, needed, needs := strings.Cut(content, Needs)
+		if needed, _, _ = strings.Cut(needed, "\n"); needs && files[needed] == "" {
+			return fmt.Errorf("%s needs %s, which is missing", name, needed)
+		}
+		if site, ok := strings.CutSuffix(needed, ".crt"); ok {
+			if _, err := tls.X509KeyPair([]byte(files[needed]), []byte(files[site+".key"])); err != nil {
+				return fmt.Errorf("%s: %w", needed, err)
+			}
+		}
+	}
+	return nil
+}
+
+// showProcesses puts a master and a new worker into the machine's proc file system, where the daemon watches reloads.
+// The master has the number of the test's process, because the set-up asks the kernel whether it exists.
+func (g *Gateway) showProcesses() error {
+	master := os.Getpid()
+	worker := master + 1 + g.loads
+	stat := func(pid, parent int) string {
+		return fmt.Sprintf("%d (nginx) S %d%s", pid, parent, strings.Repeat(" 0", 20))
+	}
+	write := func(pid int, name, text string) error {
+		path := filepath.Join(g.n.Machine.Proc, strconv.Itoa(pid), name)
+		return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path+".new", []byte(text), 0o644), os.Rename(path+".new", path))
+	}
+	return errors.Join(
+		write(master, "stat", stat(master, 1)), write(master, "cmdline", "nginx: master process nginx"),
+		write(worker, "stat", stat(worker, master)), write(worker, "cmdline", "nginx: worker process"),
+		write(master, fmt.Sprintf("task/%d/children", master), strconv.Itoa(worker)),
+		write(master, "../nginx.pid", strconv.Itoa(master)),
+	)
+}
+
+func (g *Gateway) hideProcesses() error {
+	return errors.Join(os.RemoveAll(g.pidFile()), os.RemoveAll(filepath.Join(g.n.Machine.Proc, strconv.Itoa(os.Getpid()))))
+}

@@ -1,0 +1,115 @@
+package vcluster
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing/synctest"
+
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
+)
+
+// Part is what a restore puts back.
+type Part string
+
+const (
+	WholeDisk Part = "disk"
+	DataOnly  Part = "data"
+	TreesOnly Part = "trees"
+)
+
+// Boot switches the machine on if it is off, and starts its gateway and its daemon.
+func (n *Node) Boot() {
+	if n.IsOff() {
+		n.awaitOff()
+		n.Machine.PowerOn()
+		n.setOff(false)
+	}
+	if n.Gateway != nil {
+		n.Gateway.Start()
+	}
+	n.StartDaemon()
+}
+
+// PowerOff cuts the power. All that was written is on the disk, whether or not it was flushed.
+func (n *Node) PowerOff() {
+	if n.IsOff() {
+		return
+	}
+	n.offDisk = n.Snapshot()
+	n.setOff(true)
+	n.Machine.PowerOff()
+}
+
+// IsOff reports whether the machine has no power.
+func (n *Node) IsOff() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.off
+}
+
+func (n *Node) setOff(off bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.off, n.stopDaemon = off, nil
+}
+
+// awaitOff completes a loss of power. A goroutine cannot be killed, so the daemon stops in isolation, and its last writes are undone.
+func (n *Node) awaitOff() {
+	n.PowerOff()
+	n.processes.Wait()
+	if n.offDisk != nil {
+		n.c.check(n.offDisk.Restore(n.Machine.Dir))
+		n.offDisk = nil
+	}
+}
+
+// Snapshot copies the disk at one moment.
+func (n *Node) Snapshot() vhost.Image {
+	if n.offDisk != nil {
+		return n.offDisk
+	}
+	synctest.Wait()
+	image, err := vhost.ReadImage(n.Machine.Dir)
+	n.c.check(err)
+	return image
+}
+
+// Restore switches the machine off, and puts a snapshot back.
+func (n *Node) Restore(snapshot vhost.Image, part Part) {
+	n.awaitOff()
+	var dirs []string
+	switch part {
+	case WholeDisk:
+		dirs = []string{n.Machine.Dir}
+	case DataOnly:
+		dirs = []string{n.DataDir()}
+	case TreesOnly:
+		for tree := range n.trees() {
+			dirs = append(dirs, n.Path(tree))
+		}
+	}
+	for _, dir := range dirs {
+		n.c.check(n.Machine.Edit(func() error { return snapshot.Restore(dir) }))
+	}
+}
+
+// Rebuild switches the machine off, and leaves only a new installation of its gateway.
+func (n *Node) Rebuild() {
+	n.awaitOff()
+	n.c.check(os.RemoveAll(n.Machine.Dir))
+	n.install()
+}
+
+func (n *Node) install() {
+	n.c.check(os.MkdirAll(n.Machine.Dir, 0o755))
+	if n.Gateway == nil {
+		return
+	}
+	for tree := range n.trees() {
+		n.c.check(os.MkdirAll(n.Path(tree), 0o755))
+	}
+	for name, text := range n.Gateway.stock {
+		n.c.check(n.Machine.WriteFile(filepath.Join(n.Machine.Dir, name), []byte(strings.ReplaceAll(text, diskWord, n.Machine.Dir))))
+	}
+}

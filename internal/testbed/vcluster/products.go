@@ -1,0 +1,51 @@
+package vcluster
+
+import "time"
+
+// Kind is a kind of gateway.
+type Kind string
+
+const (
+	// Plain has the tree "files" and no hooks. Its gateway reads the disk for each request.
+	Plain Kind = "plain"
+	// Nginx has the trees "nginx" and "certs". It loads them at a reload.
+	Nginx Kind = "nginx"
+	// WSO2 has the trees "server" and "tenants". It polls them.
+	WSO2 Kind = "wso2"
+)
+
+// diskWord stands for the directory of a machine.
+const diskWord = "{disk}"
+
+// product is what the installation of a gateway leaves on a machine. Paths are relative to the disk.
+type product struct {
+	kind      Kind
+	trees     map[string]string
+	stock     map[string]string
+	flags     []string // of `gatesync up`
+	port      string
+	pollEvery time.Duration
+}
+
+func productOf(kind Kind) product {
+	switch kind {
+	case Nginx:
+		return product{
+			kind: kind, port: "80", trees: map[string]string{"nginx": "etc/nginx", "certs": "etc/letsencrypt"},
+			stock: map[string]string{"etc/nginx/nginx.conf": "http { server { listen 80; } include conf.d/*.conf; }\n"},
+			flags: []string{"--gateway", "nginx", "--tree", "certs={disk}/etc/letsencrypt,preset=certbot"},
+		}
+	case WSO2:
+		const server = "opt/apim/repository/deployment/server"
+		return product{
+			kind: kind, port: "8280", pollEvery: 15 * time.Second,
+			trees: map[string]string{"server": server, "tenants": "opt/apim/repository/tenants"},
+			stock: map[string]string{
+				"opt/apim/bin/version.txt":                             "WSO2 API Manager v3.1.0\n",
+				server + "/synapse-configs/default/sequences/main.xml": `<sequence xmlns="http://ws.apache.org/ns/synapse" name="main"/>`,
+			},
+			flags: []string{"--gateway", "wso2={disk}/opt/apim"},
+		}
+	}
+	return product{kind: Plain, port: "80", trees: map[string]string{"files": "srv/files"}, flags: []string{"--tree", "files={disk}/srv/files"}}
+}

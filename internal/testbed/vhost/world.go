@@ -1,0 +1,159 @@
+package vhost
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	// pollInterval is how late a daemon learns of a write, unless that was made through Machine.Edit.
+	pollInterval = 50 * time.Millisecond
+	// stallTimeout is the real time after which a clock that stands still is a failure.
+	stallTimeout = 2 * time.Minute
+	// drainTime lets the goroutines of ended tasks run into their timeouts.
+	drainTime = 10 * time.Minute
+	// minMemoryDisk is the free space that /dev/shm needs to hold the machines' files.
+	minMemoryDisk = 2 << 30
+)
+
+// World is a set of machines on one switch.
+type World struct {
+	t       *testing.T
+	dir     string
+	clock   fileClock
+	changed wait.Broadcast // sent when a link or the state of a machine has changed
+
+	mu       sync.Mutex // also guards the machines, their tasks and their connections
+	machines []*Machine
+	links    map[route]Link
+	conns    map[*conn]struct{}
+	readers  map[*eventReader]struct{}
+	lastPort int
+}
+
+// Run runs a test on virtual time, which begins at the real time. It ends all tasks after the test's cleanups.
+func Run(t *testing.T, test func(*testing.T, *World)) {
+	t.Helper()
+	dir, begin := scratchDir(t), time.Now()
+	var ticks atomic.Int64
+	defer watchClock(t.Name(), &ticks)()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(begin))
+		w := &World{
+			t: t, dir: dir, links: map[route]Link{}, conns: map[*conn]struct{}{}, readers: map[*eventReader]struct{}{},
+			lastPort: firstFreePort,
+		}
+		w.clock.mark()
+		stop := make(chan struct{})
+		go w.poll(stop, &ticks)
+		t.Cleanup(func() {
+			for _, m := range w.Machines() {
+				m.PowerOff()
+			}
+			close(stop)
+			time.Sleep(drainTime)
+		})
+		test(t, w)
+	})
+}
+
+// TempDir returns a new directory beside those of the machines.
+func (w *World) TempDir() string {
+	dir, err := os.MkdirTemp(w.dir, "dir")
+	w.check(err)
+	return dir
+}
+
+// check fails the test if the real machine has failed.
+func (w *World) check(err error) {
+	if err != nil {
+		w.t.Helper()
+		w.t.Errorf("virtual machine: %v", err)
+	}
+}
+
+// change changes links or machines under the lock, and lets everything go on that has waited for that.
+func (w *World) change(fn func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	fn()
+	for c := range w.conns {
+		c.transmit()
+	}
+	w.changed.Send()
+}
+
+// poll does the periodic work of the kernels.
+func (w *World) poll(stop <-chan struct{}, ticks *atomic.Int64) {
+	events, probes := time.NewTicker(pollInterval), time.NewTicker(keepAliveInterval)
+	for {
+		select {
+		case <-stop:
+			return
+		case <-events.C:
+			ticks.Add(1)
+			w.clock.mark()
+			w.deliverEvents()
+		case <-probes.C:
+			w.keepAlive()
+		}
+	}
+}
+
+// scratchDir prefers memory, because a flush takes real time and protects nothing here.
+func scratchDir(t *testing.T) string {
+	var fs unix.Statfs_t
+	if unix.Statfs("/dev/shm", &fs) != nil || fs.Bavail*uint64(fs.Bsize) < minMemoryDisk {
+		return t.TempDir()
+	}
+	dir, err := os.MkdirTemp("/dev/shm", "gatesync-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
+}
+
+// watchClock ends the process if the virtual clock stands still, because the test could neither go on nor fail.
+func watchClock(test string, ticks *atomic.Int64) (stop func()) {
+	ended := make(chan struct{})
+	go func() {
+		for before := int64(-1); before != ticks.Load(); {
+			before = ticks.Load()
+			select {
+			case <-ended:
+				return
+			case <-time.After(stallTimeout):
+			}
+		}
+		panic(fmt.Sprintf("%s: these goroutines stop the virtual clock; a mutex whose holder waits must be a longlock.Mutex\n\n%s",
+			test, busyGoroutines()))
+	}()
+	return func() { close(ended) }
+}
+
+func busyGoroutines() string {
+	all := make([]byte, 64<<20)
+	var busy []string
+	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
+		if state, _, _ := strings.Cut(stack, "\n"); strings.Contains(state, "synctest bubble") && !strings.Contains(state, "(durable)") {
+			busy = append(busy, stack)
+		}
+	}
+	return strings.Join(busy, "\n\n")
+}
