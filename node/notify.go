@@ -15,7 +15,7 @@ import (
 func (n *servers) wireNotifier() {
 	n.notifier = notify.New(notify.Config{
 		Self: n.file.Node, File: n.dir.Path("notified.json"), View: n.notifyView, Alive: n.peers.Alive,
-		Poll: notify.PollOver(n.server), Logger: n.logger,
+		Poll: notify.PollOver(n.server), Logger: n.logger, Host: n.opts.Host,
 		Settings: func() notify.Settings {
 			c := n.settings.current()
 			return notify.Settings{Receiver: c.Notify, After: cmp.Or(c.NotifyAfter, config.Default().NotifyAfter).Std()}

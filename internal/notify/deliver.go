@@ -18,6 +18,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 const (
@@ -60,6 +61,9 @@ func post(ctx context.Context, address string, body []byte) error {
 	req.Close = true
 	// A redirect would turn the POST into a GET, whose success delivers nothing.
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	if host := platform.From(ctx); host.Network != nil {
+		client.Transport = &http.Transport{DialContext: host.Dial}
+	}
 	res, err := client.Do(req)
 	if err != nil {
 		var withURL *url.Error

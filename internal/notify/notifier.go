@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 )
 
@@ -48,6 +49,7 @@ type Config struct {
 	// Poll calls Answer on another member.
 	Poll   func(context.Context, cluster.NodeID, Request) (Answer, error)
 	Logger *slog.Logger
+	Host   platform.Host
 }
 
 // Notifier is the part of one node in the notifications of its cluster.

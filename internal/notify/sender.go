@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/wait"
 )
@@ -129,7 +130,7 @@ func (s *sender) stand(ctx context.Context, receiver string) (v View, self *Cand
 
 // send delivers a message and records the result. It returns this node's rank after that.
 func (s *sender) send(ctx context.Context, m Message, interval time.Duration) Candidate {
-	err := deliver(ctx, s.receiver, m)
+	err := deliver(platform.With(ctx, s.cfg.Host), s.receiver, m)
 	if err != nil {
 		s.cfg.Logger.Warn("a notification was not delivered, and will be retried", "err", err)
 	} else {

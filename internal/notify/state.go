@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
 )
 
 // State is what `gatesync notify` shows.
@@ -44,7 +45,7 @@ func (n *Notifier) State() State {
 // Test makes one attempt to send a test message to the receiver of this node.
 func (n *Notifier) Test(ctx context.Context) error {
 	if receiver := n.cfg.Settings().Receiver; receiver != "" {
-		err := deliver(ctx, receiver, testMessage(n.cfg.View(ctx)))
+		err := deliver(platform.With(ctx, n.cfg.Host), receiver, testMessage(n.cfg.View(ctx)))
 		if err == nil {
 			n.mu.Lock()
 			defer n.mu.Unlock()
