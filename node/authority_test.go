@@ -12,13 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 )
 
 // contents reads every file below some directories.
-func contents(t *testing.T, dirs ...string) map[string]string {
+func contents(t testing.TB, dirs ...string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	for _, dir := range dirs {
@@ -50,7 +51,7 @@ func (g *gateway) rotateCA(finish bool) error {
 
 // rotated waits until the nodes have replaced the CA with the fingerprint before. It returns the
 // fingerprint of the new one.
-func rotated(t *testing.T, before string, nodes ...*gateway) (print string) {
+func rotated(t testing.TB, before string, nodes ...*gateway) (print string) {
 	t.Helper()
 	eventually(t, func() error {
 		for _, g := range nodes {
@@ -70,7 +71,10 @@ func rotated(t *testing.T, before string, nodes ...*gateway) (print string) {
 // The CA is replaced while one node is offline. That node returns with its old certificate and CA
 // file. The old CA is dropped only after that.
 func TestPromise_Available_CAReplacedWhileANodeIsDown(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testCAReplacedWhileANodeIsDown)
+}
+
+func testCAReplacedWhileANodeIsDown(t testing.TB) {
 	g := trio(t)
 	s, err := g[0].status()
 	if err != nil {
@@ -128,7 +132,10 @@ func TestPromise_Available_CAReplacedWhileANodeIsDown(t *testing.T) {
 // The old CA is dropped while a node is offline. The certificate of that node is then refused, and
 // the error tells it to join again.
 func TestRotateCAFinishedWithoutADeadNode(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testRotateCAFinishedWithoutADeadNode)
+}
+
+func testRotateCAFinishedWithoutADeadNode(t testing.TB) {
 	g := trio(t)
 	s, err := g[0].status()
 	if err != nil {

@@ -15,6 +15,8 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
@@ -27,13 +29,13 @@ import (
 
 // gateway is one node of a test, with its settings and its logger. While it runs, stop stops it.
 type gateway struct {
-	t    *testing.T
+	t    testing.TB
 	cfg  config.Config
 	log  *output.Buffer
 	stop func()
 }
 
-func newGateway(t *testing.T, name string) *gateway {
+func newGateway(t testing.TB, name string) *gateway {
 	t.Helper()
 	dir := t.TempDir()
 	cfg := config.Default()
@@ -64,11 +66,12 @@ func (g *gateway) run() *gateway {
 func (g *gateway) runTuned(tuning raftstore.Tuning) *gateway {
 	g.t.Helper()
 	tuning.Lease = time.Second // the longest that Raft allows, because a busy machine delays heartbeats
-	n, err := Open(g.cfg, Options{Version: "test", Patience: patience, Log: slog.New(slog.NewTextHandler(g.log, &slog.HandlerOptions{Level: slog.LevelDebug})), Tuning: tuning})
+	logger := slog.New(slog.NewTextHandler(g.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	n, err := Open(g.cfg, Options{Version: "test", Patience: patience, Log: logger, Tuning: tuning, Host: platform.From(g.t.Context())})
 	if err != nil {
 		g.t.Fatalf("%s: %v", g.cfg.Name, err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithoutCancel(g.t.Context()))
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
 	g.stop = func() {
@@ -158,7 +161,7 @@ func (g *gateway) reads(path, want string) error {
 // patience ends a test that hangs. No busy machine needs so long.
 const patience = 2 * time.Minute
 
-func eventually(t *testing.T, ask func() error) {
+func eventually(t testing.TB, ask func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -176,7 +179,7 @@ func eventually(t *testing.T, ask func() error) {
 }
 
 // waitForFile waits until a file has this content on all nodes.
-func waitForFile(t *testing.T, path, want string, nodes ...*gateway) {
+func waitForFile(t testing.TB, path, want string, nodes ...*gateway) {
 	t.Helper()
 	eventually(t, func() error {
 		for _, g := range nodes {
@@ -189,7 +192,7 @@ func waitForFile(t *testing.T, path, want string, nodes ...*gateway) {
 }
 
 // trio boots three nodes and waits until all of them vote.
-func trio(t *testing.T) [3]*gateway {
+func trio(t testing.TB) [3]*gateway {
 	t.Helper()
 	var g [3]*gateway
 	for i := range g {
@@ -209,7 +212,7 @@ func trio(t *testing.T) [3]*gateway {
 	return g
 }
 
-func waitVoters(t *testing.T, nodes []*gateway, want int) {
+func waitVoters(t testing.TB, nodes []*gateway, want int) {
 	t.Helper()
 	eventually(t, func() error {
 		for _, g := range nodes {
@@ -231,6 +234,7 @@ func waitVoters(t *testing.T, nodes []*gateway, want int) {
 	})
 }
 
+// This test stays on real time, so that it covers the sockets and the file events of the real machine.
 func TestThreeNodesHoldTheSameTree(t *testing.T) {
 	t.Parallel()
 	g := trio(t)
@@ -267,8 +271,9 @@ func TestThreeNodesHoldTheSameTree(t *testing.T) {
 	}
 }
 
-func TestRestartAtAnotherAddress(t *testing.T) {
-	t.Parallel()
+func TestRestartAtAnotherAddress(t *testing.T) { vhost.Parallel(t, testRestartAtAnotherAddress) }
+
+func testRestartAtAnotherAddress(t testing.TB) {
 	g := trio(t)
 	was := g[1].address()
 	g[1].stop()
@@ -296,7 +301,10 @@ func TestRestartAtAnotherAddress(t *testing.T) {
 }
 
 func TestAllAddressesChangeAtOnceAndASeedHelps(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAllAddressesChangeAtOnceAndASeedHelps)
+}
+
+func testAllAddressesChangeAtOnceAndASeedHelps(t testing.TB) {
 	g := trio(t)
 	g[0].write("before.xml", "x\n")
 	waitForFile(t, "before.xml", "x\n", g[:]...)
@@ -313,8 +321,9 @@ func TestAllAddressesChangeAtOnceAndASeedHelps(t *testing.T) {
 	waitForFile(t, "after.xml", "y\n", g[:]...)
 }
 
-func TestInitRefusesWhatIsThere(t *testing.T) {
-	t.Parallel()
+func TestInitRefusesWhatIsThere(t *testing.T) { vhost.Parallel(t, testInitRefusesWhatIsThere) }
+
+func testInitRefusesWhatIsThere(t testing.TB) {
 	g := newGateway(t, "gw1")
 	if _, err := offline.Init(t.Context(), g.cfg); err != nil {
 		t.Fatal(err)
@@ -339,8 +348,9 @@ func TestInitRefusesWhatIsThere(t *testing.T) {
 	}
 }
 
-func TestResyncWithoutDaemon(t *testing.T) {
-	t.Parallel()
+func TestResyncWithoutDaemon(t *testing.T) { vhost.Parallel(t, testResyncWithoutDaemon) }
+
+func testResyncWithoutDaemon(t testing.TB) {
 	g := trio(t)
 	g[2].stop()
 	g[0].write("from-gw1.xml", "x\n")
@@ -383,8 +393,9 @@ func TestResyncWithoutDaemon(t *testing.T) {
 	}
 }
 
-func TestRemovedNodeIsOut(t *testing.T) {
-	t.Parallel()
+func TestRemovedNodeIsOut(t *testing.T) { vhost.Parallel(t, testRemovedNodeIsOut) }
+
+func testRemovedNodeIsOut(t testing.TB) {
 	g := trio(t)
 	err := g[0].local(func(ctx context.Context, c pb.LocalClient) error {
 		_, err := c.RemoveNode(ctx, &pb.RemoveNodeRequest{Node: "gw3"})

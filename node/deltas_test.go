@@ -5,12 +5,17 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
 // An edit of a file that all nodes have travels as a delta. Raft members have it pushed to them,
 // and an observer fetches it.
 func TestAnEditTravelsAsWhatDiffers(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAnEditTravelsAsWhatDiffers)
+}
+
+func testAnEditTravelsAsWhatDiffers(t testing.TB) {
 	g := trio(t)
 	waitFormat(t, g[0])
 	f := newGateway(t, "gw4").follow(g[0])

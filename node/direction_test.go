@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/offline"
 )
@@ -11,7 +12,10 @@ import (
 // A node whose trees accept no edits still accepts proposals through its local API, because these
 // come from a person or a pipeline. Edits by its gateway are undone and kept aside.
 func TestProposalsOnANodeThatTakesNoEdits(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testProposalsOnANodeThatTakesNoEdits)
+}
+
+func testProposalsOnANodeThatTakesNoEdits(t testing.TB) {
 	g := newGateway(t, "gw1")
 	g.cfg.WritePolicy = "never"
 	if _, err := offline.Init(t.Context(), g.cfg); err != nil {

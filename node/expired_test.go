@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/transport"
@@ -14,7 +15,10 @@ import (
 // A whole cluster starts after all of its certificates have expired. The nodes still connect, and
 // renew them.
 func TestPromise_Available_ExpiredCertificatesOfAllNodes(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testExpiredCertificatesOfAllNodes)
+}
+
+func testExpiredCertificatesOfAllNodes(t testing.TB) {
 	g := trio(t)
 	g[0].write("long-ago.xml", "before the winter")
 	waitForFile(t, "long-ago.xml", "before the winter", g[1], g[2])

@@ -13,8 +13,8 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
+// The test runs alone, because it starts processes (see vhost.Parallel).
 func TestRefusedFirstImport(t *testing.T) {
-	t.Parallel()
 	g, joiner := newGateway(t, "gw1"), newGateway(t, "gw2")
 	g.cfg.Trees[0].Hooks.Check = "test ! -e {dir}/bad.xml"
 	if _, err := offline.Init(t.Context(), g.cfg); err != nil {

@@ -10,14 +10,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // Once Raft has as many members as the settings allow, a new node joins as an observer. When there
 // is room again, the oldest observer takes the seat.
-func TestMembersMax(t *testing.T) {
-	t.Parallel()
+func TestMembersMax(t *testing.T) { vhost.Parallel(t, testMembersMax) }
+
+func testMembersMax(t testing.TB) {
 	top := newGateway(t, "gw1")
 	top.cfg.Voters, top.cfg.MembersMax = 1, 2
 	if _, err := offline.Init(t.Context(), top.cfg); err != nil {
@@ -76,7 +78,10 @@ func TestMembersMax(t *testing.T) {
 // returns to it by itself, still as an observer. Its own edits are committed or kept aside, and
 // never lost.
 func TestPromise_Converge_FollowersOfARecoveredCluster(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testFollowersOfARecoveredCluster)
+}
+
+func testFollowersOfARecoveredCluster(t testing.TB) {
 	g := trio(t)
 	for _, n := range g {
 		waitFormat(t, n)
@@ -136,8 +141,9 @@ func TestPromise_Converge_FollowersOfARecoveredCluster(t *testing.T) {
 
 // A mount that only observers see has no steward. The status says so and names the remedy, which
 // works.
-func TestMountOfFollowersAlone(t *testing.T) {
-	t.Parallel()
+func TestMountOfFollowersAlone(t *testing.T) { vhost.Parallel(t, testMountOfFollowersAlone) }
+
+func testMountOfFollowersAlone(t testing.TB) {
 	top := alone(t, "gw1")
 	f1, f2 := newGateway(t, "f1"), newGateway(t, "f2")
 	shared := filepath.Join(t.TempDir(), "mount")

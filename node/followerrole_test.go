@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
@@ -32,7 +33,10 @@ func (g *gateway) snapshots(change func()) {
 // A Raft member whose log has a snapshot becomes an observer and is restarted. The snapshot still
 // says that it is a Raft member. The node gets the log from a parent all the same.
 func TestPromise_Converge_AFollowerWhoseSnapshotIsOlder(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAFollowerWhoseSnapshotIsOlder)
+}
+
+func testAFollowerWhoseSnapshotIsOlder(t testing.TB) {
 	top := alone(t, "gw1")
 	f := newGateway(t, "f1")
 	if err := f.join(top, top.token(time.Minute, 1)); err != nil {
@@ -66,7 +70,10 @@ func TestPromise_Converge_AFollowerWhoseSnapshotIsOlder(t *testing.T) {
 
 // A node that becomes an observer while it is offline learns this when it returns.
 func TestPromise_Converge_MadeAFollowerWhileAway(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testMadeAFollowerWhileAway)
+}
+
+func testMadeAFollowerWhileAway(t testing.TB) {
 	top := alone(t, "gw1")
 	f := newGateway(t, "f1")
 	if err := f.join(top, top.token(time.Minute, 1)); err != nil {
@@ -94,8 +101,9 @@ func TestPromise_Converge_MadeAFollowerWhileAway(t *testing.T) {
 }
 
 // An observer that is removed while it is offline says so when it returns.
-func TestARemovedFollowerSaysSo(t *testing.T) {
-	t.Parallel()
+func TestARemovedFollowerSaysSo(t *testing.T) { vhost.Parallel(t, testARemovedFollowerSaysSo) }
+
+func testARemovedFollowerSaysSo(t testing.TB) {
 	top := alone(t, "gw1")
 	f := newGateway(t, "f1").follow(top)
 	top.write("a", "1")

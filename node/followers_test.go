@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -30,7 +31,7 @@ func (g *gateway) follow(via *gateway) *gateway {
 }
 
 // waitFormat waits until the format of the log supports observers.
-func waitFormat(t *testing.T, g *gateway) {
+func waitFormat(t testing.TB, g *gateway) {
 	t.Helper()
 	eventually(t, func() error {
 		s, err := g.status()
@@ -41,7 +42,7 @@ func waitFormat(t *testing.T, g *gateway) {
 	})
 }
 
-func alone(t *testing.T, name string) *gateway {
+func alone(t testing.TB, name string) *gateway {
 	t.Helper()
 	g := newGateway(t, name)
 	if _, err := offline.Init(t.Context(), g.cfg); err != nil {
@@ -78,8 +79,9 @@ func (g *gateway) waitsFor(members int) {
 	})
 }
 
-func TestFollowersReadAndWrite(t *testing.T) {
-	t.Parallel()
+func TestFollowersReadAndWrite(t *testing.T) { vhost.Parallel(t, testFollowersReadAndWrite) }
+
+func testFollowersReadAndWrite(t testing.TB) {
 	top := alone(t, "gw1")
 	top.write("api/a.xml", "a")
 	var all []*gateway
@@ -134,7 +136,10 @@ func TestFollowersReadAndWrite(t *testing.T) {
 }
 
 func TestFollowersArePromotedAndDemoted(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testFollowersArePromotedAndDemoted)
+}
+
+func testFollowersArePromotedAndDemoted(t testing.TB) {
 	top := alone(t, "gw1")
 	f := newGateway(t, "f1").follow(top)
 	is := func(want string) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/observer"
 )
 
@@ -20,7 +21,7 @@ func (g *gateway) sent() (bytes uint64, feeds int, err error) {
 }
 
 // memory returns the resident memory of this process.
-func memory(t *testing.T) string {
+func memory(t testing.TB) string {
 	t.Helper()
 	b, err := os.ReadFile("/proc/self/status")
 	if err != nil {
@@ -36,8 +37,10 @@ func memory(t *testing.T) string {
 
 // Many observers join one member. All of them get everything, and no node sends content more often
 // than it has children. If inner nodes of the tree die, the others are delayed only for moments.
-// GATESYNC_LONG=1 runs a hundred observers. The test runs alone, because its nodes need the processor.
-func TestPromise_Converge_TreeOfFollowers(t *testing.T) {
+// GATESYNC_LONG=1 runs a hundred observers.
+func TestPromise_Converge_TreeOfFollowers(t *testing.T) { vhost.Parallel(t, testTreeOfFollowers) }
+
+func testTreeOfFollowers(t testing.TB) {
 	n := 14
 	if os.Getenv("GATESYNC_LONG") != "" {
 		n = 100

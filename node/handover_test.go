@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 )
 
@@ -23,7 +24,10 @@ func (g *gateway) seesRole(name, role, zone string) {
 // The only voter stops. Without a handover nothing could be committed afterwards. The new voter is an
 // observer until then, and the observer that was chosen by hand is older.
 func TestPromise_Available_AStoppingVoterHandsItsVoteOver(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAStoppingVoterHandsItsVoteOver)
+}
+
+func testAStoppingVoterHandsItsVoteOver(t testing.TB) {
 	first := newGateway(t, "gw1")
 	first.cfg.Voters, first.cfg.MembersMax = 1, 1
 	if _, err := offline.Init(t.Context(), first.cfg); err != nil {

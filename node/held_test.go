@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -50,7 +51,10 @@ func (g *gateway) locates(want map[string]string) {
 // The link to the current release is switched, and the operator approves that at once. The
 // daemon has not noticed the other directory yet, because no file event tells it.
 func TestCommandsLookBeforeTheySayThatNothingIsHeld(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testCommandsLookBeforeTheySayThatNothingIsHeld)
+}
+
+func testCommandsLookBeforeTheySayThatNothingIsHeld(t testing.TB) {
 	g, other := newGateway(t, "gw1"), newGateway(t, "gw2")
 	root := g.cfg.Trees[0].Path
 	release := func(name string) {

@@ -3,10 +3,15 @@ package node
 import (
 	"strings"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
 func TestSmallEditTravelsInsideTheLog(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testSmallEditTravelsInsideTheLog)
+}
+
+func testSmallEditTravelsInsideTheLog(t testing.TB) {
 	top := alone(t, "gw1")
 	observer := newGateway(t, "gw2").follow(top)
 	top.waitsFor(2)

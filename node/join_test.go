@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -22,7 +23,10 @@ import (
 // A power cut right after a join can bring back the note of that join. The next start deletes it. A
 // node that joins again always gets a new identity.
 func TestANoteOfAJoinThatOutlivedItMakesNoOldSelf(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testANoteOfAJoinThatOutlivedItMakesNoOldSelf)
+}
+
+func testANoteOfAJoinThatOutlivedItMakesNoOldSelf(t testing.TB) {
 	g := [2]*gateway{newGateway(t, "gw1"), newGateway(t, "gw2")}
 	if _, err := offline.Init(t.Context(), g[0].cfg); err != nil {
 		t.Fatal(err)
@@ -106,7 +110,10 @@ func TestANoteOfAJoinThatOutlivedItMakesNoOldSelf(t *testing.T) {
 // The cluster has admitted a node, the answer was lost, and the token has ended since. The new
 // token that the error advises completes the join, and a used one does not.
 func TestAJoinWithoutAnAnswerEndsWithANewToken(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAJoinWithoutAnAnswerEndsWithANewToken)
+}
+
+func testAJoinWithoutAnAnswerEndsWithANewToken(t testing.TB) {
 	member, joiner := newGateway(t, "gw1"), newGateway(t, "gw2")
 	if _, err := offline.Init(t.Context(), member.cfg); err != nil {
 		t.Fatal(err)
@@ -156,7 +163,10 @@ func TestOneRemedyForWhoCannotGoOn(t *testing.T) {
 // A used token admits no other node, and gives nobody else a certificate of the node that used it.
 // That node itself may ask again, because the answer may have been lost.
 func TestPromise_OwnTree_AUsedTokenMakesNobodyElsesCertificate(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAUsedTokenMakesNobodyElsesCertificate)
+}
+
+func testAUsedTokenMakesNobodyElsesCertificate(t testing.TB) {
 	g := [2]*gateway{newGateway(t, "gw1"), newGateway(t, "gw2")}
 	if _, err := offline.Init(t.Context(), g[0].cfg); err != nil {
 		t.Fatal(err)
@@ -198,7 +208,7 @@ func TestPromise_OwnTree_AUsedTokenMakesNobodyElsesCertificate(t *testing.T) {
 }
 
 // newJoining makes the id and the key that a node keeps while it joins.
-func newJoining(t *testing.T) datadir.Joining {
+func newJoining(t testing.TB) datadir.Joining {
 	t.Helper()
 	key, err := transport.NewKey()
 	if err != nil {

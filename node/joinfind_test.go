@@ -9,12 +9,16 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 )
 
 // A node needs an address and a token to join. It finds the rest in the cluster.
 func TestAJoinerFindsTreesAndAFreeName(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAJoinerFindsTreesAndAFreeName)
+}
+
+func testAJoinerFindsTreesAndAFreeName(t testing.TB) {
 	first, second := newGateway(t, "gw"), newGateway(t, "gw")
 	// Both nodes have the same path, as on two machines. Before the second one joins, the link is
 	// changed to lead to another directory.

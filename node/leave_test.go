@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -46,7 +47,10 @@ func (g *gateway) lists(want ...string) {
 }
 
 func TestPromise_NoLoss_AFleetShrinksToOneNodeAndGrowsAgain(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAFleetShrinksToOneNodeAndGrowsAgain)
+}
+
+func testAFleetShrinksToOneNodeAndGrowsAgain(t testing.TB) {
 	g := trio(t)
 	waitFormat(t, g[0])
 	token := g[0].token(time.Hour, 1)
@@ -86,7 +90,10 @@ func TestPromise_NoLoss_AFleetShrinksToOneNodeAndGrowsAgain(t *testing.T) {
 }
 
 func TestPromise_Available_TheFirstSeedRemainsWhenAllNodesStop(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testTheFirstSeedRemainsWhenAllNodesStop)
+}
+
+func testTheFirstSeedRemainsWhenAllNodesStop(t testing.TB) {
 	g := trio(t)
 	waitFormat(t, g[0])
 	g[1].cfg.Listen = g[1].address()
@@ -113,7 +120,10 @@ func TestPromise_Available_TheFirstSeedRemainsWhenAllNodesStop(t *testing.T) {
 }
 
 func TestPromise_Unattended_ADeadMemberIsForgottenAndReturns(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testADeadMemberIsForgottenAndReturns)
+}
+
+func testADeadMemberIsForgottenAndReturns(t testing.TB) {
 	first := alone(t, "gw1")
 	away, removed := newGateway(t, "away"), newGateway(t, "removed")
 	first.write("file", "before")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
@@ -23,7 +24,10 @@ func (g *gateway) checkLogged(text string) error {
 // A node is removed while it is offline, and then recovered while it reaches no other node. The
 // others start one by one. None of them gives up what the majority has committed.
 func TestPromise_NoLoss_ARemovedNodeThatRecoveredTakesNobodyAlong(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testARemovedNodeThatRecoveredTakesNobodyAlong)
+}
+
+func testARemovedNodeThatRecoveredTakesNobodyAlong(t testing.TB) {
 	g := trio(t)
 	for _, n := range g {
 		n.cfg.Listen = n.address()
@@ -81,7 +85,10 @@ func TestPromise_NoLoss_ARemovedNodeThatRecoveredTakesNobodyAlong(t *testing.T) 
 // A stolen certificate without the log lets a thief claim a newer incarnation of the cluster. No
 // node stops because of that.
 func TestPromise_Available_AMadeUpLifeEndsNobody(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAMadeUpLifeEndsNobody)
+}
+
+func testAMadeUpLifeEndsNobody(t testing.TB) {
 	g := trio(t)
 	g[2].stop()
 	stolen, err := transport.LoadIdentity(datadir.IdentityFiles(g[2].cfg))

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
@@ -69,7 +70,10 @@ func allOrNothing(changes ...local.Change) local.Proposal {
 }
 
 func TestAProposalStandsOnEveryNodeAndIsReadAtOnce(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAProposalStandsOnEveryNodeAndIsReadAtOnce)
+}
+
+func testAProposalStandsOnEveryNodeAndIsReadAtOnce(t testing.TB) {
 	g := trio(t)
 	dir := manifest.Entry{Kind: manifest.Dir}
 	p := allOrNothing(entryAt("api", dir, 0), file("api/a.xml", "one\n", 0), file("api/empty.xml", "", 0),
@@ -133,7 +137,10 @@ func TestAProposalStandsOnEveryNodeAndIsReadAtOnce(t *testing.T) {
 }
 
 func TestARefusalOfAProposalTellsTheRevisionThatStands(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testARefusalOfAProposalTellsTheRevisionThatStands)
+}
+
+func testARefusalOfAProposalTellsTheRevisionThatStands(t testing.TB) {
 	g := newGateway(t, "gw1")
 	if _, err := offline.Init(t.Context(), g.cfg); err != nil {
 		t.Fatal(err)
@@ -167,7 +174,10 @@ func TestARefusalOfAProposalTellsTheRevisionThatStands(t *testing.T) {
 
 // The rules of the tree apply to proposals, too. The error says that nothing was committed.
 func TestAProposalIsUnderThePolicyOfItsTree(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAProposalIsUnderThePolicyOfItsTree)
+}
+
+func testAProposalIsUnderThePolicyOfItsTree(t testing.TB) {
 	g := newGateway(t, "gw1")
 	g.cfg.Trees[0].Ignore = []string{"*.bak"}
 	if _, err := offline.Init(t.Context(), g.cfg); err != nil {
@@ -208,7 +218,10 @@ func TestAProposalIsUnderThePolicyOfItsTree(t *testing.T) {
 
 // The content of a large file is sent in pieces.
 func TestALargeFileIsProposedInPieces(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testALargeFileIsProposedInPieces)
+}
+
+func testALargeFileIsProposedInPieces(t testing.TB) {
 	g := newGateway(t, "gw1")
 	if _, err := offline.Init(t.Context(), g.cfg); err != nil {
 		t.Fatal(err)
@@ -246,7 +259,10 @@ func (brokenReader) Read([]byte) (int, error) { return 0, errBroken }
 // Without a majority, a proposal ends at its timeout. If it never reached a log, the error says
 // that nothing was committed.
 func TestAProposalWithoutAQuorumIsSurelyNotCommitted(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAProposalWithoutAQuorumIsSurelyNotCommitted)
+}
+
+func testAProposalWithoutAQuorumIsSurelyNotCommitted(t testing.TB) {
 	g := trio(t)
 	g[0].stop()
 	g[1].stop()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
@@ -18,13 +19,13 @@ import (
 
 // voterGroup is a cluster in which every member votes between two steps of a test.
 type voterGroup struct {
-	t       *testing.T
+	t       testing.TB
 	members []*gateway
 	joined  int // how many nodes have ever been members
 	writes  int
 }
 
-func newVoterGroup(t *testing.T, size int) *voterGroup {
+func newVoterGroup(t testing.TB, size int) *voterGroup {
 	t.Helper()
 	v := &voterGroup{t: t}
 	v.fill(size)
@@ -133,7 +134,7 @@ func (g *gateway) transfer(node string) error {
 }
 
 // expectRefusal checks that a command was refused with these words, or succeeded if there are none.
-func expectRefusal(t *testing.T, command string, err error, words string) {
+func expectRefusal(t testing.TB, command string, err error, words string) {
 	t.Helper()
 	if words == "" && err != nil || words != "" && (err == nil || !strings.Contains(err.Error(), words)) {
 		t.Fatalf("%s: %v, want %q", command, err, words)
@@ -141,21 +142,20 @@ func expectRefusal(t *testing.T, command string, err error, words string) {
 }
 
 // Every membership command is run at every size, for a node that is alive and for one that is
-// dead. A command either is refused or leaves a cluster that commits. The clusters run one after another,
-// because 29 nodes in one process delay each other's heartbeats until a leader steps down.
+// dead. A command either is refused or leaves a cluster that commits.
 func TestPromise_Available_MembershipAtEverySize(t *testing.T) {
 	t.Parallel()
-	t.Run("1 alive", func(t *testing.T) { commandsForTheOnlyVoter(t) })
-	t.Run("2 dead", func(t *testing.T) { commandsWithoutAQuorum(t) })
+	t.Run("1 alive", func(t *testing.T) { vhost.Parallel(t, commandsForTheOnlyVoter) })
+	t.Run("2 dead", func(t *testing.T) { vhost.Parallel(t, commandsWithoutAQuorum) })
 	for size := 2; size <= 5; size++ {
-		t.Run(fmt.Sprint(size, " alive"), func(t *testing.T) { commandsForALivingVoter(t, size) })
+		t.Run(fmt.Sprint(size, " alive"), func(t *testing.T) { vhost.Parallel(t, func(t testing.TB) { commandsForALivingVoter(t, size) }) })
 		if size > 2 {
-			t.Run(fmt.Sprint(size, " dead"), func(t *testing.T) { commandsForADeadVoter(t, size) })
+			t.Run(fmt.Sprint(size, " dead"), func(t *testing.T) { vhost.Parallel(t, func(t testing.TB) { commandsForADeadVoter(t, size) }) })
 		}
 	}
 }
 
-func commandsForTheOnlyVoter(t *testing.T) {
+func commandsForTheOnlyVoter(t testing.TB) {
 	v := newVoterGroup(t, 1)
 	g := v.members[0]
 	for _, force := range []bool{false, true} {
@@ -170,7 +170,7 @@ func commandsForTheOnlyVoter(t *testing.T) {
 	expectRefusal(t, "recover", g.recoveryFacts().Needless(), "already the only voter")
 }
 
-func commandsForALivingVoter(t *testing.T, size int) {
+func commandsForALivingVoter(t testing.TB, size int) {
 	v := newVoterGroup(t, size)
 	g := v.follower()
 	expectRefusal(t, "transfer", g.transfer(g.cfg.Name), "")
@@ -191,7 +191,7 @@ func commandsForALivingVoter(t *testing.T, size int) {
 	}
 }
 
-func commandsForADeadVoter(t *testing.T, size int) {
+func commandsForADeadVoter(t testing.TB, size int) {
 	v := newVoterGroup(t, size)
 	dead := v.follower()
 	dead.stop()
@@ -217,7 +217,7 @@ func commandsForADeadVoter(t *testing.T, size int) {
 }
 
 // With one of two voters dead, no command can be committed, and `recover` is the way out.
-func commandsWithoutAQuorum(t *testing.T) {
+func commandsWithoutAQuorum(t testing.TB) {
 	v := newVoterGroup(t, 2)
 	survivor, dead := v.members[0], v.members[1]
 	v.forget(dead)
@@ -253,7 +253,10 @@ func commandsWithoutAQuorum(t *testing.T) {
 // A forced removal takes effect although it leaves no quorum. The cluster continues when the dead
 // voter returns.
 func TestForcedRemovalThatLeavesNoQuorum(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testForcedRemovalThatLeavesNoQuorum)
+}
+
+func testForcedRemovalThatLeavesNoQuorum(t testing.TB) {
 	v := newVoterGroup(t, 3)
 	leader, _ := v.leader()
 	v.follower().stop()
@@ -266,8 +269,9 @@ func TestForcedRemovalThatLeavesNoQuorum(t *testing.T) {
 
 // The vote goes before the membership does. So the log of a removal never has a moment at which
 // Raft needs a node whose connections are refused.
-func TestRemovalTakesTheVoteFirst(t *testing.T) {
-	t.Parallel()
+func TestRemovalTakesTheVoteFirst(t *testing.T) { vhost.Parallel(t, testRemovalTakesTheVoteFirst) }
+
+func testRemovalTakesTheVoteFirst(t testing.TB) {
 	v := newVoterGroup(t, 2)
 	leader, _ := v.leader()
 	leaver := v.follower()

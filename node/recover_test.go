@@ -14,6 +14,8 @@ import (
 
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -23,10 +25,12 @@ import (
 // serve runs a node that may have to rejoin, as the daemon does.
 func (g *gateway) serve() {
 	g.t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithoutCancel(g.t.Context()))
 	ended := make(chan error, 1)
 	logger := slog.New(slog.NewTextHandler(g.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	go func() { ended <- Serve(ctx, g.cfg, Options{Version: "test", Patience: time.Minute, Log: logger}) }()
+	go func() {
+		ended <- Serve(ctx, g.cfg, Options{Version: "test", Patience: time.Minute, Log: logger, Host: platform.From(ctx)})
+	}()
 	g.stop = func() {
 		g.stop = nil
 		cancel()
@@ -54,7 +58,10 @@ func (g *gateway) recover() offline.Recovered {
 // incarnation yields to the other, and its files are kept aside. The third node, which was not
 // told, joins the same cluster.
 func TestPromise_Converge_TwoRecoveredNodesBecomeOneCluster(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testTwoRecoveredNodesBecomeOneCluster)
+}
+
+func testTwoRecoveredNodesBecomeOneCluster(t testing.TB) {
 	g := trio(t)
 	g[0].write("a.xml", "before\n")
 	waitForFile(t, "a.xml", "before\n", g[:]...)
@@ -129,7 +136,10 @@ func TestPromise_Converge_TwoRecoveredNodesBecomeOneCluster(t *testing.T) {
 // A node keeps running while the cluster is recovered beside it. It hears of that and rejoins in
 // the same process, without an operator.
 func TestPromise_Available_ARunningSurvivorRejoins(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testARunningSurvivorRejoins)
+}
+
+func testARunningSurvivorRejoins(t testing.TB) {
 	g := trio(t)
 	g[0].write("a.xml", "before\n")
 	waitForFile(t, "a.xml", "before\n", g[:]...)
@@ -180,8 +190,9 @@ func inTheLog(g *gateway, revision uint64) error {
 }
 
 // The power fails during `recover`. The next start completes it, or finds everything as it was.
-func TestRecoverIsInterrupted(t *testing.T) {
-	t.Parallel()
+func TestRecoverIsInterrupted(t *testing.T) { vhost.Parallel(t, testRecoverIsInterrupted) }
+
+func testRecoverIsInterrupted(t testing.TB) {
 	g := trio(t)
 	g[0].write("a.xml", "before\n")
 	waitForFile(t, "a.xml", "before\n", g[:]...)
@@ -232,7 +243,10 @@ func TestRecoverIsInterrupted(t *testing.T) {
 // A node that starts again after the majority was lost knows all that was committed.
 // Its backup holds all of it, both from the daemon and from the stopped node.
 func TestPromise_NoLoss_NoBackupOfLessThanWasCommitted(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testNoBackupOfLessThanWasCommitted)
+}
+
+func testNoBackupOfLessThanWasCommitted(t testing.TB) {
 	g := trio(t)
 	g[0].write("a.xml", "committed\n")
 	waitForFile(t, "a.xml", "committed\n", g[:]...)
@@ -287,7 +301,10 @@ func TestPromise_NoLoss_NoBackupOfLessThanWasCommitted(t *testing.T) {
 // An operator may take long to confirm a recovery, so the other nodes are asked again. A removed
 // node cannot be recovered.
 func TestRecoverAsksAgainAndRefusesTheRemoved(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testRecoverAsksAgainAndRefusesTheRemoved)
+}
+
+func testRecoverAsksAgainAndRefusesTheRemoved(t testing.TB) {
 	g := trio(t)
 	for _, n := range g {
 		n.cfg.Listen = n.address()

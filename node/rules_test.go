@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/policy/rules"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -51,7 +52,10 @@ func (g *gateway) ignores(patterns ...string) error {
 }
 
 func TestClusterRulesReachAnObserverAndDeleteNothing(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testClusterRulesReachAnObserverAndDeleteNothing)
+}
+
+func testClusterRulesReachAnObserverAndDeleteNothing(t testing.TB) {
 	first, second := newGateway(t, "gw1"), newGateway(t, "gw2")
 	if _, err := offline.Init(t.Context(), first.cfg); err != nil {
 		t.Fatal(err)

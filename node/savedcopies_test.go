@@ -13,13 +13,17 @@ import (
 
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func TestCopyOfAJoinIsANoteAndALostEditIsAWarning(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testCopyOfAJoinIsANoteAndALostEditIsAWarning)
+}
+
+func testCopyOfAJoinIsANoteAndALostEditIsAWarning(t testing.TB) {
 	a, b := newGateway(t, "gw1"), newGateway(t, "gw2")
 	if _, err := offline.Init(t.Context(), a.cfg); err != nil {
 		t.Fatal(err)
@@ -68,8 +72,9 @@ func TestCopyOfAJoinIsANoteAndALostEditIsAWarning(t *testing.T) {
 	reports(a, 2, "warning member-conflicts")
 }
 
-func TestLastHourCountsSmallEdits(t *testing.T) {
-	t.Parallel()
+func TestLastHourCountsSmallEdits(t *testing.T) { vhost.Parallel(t, testLastHourCountsSmallEdits) }
+
+func testLastHourCountsSmallEdits(t testing.TB) {
 	g := trio(t)
 	traffic := func(g *gateway) (received, sent uint64) {
 		var steps []status.HourStep

@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/platform"
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/node/status"
@@ -22,11 +24,11 @@ import (
 // up runs the node as `gatesync up` does, with a token that may change.
 func (g *gateway) up(token func() string) {
 	g.t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithoutCancel(g.t.Context()))
 	ended := make(chan error, 1)
 	go func() {
 		ended <- Serve(ctx, g.cfg, Options{
-			Version: "test", Patience: patience, Log: slog.New(slog.NewTextHandler(g.log, nil)),
+			Version: "test", Patience: patience, Log: slog.New(slog.NewTextHandler(g.log, nil)), Host: platform.From(ctx),
 			Credential: func() (Credential, error) { return Credential{Token: token()}, nil },
 		})
 	}()
@@ -66,7 +68,10 @@ func (g *gateway) joinWithLeader(opts offline.JoinOptions) (made offline.Made, e
 }
 
 func TestEmptyNodesTakeThePlacesOfSilentMembers(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testEmptyNodesTakeThePlacesOfSilentMembers)
+}
+
+func testEmptyNodesTakeThePlacesOfSilentMembers(t testing.TB) {
 	g := trio(t)
 	g[0].write("a.xml", "a")
 	waitForFile(t, "a.xml", "a", g[:]...)
@@ -122,7 +127,10 @@ func TestEmptyNodesTakeThePlacesOfSilentMembers(t *testing.T) {
 }
 
 func TestARemovedNodeRejoinsWithAValidToken(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testARemovedNodeRejoinsWithAValidToken)
+}
+
+func testARemovedNodeRejoinsWithAValidToken(t testing.TB) {
 	a, b := newGateway(t, "gw1"), newGateway(t, "gw2")
 	if _, err := offline.Init(t.Context(), a.cfg); err != nil {
 		t.Fatal(err)
@@ -175,7 +183,10 @@ func TestARemovedNodeRejoinsWithAValidToken(t *testing.T) {
 }
 
 func TestTwoClustersWithOneIDReportEachOther(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testTwoClustersWithOneIDReportEachOther)
+}
+
+func testTwoClustersWithOneIDReportEachOther(t testing.TB) {
 	old, restored := newGateway(t, "gw1"), newGateway(t, "gw2")
 	if _, err := offline.Init(t.Context(), old.cfg); err != nil {
 		t.Fatal(err)

@@ -11,14 +11,16 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/doctor"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/vfs"
 )
 
 // A survey reports whether the other members see a directory under .gatesync, how far their clocks
 // are off, and when their certificates end. It works with a running daemon and without.
-func TestSurvey(t *testing.T) {
-	t.Parallel()
+func TestSurvey(t *testing.T) { vhost.Parallel(t, testSurvey) }
+
+func testSurvey(t testing.TB) {
 	a, b := newGateway(t, "gw1"), newGateway(t, "gw2")
 	if _, err := offline.Init(t.Context(), a.cfg); err != nil {
 		t.Fatal(err)

@@ -10,13 +10,17 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/policy/rules"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func TestPromise_NoSurpriseDelete_IgnoredPathLeavesOnlyTheLog(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testIgnoredPathLeavesOnlyTheLog)
+}
+
+func testIgnoredPathLeavesOnlyTheLog(t testing.TB) {
 	first, second := newGateway(t, "gw1"), newGateway(t, "gw2")
 	if _, err := offline.Init(t.Context(), first.cfg); err != nil {
 		t.Fatal(err)

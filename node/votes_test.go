@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -64,7 +65,10 @@ func (g *gateway) complete(as *gateway) {
 // Two of three voters are replaced by nodes that joined long after most was written. Content that
 // is now only in the history is then on all voters, also on the one without a tree.
 func TestPromise_NoLoss_ContentFollowsTheVoters(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testContentFollowsTheVoters)
+}
+
+func testContentFollowsTheVoters(t testing.TB) {
 	g := trio(t)
 	var contents []string
 	for i := range 8 {
@@ -109,7 +113,10 @@ func TestPromise_NoLoss_ContentFollowsTheVoters(t *testing.T) {
 // A voter has lost its blob store and nothing else. The store is filled again, also with content
 // that is only in the history.
 func TestPromise_NoLoss_AWipedStoreIsFilledAgain(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testAWipedStoreIsFilledAgain)
+}
+
+func testAWipedStoreIsFilledAgain(t testing.TB) {
 	g := trio(t)
 	for _, text := range []string{"first\n", "second\n"} {
 		g[0].write("a.xml", text)
@@ -136,7 +143,10 @@ func TestPromise_NoLoss_AWipedStoreIsFilledAgain(t *testing.T) {
 
 // Only one node has this tree. The others hold its content all the same, so the author may be lost.
 func TestPromise_NoLoss_ContentOfATreeThatIsElsewhere(t *testing.T) {
-	t.Parallel()
+	vhost.Parallel(t, testContentOfATreeThatIsElsewhere)
+}
+
+func testContentOfATreeThatIsElsewhere(t testing.TB) {
 	g := trio(t)
 	everyoneKnows := func() { waitVoters(t, g[:], 3) }
 	g[1].stop()
@@ -174,8 +184,9 @@ func TestPromise_NoLoss_ContentOfATreeThatIsElsewhere(t *testing.T) {
 	}
 }
 
-func TestOperatorIsToldWhyNot(t *testing.T) {
-	t.Parallel()
+func TestOperatorIsToldWhyNot(t *testing.T) { vhost.Parallel(t, testOperatorIsToldWhyNot) }
+
+func testOperatorIsToldWhyNot(t testing.TB) {
 	g := trio(t)
 	for _, c := range []struct{ node, role, says string }{
 		{"gw9", "voter", "no member is called"},

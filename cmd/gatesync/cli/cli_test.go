@@ -52,12 +52,12 @@ type result struct {
 	out, stderr string
 }
 
-func run(t *testing.T, args ...string) result {
+func run(t testing.TB, args ...string) result {
 	t.Helper()
 	return runWith(t, nil, args...)
 }
 
-func runWith(t *testing.T, environ []string, args ...string) result {
+func runWith(t testing.TB, environ []string, args ...string) result {
 	t.Helper()
 	var out, errs bytes.Buffer
 	p := Program{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Environ: environ, Version: "v0.0.0-test"}
@@ -121,7 +121,7 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-func golden(t *testing.T, name, have string) {
+func golden(t testing.TB, name, have string) {
 	t.Helper()
 	file := filepath.Join("testdata", name)
 	if *update {
@@ -397,6 +397,7 @@ func TestVerifyReport(t *testing.T) {
 }
 
 func TestDemo(t *testing.T) {
+	t.Parallel()
 	var out, errs bytes.Buffer
 	p := Program{
 		Stdout: &out, Stderr: &errs, Version: "test", Environ: append(os.Environ(), asProgram), Executable: []string{os.Args[0]},

@@ -4,9 +4,15 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 )
 
 func TestOnlyTreeOfTheNodeNeedsNoName(t *testing.T) {
+	vhost.Test(t, testOnlyTreeOfTheNodeNeedsNoName)
+}
+
+func testOnlyTreeOfTheNodeNeedsNoName(t testing.TB) {
 	s, release := newSecretTrial(t), t.TempDir()
 	if err := os.WriteFile(filepath.Join(release, "api.xml"), []byte("first"), 0o644); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAnInterruptedDemoRemovesItsFiles(t *testing.T) {
+	t.Parallel()
 	for name, interrupt := range map[string]func(*os.Process, io.Closer) error{
 		"terminated":  func(p *os.Process, _ io.Closer) error { return p.Signal(syscall.SIGTERM) },
 		"hangup":      func(p *os.Process, _ io.Closer) error { return p.Signal(syscall.SIGHUP) },

@@ -6,10 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/transport"
 )
 
 func TestAForeignTokenIsRefusedAtTheOwnClustersAddress(t *testing.T) {
+	vhost.Test(t, testAForeignTokenIsRefusedAtTheOwnClustersAddress)
+}
+
+func testAForeignTokenIsRefusedAtTheOwnClustersAddress(t testing.TB) {
 	s := newSecretTrial(t)
 	s.up()
 	own := strings.TrimSpace(s.command("token").out)

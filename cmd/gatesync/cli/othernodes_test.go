@@ -36,6 +36,7 @@ func startMember(s secretTrial, name string, flags ...string) {
 
 // The remedies of docs/operations.md, all typed on gw1.
 func TestRemediesWorkFromAnotherNode(t *testing.T) {
+	t.Parallel()
 	s := newSecretTrial(t)
 	write := func(name, content string) {
 		t.Helper()

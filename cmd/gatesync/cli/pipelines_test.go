@@ -15,19 +15,21 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/internal/notify"
+	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/testkit/output"
 )
 
 // pipelineNode is a daemon in this process, which a test uses through its commands.
 type pipelineNode struct {
-	t          *testing.T
+	t          testing.TB
 	data, tree string
 	stop       func()
 }
 
 // newPipelineNode makes and starts a node. how is `init`, or `join` with its arguments.
-func newPipelineNode(t *testing.T, name string, how ...string) *pipelineNode {
+func newPipelineNode(t testing.TB, name string, how ...string) *pipelineNode {
 	n := &pipelineNode{t: t, data: filepath.Join(t.TempDir(), "d"), tree: t.TempDir()}
 	n.must(append(how, "--name", name, "--listen", "127.0.0.1:0", "--http=", "--tree", "server="+n.tree)...)
 	n.start()
@@ -36,7 +38,7 @@ func newPipelineNode(t *testing.T, name string, how ...string) *pipelineNode {
 
 // background runs a command until stop is called.
 func (n *pipelineNode) background(args ...string) (out *output.Buffer, stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithoutCancel(n.t.Context()))
 	out, errs, code := &output.Buffer{}, &output.Buffer{}, make(chan int, 1)
 	go func() { code <- Program{Stdout: out, Stderr: errs}.Run(ctx, append(args, "--data-dir", n.data)) }()
 	stop = sync.OnceFunc(func() {
@@ -115,7 +117,9 @@ func (n *pipelineNode) wantFiles(want string) {
 	}
 }
 
-func TestPublishDelete(t *testing.T) {
+func TestPublishDelete(t *testing.T) { vhost.Test(t, testPublishDelete) }
+
+func testPublishDelete(t testing.TB) {
 	n := newPipelineNode(t, "gw1", "init")
 	n.must("publish", "--from", n.release("keep=0", "app/a=1", "app/old/b=2", "app/c/d=3", "app2/e=4"), ".")
 	before, next := n.status().Revision, n.release("a=changed", "c=a file now", "new/f=5")
@@ -148,6 +152,10 @@ func TestPublishDelete(t *testing.T) {
 }
 
 func TestLogFollowsRenamesAndRestarts(t *testing.T) {
+	vhost.Test(t, testLogFollowsRenamesAndRestarts)
+}
+
+func testLogFollowsRenamesAndRestarts(t testing.TB) {
 	n := newPipelineNode(t, "gw1", "init")
 	publish := func(message string, files ...string) {
 		n.must("publish", "-m", message, "--from", n.release(append(files, "keep=0")...), "--delete", ".")
@@ -193,8 +201,12 @@ func TestLogFollowsRenamesAndRestarts(t *testing.T) {
 }
 
 func TestNotifyWithoutLeaderAndQuorum(t *testing.T) {
+	vhost.Test(t, testNotifyWithoutLeaderAndQuorum)
+}
+
+func testNotifyWithoutLeaderAndQuorum(t testing.TB) {
 	var got output.Buffer
-	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	receive := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var m notify.Message
 		if err := json.NewDecoder(r.Body).Decode(&m); err != nil {
 			t.Error(err)
@@ -203,7 +215,13 @@ func TestNotifyWithoutLeaderAndQuorum(t *testing.T) {
 		for _, e := range m.Findings {
 			fmt.Fprintf(&got, "%s %s %s\n", e.State, e.Code, e.Node)
 		}
-	}))
+	})
+	listener, err := platform.From(t.Context()).Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	hook := &httptest.Server{Listener: listener, Config: &http.Server{Handler: receive}}
+	hook.Start()
 	t.Cleanup(hook.Close)
 	t.Cleanup(func() { t.Logf("the webhook got:\n%s", &got) })
 	gw1 := newPipelineNode(t, "gw1", "init")

@@ -3,12 +3,16 @@ package cli
 import (
 	"os"
 	"testing"
-	"time"
 
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/transport"
 )
 
 func TestRulesAreSetPreviewedAndInherited(t *testing.T) {
+	vhost.Test(t, testRulesAreSetPreviewedAndInherited)
+}
+
+func testRulesAreSetPreviewedAndInherited(t testing.TB) {
 	s := newSecretTrial(t)
 	if err := os.Mkdir(s.path("gw1-tree"), 0o755); err != nil {
 		t.Fatal(err)
@@ -16,8 +20,7 @@ func TestRulesAreSetPreviewedAndInherited(t *testing.T) {
 	for _, name := range []string{"a.bak", "b", "c", "d", "e"} {
 		s.save("gw1-tree/"+name, name)
 	}
-	p := s.up("GATESYNC_SECRET=" + transport.NewSecretText())
-	t.Cleanup(func() { p.Stop(time.Minute) })
+	t.Cleanup(s.up("GATESYNC_SECRET=" + transport.NewSecretText()))
 	s.want(s.command("wait"), exitDone, "")
 
 	s.want(s.command("rules", "set", "hooks.apply=true"), exitUsage, "is no rule")

@@ -24,6 +24,7 @@ import (
 //
 // The programs gw1 and gw2 are gatesync with the data directory of that node.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	testscript.Run(t, testscript.Params{
 		Dir:   filepath.Join("testdata", "script"),
 		Setup: installNodePrograms,

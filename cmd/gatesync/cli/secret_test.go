@@ -6,23 +6,23 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/transport"
 )
 
 // secretTrial is a directory with one running node, gw1, through which others join.
 type secretTrial struct {
-	t         *testing.T
+	t         testing.TB
 	dir, addr string
 }
 
-func newSecretTrial(t *testing.T) secretTrial {
+func newSecretTrial(t testing.TB) secretTrial {
 	return secretTrial{t, t.TempDir(), daemontest.FreeAddr(t)}
 }
 
@@ -34,15 +34,12 @@ func (s secretTrial) eventually(what string, check func() error) {
 }
 
 // up starts gw1 and waits until it has a quorum.
-func (s secretTrial) up(environ ...string) *daemontest.Process {
+func (s secretTrial) up(environ ...string) (stop func()) {
 	s.t.Helper()
-	cmd := exec.Command(os.Args[0], "up", "--data-dir", s.path("gw1"), "--name", "gw1", "--listen", s.addr, "--http", "",
+	stop = startDaemon(s.t, s.path("log"), environ, "up", "--data-dir", s.path("gw1"), "--name", "gw1", "--listen", s.addr, "--http", "",
 		"--tree", "conf="+s.path("gw1-tree"))
-	cmd.Env = append(append(os.Environ(), asProgram), environ...)
-	p := daemontest.Start(s.t, cmd, s.path("log"))
-	s.t.Cleanup(p.Kill)
 	s.eventually("gw1 answers", func() error { return says(s.command("secret"), exitDone, "secret") })
-	return p
+	return stop
 }
 
 func (s secretTrial) command(args ...string) result {
@@ -83,11 +80,13 @@ func says(r result, code int, words string) error {
 	return nil
 }
 
-func TestLifeOfASecret(t *testing.T) {
+func TestLifeOfASecret(t *testing.T) { vhost.Test(t, testLifeOfASecret) }
+
+func testLifeOfASecret(t testing.TB) {
 	s := newSecretTrial(t)
 	first := strings.TrimSpace(run(t, "secret", "new").out)
 	old, next := "GATESYNC_SECRET="+first, s.save("next", "\ufeff"+transport.NewSecretText()+"\r\n")
-	gw1 := s.up("GATESYNC_SECRET_FILE=" + s.save("first", first+"\n"))
+	stop := s.up("GATESYNC_SECRET_FILE=" + s.save("first", first+"\n"))
 	s.want(s.join("gw2", "GATESYNC_SECRET_FILE="+next), exitFailed, "not the cluster's secret")
 	s.want(s.command("secret", "rotate", "--secret-file", next), exitDone, "an earlier secret works until")
 	s.want(s.join("gw2", old), exitDone, "joined")
@@ -97,7 +96,7 @@ func TestLifeOfASecret(t *testing.T) {
 	s.want(s.join("gw3", "GATESYNC_SECRET_FILE="+next), exitDone, "joined")
 
 	s.want(s.command("remove", "--untrusted", "gw3"), exitDone, "gatesync secret rotate")
-	gw1.Stop(time.Minute)
+	stop()
 	s.up(old)
 	s.logs("this secret was revoked")
 	s.want(s.join("gw4", "GATESYNC_SECRET_FILE="+next), exitFailed, "this secret was revoked")
@@ -120,10 +119,14 @@ func TestLifeOfASecret(t *testing.T) {
 }
 
 func TestAMemberGivesItsSecretToAClusterWithoutOne(t *testing.T) {
+	vhost.Test(t, testAMemberGivesItsSecretToAClusterWithoutOne)
+}
+
+func testAMemberGivesItsSecretToAClusterWithoutOne(t testing.TB) {
 	s, secret := newSecretTrial(t), "GATESYNC_SECRET="+transport.NewSecretText()
-	gw1 := s.up()
+	stop := s.up()
 	s.want(s.join("gw2", secret), exitFailed, "has no secret")
-	gw1.Stop(time.Minute)
+	stop()
 	s.up(secret)
 	s.eventually("the secret is set", func() error { return says(s.command("secret"), exitDone, "was set") })
 	s.want(s.join("gw2", secret), exitDone, "joined")
@@ -147,7 +150,9 @@ func TestBadSecretsMakeNoNode(t *testing.T) {
 	}
 }
 
-func TestATokenFileIsKeptValid(t *testing.T) {
+func TestATokenFileIsKeptValid(t *testing.T) { vhost.Test(t, testATokenFileIsKeptValid) }
+
+func testATokenFileIsKeptValid(t testing.TB) {
 	s := newSecretTrial(t)
 	file, token := tokenFile{path: s.path("token")}, ""
 	renewed := func() string {

@@ -42,6 +42,7 @@ const refuseNewCalls = "TEST_REFUSE_NEW_CALLS=1"
 
 // A cluster works where the service's filter refuses the newest system calls.
 func TestWithoutTheNewestSystemCalls(t *testing.T) {
+	t.Parallel()
 	b, err := os.ReadFile(serviceFile)
 	if err != nil {
 		t.Fatal(err)

@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/gatesync/gatesync/internal/testbed/daemontest"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
 	"github.com/gatesync/gatesync/transport"
 )
 
@@ -19,13 +17,13 @@ type treesTrial struct {
 	secret string // the variable with the cluster's secret
 }
 
-func newTreesTrial(t *testing.T) (treesTrial, *daemontest.Process) {
-	s := treesTrial{newSecretTrial(t), "GATESYNC_SECRET=" + transport.NewSecretText()}
+func newTreesTrial(t testing.TB) (s treesTrial, stop func()) {
+	s = treesTrial{newSecretTrial(t), "GATESYNC_SECRET=" + transport.NewSecretText()}
 	s.put("gw1-tree/a", "gw1-tree/b", "gw1-tree/c")
-	p := s.up(s.secret)
-	t.Cleanup(func() { p.Stop(time.Minute) })
+	stop = s.up(s.secret)
+	t.Cleanup(stop)
 	s.ok("wait")
-	return s, p
+	return s, stop
 }
 
 func (s treesTrial) put(names ...string) {
@@ -65,15 +63,15 @@ func (s treesTrial) has(names ...string) {
 
 func (s treesTrial) runDaemon(name string) {
 	s.t.Helper()
-	cmd := exec.Command(os.Args[0], "run", "--data-dir", s.path(name))
-	cmd.Env = append(os.Environ(), asProgram, "GATESYNC_HTTP=off")
-	p := daemontest.Start(s.t, cmd, s.path(name+".log"))
-	s.t.Cleanup(func() { p.Stop(time.Minute) })
+	s.t.Cleanup(startDaemon(s.t, s.path(name+".log"), []string{"GATESYNC_HTTP=off"}, "run", "--data-dir", s.path(name)))
 	s.eventually(name+" answers", func() error { return says(run(s.t, "secret", "--data-dir", s.path(name)), exitDone, "secret") })
 }
 
 func TestTreesAreAddedAndRemovedWithoutARestart(t *testing.T) {
-	t.Parallel()
+	vhost.Test(t, testTreesAreAddedAndRemovedWithoutARestart)
+}
+
+func testTreesAreAddedAndRemovedWithoutARestart(t testing.TB) {
 	s, _ := newTreesTrial(t)
 	s.want(s.join("gw2", s.secret), exitDone, "joined")
 	s.runDaemon("gw2")
@@ -108,8 +106,11 @@ func TestTreesAreAddedAndRemovedWithoutARestart(t *testing.T) {
 }
 
 func TestAnotherPathDeletesNothing(t *testing.T) {
-	t.Parallel()
-	s, daemon := newTreesTrial(t)
+	vhost.Test(t, testAnotherPathDeletesNothing)
+}
+
+func testAnotherPathDeletesNothing(t testing.TB) {
+	s, stop := newTreesTrial(t)
 	revisions := s.ok("log", "--json")
 	s.ok("config", "set", "trees.conf.path", s.path("new/dir"))
 	s.has("new/dir/a", "new/dir/b", "new/dir/c", "gw1-tree/a")
@@ -121,7 +122,7 @@ func TestAnotherPathDeletesNothing(t *testing.T) {
 	s.eventually("the additional file is held", func() error { return says(result{out: s.command("held").out}, 0, "own") })
 	s.has("gw1-tree/own", "new/dir/a")
 
-	daemon.Stop(time.Minute)
+	stop()
 	s.remove("new/dir/b")
 	s.want(s.command("config", "set", "trees.conf.path", s.path("new/dir")), exitDone, "next start")
 	s.runDaemon("gw1")
@@ -163,7 +164,10 @@ func TestHooksAndPatternsChangeWithoutARestart(t *testing.T) {
 }
 
 func TestStandbyCopyStartsWithoutARestart(t *testing.T) {
-	t.Parallel()
+	vhost.Test(t, testStandbyCopyStartsWithoutARestart)
+}
+
+func testStandbyCopyStartsWithoutARestart(t testing.TB) {
 	s, _ := newTreesTrial(t)
 	if err := os.Symlink(s.path("gw1-tree"), s.path("link")); err != nil {
 		t.Fatal(err)

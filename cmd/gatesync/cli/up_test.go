@@ -22,6 +22,7 @@ import (
 // Three nodes start at once with one and the same list. One makes the cluster, the others
 // join it, and all start again with the same command.
 func TestUp(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	var list []string
 	for range 3 {

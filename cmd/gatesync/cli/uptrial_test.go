@@ -19,6 +19,7 @@ import (
 const mockServerDir = "apim/repository/deployment/server"
 
 func TestForegroundUpTriesItsGateway(t *testing.T) {
+	t.Parallel()
 	s := newSecretTrial(t)
 	s.putFiles(t, mockServerDir+"/synapse-configs/default/api/a.xml", "<a>")
 	cmd := exec.Command(os.Args[0], "up", "--data-dir", s.path("gw1"), "--name", "gw1", "--listen", s.addr, "--http", "",

@@ -47,7 +47,7 @@ func (w *World) passes(from, to *Machine) bool {
 
 func (w *World) delay(from, to *Machine) time.Duration {
 	if from == to {
-		return 0
+		return w.links[route{from, to}].Delay
 	}
 	return latency + w.links[route{from, to}].Delay
 }

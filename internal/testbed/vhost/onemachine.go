@@ -3,18 +3,31 @@ package vhost
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/platform"
 )
 
-// Parallel runs a test on one machine with virtual time, beside other parallel tests.
-// The test's Context carries the Host. A helper that takes its Host from there works on the real machine too.
+// loopbackDelay lets the clock advance while two nodes of one machine exchange messages without a pause.
+const loopbackDelay = time.Millisecond
+
+// Test runs a test on one machine with virtual time. The test's Context carries the Host.
+// A helper that takes its Host from there works on the real machine too.
+func Test(t *testing.T, test func(testing.TB)) {
+	t.Helper()
+	Run(t, func(t *testing.T, w *World) {
+		m := w.NewMachine("machine")
+		w.SetLink(m, m, Link{Delay: loopbackDelay})
+		test(machineTest{T: t, world: w, host: m.NewTask().Host()})
+	})
+}
+
+// Parallel is Test beside other parallel tests. Those should start no processes,
+// because a child holds the file locks of this process until it has executed its program.
 func Parallel(t *testing.T, test func(testing.TB)) {
 	t.Helper()
 	t.Parallel()
-	Run(t, func(t *testing.T, w *World) {
-		test(machineTest{T: t, world: w, host: w.NewMachine("machine").NewTask().Host()})
-	})
+	Test(t, test)
 }
 
 // machineTest is a test whose context and directories belong to a virtual machine.
