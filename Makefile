@@ -31,6 +31,8 @@ WAITING     ?= 4
 # How many tests of one package run at once. Most wait for a timer or a disk. Under the race detector
 # they compute instead, and so many would miss the timeouts of Raft.
 TOGETHER    ?= 8
+# `make test` starts these packages first, so that none of them runs alone at the end.
+LONGEST     := ./node ./cmd/gatesync/cli ./syncer
 # The tests that also run with the next format of the log (raftstore/machine/newest_next.go).
 NEXT        := Format|Version|Snapshot|Machine|Authority
 # The scenarios of `make test`, which find most. None of them needs root or another program.
@@ -81,11 +83,14 @@ image: build ## a container image, with docker or podman
 demo: build ## three nodes on this machine with real files
 	bin/gatesync demo
 
+# The scenarios mostly wait and the other tests mostly compute, so both run at once. A file keeps their events apart.
+# GOGC saves processor time in the linker and in the simulator.
 test: ## under four minutes, for an ordinary user with Go alone: unit tests, the simulator, the scenarios that find most
-	@{ failed=0; \
-	   go test -json -vet=off -timeout 20m -p $(WAITING) -parallel $(TOGETHER) $(TESTFLAGS) $(IN_PROCESS) || failed=1; \
-	   $(GOTEST) -timeout 20m -parallel $(WAITING) -run '$(FIRST)' $(TESTFLAGS) ./integration || failed=1; \
+	@{ failed=0; scenarios=$$(mktemp); trap 'rm -f "$$scenarios"' EXIT; \
+	   $(GOTEST) -timeout 20m -parallel $(WAITING) -run '$(FIRST)' $(TESTFLAGS) ./integration >"$$scenarios" 2>&1 & \
+	   GOGC=400 go test -json -vet=off -timeout 20m -p $(WAITING) -parallel $(TOGETHER) $(TESTFLAGS) $(LONGEST) $(IN_PROCESS) || failed=1; \
 	   go -C tools test -json -vet=off ./... || failed=1; \
+	   wait $$! || failed=1; cat "$$scenarios"; \
 	   exit $$failed; } 2>&1 | tee $(EVENTS) | $(SUMMARY)
 
 test-all: test-core test-rest ## all that `make test` leaves out
