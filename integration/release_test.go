@@ -26,8 +26,13 @@ func releases() []release {
 		{"92bece8b9ab9bc4e0dc139fcd805a7f6a7cac52b", 2},
 		{"67e5da0caaa46e1c39a00c064fe0d926fa20147d", 4},
 		{"390fb1e5da5abdcb4c981b1c51362b80ced2c296", 6},
+		{"5d4a65de4419274e785702ae228c4418a4b74014", 7},
 	}
 }
+
+// lastPushOnly is the index of the last release in which `gatesync rsync` was a push.
+// The later releases have a protocol and records for copies.
+const lastPushOnly = 2
 
 // build builds the program of the release.
 func (r release) build(t *testing.T) string {

@@ -26,7 +26,12 @@ umount d/s; copy --fresh-root s; copy s`, gatesync)
 func TestRsyncContinuesWithTheRecordsOfTheRelease(t *testing.T) {
 	t.Parallel()
 	needRoot(t, "util-linux:unshare")
-	released := releases()[2].build(t)
+	for _, r := range releases()[lastPushOnly:] {
+		t.Run(r.commit[:8], func(t *testing.T) { rsyncContinuesAfter(t, r.build(t)) })
+	}
+}
+
+func rsyncContinuesAfter(t *testing.T, released string) {
 	for i, operands := range []string{"s/ m/s", "s m"} {
 		b := newRsyncBed(t, false).in(t, strconv.Itoa(i), func(string) {})
 		files(t, b.src, map[string]string{"s/a": "a", "s/b": "b"})

@@ -120,10 +120,10 @@ func TestRsyncPathsStayTextInEveryShell(t *testing.T) {
 	}
 }
 
-// The last release and a key with a forced command accept only pushes.
+// An old release and a key with a forced command accept only pushes.
 func TestRsyncToAHostThatAcceptsOnlyPushes(t *testing.T) {
 	t.Parallel()
-	released := releases()[2].build(t)
+	released := releases()[lastPushOnly].build(t)
 	for _, forced := range []bool{false, true} {
 		b := newRsyncBed(t, false).in(t, "case", func(dir string) { files(t, dir, map[string]string{"d/a": "old", "d/gone": "x"}) })
 		files(t, b.src, map[string]string{"a": "a", "sub/b": "b", "c.bak": "c"})
@@ -142,6 +142,35 @@ func TestRsyncToAHostThatAcceptsOnlyPushes(t *testing.T) {
 		b.expect(0, "follow no link", "-a", "./", "d/sub/..")
 		b.pull = true
 		b.expect(2, "remote source", "-a", "sub", "d")
+	}
+}
+
+// The sender and the receiver are upgraded and go back in turn. Each version reads the other's records,
+// so it saves only the file that was edited in the destination.
+func TestRsyncBetweenVersions(t *testing.T) {
+	t.Parallel()
+	for _, r := range releases()[lastPushOnly+1:] {
+		released := r.build(t)
+		for _, pull := range []bool{false, true} {
+			b := newRsyncBed(t, false).in(t, "case", func(string) {})
+			b.throughShell(`exec sh -c "${!#}"`)
+			b.pull = pull
+			for i, hosts := range []struct{ here, there string }{
+				{released, released}, {gatesync, released}, {released, gatesync}, {gatesync, released},
+			} {
+				b.must(os.RemoveAll(b.src + "/s"))
+				text := strings.Repeat("a line\n", 50_000+i)
+				files(t, b.src, map[string]string{"s/changed": text, "s/edited": "original", "s/sub/" + strconv.Itoa(i): "new"})
+				b.must(os.Symlink("/outward", b.src+"/s/link")) // a push would leave it out
+				line := []string{hosts.here, "rsync", "--rsync-path=" + hosts.there}
+				a := b.run(append(line, b.into(b.ours, []string{"-az", "--delete", "s/", "d"})...)...)
+				if a.code != 0 || i > 0 && !strings.Contains(a.stderr, "saved as copies (1)") {
+					t.Fatalf("release %.8s, pull %t, copy %d: %+v", r.commit, pull, i, a)
+				}
+				b.must(sameFiles(b.src+"/s", b.ours+"/d"))
+				write(t, b.ours, "d/edited", "edit "+strconv.Itoa(i))
+			}
+		}
 	}
 }
 
