@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 
@@ -29,7 +30,16 @@ const (
 
 // Secret is a join secret, which the operator may make before the cluster exists. The zero
 // value means no secret. Printing a Secret does not show it.
-type Secret struct{ text *string }
+type Secret struct {
+	text *string
+	last *atomic.Pointer[masterKey] // because a joiner that waits needs the same key for each attempt
+}
+
+// masterKey is what a secret gives for one cluster.
+type masterKey struct {
+	clusterID string
+	key       []byte
+}
 
 // NewSecretText returns the text of a new random secret.
 func NewSecretText() string { return strings.ToLower(rand.Text() + rand.Text()) }
@@ -51,7 +61,7 @@ func ParseSecret(s string) (Secret, error) {
 		return Secret{}, errors.New("this is a join token, not a secret: give it with --token or --token-file")
 	}
 	s = strings.ReplaceAll(s, "\r\n", "\n") // base64 wraps long lines
-	return Secret{&s}, nil
+	return Secret{&s, new(atomic.Pointer[masterKey])}, nil
 }
 
 // IsZero reports whether s is no secret.
@@ -73,12 +83,23 @@ func (s Secret) derive(clusterID string) (ed25519.PrivateKey, SecretVerifier, er
 	if s.IsZero() {
 		return nil, SecretVerifier{}, errors.New("no secret was given")
 	}
-	master, err := pbkdf2.Key(sha256.New, *s.text, []byte("gatesync join secret "+clusterID), secretRounds, sha256.Size)
+	master, err := s.master(clusterID)
 	if err != nil {
 		return nil, SecretVerifier{}, err
 	}
 	key := ed25519.NewKeyFromSeed(mac(master, []byte("joiner")))
 	return key, SecretVerifier{JoinKey: key[ed25519.SeedSize:], MemberKey: mac(master, []byte("member"))}, nil
+}
+
+func (s Secret) master(clusterID string) ([]byte, error) {
+	if last := s.last.Load(); last != nil && last.clusterID == clusterID {
+		return last.key, nil
+	}
+	key, err := pbkdf2.Key(sha256.New, *s.text, []byte("gatesync join secret "+clusterID), secretRounds, sha256.Size)
+	if err == nil {
+		s.last.Store(&masterKey{clusterID, key})
+	}
+	return key, err
 }
 
 func mac(key []byte, parts ...[]byte) []byte {
