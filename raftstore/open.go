@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
@@ -47,9 +48,9 @@ type Store struct {
 	silent   silentPeers
 	outdated chan uint32
 
-	voting sync.Mutex // held by Promote and Demote, so that a promotion cannot undo a later demotion
+	voting longlock.Mutex // held by Promote and Demote, so that a promotion cannot undo a later demotion
 
-	feeding sync.Mutex                  // held while a parent feeds this node
+	feeding longlock.Mutex              // held while a parent feeds this node
 	fed     atomic.Pointer[ParentState] // the last state that the parent has reported; nil: no parent feeds this node
 
 	divergence divergence

@@ -179,7 +179,7 @@ func (s *localService) awake(ctx context.Context, id cluster.NodeID, after time.
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	switch err := s.cfg.Peers.Await(ctx, id, func(h peers.Heard, alive bool) bool { return alive && !h.At.Before(after) }); {
+	switch err := s.cfg.Peers.Await(ctx, id, func(h peers.Heard, alive bool) bool { return alive && h.At.After(after) }); {
 	case err == nil:
 		return nil
 	case s.cfg.Peers.Alive(id) && within < answerTimeout:

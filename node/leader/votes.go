@@ -13,6 +13,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // raftGroup is what VoterControl needs of the log. Only the leader may change Raft's
@@ -77,6 +78,9 @@ type VoterControl struct {
 // newest ones are always in transit.
 const maxCompleteLag = 64
 
+// undecidedPause follows a step whose two decisions differ, because its own barrier would start the next one at once.
+const undecidedPause = 20 * time.Millisecond
+
 // Run works until ctx ends.
 func (s *VoterControl) Run(ctx context.Context) error {
 	return eachTermAnd(ctx, s.Peers.Stops(), s.Self, s.Group, s.Now, func(ctx context.Context, since time.Time) {
@@ -127,8 +131,11 @@ func (s *VoterControl) step(ctx context.Context) error {
 		now = s.Fresh(ctx)
 	}
 	again, err := s.due(now)
-	if err != nil || again == nil || *again != *due {
+	if err != nil {
 		return err
+	}
+	if again == nil || *again != *due {
+		return wait.For(ctx, undecidedPause)
 	}
 	if err = s.change(ctx, *due); err == nil {
 		s.Logger.Info("Raft's membership has changed", "to", due.to, "id", due.id, "why", due.why)
