@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatesync/gatesync/checkout"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/longlock"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -29,7 +30,7 @@ type checker struct {
 	shown   unignored     // belongs to the check that runs
 	held    heldFiles     // likewise
 
-	mu     sync.Mutex // of copy
+	mu     longlock.Mutex // of copy
 	copy   *checkout.Copy
 	local  localFiles
 	closed bool // the next opening of the tree uses the copy's directory
@@ -202,8 +203,14 @@ func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef, bases m
 	})
 	mu.Lock()
 	defer mu.Unlock()
-	return cmp.Or(err, failed)
+	if err = cmp.Or(err, failed); err != nil {
+		return fmt.Errorf("%w: %w", errNoContent, err)
+	}
+	return nil
 }
+
+// errNoContent means that the check has not run, so it has found nothing wrong with the files.
+var errNoContent = errors.New("their content has not arrived")
 
 // checkEdits runs the check hook. Edits are checked together with those that were refused
 // before, and alone if that fails.
