@@ -71,8 +71,11 @@ func (a *app) settleHealth(ctx context.Context, logger *slog.Logger) error {
 	if err != nil || len(hooks) == 0 {
 		return err
 	}
-	return a.pollTrees(ctx, func(trees []status.TreeStatus) (bool, error) {
-		for _, t := range trees {
+	return a.pollStatus(ctx, func(s status.Status) (bool, error) {
+		if len(s.Rollouts) > 0 { // a hook that fits a bad change would vouch for it
+			return false, nil
+		}
+		for _, t := range s.Trees {
 			if first, ok := hooks[t.Name]; ok && t.Release != nil && t.Release.Loaded > 0 && t.Release.Loaded >= t.Release.Placed {
 				if err := a.replaceHealth(ctx, t.Name, first, logger); err != nil {
 					return false, err
@@ -115,12 +118,12 @@ func (a *app) replaceHealth(ctx context.Context, tree, first string, logger *slo
 func (a *app) finishJoin(ctx context.Context, before config.Config, first provisionalHealth) error {
 	limited, cancel := context.WithTimeout(ctx, firstLoadTimeout)
 	defer cancel()
-	err := a.pollTrees(limited, func(trees []status.TreeStatus) (bool, error) {
+	err := a.pollStatus(limited, func(now status.Status) (bool, error) {
 		left, err := a.readProvisional()
 		return !slices.ContainsFunc(before.Trees, func(t config.Tree) bool {
 			_, provisional := left[t.Name]
 			return t.Hooks.Apply != "" &&
-				!slices.ContainsFunc(trees, func(s status.TreeStatus) bool { return s.Name == t.Name && firstLoadEnded(s, provisional) })
+				!slices.ContainsFunc(now.Trees, func(s status.TreeStatus) bool { return s.Name == t.Name && firstLoadEnded(s, provisional) })
 		}), err
 	})
 	if err != nil && ctx.Err() == nil {
@@ -141,8 +144,8 @@ func firstLoadEnded(t status.TreeStatus, provisional bool) bool {
 	return r != nil && (r.Loaded > 0 && !provisional || r.Refused != nil || r.Apply != nil && r.Apply.Revision > 0 && !r.Apply.OK)
 }
 
-// pollTrees gives the daemon's trees to a function until that is done or fails. A daemon that does not answer is asked again.
-func (a *app) pollTrees(ctx context.Context, step func([]status.TreeStatus) (done bool, err error)) error {
+// pollStatus gives the daemon's status to a function until that is done or fails. A daemon that does not answer is asked again.
+func (a *app) pollStatus(ctx context.Context, step func(status.Status) (done bool, err error)) error {
 	pause := backoff.Backoff{First: firstLoadInterval, Max: maxFirstLoadInterval}
 	for {
 		var s status.Status
@@ -151,7 +154,7 @@ func (a *app) pollTrees(ctx context.Context, step func([]status.TreeStatus) (don
 			return err
 		})
 		if err == nil {
-			if done, err := step(s.Trees); done || err != nil {
+			if done, err := step(s); done || err != nil {
 				return err
 			}
 		}
