@@ -32,7 +32,7 @@ WAITING     ?= 4
 # they compute instead, and so many would miss the timeouts of Raft.
 TOGETHER    ?= 8
 # `make test` starts these packages first, so that none of them runs alone at the end.
-LONGEST     := ./node ./cmd/gatesync/cli ./syncer
+LONGEST     := ./integration/virtual ./node ./cmd/gatesync/cli ./syncer
 # The tests that also run with the next format of the log (raftstore/machine/newest_next.go).
 NEXT        := Format|Version|Snapshot|Machine|Authority
 # The scenarios of `make test`, which find most. None of them needs root or another program.
@@ -61,11 +61,12 @@ COORDINATE  := node/(opener|internal/.*|trees|release)|internal/(relocate|standb
 COORDINATING = $(shell go list ./... | grep -E '^$(MODULE)/($(COORDINATE))$$')
 # The other packages for the race detector. The tests of the command line start whole daemons, whose code package node
 # covers. Under the race detector they take four minutes, so only `make test-unit` runs all of them that way.
-CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL)|$(COORDINATE)|cmd/gatesync/cli)$$')
+# For the same reason, only the scripts of the virtual cluster run under it.
+CONCURRENT   = $(shell echo $(IN_PROCESS) | tr ' ' '\n' | grep -vE '^$(MODULE)/($(SEQUENTIAL)|$(COORDINATE)|cmd/gatesync/cli|integration/virtual)$$')
 
 .PHONY: build packages image demo docs screenshots proto tools clean bench bench-smoke bench-nfs
 .PHONY: test test-all test-core test-rest test-unit test-integration test-nfs test-gateways test-guides test-kubernetes cover
-.PHONY: fuzz soak soak-steps soak-sim soak-fuzz soak-churn soak-procs soak-tree
+.PHONY: fuzz soak soak-steps soak-sim soak-virtual soak-fuzz soak-churn soak-procs soak-tree
 .PHONY: check tidy fmt vet staticcheck golangci lint actionlint apidiff proto-check vuln reproducible
 
 build: ## one static binary: bin/gatesync
@@ -116,6 +117,7 @@ test-rest: ## the race detector on the other packages, the other scenarios and N
 	@{ $(call START_GUESTS,-skip '$(CORE_NFS)') \
 	   $(if $(ALSO),$(GOTEST) -p 1 -timeout 60m -skip '$(CORE_ALSO)' $(TESTFLAGS) $(ALSO);) \
 	   $(RACETEST) -parallel $(WAITING) -timeout 30m $(TESTFLAGS) $(CONCURRENT); \
+	   $(RACETEST) -timeout 30m -run Scripts $(TESTFLAGS) ./integration/virtual; \
 	   $(GOTEST) -tags gatesync_nextformat $(TESTFLAGS) -run '$(NEXT)' ./raftstore/...; \
 	   $(GOTEST) -timeout 90m -parallel $(WAITING) -skip '$(FIRST)|$(CORE)$(if $(WITHOUT),|$(WITHOUT))' $(TESTFLAGS) ./integration; \
 	   $(AWAIT_GUESTS); } 2>&1 | $(SUMMARY)
@@ -166,7 +168,7 @@ fuzz: ## all fuzz targets, FUZZTIME=10s each; FUZZ=regexp chooses
 	  done; \
 	done
 
-soak: soak-steps soak-sim soak-fuzz soak-churn soak-procs soak-tree ## the long forms of the tests that search, GATESYNC_SOAK=<duration> (an hour) of real processes
+soak: soak-steps soak-sim soak-virtual soak-fuzz soak-churn soak-procs soak-tree ## the long forms of the tests that search, GATESYNC_SOAK=<duration> (an hour) of real processes
 
 soak-steps: ## a power cut and a failure at every step of a change; as root
 	GATESYNC_LONG=1 go test -count=1 -timeout 0 -run 'PowerCut|StepFails' $(TESTFLAGS) ./syncer ./blob ./raftstore
@@ -175,9 +177,11 @@ soak-fuzz: ## all fuzz targets, a minute each, and a million bad messages
 	GATESYNC_SOAK=1m go test -count=1 -run 'Hostile' ./node
 	$(MAKE) fuzz FUZZTIME=1m
 
-SEEDS ?= 10000
 soak-sim: ## simulated clusters; SEEDS=number, FROM=first seed
-	go test -count=1 -timeout 0 ./integration/sim -run Simulated -from $(or $(FROM),1) -seeds $(SEEDS) -most 10
+	go test -count=1 -timeout 0 ./integration/sim -run Simulated -from $(or $(FROM),1) -seeds $(or $(SEEDS),10000) -most 10
+
+soak-virtual: ## real daemons on virtual time; SEEDS=number, FROM=first seed
+	GOGC=400 go test -v -count=1 -timeout 0 ./integration/virtual -run Seeds -from $(or $(FROM),1) -seeds $(or $(SEEDS),500) $(TESTFLAGS)
 
 soak-churn: ## 100 replacements of machines under constant writes
 	GATESYNC_LONG=1 go test -v -count=1 -timeout 0 -run 'Unattended_Churn$$' $(TESTFLAGS) ./integration

@@ -63,6 +63,9 @@ func (n *Node) program(output io.Writer) cli.Program {
 // Run runs a command of gatesync.
 func (n *Node) Run(args ...string) Result { return n.run(context.Background(), n.Name+" $", args) }
 
+// Ask is Run without a trace in the timeline.
+func (n *Node) Ask(args ...string) Result { return n.run(context.Background(), "", args) }
+
 // run runs one process, which gets SIGTERM when term ends.
 func (n *Node) run(term context.Context, source string, args []string) Result {
 	task := n.Machine.NewTask()

@@ -1,6 +1,9 @@
 package vcluster
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Kind is a kind of gateway.
 type Kind string
@@ -17,6 +20,9 @@ const (
 // diskWord stands for the directory of a machine.
 const diskWord = "{disk}"
 
+// nginxPackage has the other files of Debian's package. The guard and a take-back judge a change by its share of the tree.
+const nginxPackage = "fastcgi.conf fastcgi_params koi-utf koi-win mime.types proxy_params scgi_params uwsgi_params win-utf"
+
 // product is what the installation of a gateway leaves on a machine. Paths are relative to the disk.
 type product struct {
 	kind      Kind
@@ -30,9 +36,13 @@ type product struct {
 func productOf(kind Kind) product {
 	switch kind {
 	case Nginx:
+		stock := map[string]string{"etc/nginx/nginx.conf": "http { server { listen 80; } include conf.d/*.conf; }\n"}
+		for name := range strings.FieldsSeq(nginxPackage) {
+			stock["etc/nginx/"+name] = "# " + name
+		}
 		return product{
 			kind: kind, port: "80", trees: map[string]string{"nginx": "etc/nginx", "certs": "etc/letsencrypt"},
-			stock: map[string]string{"etc/nginx/nginx.conf": "http { server { listen 80; } include conf.d/*.conf; }\n"},
+			stock: stock,
 			flags: []string{"--gateway", "nginx", "--tree", "certs={disk}/etc/letsencrypt,preset=certbot"},
 		}
 	case WSO2:
@@ -47,5 +57,7 @@ func productOf(kind Kind) product {
 			flags: []string{"--gateway", "wso2={disk}/opt/apim"},
 		}
 	}
-	return product{kind: Plain, port: "80", trees: map[string]string{"files": "srv/files"}, flags: []string{"--tree", "files={disk}/srv/files"}}
+	return product{
+		kind: Plain, port: "80", trees: map[string]string{"files": "srv/files"}, flags: []string{"--tree", "files={disk}/srv/files"},
+	}
 }

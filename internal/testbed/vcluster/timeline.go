@@ -26,8 +26,11 @@ func (l *Timeline) shorten(disk string) {
 	l.disks = append(l.disks, disk+"/", "/")
 }
 
-// Add notes an event at the present time.
+// Add notes an event at the present time, unless it has no source.
 func (l *Timeline) Add(source, event string) {
+	if source == "" {
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for line := range strings.Lines(strings.TrimSpace(event)) {

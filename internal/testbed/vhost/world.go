@@ -20,7 +20,7 @@ const (
 	// pollInterval is how late a daemon learns of a write, unless that was made through Machine.Edit.
 	pollInterval = 50 * time.Millisecond
 	// stallTimeout is the real time after which a clock that stands still is a failure.
-	stallTimeout = 2 * time.Minute
+	stallTimeout = time.Minute
 	// drainTime lets the goroutines of ended tasks run into their timeouts.
 	drainTime = 10 * time.Minute
 	// minMemoryDisk is the free space that /dev/shm needs to hold the machines' files.
@@ -133,12 +133,14 @@ func scratchDir(t *testing.T) string {
 func watchClock(test string, ticks *atomic.Int64) (stop func()) {
 	ended := make(chan struct{})
 	go func() {
-		for before := int64(-1); before != ticks.Load(); {
-			before = ticks.Load()
+		for still := time.Duration(0); still < stallTimeout; still += time.Second {
+			if ticks.Swap(0) > 0 {
+				still = 0
+			}
 			select {
 			case <-ended:
 				return
-			case <-time.After(stallTimeout):
+			case <-time.After(time.Second):
 			}
 		}
 		panic(fmt.Sprintf("%s: these goroutines stop the virtual clock; a mutex whose holder waits must be a longlock.Mutex\n\n%s",

@@ -1,0 +1,68 @@
+package virtual
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+)
+
+// expectTimeout is how long a step waits for a leader.
+const expectTimeout = time.Minute
+
+// expectations are steps that only look. Those with WITHIN must come true in that time, and otherwise at once.
+func expectations() map[string]verb {
+	return map[string]verb{
+		"has": {"FILES TEXT [WITHIN]", func(s *session, args []string) error {
+			return within(args[2:], func() error { return s.compare(s.node.Files(), args[0], args[1]) })
+		}},
+		"serves": {"FILES TEXT [WITHIN]", func(s *session, args []string) error {
+			return within(args[2:], func() error {
+				if s.node.Gateway == nil || s.node.Gateway.Serves() == nil {
+					return errors.New("no gateway runs on " + s.node.Name)
+				}
+				return s.compare(s.node.Gateway.Serves(), args[0], args[1])
+			})
+		}},
+		"readyz": {"STATUS [WITHIN]", func(s *session, args []string) error {
+			return within(args[1:], func() error {
+				if status, why := s.node.Readyz(); strconv.Itoa(status) != args[0] {
+					return fmt.Errorf("%s answers %d: %s", s.node.Name, status, why)
+				}
+				return nil
+			})
+		}},
+		"says": {"TEXT", func(s *session, args []string) error {
+			if !strings.Contains(s.output, args[0]) {
+				return fmt.Errorf("the last command of this line has not printed %q", args[0])
+			}
+			return nil
+		}},
+	}
+}
+
+func within(timeout []string, ask func() error) error {
+	if len(timeout) == 0 {
+		return ask()
+	}
+	d, err := time.ParseDuration(timeout[0])
+	if err != nil {
+		return err
+	}
+	return vcluster.Eventually(d, ask)
+}
+
+func (s *session) compare(files vcluster.Files, pattern, text string) error {
+	for _, file := range expand(pattern) {
+		if s.node.Path(file) == "" {
+			return fmt.Errorf("%s is in no tree of %s", file, s.node.Name)
+		}
+		if files[file] != contentOf(file, text) {
+			return fmt.Errorf("%s on %s is %.80q instead of %q", file, s.node.Name, files[file], text)
+		}
+	}
+	return nil
+}

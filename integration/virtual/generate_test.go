@@ -1,0 +1,190 @@
+package virtual
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+)
+
+const (
+	episodes  = 3 // the cluster settles after each
+	maxFaults = 3 // of one episode
+)
+
+// generator writes the script of a seed.
+type generator struct {
+	*rand.Rand
+	script    strings.Builder
+	kind      vcluster.Kind
+	gateways  []string
+	nodes     []string
+	snapshots map[string]int // how many each node has
+	versions  int
+	mayGrow   bool
+	// mayLose is false once a disk or the majority was lost in this episode. A second loss may take the last copy.
+	mayLose bool
+}
+
+func pick[T comparable](g *generator, choices ...T) T { return choices[g.IntN(len(choices))] }
+
+func (g *generator) say(format string, args ...any) { fmt.Fprintf(&g.script, format+"\n", args...) }
+
+// generate returns a script. Any ten seeds in a row have each shape of a cluster with each gateway.
+func generate(seed uint64) string {
+	shape := []struct {
+		gateways int
+		extra    vcluster.Role
+	}{{2, ""}, {2, vcluster.Witness}, {2, vcluster.Observer}, {3, ""}, {5, ""}}[seed%5]
+	g := &generator{
+		Rand: rand.New(rand.NewPCG(seed, 0)), kind: []vcluster.Kind{vcluster.Nginx, vcluster.WSO2}[seed%2],
+		snapshots: map[string]int{}, mayGrow: seed%5 == 0,
+	}
+	for i := range shape.gateways {
+		g.join(fmt.Sprint("gw", i+1), vcluster.Member)
+	}
+	if shape.extra != "" {
+		g.join(string(shape.extra), shape.extra)
+	}
+	g.say("cluster %s %d %s", g.kind, shape.gateways, shape.extra)
+	for range episodes {
+		g.episode()
+	}
+	return g.script.String()
+}
+
+func (g *generator) join(name string, role vcluster.Role) {
+	if g.nodes = append(g.nodes, name); role != vcluster.Witness {
+		g.gateways = append(g.gateways, name)
+	}
+}
+
+func (g *generator) episode() {
+	g.mayLose = true
+	for _, n := range g.nodes {
+		g.say("%s: snapshot %d", n, g.snapshots[n])
+		g.snapshots[n]++
+	}
+	g.work()
+	if g.IntN(12) == 0 {
+		g.loseMajority()
+	} else {
+		for range pick(g, 0, 1, 1, 2, 2, maxFaults, maxFaults) {
+			g.fault()
+			g.work()
+		}
+	}
+	g.say("settle")
+}
+
+// work lets some users begin, and time pass.
+func (g *generator) work() {
+	for range 1 + g.IntN(3) {
+		n := pick(g, g.gateways...)
+		g.say("%s: %s &", n, g.task(n))
+		g.say("sleep %s", pick(g, "1ms", "100ms", "1s", "3s"))
+	}
+	g.say("sleep %s", pick(g, "0s", "0s", "5s", "20s", "50s"))
+}
+
+// task returns the steps of one user.
+func (g *generator) task(n string) string {
+	g.versions++
+	text := fmt.Sprint("v", g.versions)
+	file := artifact(g.kind, pick(g, "shared", "shared", n, text))
+	wait := fmt.Sprintf("sleep %s; gatesync wait --timeout 1m %s", pick(g, "0s", "0s", "2s", "15s"), pick(g, "", file))
+	bad := vcluster.Typo
+	if g.kind == vcluster.Nginx { // without a rollout, only the check protects WSO2
+		bad = pick(g, bad, vcluster.Harmful, vcluster.Harmful)
+	}
+	switch g.IntN(15) {
+	case 0, 1:
+		return fmt.Sprintf("write %s %s", file, text)
+	case 2, 3:
+		return fmt.Sprintf("publish %s %s", file, pick(g, text, text, text+bad))
+	case 4:
+		return fmt.Sprintf("write %s %s; %s", file, text+largeWord, wait)
+	case 5, 6:
+		if bad == vcluster.Typo {
+			return fmt.Sprintf("write %[1]s %[2]s%[3]s; %[4]s; write %[1]s %[2]s", file, text, bad, wait)
+		}
+		return fmt.Sprintf("write %s %s; %s", file, text+bad, wait)
+	case 7, 8:
+		return fmt.Sprintf("gatesync lock job --timeout %s -- job %s %s %s",
+			pick(g, "10s", "1m"), pick(g, "1s", "10s", "40s"), artifact(g.kind, "counter"), text)
+	case 9:
+		size := map[vcluster.Kind]int{vcluster.Nginx: 9, vcluster.WSO2: 24}[g.kind] // the guard holds so many deletions
+		batch := artifact(g.kind, fmt.Sprintf("%s-{1..%d}", text, size))
+		return fmt.Sprintf("write %[1]s %[2]s; gatesync wait; sleep 5s; remove %[1]s; gatesync wait; gatesync approve", batch, text)
+	case 10:
+		return "gatesync resync --timeout 1m"
+	case 11, 12:
+		return g.secondTree(n, text)
+	}
+	return fmt.Sprintf("write %s %s; %s", file, text, wait)
+}
+
+// secondTree returns the steps that renew a site's certificate, or change a tenant.
+func (g *generator) secondTree(n, text string) string {
+	if g.kind == vcluster.WSO2 {
+		return fmt.Sprintf("write tenants/1/synapse-configs/default/api/%s.xml %s; gatesync wait", n, text)
+	}
+	return fmt.Sprintf("write certs/%[1]s.crt %[2]s; sleep %[3]s; write certs/%[1]s.key %[2]s; "+
+		"write %[4]s %[5]scerts/%[1]s.crt; gatesync wait",
+		n, text, pick(g, "0s", "2s"), artifact(g.kind, "tls-"+n), vcluster.Needs)
+}
+
+func (g *generator) other(than string) string {
+	return pick(g, slices.DeleteFunc(slices.Clone(g.nodes), func(n string) bool { return n == than })...)
+}
+
+func (g *generator) fault() {
+	n := pick(g, g.nodes...)
+	switch choice := g.IntN(20); {
+	case choice < 6 && g.mayLose:
+		g.loseDisk(n)
+	case choice == 6 && g.mayGrow:
+		g.mayGrow = false
+		g.join("gw3", vcluster.Member)
+		g.say("add gw3")
+	case choice < 13:
+		g.say("%s: %s", n, pick(g, "off", "off", "off; on", "reboot", "freeze", "freeze", "stop daemon"))
+	case choice == 13:
+		g.say("%s: stop gateway", pick(g, g.gateways...))
+	case choice == 14:
+		g.say("%s: stop daemon; gatesync resync --timeout 1m", g.running())
+	default:
+		g.say("%s %s %s", pick(g, "cut", "cut", "cut", "drop", "firewall", "delay 150ms", "throttle 20000"), n, pick(g, "", "", g.other(n)))
+	}
+}
+
+// running switches a gateway on, and returns it.
+func (g *generator) running() string {
+	n := pick(g, g.gateways...)
+	g.say("%s: on", n)
+	return n
+}
+
+func (g *generator) loseDisk(n string) {
+	g.mayLose = false
+	if g.snapshots[n] == 0 || g.IntN(5) < 2 {
+		g.say("%s: rebuild; sleep %s; on", n, pick(g, "1s", "10s"))
+		return
+	}
+	part := pick(g, vcluster.WholeDisk, vcluster.WholeDisk, vcluster.DataOnly, vcluster.TreesOnly)
+	g.say("%s: restore %d %s; sleep 1s; on", n, g.IntN(g.snapshots[n]), part)
+}
+
+// loseMajority leaves one gateway, which recovers. The others return when the cluster settles.
+func (g *generator) loseMajority() {
+	survivor := pick(g, "gw1", "gw2")
+	for _, n := range g.nodes {
+		if n != survivor {
+			g.say("%s: off", n)
+		}
+	}
+	g.say("%s: sleep 10s; gatesync recover --yes", survivor)
+	g.work()
+}

@@ -1,0 +1,103 @@
+package virtual
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+)
+
+// write is one version of a file. A removal has no content.
+type write struct {
+	node                *vcluster.Node // nil for a version on which all nodes have agreed
+	file, text, content string
+	at                  time.Time
+	published           bool
+	beforeJoin          bool      // its machine was new, and has not been ready
+	replaced            *write    // what an edit has found on its disk, or nil
+	acknowledged        time.Time // when a command exited with 0 for it, or zero
+	excused             bool      // it may be lost, because of a documented limit or because that was reported
+}
+
+func (w *write) String() string {
+	if w.node == nil {
+		return fmt.Sprintf("the agreed %s (%.30q)", w.file, w.content)
+	}
+	return fmt.Sprintf("%s = %q of %s", w.file, w.text, w.node.Name)
+}
+
+func (w *write) isBad() bool {
+	return strings.Contains(w.text, vcluster.Typo) || strings.Contains(w.text, vcluster.Harmful)
+}
+
+func (w *write) promisedBy(t time.Time) bool {
+	return !w.excused && !w.acknowledged.IsZero() && !w.acknowledged.After(t)
+}
+
+// precedes reports whether w is certainly older than later. Of two concurrent writes, either may win.
+func (w *write) precedes(later *write) bool {
+	if w != later && !w.acknowledged.IsZero() && !w.acknowledged.After(later.at) {
+		return true
+	}
+	return later.replaced != nil && (later.replaced == w || w.precedes(later.replaced))
+}
+
+// ledger has the versions of each file since the nodes last agreed, oldest first.
+type ledger map[string][]*write
+
+func agreedVersion(file, content string, at time.Time) *write {
+	return &write{file: file, content: content, acknowledged: at}
+}
+
+// versions adds the absence of a file that is new.
+func (l ledger) versions(file string) []*write {
+	if l[file] == nil {
+		l[file] = []*write{agreedVersion(file, "", time.Unix(0, 0))}
+	}
+	return l[file]
+}
+
+func (l ledger) add(w *write) {
+	w.at = time.Now()
+	l[w.file] = append(l.versions(w.file), w)
+}
+
+// find returns the newest version with some content, or nil.
+func (l ledger) find(file, content string) *write {
+	for _, w := range slices.Backward(l.versions(file)) {
+		if w.content == content {
+			return w
+		}
+	}
+	return nil
+}
+
+// shows reports whether some files have a write, or one that may be later.
+func (l ledger) shows(files vcluster.Files, w *write) bool {
+	return slices.ContainsFunc(l[w.file], func(v *write) bool { return v.content == files[w.file] && !v.precedes(w) })
+}
+
+// lacking returns the writes that were acknowledged by some time, and that some files do not show.
+func (l ledger) lacking(files vcluster.Files, by time.Time) []*write {
+	return l.where(func(w *write) bool { return w.promisedBy(by) && !l.shows(files, w) })
+}
+
+func (l ledger) where(fits func(*write) bool) (found []*write) {
+	for _, versions := range l {
+		for _, w := range versions {
+			if fits(w) {
+				found = append(found, w)
+			}
+		}
+	}
+	return found
+}
+
+// contested reports whether a file has a version that an edit has not built on. The edit may lose against it.
+func (l ledger) contested(edit *write) bool {
+	return slices.ContainsFunc(l[edit.file], func(v *write) bool {
+		return v != edit && (edit.replaced == nil || v != edit.replaced && !v.precedes(edit.replaced))
+	})
+}

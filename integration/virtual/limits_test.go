@@ -1,0 +1,139 @@
+package virtual
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// limit is the sentence of the manual that excuses a violation. The oracle has no other exceptions.
+type limit string
+
+const (
+	limitLostDisk    limit = "Uncommitted edits, held changes and saved copies are lost with their node's disk"
+	limitPairDisk    limit = "If the voter of two gateways loses its disk, the changes that had not reached the other gateway are lost"
+	limitPairFork    limit = "A restored voter of two gateways acknowledges writes until it meets the other one"
+	limitPairApart   limit = "One of two machines is ready while the other is down, even if it has just started and has missed changes"
+	limitRecover     limit = "Changes that only the lost voters had committed are no longer in the cluster"
+	limitOldCluster  limit = "they continue as the old cluster until they reach the recovered node"
+	limitRejoin      limit = "Changes that only they have are saved as copies on them"
+	limitJoiner      limit = "Files there that differ from the cluster's are replaced"
+	limitOldTree     limit = "A file system that was rolled back to a snapshot is not detected, and its old files count as edits"
+	limitAuthorStops limit = "It is taken back after 30 seconds, or after 10 if the node is silent"
+	limitRefuses     limit = "The gateway keeps its files and its traffic"
+	limitFrozenLock  limit = "A machine that is frozen for that long can continue its command"
+)
+
+func (o *oracle) excuse(l limit, applies bool) bool {
+	if applies {
+		o.counts["limit: "+string(l)]++
+	}
+	return applies
+}
+
+// keepOnly excuses the writes that none of some nodes has.
+func (o *oracle) keepOnly(l limit, survivors ...*vcluster.Node) {
+	lost := o.ledger.where(func(w *write) bool { return !w.excused && w.node != nil })
+	for _, n := range survivors {
+		files := n.Files()
+		lost = slices.DeleteFunc(lost, func(w *write) bool { return files[w.file] == w.content })
+	}
+	for _, w := range lost {
+		w.excused = o.excuse(l, true)
+	}
+}
+
+// lostDisk notes that a node has lost its log, or the end of it.
+func (o *oracle) lostDisk(n *vcluster.Node, how fact) {
+	defer o.lock()()
+	o.note(n, how)
+	o.era++
+	o.of(n).files, o.of(n).edits, o.of(n).joins = nil, nil, how == rebuilt
+	if o.facts[pair] && n.Role == vcluster.Member {
+		o.keepOnly(limitPairDisk, slices.DeleteFunc(o.c.Gateways(), func(g *vcluster.Node) bool { return g == n || g.Role != n.Role })...)
+	}
+}
+
+// restored notes the restore of a snapshot. before has the files that the trees had.
+func (o *oracle) restored(n *vcluster.Node, part vcluster.Part, taken snapshot, before vcluster.Files) {
+	earlier := taken.era < o.currentEra()
+	if part != vcluster.TreesOnly {
+		o.lostDisk(n, restoredLog)
+	}
+	defer o.lock()()
+	if earlier {
+		o.note(n, earlierEra)
+	}
+	for path := range taken.image { // the marker of a new node gets another inode, so its tree looks like a copy
+		if filepath.Base(path) == manifest.MarkerDir {
+			o.of(n).joins = true
+		}
+	}
+	switch part {
+	case vcluster.DataOnly:
+		o.note(n, restoredAlone)
+	case vcluster.TreesOnly:
+		o.note(n, restoredTrees)
+		o.of(n).edits = nil
+		files := n.Files()
+		maps.Copy(before, files)
+		for file := range before {
+			o.ledger.add(&write{node: n, file: file, text: "from a snapshot", content: files[file], excused: o.excuse(limitOldTree, true)})
+		}
+	}
+}
+
+func (o *oracle) recovered(n *vcluster.Node) {
+	defer o.lock()()
+	o.note(n, recovery)
+	o.era++
+	o.keepOnly(limitRecover, n)
+}
+
+// undoing notes a command that takes changes back: the held ones of a node, or any.
+func (o *oracle) undoing(n *vcluster.Node, onlyHeld bool) {
+	defer o.lock()()
+	for _, w := range o.ledger.where(func(w *write) bool { return !onlyHeld || w.node == n && w.acknowledged.IsZero() }) {
+		w.excused = true
+	}
+}
+
+// apart reports whether a node may have been unable to reach another member since some time.
+func (o *oracle) apart(n *vcluster.Node, since time.Time) bool {
+	since = since.Add(-reconnectTime)
+	return o.of(n).had(since, badLink, frozen) || slices.ContainsFunc(o.troubled(since, noPower, noDaemon, frozen, badLink),
+		func(other *vcluster.Node) bool { return other != n && other.Role == vcluster.Member })
+}
+
+func (o *oracle) excusesLag(n *vcluster.Node) bool {
+	return o.excuse(limitPairApart, o.facts[pair] && o.apart(n, time.Now())) || o.excusesFork(n, time.Now()) ||
+		o.excuse(limitRefuses, o.facts[authorFirst] && o.facts[restoredTrees]) // an old tree may lack a certificate
+}
+
+// excusesFork reports whether a node may have followed a log that the cluster gives up, at some time or later.
+func (o *oracle) excusesFork(n *vcluster.Node, since time.Time) bool {
+	var never time.Time
+	restoredApart := slices.ContainsFunc(o.troubled(never, restoredLog), func(old *vcluster.Node) bool { return o.apart(old, since) })
+	return o.excuse(limitPairFork, o.facts[pair] && restoredApart) ||
+		o.excuse(limitOldCluster, o.facts[recovery] && !o.of(n).had(never, recovery) && o.apart(n, since))
+}
+
+func (o *oracle) excusesOverlap(taker, holder *vcluster.Node) bool {
+	now := time.Now()
+	return o.excuse(limitFrozenLock, o.of(holder).had(now.Add(-reconnectTime), frozen)) ||
+		o.excusesFork(taker, now) || o.excusesFork(holder, now)
+}
+
+// excusesLoss reports whether an edit that no command has acknowledged may be lost.
+func (o *oracle) excusesLoss(w *write) bool {
+	var never time.Time
+	m := o.of(w.node)
+	return o.excuse(limitLostDisk, m.had(w.at, rebuilt, restoredLog, restoredTrees)) ||
+		o.excuse(limitJoiner, w.beforeJoin) ||
+		o.excuse(limitRejoin, m.had(never, restoredLog) || o.facts[recovery] && !m.had(never, recovery)) ||
+		o.excuse(limitAuthorStops, o.facts[authorFirst] && m.had(w.at))
+}

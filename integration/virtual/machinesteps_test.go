@@ -1,0 +1,130 @@
+package virtual
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
+)
+
+func machineVerbs() map[string]verb {
+	plain := func(do func(*play, *vcluster.Node)) verb {
+		return verb{"", func(s *session, _ []string) error { do(s.play, s.node); return nil }}
+	}
+	return map[string]verb{
+		"off":      plain((*play).powerOff),
+		"on":       plain((*play).boot),
+		"reboot":   plain((*play).reboot),
+		"freeze":   plain(func(p *play, n *vcluster.Node) { p.oracle.begin(n, frozen); n.Machine.Freeze(true) }),
+		"thaw":     plain((*play).thaw),
+		"rebuild":  plain((*play).rebuild),
+		"stop":     {"daemon|gateway", (*session).stop},
+		"start":    {"daemon|gateway", (*session).restart},
+		"snapshot": {"NAME", (*session).snapshot},
+		"restore":  {"NAME [disk|data|trees]", (*session).restore},
+	}
+}
+
+func (p *play) powerOff(n *vcluster.Node) {
+	n.PowerOff()
+	p.oracle.begin(n, noPower)
+	p.oracle.end(n, frozen)
+}
+
+func (p *play) thaw(n *vcluster.Node) {
+	n.Machine.Freeze(false)
+	p.oracle.end(n, frozen)
+}
+
+func (p *play) boot(n *vcluster.Node) {
+	p.thaw(n)
+	n.Boot()
+	p.oracle.end(n, noPower, noDaemon, noGateway)
+}
+
+// reboot shuts the machine down cleanly.
+func (p *play) reboot(n *vcluster.Node) {
+	p.stopDaemon(n)
+	p.powerOff(n)
+	p.boot(n)
+}
+
+func (p *play) stopDaemon(n *vcluster.Node) {
+	p.thaw(n)
+	p.oracle.begin(n, noDaemon)
+	n.StopDaemon()
+}
+
+func (p *play) rebuild(n *vcluster.Node) {
+	p.powerOff(n)
+	n.Rebuild()
+	p.oracle.lostDisk(n, rebuilt)
+}
+
+// isGateway reports whether a step is about the gateway, and not the daemon.
+func (s *session) isGateway(args []string) (bool, error) {
+	which, err := oneOf(args, "daemon", "gateway")
+	if which == "gateway" && s.node.Gateway == nil {
+		err = errors.New("a witness has no gateway")
+	}
+	return which == "gateway", err
+}
+
+func (s *session) stop(args []string) error {
+	switch gateway, err := s.isGateway(args); {
+	case err != nil:
+		return err
+	case gateway:
+		s.oracle.begin(s.node, noGateway)
+		s.node.Gateway.Stop()
+	default:
+		s.stopDaemon(s.node)
+	}
+	return nil
+}
+
+func (s *session) restart(args []string) error {
+	switch gateway, err := s.isGateway(args); {
+	case err != nil:
+		return err
+	case gateway:
+		s.node.Gateway.Start()
+		s.oracle.end(s.node, noGateway)
+	default:
+		s.node.StartDaemon()
+		s.oracle.end(s.node, noDaemon)
+	}
+	return nil
+}
+
+type snapshotName struct {
+	node *vcluster.Node
+	name string
+}
+
+type snapshot struct {
+	image vhost.Image
+	era   int // see oracle.era
+}
+
+func (s *session) snapshot(args []string) error {
+	s.snapshots[snapshotName{s.node, args[0]}] = snapshot{s.node.Snapshot(), s.oracle.currentEra()}
+	return nil
+}
+
+func (s *session) restore(args []string) error {
+	part, err := oneOf(args[1:], vcluster.WholeDisk, vcluster.DataOnly, vcluster.TreesOnly)
+	if err != nil {
+		return err
+	}
+	taken, ok := s.snapshots[snapshotName{s.node, args[0]}]
+	if !ok {
+		return fmt.Errorf("%s has no snapshot %q", s.node.Name, args[0])
+	}
+	s.powerOff(s.node)
+	before := s.node.Files()
+	s.node.Restore(taken.image, part)
+	s.oracle.restored(s.node, part, taken, before)
+	return nil
+}

@@ -1,0 +1,217 @@
+package virtual
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+)
+
+// rule is a promise that the oracle checks.
+type rule string
+
+const (
+	ruleRuns      rule = "a write with exit code 0 runs"
+	ruleKept      rule = "a write with exit code 0 is kept"
+	ruleApprove   rule = "approve reports what it has done"
+	ruleOneHolder rule = "a lock has one holder"
+	ruleLockFree  rule = "a lock becomes free"
+	ruleBad       rule = "a bad change ends up on no gateway"
+	ruleInnocent  rule = "an innocent change ends up on all gateways"
+	ruleCurrent   rule = "a ready node is current"
+	ruleAvailable rule = "a gateway is ready while one machine has failed"
+	ruleSettles   rule = "the cluster settles"
+	ruleScript    rule = "the script's expectations hold"
+)
+
+// fact is a circumstance of a violation.
+type fact string
+
+// Faults that last. Like the events below, they are facts until the cluster has settled.
+const (
+	noPower   fact = "no power"
+	frozen    fact = "frozen"
+	noDaemon  fact = "daemon stopped"
+	noGateway fact = "gateway stopped"
+	badLink   fact = "bad link"
+)
+
+// Events.
+const (
+	rebuilt       fact = "rebuilt"
+	restoredLog   fact = "log restored"
+	restoredAlone fact = "data directory restored alone"
+	restoredTrees fact = "trees restored"
+	earlierEra    fact = "snapshot from before a rebuild, a restore or a recovery"
+	recovery      fact = "recovered"
+	grown         fact = "grown"
+	lockUsed      fact = "lock used"
+	badWritten    fact = "bad change made"
+	largeWritten  fact = "large file written"
+)
+
+// Facts about the cluster when it last settled, and about the write in question.
+const (
+	pair         fact = "pair"
+	withObserver fact = "observer"
+	authorFirst  fact = "author first"
+	itIsBad      fact = "it is bad"
+	itIsEdit     fact = "it is an edit"
+	itConflicts  fact = "it conflicts"
+	onlyOnAuthor fact = "only its author has it"
+	itIsGone     fact = "its own tree lacks it"
+)
+
+// violation is a broken rule.
+type violation struct {
+	rule  rule
+	what  string
+	facts []fact
+}
+
+func (v violation) String() string {
+	return fmt.Sprintf("not true: %s: %s %q", v.rule, v.what, v.facts)
+}
+
+// oracle learns what the script does, and judges what a user can see. Safe for concurrent use.
+type oracle struct {
+	c *vcluster.Cluster
+
+	mu         sync.Mutex
+	ledger     ledger
+	machines   map[*vcluster.Node]*machine
+	facts      map[fact]bool
+	era        int       // counts the rebuilds, restores and recoveries
+	anyReady   time.Time // when a gateway was last ready
+	violations []violation
+	counts     map[string]int // of judgements, and of the limits that have excused something
+	stopped    bool
+}
+
+// machine is what the oracle knows about a node.
+type machine struct {
+	faults     map[fact]bool
+	suffered   map[fact]time.Time // when each fault or event has last ended, since the cluster settled
+	readySince time.Time          // zero while it is not ready
+	files      vcluster.Files     // at the last look
+	edits      []*write           // that no command has reported on
+	joins      bool               // it is new, and has not been ready
+	jobs       int                // that run under the lock
+}
+
+func newOracle(c *vcluster.Cluster) *oracle {
+	return &oracle{c: c, ledger: ledger{}, machines: map[*vcluster.Node]*machine{}, facts: map[fact]bool{}, counts: map[string]int{}}
+}
+
+func (o *oracle) lock() (unlock func()) {
+	o.mu.Lock()
+	return o.mu.Unlock
+}
+
+func (o *oracle) of(n *vcluster.Node) *machine {
+	if o.machines[n] == nil {
+		o.machines[n] = &machine{faults: map[fact]bool{}, suffered: map[fact]time.Time{}}
+	}
+	return o.machines[n]
+}
+
+// had reports whether a machine has had one of some faults or events since a time. None means any.
+func (m *machine) had(since time.Time, faults ...fact) bool {
+	for f, ended := range m.suffered {
+		if (m.faults[f] || !ended.Before(since)) && (len(faults) == 0 || slices.Contains(faults, f)) {
+			return true
+		}
+	}
+	return false
+}
+
+// troubled returns the nodes that have had one of some faults since a time.
+func (o *oracle) troubled(since time.Time, faults ...fact) []*vcluster.Node {
+	return slices.DeleteFunc(o.c.Nodes(), func(n *vcluster.Node) bool { return !o.of(n).had(since, faults...) })
+}
+
+func (o *oracle) note(n *vcluster.Node, f fact) { o.facts[f], o.of(n).suffered[f] = true, time.Now() }
+
+func (o *oracle) begin(n *vcluster.Node, fault fact) {
+	defer o.lock()()
+	o.note(n, fault)
+	o.of(n).faults[fault] = true
+}
+
+func (o *oracle) end(n *vcluster.Node, faults ...fact) {
+	defer o.lock()()
+	for _, f := range faults {
+		if o.of(n).faults[f] {
+			o.note(n, f)
+			delete(o.of(n).faults, f)
+		}
+	}
+}
+
+func (o *oracle) added(n *vcluster.Node) {
+	defer o.lock()()
+	o.note(n, grown)
+	o.of(n).joins = true
+}
+
+func (o *oracle) currentEra() int {
+	defer o.lock()()
+	return o.era
+}
+
+func (o *oracle) knows(f fact) bool {
+	defer o.lock()()
+	return o.facts[f]
+}
+
+// report notes a violation. Its caller holds the lock.
+func (o *oracle) report(r rule, what string, more ...fact) {
+	if !o.stopped {
+		v := violation{r, what, append(slices.Sorted(maps.Keys(o.facts)), more...)}
+		o.violations = append(o.violations, v)
+		o.c.Timeline.Add("ORACLE", v.String())
+	}
+}
+
+// reportLack reports once that a node lacks some writes, if there are any.
+func (o *oracle) reportLack(r rule, n *vcluster.Node, lacking []*write) {
+	var reported [][]fact
+	for _, w := range lacking {
+		w.excused = true
+		if facts := o.factsOf(w); !slices.ContainsFunc(reported, func(f []fact) bool { return slices.Equal(f, facts) }) {
+			reported = append(reported, facts)
+			o.report(r, fmt.Sprintf("%s lacks %s", n.Name, w), facts...)
+		}
+	}
+}
+
+func (o *oracle) factsOf(w *write) (facts []fact) {
+	if w.node == nil {
+		return nil
+	}
+	for f, holds := range map[fact]bool{
+		itIsBad: w.isBad(), itIsEdit: !w.published, itConflicts: !w.published && o.ledger.contested(w),
+		itIsGone: !o.ledger.shows(w.node.Files(), w),
+	} {
+		if holds {
+			facts = append(facts, f)
+		}
+	}
+	slices.Sort(facts)
+	return facts
+}
+
+// giveUp reports a violation after which the script cannot go on.
+func (o *oracle) giveUp(r rule, err error, facts ...fact) {
+	defer o.lock()()
+	o.report(r, err.Error(), facts...)
+	o.stopped = true
+}
+
+func (o *oracle) gaveUp() bool {
+	defer o.lock()()
+	return o.stopped
+}

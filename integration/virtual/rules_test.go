@@ -1,0 +1,222 @@
+package virtual
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/wait"
+)
+
+const (
+	lookInterval = 2 * time.Second
+	// maxLag is the default of ready.max_lag, and the time that a node takes to notice.
+	maxLag = 35 * time.Second
+	// reconnectTime is how long a node may count as dead after a fault has ended.
+	reconnectTime = 15 * time.Second
+	// maxOutage is how long no gateway may be ready after the failure of one machine.
+	maxOutage = 10 * time.Second
+)
+
+// watch looks at all gateways until stop is called.
+func (o *oracle) watch() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var looking sync.WaitGroup
+	looking.Go(func() {
+		for wait.For(ctx, lookInterval) == nil {
+			for _, n := range o.c.Gateways() {
+				o.look(n, n.Ready())
+			}
+			o.checkAvailable()
+		}
+	})
+	return func() { cancel(); looking.Wait() }
+}
+
+func (o *oracle) look(n *vcluster.Node, ready bool) {
+	defer o.lock()()
+	m, now, files := o.of(n), time.Now(), n.Files()
+	if !ready {
+		m.readySince = time.Time{}
+	}
+	if n.IsOff() {
+		return
+	}
+	o.reportLack(ruleKept, n, slices.DeleteFunc(o.ledger.lacking(files, now), func(w *write) bool {
+		return m.files == nil || m.files[w.file] != w.content || w.content == ""
+	}))
+	if m.files = files; !ready {
+		return
+	}
+	if o.anyReady, m.joins = now, false; m.readySince.IsZero() {
+		m.readySince = now
+	}
+	o.counts["ready answers"]++
+	if behind := o.ledger.lacking(files, now.Add(-maxLag)); len(behind) > 0 && !o.excusesLag(n) {
+		o.reportLack(ruleCurrent, n, behind)
+	}
+}
+
+func (o *oracle) checkAvailable() {
+	defer o.lock()()
+	failed := o.troubled(time.Time{})
+	if len(failed) == 1 && len(o.c.Gateways()) > 1 && !o.anyReady.IsZero() && time.Since(o.anyReady) > maxOutage {
+		o.anyReady = time.Time{}
+		o.report(ruleAvailable, "no gateway answers 200 after the fault of "+failed[0].Name)
+	}
+}
+
+func (o *oracle) record(w *write) {
+	o.ledger.add(w)
+	if w.isBad() {
+		o.facts[badWritten] = true
+	}
+	if strings.Contains(w.text, largeWord) {
+		o.facts[largeWritten] = true
+	}
+}
+
+// edited notes a write in place, which has replaced some content.
+func (o *oracle) edited(w *write, replaced string) {
+	defer o.lock()()
+	if replaced == w.content {
+		return
+	}
+	w.replaced = o.ledger.find(w.file, replaced)
+	o.record(w)
+	m := o.of(w.node)
+	w.beforeJoin = m.joins
+	m.edits = append(slices.DeleteFunc(m.edits, func(e *write) bool { return e.file == w.file }), w)
+}
+
+func (o *oracle) published(w *write) {
+	defer o.lock()()
+	o.record(w)
+}
+
+// takeEdits returns a node's last edits, once.
+func (o *oracle) takeEdits(n *vcluster.Node) (edits []*write) {
+	defer o.lock()()
+	edits, o.of(n).edits = o.of(n).edits, nil
+	return edits
+}
+
+// awaitedEdits returns the edits for which a `wait` that begins now vouches. Without paths, it ignores a conflict that is over.
+func (o *oracle) awaitedEdits(n *vcluster.Node, paths []string) []*write {
+	edits, files := o.takeEdits(n), n.Files()
+	defer o.lock()()
+	return slices.DeleteFunc(edits, func(w *write) bool {
+		if len(paths) > 0 {
+			return !slices.Contains(paths, w.file)
+		}
+		return files[w.file] != w.content && o.ledger.contested(w)
+	})
+}
+
+// acknowledge notes that a command has exited with 0 for some writes. Those of the gateways that were live meanwhile must run them.
+func (o *oracle) acknowledge(writes []*write, begun time.Time, gateways []*vcluster.Node) {
+	defer o.lock()()
+	if len(writes) == 0 {
+		return
+	}
+	author := writes[0].node
+	o.counts["acknowledged commands"]++
+	for _, w := range writes {
+		w.acknowledged = time.Now()
+		w.excused = w.excused || o.excusesFork(author, begun)
+	}
+	for _, n := range gateways {
+		if serves := n.Gateway.Serves(); serves != nil && (n == author || o.wasLive(n, author, begun)) {
+			o.reportLack(ruleRuns, n, slices.DeleteFunc(slices.Clone(writes), func(w *write) bool { return w.excused || o.ledger.shows(serves, w) }))
+		}
+	}
+}
+
+// wasLive reports whether a node has been ready, and within reach of another, since some time.
+func (o *oracle) wasLive(n, from *vcluster.Node, since time.Time) bool {
+	m, earlier := o.of(n), since.Add(-reconnectTime)
+	return !m.readySince.IsZero() && !m.readySince.After(since) && !m.had(earlier) && !o.of(from).had(earlier, badLink, frozen)
+}
+
+// resynced checks a node on which `resync` has exited with 0.
+func (o *oracle) resynced(n *vcluster.Node, begun time.Time) {
+	defer o.lock()()
+	if o.counts["resyncs"]++; n.Gateway != nil && !o.excusesFork(n, begun) {
+		o.reportLack(ruleRuns, n, o.ledger.lacking(n.Files(), begun))
+	}
+}
+
+// approved checks that an `approve` which has failed in a healthy cluster has deleted nothing.
+func (o *oracle) approved(n *vcluster.Node, begun time.Time, code int) {
+	isLeft := func(w *write) bool {
+		return slices.ContainsFunc(o.c.Gateways(), func(other *vcluster.Node) bool { return o.of(other).files[w.file] != "" })
+	}
+	unlock := o.lock()
+	o.counts["approvals"]++
+	held := o.ledger.where(func(w *write) bool { return w.node == n && w.content == "" && w.acknowledged.IsZero() && isLeft(w) })
+	if unlock(); code == 0 || len(held) == 0 {
+		return
+	}
+	time.Sleep(3 * lookInterval)
+	defer o.lock()()
+	if !slices.ContainsFunc(held, isLeft) && len(o.troubled(begun.Add(-reconnectTime))) == 0 {
+		o.report(ruleApprove, fmt.Sprintf("it exits with %d on %s, and %s is deleted everywhere", code, n.Name, held[0].file))
+	}
+}
+
+// holdLock notes that a job runs under the lock, until release is called. All scripts use one lock.
+func (o *oracle) holdLock(n *vcluster.Node) (release func()) {
+	defer o.lock()()
+	o.facts[lockUsed] = true
+	o.counts["locks"]++
+	for other, m := range o.machines {
+		if m.jobs > 0 && !o.excusesOverlap(n, other) {
+			o.report(ruleOneHolder, fmt.Sprintf("%s runs its job beside %s", n.Name, other.Name))
+		}
+	}
+	o.of(n).jobs++
+	return func() {
+		defer o.lock()()
+		o.of(n).jobs--
+	}
+}
+
+// settled judges the files on which all nodes agree, and begins anew from them.
+func (o *oracle) settled() {
+	defer o.lock()()
+	first, now := o.c.Gateways()[0], time.Now()
+	files := first.Files()
+	o.reportLack(ruleKept, first, o.ledger.lacking(files, now))
+	o.reportLack(ruleInnocent, first, o.ledger.where(func(w *write) bool {
+		innocent := w.node != nil && !w.published && !w.excused && !w.isBad() && !o.ledger.contested(w)
+		return innocent && !o.ledger.shows(files, w) && !o.excusesLoss(w)
+	}))
+	for file := range files {
+		o.ledger.versions(file)
+	}
+	for file, versions := range o.ledger {
+		if len(versions) > 1 || versions[0].excused || versions[0].content != files[file] {
+			o.ledger[file] = []*write{agreedVersion(file, files[file], now)}
+		}
+	}
+	clear(o.facts)
+	clear(o.machines)
+	members := 0
+	for _, n := range o.c.Nodes() {
+		if o.of(n).readySince = now; n.Role == vcluster.Observer {
+			o.facts[withObserver] = true
+		} else {
+			members++
+		}
+	}
+	if members == 2 {
+		o.facts[pair] = true
+	}
+	if o.anyReady = now; o.c.Kind() == vcluster.Nginx {
+		o.facts[authorFirst] = true
+	}
+}

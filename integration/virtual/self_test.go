@@ -1,0 +1,105 @@
+package virtual
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+)
+
+// The known failures show that the other rules can be broken.
+func TestOracleNoticesSabotage(t *testing.T) {
+	t.Parallel()
+	vcluster.Run(t, func(t *testing.T, c *vcluster.Cluster) {
+		if err := c.Form(vcluster.Plain, 1); err != nil {
+			t.Fatal(err)
+		}
+		o, n := newOracle(c), c.Nodes()[0]
+		s := &session{play: &play{Cluster: c, oracle: o}, node: n}
+		o.settled()
+		stop := o.watch()
+		s.run(line{node: n.Name, steps: [][]string{{"publish", "files/a", "old"}, {"publish", "files/a", "new"}, {"sleep", "3s"}}})
+		if err := n.Write("files/a", contentOf("files/a", "old")); err != nil { // the oracle does not learn of this
+			t.Error(err)
+		}
+		time.Sleep(2 * lookInterval)
+		stop()
+		o.holdLock(n)()
+		o.holdLock(n)
+		o.holdLock(n)
+		var broken []rule
+		for _, v := range o.violations {
+			broken = append(broken, v.rule)
+		}
+		if want := []rule{ruleKept, ruleOneHolder}; !slices.Equal(broken, want) {
+			t.Errorf("the oracle reports %q, want %q", broken, want)
+		}
+	})
+}
+
+func TestEachLimitIsDocumented(t *testing.T) {
+	var manual []string
+	for _, pattern := range []string{"../../docs/*.md", "../../docs/design/*.md", "../../cmd/gatesync/cli/lock.go"} {
+		pages, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, page := range pages {
+			manual = append(manual, strings.Fields(readFile(t, page))...)
+		}
+	}
+	limits := regexp.MustCompile(` limit = "(.*)"`).FindAllStringSubmatch(readFile(t, "limits_test.go"), -1)
+	if len(limits) == 0 {
+		t.Fatal("no limit was found")
+	}
+	for _, l := range limits {
+		if !strings.Contains(strings.Join(manual, " "), l[1]) {
+			t.Errorf("the manual does not say %q, so the oracle may not accept it", l[1])
+		}
+	}
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestSeedGivesOneValidScript(t *testing.T) {
+	clusters := map[string]bool{}
+	for seed := range uint64(100) {
+		script := generate(seed)
+		lines, err := parse(script)
+		if err != nil || generate(seed) != script {
+			t.Fatalf("seed %d: %v\n%s", seed, err, script)
+		}
+		clusters[strings.Join(lines[0].steps[0], " ")] = true
+	}
+	if len(clusters) != 10 {
+		t.Errorf("want five shapes with two gateways each, got %v", clusters)
+	}
+}
+
+func TestWrongScript(t *testing.T) {
+	const first = "cluster plain 2\n"
+	for script, want := range map[string]string{
+		"# nothing":                  "is empty",
+		"gw1: off":                   "line 1: a script begins",
+		first + "gw1: of":            `line 2: "of" is none of the steps`,
+		first + "gw1: off &":         `line 2: "off" is none of the steps`,
+		first + "gw1: write files/a": "line 2: usage: write FILES TEXT",
+		first + "gw1: off;":          "line 2: cannot read",
+	} {
+		if _, err := parse(script); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", script, err, want)
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package virtual
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+)
+
+const (
+	// settleTimeout is how long a cluster may take to repair itself.
+	settleTimeout = 3 * time.Minute
+	// lockTimeout is twice the time after which a dead holder loses its lock.
+	lockTimeout = time.Minute
+)
+
+// settle ends all faults. Then the nodes must become equal, ready and able to commit. Users only finish their own work.
+func (s *session) settle([]string) error {
+	s.heal()
+	for _, n := range s.Nodes() {
+		s.boot(n)
+	}
+	s.awaitUsers()
+	if !s.converges() {
+		return nil
+	}
+	mark := s.Timeline.Elapsed().String()
+	for _, n := range s.Gateways() {
+		if err := (&session{play: s.play, node: n}).edit(artifact(s.Kind(), "probe-"+n.Name), mark); err != nil {
+			return err
+		}
+	}
+	if !s.converges() {
+		return nil
+	}
+	for _, n := range s.Gateways() {
+		if probe := artifact(s.Kind(), "probe-"+n.Name); n.Files()[probe] != contentOf(probe, mark) {
+			s.oracle.giveUp(ruleSettles, fmt.Errorf("%s has lost an edit after the faults", n.Name))
+		}
+	}
+	if s.oracle.knows(lockUsed) {
+		s.tryLock()
+	}
+	s.oracle.settled()
+	return nil
+}
+
+func (p *play) converges() bool {
+	tidied := time.Now()
+	err := vcluster.Eventually(settleTimeout, func() error {
+		if time.Since(tidied) > reconnectTime {
+			p.finishWork()
+			tidied = time.Now()
+		}
+		for n, file := range p.withBadChange() {
+			return fmt.Errorf("%s has a bad %s", n.Name, file)
+		}
+		return p.difference()
+	})
+	if err == nil {
+		return true
+	}
+	for _, n := range p.Nodes() {
+		n.Run("status") // for the timeline
+	}
+	switch broken := p.withBadChange(); {
+	case len(broken) == 0:
+		p.oracle.giveUp(ruleSettles, err)
+	case p.oracle.areAuthors(broken):
+		p.oracle.giveUp(ruleBad, err, onlyOnAuthor)
+	default:
+		p.oracle.giveUp(ruleBad, err)
+	}
+	return false
+}
+
+// withBadChange returns a bad file of each node that has one.
+func (p *play) withBadChange() map[*vcluster.Node]string {
+	found := map[*vcluster.Node]string{}
+	for _, n := range p.Gateways() {
+		files := n.Files()
+		if file := cmp.Or(files.Containing(vcluster.Typo), files.Containing(vcluster.Harmful)); file != "" {
+			found[n] = file
+		}
+	}
+	return found
+}
+
+// areAuthors reports whether each node has written its file itself.
+func (o *oracle) areAuthors(files map[*vcluster.Node]string) bool {
+	defer o.lock()()
+	for n, file := range files {
+		if w := o.ledger.find(file, n.Files()[file]); w == nil || w.node != n {
+			return false
+		}
+	}
+	return true
+}
+
+// difference returns an error unless all nodes are ready, and all trees and gateways have the same files.
+func (p *play) difference() error {
+	for _, n := range p.Nodes() {
+		if status, why := n.Readyz(); status != 200 {
+			return fmt.Errorf("%s answers %d: %s", n.Name, status, why)
+		}
+	}
+	first := p.Gateways()[0]
+	want := first.Files()
+	for _, n := range p.Gateways() {
+		if file := differing(want, n.Files()); file != "" {
+			return fmt.Errorf("%s and %s differ in %s", first.Name, n.Name, file)
+		}
+		if file := differing(want, n.Gateway.Serves()); file != "" {
+			return fmt.Errorf("the gateway of %s has not loaded %s", n.Name, file)
+		}
+	}
+	return nil
+}
+
+func differing(a, b vcluster.Files) string {
+	both := maps.Clone(a)
+	maps.Copy(both, b)
+	for file := range both {
+		if a[file] != b[file] {
+			return file
+		}
+	}
+	return ""
+}
+
+// finishWork does what the manual leaves to the author of an edit, and starts gateways that have refused their files.
+func (p *play) finishWork() {
+	for _, n := range p.Gateways() {
+		user := &session{play: p, node: n}
+		for _, step := range p.oracle.unfinished(n) {
+			user.run(line{node: n.Name, steps: [][]string{step}})
+		}
+		n.Gateway.Start()
+	}
+}
+
+// unfinished returns the steps with which the user of a node deals with edits that are rightly held.
+func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
+	defer o.lock()()
+	m, files, approve := o.of(n), n.Files(), false
+	restore := m.had(time.Time{}, restoredTrees)
+	for _, w := range o.ledger.where(func(w *write) bool { return w.node == n && !w.published && files[w.file] == w.content }) {
+		key := strings.TrimSuffix(w.file, ".crt") + ".key"
+		switch {
+		case !w.acknowledged.IsZero() || w.excused && restore:
+		case w.beforeJoin:
+			restore = true
+		case strings.Contains(w.text, vcluster.Typo), w.isBad() && m.had(w.at, noPower, noGateway):
+			steps = append(steps, []string{"write", w.file, "corrected at " + o.c.Timeline.Elapsed().String()})
+		case w.content == "":
+			approve = true
+		case strings.HasSuffix(w.file, ".crt") && files[key] != contentOf(key, w.text):
+			steps = append(steps, []string{"write", key, w.text})
+		}
+	}
+	if restore {
+		return append(steps, []string{"gatesync", "restore"})
+	}
+	if approve {
+		return append(steps, []string{"gatesync", "approve"})
+	}
+	return steps
+}
+
+// tryLock repeats the line of a cron job with a short timeout.
+func (p *play) tryLock() {
+	n := p.Gateways()[0]
+	err := vcluster.Eventually(lockTimeout, func() error {
+		if res := n.Run("lock", "job", "--timeout", "10s", "--", p.job, "0s"); res.Code != 0 {
+			return fmt.Errorf("lock exits with %d: %s", res.Code, strings.TrimSpace(res.Output))
+		}
+		return nil
+	})
+	if err == nil {
+		return
+	}
+	if res := n.Run("lock", "job", "--timeout", "1m", "--", p.job, "0s"); res.Code != 0 {
+		p.oracle.giveUp(ruleSettles, err)
+	}
+	defer p.oracle.lock()()
+	p.oracle.report(ruleLockFree, err.Error())
+}

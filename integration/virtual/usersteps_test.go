@@ -1,0 +1,137 @@
+package virtual
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/testbed/vcluster"
+	"github.com/gatesync/gatesync/internal/testbed/vhost"
+)
+
+func userVerbs() map[string]verb {
+	return map[string]verb{
+		"write":    {"FILES TEXT", func(s *session, args []string) error { return s.edit(args[0], args[1]) }},
+		"remove":   {"FILES", func(s *session, args []string) error { return s.edit(args[0], "") }},
+		"publish":  {"FILE TEXT [FLAG...]", (*session).publish},
+		"gatesync": {"COMMAND [ARGUMENT...]", (*session).command},
+	}
+}
+
+// edit writes files in place. Without a text, it removes them.
+func (s *session) edit(pattern, text string) error {
+	if !s.written {
+		s.written = true
+		s.oracle.takeEdits(s.node) // a later `wait` is about the new ones
+	}
+	for _, file := range expand(pattern) {
+		content := contentOf(file, text)
+		replaced, _ := os.ReadFile(s.node.Path(file)) // it may be missing
+		err := error(nil)
+		if text == "" {
+			err = s.node.Remove(file)
+		} else {
+			err = s.node.Write(file, content)
+		}
+		if err != nil {
+			return err
+		}
+		s.oracle.edited(&write{node: s.node, file: file, text: text, content: content}, string(replaced))
+	}
+	return nil
+}
+
+func (s *session) publish(args []string) error {
+	w := &write{node: s.node, file: args[0], text: args[1], content: contentOf(args[0], args[1]), published: true}
+	tree, path, _ := strings.Cut(w.file, "/")
+	from := s.TempDir()
+	if err := s.node.Machine.WriteFile(filepath.Join(from, path), []byte(w.content)); err != nil {
+		return err
+	}
+	s.oracle.published(w)
+	return s.invoke(slices.Concat([]string{"publish", "--tree", tree, "--from", from, path}, args[2:]), func(code int) {
+		if code == 0 && !slices.Contains(args, "--wait") && !slices.Contains(args, "--dry-run") {
+			s.oracle.acknowledge([]*write{w}, w.at, s.Gateways())
+		}
+	})
+}
+
+// command runs gatesync, and tells the oracle what its exit code promises. The name of a file stands for its path.
+func (s *session) command(args []string) error {
+	args = slices.Clone(args)
+	var named []string
+	for i, arg := range args {
+		if arg == "--" && i+1 < len(args) && args[i+1] == "job" {
+			args[i+1] = s.job
+			break
+		}
+		if strings.Contains(arg, "/") && s.node.Path(arg) != "" {
+			named, args[i] = append(named, arg), s.node.Path(arg)
+		}
+	}
+	judge := func(int) {}
+	switch begun, own := time.Now(), []*vcluster.Node{s.node}; {
+	case slices.ContainsFunc(args, func(arg string) bool { return arg == "--dry-run" || arg == "--revision" || arg == "--tree" }):
+	case args[0] == "wait":
+		edits := s.oracle.awaitedEdits(s.node, named)
+		judge = onSuccess(func() { s.oracle.acknowledge(edits, begun, s.Gateways()) })
+	case args[0] == "lock":
+		s.oracle.takeEdits(s.node)
+		judge = onSuccess(func() { s.oracle.acknowledge(s.oracle.takeEdits(s.node), begun, own) })
+	case args[0] == "resync":
+		judge = onSuccess(func() { s.oracle.resynced(s.node, begun) })
+	case args[0] == "recover":
+		judge = onSuccess(func() { s.oracle.recovered(s.node) })
+	case args[0] == "approve":
+		judge = func(code int) { s.oracle.approved(s.node, begun, code) }
+	case slices.Contains([]string{"restore", "revert", "rollback", "rollout"}, args[0]):
+		s.oracle.undoing(s.node, args[0] == "restore")
+	}
+	return s.invoke(args, judge)
+}
+
+func onSuccess(do func()) func(int) {
+	return func(code int) {
+		if code == 0 {
+			do()
+		}
+	}
+}
+
+// invoke runs a command line, which may end with "exits CODE".
+func (s *session) invoke(args []string, judge func(code int)) error {
+	want := ""
+	if end := len(args) - 2; end > 0 && args[end] == "exits" {
+		args, want = args[:end], args[end+1]
+	}
+	res := s.node.Run(args...)
+	if s.output = res.Output; res.Code == vcluster.Killed && want == "" {
+		return errInterrupted
+	}
+	if judge(res.Code); want != "" && want != strconv.Itoa(res.Code) {
+		return fmt.Errorf("%s exits with %d instead of %s", args[0], res.Code, want)
+	}
+	return nil
+}
+
+// runJob is the program "job DURATION [FILES TEXT]" for the command lock. It writes at its end.
+func (p *play) runJob(n *vcluster.Node, j *vhost.Job) int {
+	d, err := time.Duration(0), errors.New("usage: job DURATION [FILES TEXT]")
+	if len(j.Args) == 2 || len(j.Args) == 4 {
+		d, err = time.ParseDuration(j.Args[1])
+	}
+	defer p.oracle.holdLock(n)()
+	if err == nil && j.Sleep(d) && len(j.Args) == 4 {
+		err = (&session{play: p, node: n}).edit(j.Args[2], j.Args[3])
+	}
+	if err != nil {
+		fmt.Fprintln(j.Output, err)
+		return 1
+	}
+	return 0
+}
