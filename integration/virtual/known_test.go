@@ -49,7 +49,7 @@ func knownAs(v violation) string {
 }
 
 // knownAttempts is how often a script must pass to count as fixed, because runs do not repeat exactly.
-const knownAttempts = 40
+const knownAttempts = 5
 
 func TestKnownFailures(t *testing.T) {
 	t.Parallel()

@@ -161,7 +161,7 @@ func (o *oracle) approved(n *vcluster.Node, begun time.Time, code int) {
 	if unlock(); code == 0 || len(held) == 0 {
 		return
 	}
-	time.Sleep(3 * lookInterval)
+	time.Sleep(maxLag)
 	defer o.lock()()
 	if !slices.ContainsFunc(held, isLeft) && len(o.troubled(begun.Add(-reconnectTime))) == 0 {
 		o.report(ruleApprove, fmt.Sprintf("it exits with %d on %s, and %s is deleted everywhere", code, n.Name, held[0].file))
