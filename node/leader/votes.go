@@ -78,7 +78,7 @@ type VoterControl struct {
 // newest ones are always in transit.
 const maxCompleteLag = 64
 
-// undecidedPause follows a step whose two decisions differ, because its own barrier would start the next one at once.
+// undecidedPause is the pause after a step whose two decisions differ. Its own barrier would start the next one at once.
 const undecidedPause = 20 * time.Millisecond
 
 // Run works until ctx ends.

@@ -62,12 +62,12 @@ func (r reason) String() string {
 }
 
 // Stays says why the tree keeps its files although the cluster has newer ones. It returns
-// "" if it does not, has none yet, or only lacks the content of the newer ones.
+// "" if it does not, or has none yet.
 func (g *Gate) Stays() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	r := g.firstReason()
-	if r.cause == causeCheck && (g.released.Manifest == nil || g.refused.noContent) {
+	if r.cause == causeCheck && g.released.Manifest == nil {
 		return ""
 	}
 	return r.String()

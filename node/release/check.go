@@ -203,14 +203,8 @@ func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef, bases m
 	})
 	mu.Lock()
 	defer mu.Unlock()
-	if err = cmp.Or(err, failed); err != nil {
-		return fmt.Errorf("%w: %w", errNoContent, err)
-	}
-	return nil
+	return cmp.Or(err, failed)
 }
-
-// errNoContent means that the check has not run, so it has found nothing wrong with the files.
-var errNoContent = errors.New("their content has not arrived")
 
 // checkEdits runs the check hook. Edits are checked together with those that were refused
 // before, and alone if that fails.
