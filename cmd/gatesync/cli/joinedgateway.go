@@ -72,7 +72,7 @@ func (a *app) settleHealth(ctx context.Context, logger *slog.Logger) error {
 		return err
 	}
 	return a.pollStatus(ctx, func(s status.Status) (bool, error) {
-		if len(s.Rollouts) > 0 { // a hook that fits a bad change would vouch for it
+		if triesChange(s) { // a hook that fits a bad change would vouch for it
 			return false, nil
 		}
 		for _, t := range s.Trees {
@@ -87,6 +87,15 @@ func (a *app) settleHealth(ctx context.Context, logger *slog.Logger) error {
 			}
 		}
 		return len(hooks) == 0, nil
+	})
+}
+
+// triesChange reports whether a gateway of this node has files that a rollout has not passed yet.
+func triesChange(s status.Status) bool {
+	return slices.ContainsFunc(s.Rollouts, func(r status.RolloutStatus) bool {
+		return slices.ContainsFunc(s.Trees, func(t status.TreeStatus) bool {
+			return t.Name == r.Tree && t.Release != nil && t.Applied >= r.From
+		})
 	})
 }
 
