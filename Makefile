@@ -89,7 +89,7 @@ demo: build ## three nodes on this machine with real files
 test: ## under four minutes, for an ordinary user with Go alone: unit tests, the simulator, the scenarios that find most
 	@{ failed=0; scenarios=$$(mktemp); trap 'rm -f "$$scenarios"' EXIT; \
 	   $(GOTEST) -timeout 20m -parallel $(WAITING) -run '$(FIRST)' $(TESTFLAGS) ./integration >"$$scenarios" 2>&1 & \
-	   GOGC=400 go test -json -vet=off -timeout 20m -p $(WAITING) -parallel $(TOGETHER) $(TESTFLAGS) $(LONGEST) $(IN_PROCESS) || failed=1; \
+	   GOGC=400 nice go test -json -vet=off -timeout 20m -p $(WAITING) -parallel $(TOGETHER) $(TESTFLAGS) $(LONGEST) $(IN_PROCESS) || failed=1; \
 	   go -C tools test -json -vet=off ./... || failed=1; \
 	   wait $$! || failed=1; cat "$$scenarios"; \
 	   exit $$failed; } 2>&1 | tee $(EVENTS) | $(SUMMARY)

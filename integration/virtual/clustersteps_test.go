@@ -86,7 +86,7 @@ func (s *session) name(names []string) error {
 		}
 		nodes = slices.Concat(nodes[i:i+1], nodes[:i], nodes[i+1:])
 		for i, name := range names {
-			s.aliases[name] = nodes[i]
+			s.aliases.Store(name, nodes[i])
 		}
 		return nil
 	})
@@ -107,12 +107,19 @@ func (s *session) throttle(args []string) error {
 	return errors.Join(err, s.setLinks(args[1:], vhost.Link{Rate: rate}, false))
 }
 
+// maxHarmlessDelay is that of a link between continents. It excuses nothing.
+const maxHarmlessDelay = 150 * time.Millisecond
+
 // setLinks changes the links from some nodes to others, or to all others.
 func (s *session) setLinks(ends []string, l vhost.Link, bothWays bool) error {
 	from, err := s.nodes(ends[0])
 	to := slices.DeleteFunc(s.Nodes(), func(n *vcluster.Node) bool { return slices.Contains(from, n) })
 	if err == nil && len(ends) > 1 {
 		to, err = s.nodes(ends[1])
+	}
+	fault := badLink
+	if l.Delay > 0 && l.Delay <= maxHarmlessDelay {
+		fault = farLink
 	}
 	for _, a := range from {
 		for _, b := range to {
@@ -123,10 +130,10 @@ func (s *session) setLinks(ends []string, l vhost.Link, bothWays bool) error {
 				s.SetLink(b.Machine, a.Machine, l)
 			}
 			if len(ends) > 1 {
-				s.oracle.begin(b, badLink)
+				s.oracle.begin(b, fault)
 			}
 		}
-		s.oracle.begin(a, badLink)
+		s.oracle.begin(a, fault)
 	}
 	return err
 }
@@ -134,6 +141,6 @@ func (s *session) setLinks(ends []string, l vhost.Link, bothWays bool) error {
 func (p *play) heal() {
 	p.Heal()
 	for _, n := range p.Nodes() {
-		p.oracle.end(n, badLink)
+		p.oracle.end(n, badLink, farLink)
 	}
 }

@@ -156,7 +156,7 @@ func (g *generator) fault() {
 	case choice == 14:
 		g.say("%s: stop daemon; gatesync resync --timeout 1m", g.running())
 	default:
-		g.say("%s %s %s", pick(g, "cut", "cut", "cut", "drop", "firewall", "delay 150ms", "throttle 20000"), n, pick(g, "", "", g.other(n)))
+		g.say("%s %s %s", pick(g, "cut", "cut", "cut", "drop", "firewall", "delay 150ms", "throttle 40000"), n, pick(g, "", "", g.other(n)))
 	}
 }
 

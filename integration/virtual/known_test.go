@@ -18,19 +18,20 @@ func knownFailures() []knownFailure {
 	twoLogs := []rule{ruleSettles, ruleCurrent, ruleKept, ruleRuns, ruleInnocent, ruleOneHolder, ruleAvailable, ruleBad}
 	return []knownFailure{
 		// Commands and the order of changes.
-		{"wait-after-a-take-back", []rule{ruleRuns}, []fact{authorFirst, itIsEdit, itIsGone, badWritten}},
+		{"wait-after-a-take-back", []rule{ruleRuns}, []fact{authorFirst, itIsEdit, itIsGone, harmWritten}},
 		{"wait-for-a-lost-conflict", []rule{ruleRuns}, []fact{itConflicts, itIsGone}},
 		{"approve-reports-a-failure", []rule{ruleApprove}, []fact{authorFirst}},
-		{"innocent-change-taken-back", []rule{ruleInnocent}, []fact{authorFirst, badWritten}},
+		{"innocent-change-taken-back", []rule{ruleInnocent}, []fact{authorFirst, harmWritten}},
 		{"bad-edit-of-a-lone-gateway", []rule{ruleBad}, []fact{authorFirst, onlyOnAuthor}},
 
 		// Logs and locks.
 		{"deletion-beside-an-old-log", []rule{ruleRuns}, []fact{restoredAlone, itIsEdit, itIsGone}},
-		{"dead-lock-holder", []rule{ruleLockFree}, nil},
+		{"dead-lock-holder", []rule{ruleLockFree}, []fact{interrupted}},
 		{"observer-takes-the-survivor-out", []rule{ruleAvailable}, []fact{pair, withObserver}},
 		{"restored-survivor", twoLogs, []fact{pair, restoredLog, earlierEra}},
 		{"takeover-ignores-the-third", twoLogs, []fact{pair, grown, rebuilt}},
 		{"takeover-without-the-content", []rule{ruleSettles, ruleAvailable}, []fact{pair, rebuilt, largeWritten}},
+		{"ready-without-the-content", []rule{ruleCurrent}, []fact{checkLacks}},
 	}
 }
 

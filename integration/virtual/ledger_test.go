@@ -18,6 +18,7 @@ type write struct {
 	beforeJoin          bool      // its machine was new, and has not been ready
 	replaced            *write    // what an edit has found on its disk, or nil
 	acknowledged        time.Time // when a command exited with 0 for it, or zero
+	spread              bool      // another node has had it
 	excused             bool      // it may be lost, because of a documented limit or because that was reported
 }
 
@@ -29,8 +30,10 @@ func (w *write) String() string {
 }
 
 func (w *write) isBad() bool {
-	return strings.Contains(w.text, vcluster.Typo) || strings.Contains(w.text, vcluster.Harmful)
+	return strings.Contains(w.text, vcluster.Typo) || w.isHarmful()
 }
+
+func (w *write) isHarmful() bool { return strings.Contains(w.text, vcluster.Harmful) }
 
 func (w *write) promisedBy(t time.Time) bool {
 	return !w.excused && !w.acknowledged.IsZero() && !w.acknowledged.After(t)

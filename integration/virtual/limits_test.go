@@ -4,13 +4,14 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// limit is the sentence of the manual that excuses a violation. The oracle has no other exceptions.
+// limit is the sentence of the manual that excuses a violation.
 type limit string
 
 const (
@@ -111,7 +112,11 @@ func (o *oracle) apart(n *vcluster.Node, since time.Time) bool {
 
 func (o *oracle) excusesLag(n *vcluster.Node) bool {
 	return o.excuse(limitPairApart, o.facts[pair] && o.apart(n, time.Now())) || o.excusesFork(n, time.Now()) ||
-		o.excuse(limitRefuses, o.facts[authorFirst] && o.facts[restoredTrees]) // an old tree may lack a certificate
+		o.excuse(limitRefuses, o.facts[restoredTrees] && o.namesCertificate()) // an old tree may lack a certificate
+}
+
+func (o *oracle) namesCertificate() bool {
+	return len(o.ledger.where(func(w *write) bool { return strings.Contains(w.content, vcluster.Needs) })) > 0
 }
 
 // excusesFork reports whether a node may have followed a log that the cluster gives up, at some time or later.
@@ -135,5 +140,5 @@ func (o *oracle) excusesLoss(w *write) bool {
 	return o.excuse(limitLostDisk, m.had(w.at, rebuilt, restoredLog, restoredTrees)) ||
 		o.excuse(limitJoiner, w.beforeJoin) ||
 		o.excuse(limitRejoin, m.had(never, restoredLog) || o.facts[recovery] && !m.had(never, recovery)) ||
-		o.excuse(limitAuthorStops, o.facts[authorFirst] && m.had(w.at))
+		o.excuse(limitAuthorStops, o.facts[authorFirst] && !w.spread && m.had(w.at, noPower, frozen, noDaemon, noGateway, badLink))
 }

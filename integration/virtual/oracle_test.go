@@ -36,6 +36,7 @@ const (
 	frozen    fact = "frozen"
 	noDaemon  fact = "daemon stopped"
 	noGateway fact = "gateway stopped"
+	farLink   fact = "delayed link"
 	badLink   fact = "bad link"
 )
 
@@ -49,7 +50,9 @@ const (
 	recovery      fact = "recovered"
 	grown         fact = "grown"
 	lockUsed      fact = "lock used"
-	badWritten    fact = "bad change made"
+	harmWritten   fact = "harmful change made"
+	checkLacks    fact = "a node with a check lacks a large file"
+	interrupted   fact = "a machine or a link has failed"
 	largeWritten  fact = "large file written"
 )
 
@@ -73,7 +76,10 @@ type violation struct {
 }
 
 func (v violation) String() string {
-	return fmt.Sprintf("not true: %s: %s %q", v.rule, v.what, v.facts)
+	if v.rule == ruleScript {
+		return v.what
+	}
+	return fmt.Sprintf("not true: %s: %s; circumstances: %q", v.rule, v.what, v.facts)
 }
 
 // oracle learns what the script does, and judges what a user can see. Safe for concurrent use.
@@ -139,6 +145,9 @@ func (o *oracle) begin(n *vcluster.Node, fault fact) {
 	defer o.lock()()
 	o.note(n, fault)
 	o.of(n).faults[fault] = true
+	if fault != farLink && fault != noGateway {
+		o.facts[interrupted] = true
+	}
 }
 
 func (o *oracle) end(n *vcluster.Node, faults ...fact) {

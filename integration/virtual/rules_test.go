@@ -32,6 +32,7 @@ func (o *oracle) watch() (stop func()) {
 				o.look(n, n.Ready())
 			}
 			o.checkAvailable()
+			o.checkSpread()
 		}
 	})
 	return func() { cancel(); looking.Wait() }
@@ -49,6 +50,9 @@ func (o *oracle) look(n *vcluster.Node, ready bool) {
 	o.reportLack(ruleKept, n, slices.DeleteFunc(o.ledger.lacking(files, now), func(w *write) bool {
 		return m.files == nil || m.files[w.file] != w.content || w.content == ""
 	}))
+	for _, w := range o.ledger.where(func(w *write) bool { return w.node != n && w.content != "" && files[w.file] == w.content }) {
+		w.spread = true
+	}
 	if m.files = files; !ready {
 		return
 	}
@@ -57,6 +61,9 @@ func (o *oracle) look(n *vcluster.Node, ready bool) {
 	}
 	o.counts["ready answers"]++
 	if behind := o.ledger.lacking(files, now.Add(-maxLag)); len(behind) > 0 && !o.excusesLag(n) {
+		if o.c.Kind() != vcluster.Plain && o.lacksLargeFile(files) {
+			o.facts[checkLacks] = true
+		}
 		o.reportLack(ruleCurrent, n, behind)
 	}
 }
@@ -64,16 +71,33 @@ func (o *oracle) look(n *vcluster.Node, ready bool) {
 func (o *oracle) checkAvailable() {
 	defer o.lock()()
 	failed := o.troubled(time.Time{})
-	if len(failed) == 1 && len(o.c.Gateways()) > 1 && !o.anyReady.IsZero() && time.Since(o.anyReady) > maxOutage {
+	if len(failed) <= 1 && !o.facts[harmWritten] && len(o.c.Gateways()) > 1 && !o.anyReady.IsZero() && time.Since(o.anyReady) > maxOutage {
 		o.anyReady = time.Time{}
-		o.report(ruleAvailable, "no gateway answers 200 after the fault of "+failed[0].Name)
+		o.report(ruleAvailable, "no gateway answers 200")
 	}
+}
+
+// checkSpread checks that only one gateway tries a harmful change. After a fault, another one may take its place.
+func (o *oracle) checkSpread() {
+	defer o.lock()()
+	for _, w := range o.ledger.where(func(w *write) bool { return w.isHarmful() && !w.excused }) {
+		serving := slices.DeleteFunc(o.c.Gateways(), func(n *vcluster.Node) bool { return n.Gateway.Serves()[w.file] != w.content })
+		if len(serving) > 1 && o.facts[authorFirst] && len(o.troubled(time.Time{})) == 0 {
+			w.excused = true
+			o.report(ruleBad, fmt.Sprintf("%d gateways run %s", len(serving), w))
+		}
+	}
+}
+
+// lacksLargeFile reports whether another node has had a large file that some files lack.
+func (o *oracle) lacksLargeFile(files vcluster.Files) bool {
+	return len(o.ledger.where(func(w *write) bool { return len(w.content) > largeSize && files[w.file] != w.content })) > 0
 }
 
 func (o *oracle) record(w *write) {
 	o.ledger.add(w)
-	if w.isBad() {
-		o.facts[badWritten] = true
+	if w.isHarmful() {
+		o.facts[harmWritten] = true
 	}
 	if strings.Contains(w.text, largeWord) {
 		o.facts[largeWritten] = true
@@ -139,7 +163,8 @@ func (o *oracle) acknowledge(writes []*write, begun time.Time, gateways []*vclus
 // wasLive reports whether a node has been ready, and within reach of another, since some time.
 func (o *oracle) wasLive(n, from *vcluster.Node, since time.Time) bool {
 	m, earlier := o.of(n), since.Add(-reconnectTime)
-	return !m.readySince.IsZero() && !m.readySince.After(since) && !m.had(earlier) && !o.of(from).had(earlier, badLink, frozen)
+	return !m.readySince.IsZero() && !m.readySince.After(since) && !m.had(earlier, noPower, frozen, noDaemon, noGateway, badLink) &&
+		!o.of(from).had(earlier, badLink, frozen)
 }
 
 // resynced checks a node on which `resync` has exited with 0.

@@ -82,7 +82,8 @@ func parseLine(text string) (l line, err error) {
 		}
 		switch v, known := verbs[words[0]]; {
 		case !known:
-			return l, fmt.Errorf("%q is none of the steps for such a line: %s", words[0], strings.Join(slices.Sorted(maps.Keys(verbs)), ", "))
+			return l, fmt.Errorf("%q is none of the steps for such a line, which depend on NODES: and &: %s",
+				words[0], strings.Join(slices.Sorted(maps.Keys(verbs)), ", "))
 		case !v.accepts(words[1:]):
 			return l, fmt.Errorf("usage: %s %s", words[0], v.usage)
 		}
@@ -96,7 +97,8 @@ type play struct {
 	*vcluster.Cluster
 	oracle    *oracle
 	job       string // the path of the program for `gatesync lock`
-	aliases   map[string]*vcluster.Node
+	deployJob string
+	aliases   sync.Map // of names and nodes
 	snapshots map[snapshotName]snapshot
 	queues    map[*vcluster.Node]chan struct{} // closed when the node's last background line has ended
 	users     sync.WaitGroup
@@ -129,10 +131,10 @@ func runScript(t *testing.T, script string) (o outcome) {
 	}
 	vcluster.Run(t, func(_ *testing.T, c *vcluster.Cluster) {
 		p := &play{
-			Cluster: c, oracle: newOracle(c), aliases: map[string]*vcluster.Node{}, snapshots: map[snapshotName]snapshot{},
+			Cluster: c, oracle: newOracle(c), snapshots: map[snapshotName]snapshot{},
 			queues: map[*vcluster.Node]chan struct{}{},
 		}
-		p.job = c.Install("job", p.runJob)
+		p.job, p.deployJob = c.Install("job", p.runJob), c.Install("deploy-job", p.runJob)
 		stop := p.oracle.watch()
 		for _, l := range lines {
 			if p.start(l); p.oracle.gaveUp() {
@@ -179,7 +181,7 @@ const userTimeout = 30 * time.Minute
 // awaitUsers waits for the background lines.
 func (p *play) awaitUsers() {
 	for _, n := range p.Nodes() {
-		n.Machine.Freeze(false)
+		p.thaw(n)
 	}
 	stuck := time.AfterFunc(userTimeout, func() {
 		p.oracle.giveUp(ruleScript, errors.New("a command in the background does not end"))
@@ -203,6 +205,10 @@ func (s *session) run(l line) {
 		if l.background && s.node != nil && !s.awaitThaw() {
 			return
 		}
+		if _, byUser := userVerbs()[step[0]]; byUser && !l.background && !s.node.Machine.Runs() {
+			s.oracle.giveUp(ruleScript, fmt.Errorf("line %d: %s is off or frozen", l.number, s.node.Name))
+			return
+		}
 		s.Timeline.Add(source, fmt.Sprintf("line %d: %s", l.number, strings.Join(step, " ")))
 		switch err := verbsOf(l)[step[0]].run(s, step[1:]); {
 		case l.background && errors.Is(err, errInterrupted):
@@ -220,13 +226,19 @@ func (s *session) awaitThaw() bool {
 	return s.node.Machine.Sleep(shell.Context(), 0)
 }
 
+func (p *play) alias(name string) *vcluster.Node {
+	found, _ := p.aliases.Load(name)
+	n, _ := found.(*vcluster.Node)
+	return n
+}
+
 // nodes returns the nodes of a list with commas. "all" stands for the gateways.
 func (p *play) nodes(list string) (found []*vcluster.Node, err error) {
 	if list == "all" {
 		return p.Gateways(), nil
 	}
 	for name := range strings.SplitSeq(list, ",") {
-		n := p.aliases[name]
+		n := p.alias(name)
 		if all := p.Nodes(); n == nil {
 			i := slices.IndexFunc(all, func(n *vcluster.Node) bool { return n.Name == name })
 			if i < 0 {

@@ -84,7 +84,7 @@ func TestSeedGivesOneValidScript(t *testing.T) {
 		clusters[strings.Join(lines[0].steps[0], " ")] = true
 	}
 	if len(clusters) != 10 {
-		t.Errorf("want five shapes with two gateways each, got %v", clusters)
+		t.Errorf("want five shapes with two kinds of gateway each, got %v", clusters)
 	}
 }
 

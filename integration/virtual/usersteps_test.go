@@ -67,8 +67,11 @@ func (s *session) command(args []string) error {
 	var named []string
 	for i, arg := range args {
 		if arg == "--" && i+1 < len(args) && args[i+1] == "job" {
-			args[i+1] = s.job
+			args[i+1] = map[string]string{"lock": s.job, "deploy": s.deployJob}[args[0]]
 			break
+		}
+		if n := s.alias(arg); n != nil && i > 0 {
+			args[i] = n.Name
 		}
 		if strings.Contains(arg, "/") && s.node.Path(arg) != "" {
 			named, args[i] = append(named, arg), s.node.Path(arg)
@@ -87,6 +90,8 @@ func (s *session) command(args []string) error {
 		judge = onSuccess(func() { s.oracle.resynced(s.node, begun) })
 	case args[0] == "recover":
 		judge = onSuccess(func() { s.oracle.recovered(s.node) })
+	case args[0] == "leave":
+		judge = onSuccess(func() { s.Forget(s.node) })
 	case args[0] == "approve":
 		judge = func(code int) { s.oracle.approved(s.node, begun, code) }
 	case slices.Contains([]string{"restore", "revert", "rollback", "rollout"}, args[0]):
@@ -113,19 +118,21 @@ func (s *session) invoke(args []string, judge func(code int)) error {
 	if s.output = res.Output; res.Code == vcluster.Killed && want == "" {
 		return errInterrupted
 	}
-	if judge(res.Code); want != "" && want != strconv.Itoa(res.Code) {
-		return fmt.Errorf("%s exits with %d instead of %s", args[0], res.Code, want)
+	if judge(res.Code); want != strconv.Itoa(res.Code) && (want != "" || res.Code == vcluster.ExitUsage) {
+		return fmt.Errorf("%s exits with %d: %s", args[0], res.Code, strings.TrimSpace(res.Output))
 	}
 	return nil
 }
 
-// runJob is the program "job DURATION [FILES TEXT]" for the command lock. It writes at its end.
+// runJob is the program "job DURATION [FILES TEXT]" for `lock` and `deploy`. It writes at its end.
 func (p *play) runJob(n *vcluster.Node, j *vhost.Job) int {
 	d, err := time.Duration(0), errors.New("usage: job DURATION [FILES TEXT]")
 	if len(j.Args) == 2 || len(j.Args) == 4 {
 		d, err = time.ParseDuration(j.Args[1])
 	}
-	defer p.oracle.holdLock(n)()
+	if j.Args[0] == p.job { // `deploy` gets another name
+		defer p.oracle.holdLock(n)()
+	}
 	if err == nil && j.Sleep(d) && len(j.Args) == 4 {
 		err = (&session{play: p, node: n}).edit(j.Args[2], j.Args[3])
 	}

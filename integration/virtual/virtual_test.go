@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("from", 1, "the first seed")
+	firstSeed = flag.Uint64("from", 5, "the first seed")
 	seeds     = flag.Uint64("seeds", 3, "how many seeds run")
 	scripts   = flag.String("scripts", "testdata/*.txt", "the scripts that run")
 	keep      = flag.String("keep", "", "a directory that gets the script and the timeline of each run, instead of the output")

@@ -125,6 +125,13 @@ func (c *Cluster) Add(name string, role Role) *Node {
 	return n
 }
 
+// Forget takes a node that has left the cluster off the list of nodes.
+func (c *Cluster) Forget(n *Node) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes = slices.DeleteFunc(c.nodes, func(other *Node) bool { return other == n })
+}
+
 // Kind returns the kind of the gateways.
 func (c *Cluster) Kind() Kind { return c.kind }
 

@@ -19,9 +19,9 @@ import (
 const (
 	memberPort = "7946"
 	httpPort   = "7947"
-	// restartDelay and exitUsage are those of the systemd unit, which restarts the daemon after any other failure.
+	// restartDelay and ExitUsage are those of the systemd unit, which restarts the daemon after any other failure.
 	restartDelay = 2 * time.Second
-	exitUsage    = 2
+	ExitUsage    = 2
 	// Killed is the exit code of a command whose machine has lost its power.
 	Killed = -1
 )
@@ -36,10 +36,16 @@ type Node struct {
 	c       *Cluster
 	offDisk vhost.Image // the disk at a loss of power, until it is put back
 
-	mu         sync.Mutex
-	off        bool
-	processes  sync.WaitGroup
-	stopDaemon func() // nil if the service is stopped
+	mu        sync.Mutex
+	off       bool
+	processes sync.WaitGroup
+	service   *service // of the last start, or nil
+}
+
+// service restarts a daemon until its manager is killed.
+type service struct {
+	manager *vhost.Task
+	ended   chan struct{}
 }
 
 // Result is how a command has ended.
@@ -115,16 +121,17 @@ func (n *Node) upCommand() []string {
 func (n *Node) StartDaemon() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.stopDaemon != nil || n.off {
+	if n.off || n.service != nil && n.service.manager.Context().Err() == nil {
 		return
 	}
 	manager, ended := n.Machine.NewTask(), make(chan struct{})
-	n.stopDaemon = func() { manager.Kill(); <-ended }
+	n.service = &service{manager, ended}
 	go func() {
 		defer close(ended)
+		defer manager.Kill()
 		for {
 			code := n.run(manager.Context(), n.Name, n.upCommand()).Code
-			if code == 0 || code == exitUsage || wait.For(manager.Context(), restartDelay) != nil {
+			if code == 0 || code == ExitUsage || wait.For(manager.Context(), restartDelay) != nil {
 				return
 			}
 		}
@@ -134,11 +141,11 @@ func (n *Node) StartDaemon() {
 // StopDaemon stops the service cleanly, and waits.
 func (n *Node) StopDaemon() {
 	n.mu.Lock()
-	stop := n.stopDaemon
-	n.stopDaemon = nil
+	s := n.service
 	n.mu.Unlock()
-	if stop != nil {
-		stop()
+	if s != nil {
+		s.manager.Kill()
+		<-s.ended
 	}
 }
 

@@ -51,7 +51,7 @@ func (n *Node) IsOff() bool {
 func (n *Node) setOff(off bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.off, n.stopDaemon = off, nil
+	n.off = off
 }
 
 // awaitOff completes a loss of power. A goroutine cannot be killed, so the daemon stops in isolation, and its last writes are undone.

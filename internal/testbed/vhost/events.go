@@ -3,6 +3,7 @@ package vhost
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,6 +73,7 @@ type watcher struct {
 func (t *Task) NewWatcher(buffer uint) (platform.Watcher, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
+		t.m.w.check(fmt.Errorf("inotify: %w: raise fs.inotify.max_user_instances, or run fewer tests at once", err))
 		return platform.Watcher{}, err
 	}
 	w := &watcher{
