@@ -104,3 +104,9 @@ func (l ledger) contested(edit *write) bool {
 		return v != edit && (edit.replaced == nil || v != edit.replaced && !v.precedes(edit.replaced))
 	})
 }
+
+// conflicts reports whether an edit may lose against another version. The edit of a joiner has built on none.
+func (l ledger) conflicts(edit *write) bool {
+	return l.contested(edit) ||
+		edit.beforeJoin && slices.ContainsFunc(l[edit.file], func(v *write) bool { return v != edit && v.content != "" })
+}

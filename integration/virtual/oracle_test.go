@@ -202,7 +202,7 @@ func (o *oracle) factsOf(w *write) (facts []fact) {
 		return nil
 	}
 	for f, holds := range map[fact]bool{
-		itIsBad: w.isBad(), itIsEdit: !w.published, itConflicts: !w.published && o.ledger.contested(w),
+		itIsBad: w.isBad(), itIsEdit: !w.published, itConflicts: !w.published && o.ledger.conflicts(w),
 		itIsGone: !o.ledger.shows(w.node.Files(), w),
 	} {
 		if holds {

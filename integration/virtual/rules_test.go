@@ -137,7 +137,7 @@ func (o *oracle) awaitedEdits(n *vcluster.Node, paths []string) []*write {
 		if len(paths) > 0 {
 			return !slices.Contains(paths, w.file)
 		}
-		return files[w.file] != w.content && o.ledger.contested(w)
+		return files[w.file] != w.content && o.ledger.conflicts(w)
 	})
 }
 
