@@ -19,9 +19,10 @@ func knownFailures() []knownFailure {
 	return []knownFailure{
 		// Commands and the order of changes.
 		{"wait-after-a-take-back", []rule{ruleRuns}, []fact{authorFirst, itIsEdit, itIsGone, harmWritten}},
-		{"wait-for-a-lost-conflict", []rule{ruleRuns}, []fact{itConflicts, itIsGone}},
+		{"wait-for-a-lost-conflict", []rule{ruleRuns}, []fact{itConflicts, itIsReplaced}},
 		{"approve-reports-a-failure", []rule{ruleApprove}, []fact{authorFirst}},
 		{"innocent-change-taken-back", []rule{ruleInnocent}, []fact{authorFirst, harmWritten}},
+		{"typo-takes-back-an-earlier-change", []rule{ruleInnocent}, []fact{authorFirst, typoWritten}},
 		{"bad-edit-of-a-lone-gateway", []rule{ruleBad}, []fact{authorFirst, onlyOnAuthor}},
 
 		// Logs and locks.

@@ -29,9 +29,9 @@ func (w *write) String() string {
 	return fmt.Sprintf("%s = %q of %s", w.file, w.text, w.node.Name)
 }
 
-func (w *write) isBad() bool {
-	return strings.Contains(w.text, vcluster.Typo) || w.isHarmful()
-}
+func (w *write) isBad() bool { return w.isTypo() || w.isHarmful() }
+
+func (w *write) isTypo() bool { return strings.Contains(w.text, vcluster.Typo) }
 
 func (w *write) isHarmful() bool { return strings.Contains(w.text, vcluster.Harmful) }
 
@@ -109,4 +109,9 @@ func (l ledger) contested(edit *write) bool {
 func (l ledger) conflicts(edit *write) bool {
 	return l.contested(edit) ||
 		edit.beforeJoin && slices.ContainsFunc(l[edit.file], func(v *write) bool { return v != edit && v.content != "" })
+}
+
+// spoiled reports whether the user of a node has overwritten a version with a typo, so that its gateway may never have read it.
+func (l ledger) spoiled(w *write, on *vcluster.Node) bool {
+	return slices.ContainsFunc(l[w.file], func(v *write) bool { return v.node == on && v.replaced == w && v.isTypo() })
 }

@@ -51,6 +51,7 @@ const (
 	grown         fact = "grown"
 	lockUsed      fact = "lock used"
 	harmWritten   fact = "harmful change made"
+	typoWritten   fact = "typo made in place"
 	checkLacks    fact = "a node with a check lacks a large file"
 	interrupted   fact = "a machine or a link has failed"
 	largeWritten  fact = "large file written"
@@ -65,6 +66,7 @@ const (
 	itIsEdit     fact = "it is an edit"
 	itConflicts  fact = "it conflicts"
 	onlyOnAuthor fact = "only its author has it"
+	itIsReplaced fact = "its own tree has other content"
 	itIsGone     fact = "its own tree lacks it"
 )
 
@@ -203,7 +205,7 @@ func (o *oracle) factsOf(w *write) (facts []fact) {
 	}
 	for f, holds := range map[fact]bool{
 		itIsBad: w.isBad(), itIsEdit: !w.published, itConflicts: !w.published && o.ledger.conflicts(w),
-		itIsGone: !o.ledger.shows(w.node.Files(), w),
+		itIsGone: !o.ledger.shows(w.node.Files(), w), itIsReplaced: w.node.Files()[w.file] != w.content,
 	} {
 		if holds {
 			facts = append(facts, f)

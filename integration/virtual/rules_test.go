@@ -99,6 +99,9 @@ func (o *oracle) record(w *write) {
 	if w.isHarmful() {
 		o.facts[harmWritten] = true
 	}
+	if w.isTypo() && !w.published {
+		o.facts[typoWritten] = true
+	}
 	if strings.Contains(w.text, largeWord) {
 		o.facts[largeWritten] = true
 	}
@@ -155,7 +158,9 @@ func (o *oracle) acknowledge(writes []*write, begun time.Time, gateways []*vclus
 	}
 	for _, n := range gateways {
 		if serves := n.Gateway.Serves(); serves != nil && (n == author || o.wasLive(n, author, begun)) {
-			o.reportLack(ruleRuns, n, slices.DeleteFunc(slices.Clone(writes), func(w *write) bool { return w.excused || o.ledger.shows(serves, w) }))
+			o.reportLack(ruleRuns, n, slices.DeleteFunc(slices.Clone(writes), func(w *write) bool {
+				return w.excused || o.ledger.shows(serves, w) || o.ledger.spoiled(w, n)
+			}))
 		}
 	}
 }

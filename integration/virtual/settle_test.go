@@ -153,7 +153,7 @@ func (o *oracle) unfinished(n *vcluster.Node) (steps [][]string) {
 		case !w.acknowledged.IsZero() || w.excused && restore:
 		case w.beforeJoin:
 			restore = true
-		case strings.Contains(w.text, vcluster.Typo), w.isBad() && m.had(w.at, noPower, noGateway):
+		case w.isTypo(), w.isBad() && m.had(w.at, noPower, noGateway):
 			steps = append(steps, []string{"write", w.file, "corrected at " + o.c.Timeline.Elapsed().String()})
 		case w.content == "":
 			approve = true
