@@ -53,6 +53,8 @@ type hookRunner struct {
 
 	observing chan struct{} // has a token while no observation is under way, so that they arrive in order
 
+	ranAtStart atomic.Bool // the gateway ran before the first apply
+
 	main                  atomic.Pointer[hookRunner] // of the tree that hooks.shared_with names, as it was last seen
 	reloading             longlock.Mutex             // held while this tree's apply runs for any tree
 	reloaded              atomic.Pointer[sharedReload]
@@ -104,6 +106,7 @@ func (r *hookRunner) state() (record gateway.Record, waits string) {
 func (r *hookRunner) run(ctx context.Context, g *Gate, d placer) {
 	defer context.AfterFunc(ctx, r.mount.Hurry)()
 	r.disk = acceptingPlacer{d, g}
+	r.ranAtStart.Store(r.cfg.Hooks.Apply != "" && r.findProcess(ctx) == gateway.Running)
 	r.cfg.Shared.Store(g, nil)
 	defer g.noteProgress(loop.Placement{})
 	defer r.cfg.Shared.Delete(g)

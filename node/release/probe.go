@@ -51,13 +51,18 @@ func (r *hookRunner) runOf(ctx context.Context, o Outcome) gateway.Run {
 	return run
 }
 
-// process finds out whether the gateway runs: by its pid file, or else by the port of the URL in the health hook.
+// process is findProcess for the settings that tell a stopped gateway from a failing one.
 func (r *hookRunner) process(ctx context.Context) gateway.Process {
-	h := r.cfg.Hooks
-	switch {
-	case h.HealthEvery == 0 && !r.cfg.AuthorFirst:
+	if r.cfg.Hooks.HealthEvery == 0 && !r.cfg.AuthorFirst {
 		return ""
-	case h.PIDFile != "" && workers.Runs(r.cfg.Host, h.PIDFile):
+	}
+	return r.findProcess(ctx)
+}
+
+// findProcess finds out whether the gateway runs: by its pid file, or else by the port of the URL in the health hook.
+func (r *hookRunner) findProcess(ctx context.Context) gateway.Process {
+	h := r.cfg.Hooks
+	if h.PIDFile != "" && workers.Runs(r.cfg.Host, h.PIDFile) {
 		return gateway.Running
 	}
 	words, _ := config.CommandWords(h.Health) // validated, or empty

@@ -16,10 +16,18 @@ func (g *Gate) HasHooks() bool { return g.hooks != nil }
 // WaitFollowed waits until the tree has a revision, and the hooks have a result for the files that
 // are on the disk then. It also returns if apply cannot run; Status says so.
 func (g *Gate) WaitFollowed(ctx context.Context, rev manifest.Revision) error {
-	r := g.hooks
-	if r == nil {
+	if g.hooks == nil {
 		return nil
 	}
+	err := g.hooks.await(ctx, rev, (*gateway.Tracker).Answered)
+	if err == nil {
+		g.pass(ctx, false) // a resync ends next
+	}
+	return err
+}
+
+// await waits until the tree has a revision, and done accepts the files that are on the disk then.
+func (r *hookRunner) await(ctx context.Context, rev manifest.Revision, done func(*gateway.Tracker, gateway.Files) bool) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
@@ -37,10 +45,9 @@ func (g *Gate) WaitFollowed(ctx context.Context, rev manifest.Revision) error {
 			if placed := t.Record().Placed; files == nil && placed.Revision >= rev {
 				files = &placed
 			}
-			answered = files != nil && t.Answered(*files)
+			answered = files != nil && done(t, *files)
 		})
 		if answered {
-			g.pass(ctx, false) // a resync ends next
 			return nil
 		}
 		select {
