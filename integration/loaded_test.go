@@ -1,8 +1,10 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -102,4 +104,19 @@ func TestPromise_Truth_WaitingEndsWithTheReason(t *testing.T) {
 	}
 	a.waits()
 	requireLoaded(t, "3", a, b)
+}
+
+// A gateway that dies of the new files fails a resync. One that was not started does not, and still gets its apply.
+func TestResyncTellsACrashFromAStoppedGateway(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, 1).nodes[0]
+	pid, applied := n.gatewayFile()+".pid", n.gatewayFile()
+	write(t, "/", pid, strconv.Itoa(os.Getpid()))
+	n.hooks(fmt.Sprintf(`{apply: "sh -c 'cp a.conf %s; rm %s; false'", pid_file: %[2]s}`, applied, pid))
+	n.term()
+	write(t, n.tree, "a.conf", "1")
+	requireAnswer(t, n.ask("resync"), 1, "apply has failed")
+	write(t, n.tree, "a.conf", "2")
+	requireAnswer(t, n.ask("resync", "--json"), 0, "gateway_stopped")
+	requireLoaded(t, "2", n)
 }

@@ -45,6 +45,8 @@ type VisitOptions struct {
 	Launcher string       // see Options
 	// Notice tells the user that the answer may be out of date. It may be nil.
 	Notice func(message string)
+	// Repeatable lets the command begin again if the node has to give up its log for the cluster's.
+	Repeatable bool
 }
 
 // Visit runs a node that has no daemon for as long as fn takes, and gives fn the service that a
@@ -67,6 +69,10 @@ func Visit(ctx context.Context, cfg config.Config, o VisitOptions, fn func(conte
 		return local.InProcess(n.localService(), func(c pb.LocalClient) error { return fn(ctx, c) }, recording...)
 	}
 	err := runFor(ctx, cfg, o, work)
+	if o.Repeatable && rejoins(err) {
+		prepareRestored(cfg, Options{Log: o.Logger}, err)
+		return runFor(ctx, cfg, o, work)
+	}
 	if errors.Is(err, members.ErrReturned) && !called {
 		return runFor(ctx, cfg, o, work)
 	}

@@ -34,6 +34,7 @@ func newCallTable() callTable {
 		// Other members may make these calls.
 		pb.Local_Status_FullMethodName:    {offered: true},
 		pb.Local_Held_FullMethodName:      {offered: true},
+		pb.Local_Flush_FullMethodName:     {offered: true},
 		pb.Local_Verify_FullMethodName:    {offered: true},
 		pb.Local_Doctor_FullMethodName:    {offered: true},
 		pb.Local_Actions_FullMethodName:   {offered: true},
@@ -46,6 +47,8 @@ func newCallTable() callTable {
 		pb.Local_Drain_FullMethodName:     {offered: true, action: typed(drainAction)},
 		pb.Local_MoveTree_FullMethodName:  {offered: true, refusal: typed(moveRefusal), action: typed(moveTreeAction)},
 		pb.Local_Settings_FullMethodName:  {offered: true, refusal: typed(settingsRefusal), action: typed(settingsAction)},
+
+		pb.Local_CompareTarget_FullMethodName: {offered: true}, // the daemon does the same by itself
 
 		// Only this machine may make these calls.
 		pb.Local_SteerRollout_FullMethodName:            {action: typed(steerRolloutAction)},

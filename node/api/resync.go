@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/fallback"
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/release"
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer"
@@ -34,7 +35,7 @@ func (s *localService) Resync(req *pb.ResyncRequest, stream grpc.ServerStreaming
 		return err
 	}
 	ctx := stream.Context()
-	r := Resync{Log: s.cfg.Log, Trees: trees, Traffic: s.cfg.Traffic, Send: stream.Send}
+	r := Resync{Log: s.cfg.Log, Trees: trees, Traffic: s.cfg.Traffic, Send: stream.Send, flush: s.flushMembers, noDaemon: s.cfg.Router == nil}
 	if req.GetDryRun() {
 		if !s.cfg.Log.Quorum() && !s.cfg.KnowsCommitted() {
 			return s.noQuorum() // this node does not know what is committed
@@ -50,6 +51,9 @@ type Resync struct {
 	Trees   []*trees.Tree
 	Traffic func() (in, out fallback.Moved) // by the carriers, since the start
 	Send    func(*pb.ResyncEvent) error
+
+	flush    func(context.Context, []*trees.Tree) (unasked map[string]string, err error) // may be nil
+	noDaemon bool
 }
 
 // Compare lists what differs and changes nothing.
@@ -75,14 +79,15 @@ func (r Resync) Compare(ctx context.Context) error {
 
 // Run waits until the edits of the trees are in the log, the newest revision is on the disk, and the
 // hooks have run. It fails if a hook fails, if only a person can help, and if there is no quorum or
-// no progress for long.
+// no progress for long. A gateway that has not been started is no failure.
 func (r Resync) Run(ctx context.Context, set *trees.Set) error {
 	in, out := r.Traffic()
 	g, gctx := errgroup.WithContext(ctx)
 	working, done := context.WithCancel(gctx)
+	var notes pb.Summary
 	g.Go(func() error {
 		defer done()
-		return untilObstacle(gctx, r.obstacle, func(ctx context.Context) error { return r.converge(ctx, set) })
+		return untilObstacle(gctx, r.obstacle, func(ctx context.Context) error { return r.converge(ctx, set, &notes) })
 	})
 	g.Go(func() error { return r.progress(working) })
 	g.Go(func() error { return untilNoQuorum(working, r.Log) })
@@ -93,6 +98,7 @@ func (r Resync) Run(ctx context.Context, set *trees.Set) error {
 	if err != nil {
 		return err
 	}
+	sum.Stopped, sum.Polling, sum.Unasked = notes.Stopped, notes.Polling, notes.Unasked
 	i, o := r.Traffic()
 	in, out = i.Minus(in), o.Minus(out)
 	sum.ReceivedContent, sum.ReceivedWire = uint64(in.Bytes), uint64(in.Wire)
@@ -106,7 +112,12 @@ func rootMissing(t *trees.Tree) bool {
 	return lost != "" && !bare
 }
 
-func (r Resync) converge(ctx context.Context, set *trees.Set) error {
+// converge does the work, and adds to notes what it has not waited for.
+func (r Resync) converge(ctx context.Context, set *trees.Set, notes *pb.Summary) error {
+	ran := make([]bool, len(r.Trees))
+	for i, t := range r.Trees {
+		ran[i] = t.Release.GatewayRan(ctx, r.noDaemon)
+	}
 	if err := set.Settle(ctx, r.Trees); errors.Is(err, worktree.ErrRootLost) && slices.ContainsFunc(r.Trees, rootMissing) {
 		return fmt.Errorf("%w; mount it if it is on another disk, or `gatesync restore` makes it anew", err)
 	} else if err != nil {
@@ -115,17 +126,37 @@ func (r Resync) converge(ctx context.Context, set *trees.Set) error {
 	if err := r.Log.Barrier(ctx); err != nil {
 		return err
 	}
+	if r.flush != nil && len(r.Trees) > 0 {
+		var err error
+		if notes.Unasked, err = r.flush(ctx, r.Trees); err != nil {
+			return err
+		}
+		if err := r.Log.Barrier(ctx); err != nil {
+			return err
+		}
+	}
 	rev := r.Log.Revision()
 	for _, t := range r.Trees {
 		t.Release.Retry()
 	}
 	var failed error
-	for _, t := range r.Trees {
-		if err := t.WaitLoaded(ctx, rev); err != nil {
-			return fmt.Errorf("tree %s: %w", t.Config.Name, err)
-		}
-		if why := t.Release.Failed(); why != "" {
-			failed = errors.Join(failed, fmt.Errorf("tree %s has the files of revision %d, but %s", t.Config.Name, rev, why))
+	for i, t := range r.Trees {
+		var gateway release.Resynced
+		err := t.Follow(ctx, func(ctx context.Context, t *trees.Tree) (err error) {
+			if err = t.Syncer.WaitPlaced(ctx, rev); err == nil {
+				gateway, err = t.Release.WaitResynced(ctx, rev, ran[i])
+			}
+			return err
+		})
+		switch name := t.Config.Name; {
+		case err != nil:
+			return fmt.Errorf("tree %s: %w", name, err)
+		case gateway.Stopped:
+			notes.Stopped = append(notes.Stopped, name)
+		case gateway.Polling:
+			notes.Polling = append(notes.Polling, name)
+		case gateway.Failed != "":
+			failed = errors.Join(failed, fmt.Errorf("tree %s has the files of revision %d, but %s", name, rev, gateway.Failed))
 		}
 	}
 	return failed

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/fsuser"
@@ -34,7 +35,7 @@ type nodeUse struct {
 	node.VisitOptions
 	turnTimeout time.Duration // 0 means no limit
 	busyAdvice  string        // what to do when turnTimeout has passed
-	keepUser    bool          // root does not switch to the node's user
+	useService  bool          // root starts a stopped service for the command
 	quiet       bool
 	trees       []string // those that the command waits for; none means all
 }
@@ -97,6 +98,9 @@ func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nod
 	if !local.Absent(ctx, a.dataDir) || config.Missing(a.dataDir) != nil {
 		return askDaemon()
 	}
+	if use.useService && os.Geteuid() == 0 && config.HasService(a.dataDir) && systemd.Owns(ctx, datadir.Dir(a.dataDir).NodePath()) {
+		return a.withService(ctx, use.quiet, askDaemon)
+	}
 	endTurn, err := a.awaitTurn(ctx, use)
 	if err != nil {
 		return err
@@ -117,10 +121,8 @@ func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nod
 		return fmt.Errorf("nothing was done, because %w", err)
 	}
 	ctx = remote.WithActor(ctx, a.actor()) // before the process becomes another user
-	if !use.keepUser {
-		if err := a.becomeNodeUser(use.ReadOnly); err != nil {
-			return err
-		}
+	if err := a.becomeNodeUser(!use.ReadOnly && !use.useService); err != nil {
+		return err
 	}
 	use.Version, use.Launcher = a.Version, a.Launcher
 	use.Notice = func(message string) { fmt.Fprintln(a.Stderr, message) }
@@ -131,6 +133,34 @@ func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nod
 		return noDaemonError{a.adviseError(err)}
 	}
 	return nil
+}
+
+// withService starts the service for fn, because only the service has both the node's user and its rights in the trees.
+// It stops the service afterwards, unless systemd was about to start it or the node would leave the cluster.
+func (a *app) withService(ctx context.Context, quiet bool, fn func() error) (err error) {
+	cfg, err := a.load(nil)
+	if err != nil {
+		return err
+	}
+	if !systemd.Starting(ctx) {
+		if !quiet && !a.json {
+			fmt.Fprintln(a.Stderr, "the service is stopped, so it is started for this command")
+		}
+		if !cfg.LeaveOnStop {
+			defer func() {
+				_, stopErr := systemd.Systemctl(context.WithoutCancel(ctx), "stop", systemd.Unit)
+				err = cmp.Or(err, stopErr)
+			}()
+		}
+		_, _ = systemd.Systemctl(ctx, "reset-failed", systemd.Unit) // earlier commands must not count against the start limit
+	}
+	if _, err := systemd.Systemctl(ctx, "start", systemd.Unit); err != nil {
+		return cmp.Or(systemd.StartFailure(ctx), err)
+	}
+	if err := a.awaitDaemon(ctx); err != nil {
+		return err
+	}
+	return fn()
 }
 
 // refuseDeployments returns an error if one of these trees has an open deployment. No daemon may be running.
@@ -169,7 +199,7 @@ func (a *app) awaitTurn(ctx context.Context, use nodeUse) (end func(), err error
 
 // becomeNodeUser makes a process of root continue as the user who ran the node last. Otherwise it
 // would leave files in the data directory that the daemon cannot open.
-func (a *app) becomeNodeUser(readOnly bool) error {
+func (a *app) becomeNodeUser(refuseService bool) error {
 	info, err := os.Stat(datadir.Dir(a.dataDir).NodePath())
 	if err != nil || os.Geteuid() != 0 {
 		return nil // opening the node reports a missing file
@@ -178,7 +208,7 @@ func (a *app) becomeNodeUser(readOnly bool) error {
 	if !ok || owner.Uid == 0 {
 		return nil
 	}
-	if !readOnly && config.HasService(a.dataDir) { // the service has rights in the trees that its user lacks
+	if refuseService && config.HasService(a.dataDir) { // the service has rights in the trees that its user lacks
 		return &local.NotRunningError{DataDir: a.dataDir}
 	}
 	u := fsuser.ByID(int(owner.Uid), int(owner.Gid))

@@ -4,33 +4,39 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 func (a *app) resyncCmd() *cobra.Command {
 	var dryRun, quiet bool
 	var from string
 	var trees []string
-	var timeout, wait time.Duration
+	var timeout, turn time.Duration
 	cmd := &cobra.Command{
 		Use:   "resync",
 		Short: "Synchronize this node's trees with the cluster, once",
 		Long: `Compare every path in this node's trees with the cluster, commit local edits, and
-apply the changes of other nodes. A running daemon does this continuously, so the
-command only triggers it now. Without a daemon, the command synchronizes with any
-member it can reach, and then exits.
+apply the changes of other nodes, including the edits that wait on the members it can
+reach. Run it after an outage, before the gateway starts. It works with or without a
+daemon. Run as root, it leaves the files with the owners that the daemon needs.
 
-The hooks of the trees also run. With hooks, exit code 0 means that the gateway has
-loaded the newest files.
+Exit code 0 means that this machine has the current files. A running gateway is also
+reloaded and must be healthy. The command waits neither for a gateway that does not
+run, nor for the next scan of one that polls, such as WSO2.
 
 The command fails with exit code 1 if a hook fails, the check refuses a change, the
 tree is pinned, a file cannot be written, or there is no progress for ten minutes.
@@ -38,7 +44,8 @@ tree is pinned, a file cannot be written, or there is no progress for ten minute
 For cron, --quiet prints nothing unless the run fails, a change is held, or the run
 saves a copy. Without a daemon, a run waits ten seconds for an earlier one and
 then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
-		Example: `  gatesync resync --dry-run
+		Example: `  sudo gatesync resync && sudo systemctl start wso2am
+  gatesync resync --dry-run
   gatesync resync --from 10.0.0.1:7946
   gatesync resync --quiet --wait=5m`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -53,16 +60,17 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 	cmd.Flags().StringArrayVar(&trees, "tree", nil, "only this tree (repeatable)")
 	durationVar(cmd.Flags(), &timeout, "timeout", "time limit for the whole command; 0 means no limit")
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing when all is well")
-	durationVar(cmd.Flags(), &wait, "wait", "wait for an overlapping run, at most this long; 0 means no limit")
+	durationVar(cmd.Flags(), &turn, "wait", "wait for an overlapping run, at most this long; 0 means no limit")
 	cmd.Flags().Lookup("wait").NoOptDefVal = "0s"
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if timeout < 0 {
 			return usage(cmd, fmt.Errorf("--timeout %s: it must not be negative; 0 means no limit", timeout))
 		}
-		if wait < 0 {
-			return usage(cmd, fmt.Errorf("--wait=%s: it must not be negative; 0 means no limit", wait))
+		if turn < 0 {
+			return usage(cmd, fmt.Errorf("--wait=%s: it must not be negative; 0 means no limit", turn))
 		}
-		use := nodeUse{VisitOptions: node.VisitOptions{ReadOnly: dryRun, From: from}, turnTimeout: wait, keepUser: !dryRun, quiet: quiet}
+		visit := node.VisitOptions{ReadOnly: dryRun, From: from, Repeatable: !dryRun}
+		use := nodeUse{VisitOptions: visit, turnTimeout: turn, useService: !dryRun, quiet: quiet}
 		if use.trees = trees; !cmd.Flags().Changed("wait") {
 			use.turnTimeout, use.busyAdvice = resyncTurnTimeout, "add --wait to wait until it has ended"
 		}
@@ -100,6 +108,9 @@ func (e endedError) Unwrap() error { return e.error }
 // that only reads.
 const resyncTurnTimeout = 10 * time.Second
 
+// restartTimeout is how long a resync waits for a daemon that has stopped. After an outage it may restart to rejoin.
+const restartTimeout = 5 * time.Second
+
 // resync asks the daemon to synchronize, or does the work itself if no daemon is running.
 func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, use nodeUse, r *resyncReport) error {
 	begun := time.Now()
@@ -121,7 +132,19 @@ func (a *app) resync(ctx context.Context, req *pb.ResyncRequest, use nodeUse, r 
 	if use.From != "" {
 		unused = "the running daemon does the resync and knows the members, so --from has no effect"
 	}
-	return a.adviseError(a.withNode(ctx, use, run(unused), run("no daemon is running, so this command does the resync itself")))
+	withDaemon := func(ctx context.Context, c pb.LocalClient) error {
+		err := run(unused)(ctx, c)
+		if !use.Repeatable || status.Code(err) != codes.Unavailable || errors.Is(err, cluster.ErrNoQuorum) {
+			return err
+		}
+		for end := time.Now().Add(restartTimeout); time.Now().Before(end) && wait.For(ctx, time.Second) == nil; {
+			if a.daemonAnswers(ctx) {
+				return a.withLocal(ctx, func(c pb.LocalClient) error { return run("")(ctx, c) })
+			}
+		}
+		return err
+	}
+	return a.adviseError(a.withNode(ctx, use, withDaemon, run("no daemon is running, so this command does the resync itself")))
 }
 
 // resyncReport collects and prints the results of a resync.
@@ -145,6 +168,10 @@ type jsonResync struct {
 	Held        uint64           `json:"held"`
 	Differences []jsonDifference `json:"differences"`
 	Carried     *jsonCarried     `json:"carried,omitempty"` // not with --dry-run
+
+	Stopped []string          `json:"gateway_stopped,omitempty"` // names of trees
+	Polling []string          `json:"gateway_polling,omitempty"` // likewise
+	Unasked map[string]string `json:"unasked,omitempty"`         // why edits may still wait on a member
 }
 
 // jsonCarried counts the bytes of content that were received and sent, and the bytes that
@@ -201,6 +228,7 @@ func (r *resyncReport) finish() error {
 		out := jsonResync{Revision: s.GetRevision(), Held: s.GetHeld(), Differences: list(r.diffs)}
 		if !r.dryRun {
 			out.Applied, out.Conflicts = &s.Applied, &s.Conflicts
+			out.Stopped, out.Polling, out.Unasked = s.GetStopped(), s.GetPolling(), s.GetUnasked()
 			out.Carried = &jsonCarried{s.GetReceivedContent(), s.GetReceivedWire(), s.GetSentContent(), s.GetSentWire()}
 		}
 		if err := r.app.printJSON(out); err != nil {
@@ -208,6 +236,7 @@ func (r *resyncReport) finish() error {
 		}
 	} else if !r.quiet || r.lostEdit || len(r.diffs) > 0 || s.GetHeld() > 0 || len(s.GetUnloaded()) > 0 {
 		fmt.Fprintln(r.app.Stdout, r.app.advise(r.summaryLine()))
+		r.printNotes()
 		for _, why := range s.GetUnloaded() {
 			fmt.Fprintln(r.app.Stderr, why)
 		}
@@ -219,6 +248,20 @@ func (r *resyncReport) finish() error {
 		return silent(client.ErrHeld)
 	}
 	return nil
+}
+
+// printNotes says what the resync has not waited for.
+func (r *resyncReport) printNotes() {
+	if trees := r.summary.GetStopped(); len(trees) > 0 {
+		fmt.Fprintf(r.app.Stdout, "the gateway does not run, and reads the files when it starts (%s)\n", strings.Join(trees, ", "))
+	}
+	if trees := r.summary.GetPolling(); len(trees) > 0 {
+		fmt.Fprintf(r.app.Stdout, "the gateway runs, and finds new files at its next scan (%s)\n", strings.Join(trees, ", "))
+	}
+	unasked := r.summary.GetUnasked()
+	for _, name := range slices.Sorted(maps.Keys(unasked)) {
+		fmt.Fprintf(r.app.Stderr, "edits may still wait on %s, because %s\n", name, unasked[name])
+	}
 }
 
 func (r *resyncReport) summaryLine() string {

@@ -1337,11 +1337,14 @@ type Summary struct {
 	Differences uint64                 `protobuf:"varint,7,opt,name=differences,proto3" json:"differences,omitempty"`
 	Past        bool                   `protobuf:"varint,8,opt,name=past,proto3" json:"past,omitempty"` // there is no quorum, so revision is only the newest that this node knows
 	// Content that was transferred meanwhile, and the bytes that this took on the wire.
-	ReceivedContent uint64   `protobuf:"varint,9,opt,name=received_content,json=receivedContent,proto3" json:"received_content,omitempty"`
-	ReceivedWire    uint64   `protobuf:"varint,10,opt,name=received_wire,json=receivedWire,proto3" json:"received_wire,omitempty"`
-	SentContent     uint64   `protobuf:"varint,11,opt,name=sent_content,json=sentContent,proto3" json:"sent_content,omitempty"`
-	SentWire        uint64   `protobuf:"varint,12,opt,name=sent_wire,json=sentWire,proto3" json:"sent_wire,omitempty"`
-	Unloaded        []string `protobuf:"bytes,13,rep,name=unloaded,proto3" json:"unloaded,omitempty"` // why gateways have not loaded the files, for people
+	ReceivedContent uint64            `protobuf:"varint,9,opt,name=received_content,json=receivedContent,proto3" json:"received_content,omitempty"`
+	ReceivedWire    uint64            `protobuf:"varint,10,opt,name=received_wire,json=receivedWire,proto3" json:"received_wire,omitempty"`
+	SentContent     uint64            `protobuf:"varint,11,opt,name=sent_content,json=sentContent,proto3" json:"sent_content,omitempty"`
+	SentWire        uint64            `protobuf:"varint,12,opt,name=sent_wire,json=sentWire,proto3" json:"sent_wire,omitempty"`
+	Unloaded        []string          `protobuf:"bytes,13,rep,name=unloaded,proto3" json:"unloaded,omitempty"`                                                                         // why gateways have not loaded the files, for people
+	Stopped         []string          `protobuf:"bytes,14,rep,name=stopped,proto3" json:"stopped,omitempty"`                                                                           // the trees whose gateway does not run
+	Polling         []string          `protobuf:"bytes,15,rep,name=polling,proto3" json:"polling,omitempty"`                                                                           // the trees whose gateway finds the new files later by itself
+	Unasked         map[string]string `protobuf:"bytes,16,rep,name=unasked,proto3" json:"unasked,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by name, why edits may still wait on a member
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1463,6 +1466,27 @@ func (x *Summary) GetSentWire() uint64 {
 func (x *Summary) GetUnloaded() []string {
 	if x != nil {
 		return x.Unloaded
+	}
+	return nil
+}
+
+func (x *Summary) GetStopped() []string {
+	if x != nil {
+		return x.Stopped
+	}
+	return nil
+}
+
+func (x *Summary) GetPolling() []string {
+	if x != nil {
+		return x.Polling
+	}
+	return nil
+}
+
+func (x *Summary) GetUnasked() map[string]string {
+	if x != nil {
+		return x.Unasked
 	}
 	return nil
 }
@@ -4243,6 +4267,86 @@ func (*RemoveTargetResponse) Descriptor() ([]byte, []int) {
 	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{63}
 }
 
+type CompareTargetRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompareTargetRequest) Reset() {
+	*x = CompareTargetRequest{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompareTargetRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompareTargetRequest) ProtoMessage() {}
+
+func (x *CompareTargetRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompareTargetRequest.ProtoReflect.Descriptor instead.
+func (*CompareTargetRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *CompareTargetRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type CompareTargetResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompareTargetResponse) Reset() {
+	*x = CompareTargetResponse{}
+	mi := &file_gatesync_v1_local_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompareTargetResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompareTargetResponse) ProtoMessage() {}
+
+func (x *CompareTargetResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_local_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompareTargetResponse.ProtoReflect.Descriptor instead.
+func (*CompareTargetResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{65}
+}
+
 type SettingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reload        bool                   `protobuf:"varint,1,opt,name=reload,proto3" json:"reload,omitempty"`                           // first take over what can change while the daemon runs
@@ -4254,7 +4358,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[64]
+	mi := &file_gatesync_v1_local_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4266,7 +4370,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[64]
+	mi := &file_gatesync_v1_local_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4279,7 +4383,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{64}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SettingsRequest) GetReload() bool {
@@ -4313,7 +4417,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[65]
+	mi := &file_gatesync_v1_local_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4325,7 +4429,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[65]
+	mi := &file_gatesync_v1_local_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4338,7 +4442,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{65}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SettingsResponse) GetJson() []byte {
@@ -4366,7 +4470,7 @@ type HoldTreeRequest struct {
 
 func (x *HoldTreeRequest) Reset() {
 	*x = HoldTreeRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	mi := &file_gatesync_v1_local_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4378,7 +4482,7 @@ func (x *HoldTreeRequest) String() string {
 func (*HoldTreeRequest) ProtoMessage() {}
 
 func (x *HoldTreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[66]
+	mi := &file_gatesync_v1_local_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4391,7 +4495,7 @@ func (x *HoldTreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldTreeRequest.ProtoReflect.Descriptor instead.
 func (*HoldTreeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{66}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *HoldTreeRequest) GetTree() string {
@@ -4424,7 +4528,7 @@ type HoldTreeResponse struct {
 
 func (x *HoldTreeResponse) Reset() {
 	*x = HoldTreeResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	mi := &file_gatesync_v1_local_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4436,7 +4540,7 @@ func (x *HoldTreeResponse) String() string {
 func (*HoldTreeResponse) ProtoMessage() {}
 
 func (x *HoldTreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[67]
+	mi := &file_gatesync_v1_local_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4449,7 +4553,7 @@ func (x *HoldTreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldTreeResponse.ProtoReflect.Descriptor instead.
 func (*HoldTreeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{67}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *HoldTreeResponse) GetRevision() uint64 {
@@ -4469,7 +4573,7 @@ type BeginDeploymentRequest struct {
 
 func (x *BeginDeploymentRequest) Reset() {
 	*x = BeginDeploymentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[68]
+	mi := &file_gatesync_v1_local_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4481,7 +4585,7 @@ func (x *BeginDeploymentRequest) String() string {
 func (*BeginDeploymentRequest) ProtoMessage() {}
 
 func (x *BeginDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[68]
+	mi := &file_gatesync_v1_local_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4494,7 +4598,7 @@ func (x *BeginDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{68}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *BeginDeploymentRequest) GetHeader() *ProposalHeader {
@@ -4523,7 +4627,7 @@ type BeginDeploymentResponse struct {
 
 func (x *BeginDeploymentResponse) Reset() {
 	*x = BeginDeploymentResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[69]
+	mi := &file_gatesync_v1_local_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4535,7 +4639,7 @@ func (x *BeginDeploymentResponse) String() string {
 func (*BeginDeploymentResponse) ProtoMessage() {}
 
 func (x *BeginDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[69]
+	mi := &file_gatesync_v1_local_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4548,7 +4652,7 @@ func (x *BeginDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*BeginDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{69}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *BeginDeploymentResponse) GetId() string {
@@ -4590,7 +4694,7 @@ type CommitDeploymentRequest struct {
 
 func (x *CommitDeploymentRequest) Reset() {
 	*x = CommitDeploymentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[70]
+	mi := &file_gatesync_v1_local_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4602,7 +4706,7 @@ func (x *CommitDeploymentRequest) String() string {
 func (*CommitDeploymentRequest) ProtoMessage() {}
 
 func (x *CommitDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[70]
+	mi := &file_gatesync_v1_local_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4615,7 +4719,7 @@ func (x *CommitDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*CommitDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{70}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CommitDeploymentRequest) GetHeader() *ProposalHeader {
@@ -4655,7 +4759,7 @@ type CommitDeploymentResponse struct {
 
 func (x *CommitDeploymentResponse) Reset() {
 	*x = CommitDeploymentResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[71]
+	mi := &file_gatesync_v1_local_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4771,7 @@ func (x *CommitDeploymentResponse) String() string {
 func (*CommitDeploymentResponse) ProtoMessage() {}
 
 func (x *CommitDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[71]
+	mi := &file_gatesync_v1_local_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4784,7 @@ func (x *CommitDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*CommitDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{71}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CommitDeploymentResponse) GetRevision() uint64 {
@@ -4736,7 +4840,7 @@ type AbortDeploymentRequest struct {
 
 func (x *AbortDeploymentRequest) Reset() {
 	*x = AbortDeploymentRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[72]
+	mi := &file_gatesync_v1_local_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4748,7 +4852,7 @@ func (x *AbortDeploymentRequest) String() string {
 func (*AbortDeploymentRequest) ProtoMessage() {}
 
 func (x *AbortDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[72]
+	mi := &file_gatesync_v1_local_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4761,7 +4865,7 @@ func (x *AbortDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*AbortDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{72}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AbortDeploymentRequest) GetTree() string {
@@ -4795,7 +4899,7 @@ type AbortDeploymentResponse struct {
 
 func (x *AbortDeploymentResponse) Reset() {
 	*x = AbortDeploymentResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[73]
+	mi := &file_gatesync_v1_local_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4807,7 +4911,7 @@ func (x *AbortDeploymentResponse) String() string {
 func (*AbortDeploymentResponse) ProtoMessage() {}
 
 func (x *AbortDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[73]
+	mi := &file_gatesync_v1_local_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4820,7 +4924,7 @@ func (x *AbortDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*AbortDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{73}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AbortDeploymentResponse) GetPutBack() uint64 {
@@ -4848,7 +4952,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[74]
+	mi := &file_gatesync_v1_local_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4860,7 +4964,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[74]
+	mi := &file_gatesync_v1_local_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4873,7 +4977,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{74}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DrainRequest) GetForNs() int64 {
@@ -4905,7 +5009,7 @@ type DrainResponse struct {
 
 func (x *DrainResponse) Reset() {
 	*x = DrainResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[75]
+	mi := &file_gatesync_v1_local_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4917,7 +5021,7 @@ func (x *DrainResponse) String() string {
 func (*DrainResponse) ProtoMessage() {}
 
 func (x *DrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[75]
+	mi := &file_gatesync_v1_local_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4930,7 +5034,7 @@ func (x *DrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainResponse.ProtoReflect.Descriptor instead.
 func (*DrainResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{75}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{77}
 }
 
 type LeaveRequest struct {
@@ -4943,7 +5047,7 @@ type LeaveRequest struct {
 
 func (x *LeaveRequest) Reset() {
 	*x = LeaveRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[76]
+	mi := &file_gatesync_v1_local_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4955,7 +5059,7 @@ func (x *LeaveRequest) String() string {
 func (*LeaveRequest) ProtoMessage() {}
 
 func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[76]
+	mi := &file_gatesync_v1_local_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4968,7 +5072,7 @@ func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{76}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *LeaveRequest) GetForce() bool {
@@ -4994,7 +5098,7 @@ type LeaveResponse struct {
 
 func (x *LeaveResponse) Reset() {
 	*x = LeaveResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[77]
+	mi := &file_gatesync_v1_local_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5006,7 +5110,7 @@ func (x *LeaveResponse) String() string {
 func (*LeaveResponse) ProtoMessage() {}
 
 func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[77]
+	mi := &file_gatesync_v1_local_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5019,7 +5123,7 @@ func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
 func (*LeaveResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{77}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *LeaveResponse) GetConflicts() uint64 {
@@ -5043,7 +5147,7 @@ type MoveTreeRequest struct {
 
 func (x *MoveTreeRequest) Reset() {
 	*x = MoveTreeRequest{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[78]
+	mi := &file_gatesync_v1_local_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5055,7 +5159,7 @@ func (x *MoveTreeRequest) String() string {
 func (*MoveTreeRequest) ProtoMessage() {}
 
 func (x *MoveTreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[78]
+	mi := &file_gatesync_v1_local_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5068,7 +5172,7 @@ func (x *MoveTreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTreeRequest.ProtoReflect.Descriptor instead.
 func (*MoveTreeRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{78}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MoveTreeRequest) GetTree() string {
@@ -5123,7 +5227,7 @@ type MoveTreeResponse struct {
 
 func (x *MoveTreeResponse) Reset() {
 	*x = MoveTreeResponse{}
-	mi := &file_gatesync_v1_local_proto_msgTypes[79]
+	mi := &file_gatesync_v1_local_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5135,7 +5239,7 @@ func (x *MoveTreeResponse) String() string {
 func (*MoveTreeResponse) ProtoMessage() {}
 
 func (x *MoveTreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_local_proto_msgTypes[79]
+	mi := &file_gatesync_v1_local_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5148,7 +5252,7 @@ func (x *MoveTreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTreeResponse.ProtoReflect.Descriptor instead.
 func (*MoveTreeResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{79}
+	return file_gatesync_v1_local_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MoveTreeResponse) GetJson() []byte {
@@ -5269,7 +5373,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\n" +
 	"bytes_done\x18\x04 \x01(\x04R\tbytesDone\x12\x1f\n" +
 	"\vbytes_total\x18\x05 \x01(\x04R\n" +
-	"bytesTotal\"\x85\x03\n" +
+	"bytesTotal\"\xb2\x04\n" +
 	"\aSummary\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1a\n" +
@@ -5284,7 +5388,13 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	" \x01(\x04R\freceivedWire\x12!\n" +
 	"\fsent_content\x18\v \x01(\x04R\vsentContent\x12\x1b\n" +
 	"\tsent_wire\x18\f \x01(\x04R\bsentWire\x12\x1a\n" +
-	"\bunloaded\x18\r \x03(\tR\bunloaded\"%\n" +
+	"\bunloaded\x18\r \x03(\tR\bunloaded\x12\x18\n" +
+	"\astopped\x18\x0e \x03(\tR\astopped\x12\x18\n" +
+	"\apolling\x18\x0f \x03(\tR\apolling\x12;\n" +
+	"\aunasked\x18\x10 \x03(\v2!.gatesync.v1.Summary.UnaskedEntryR\aunasked\x1a:\n" +
+	"\fUnaskedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"%\n" +
 	"\rVerifyRequest\x12\x14\n" +
 	"\x05trees\x18\x01 \x03(\tR\x05trees\"\xab\x01\n" +
 	"\vVerifyEvent\x12/\n" +
@@ -5462,7 +5572,10 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\x11AddTargetResponse\")\n" +
 	"\x13RemoveTargetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x16\n" +
-	"\x14RemoveTargetResponse\"i\n" +
+	"\x14RemoveTargetResponse\"*\n" +
+	"\x14CompareTargetRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x17\n" +
+	"\x15CompareTargetResponse\"i\n" +
 	"\x0fSettingsRequest\x12\x16\n" +
 	"\x06reload\x18\x01 \x01(\bR\x06reload\x12\x1f\n" +
 	"\vconfig_only\x18\x02 \x01(\bR\n" +
@@ -5526,7 +5639,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"timeout_ns\x18\x06 \x01(\x03R\ttimeoutNs\"@\n" +
 	"\x10MoveTreeResponse\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\fR\x04json\x12\x18\n" +
-	"\afailure\x18\x02 \x01(\tR\afailure2\xaf\x1a\n" +
+	"\afailure\x18\x02 \x01(\tR\afailure2\xc7\x1b\n" +
 	"\x05Local\x12A\n" +
 	"\x06Status\x12\x1a.gatesync.v1.StatusRequest\x1a\x1b.gatesync.v1.StatusResponse\x12;\n" +
 	"\x04Wait\x12\x18.gatesync.v1.WaitRequest\x1a\x19.gatesync.v1.WaitResponse\x12>\n" +
@@ -5537,7 +5650,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\fSecretStatus\x12 .gatesync.v1.SecretStatusRequest\x1a!.gatesync.v1.SecretStatusResponse\x12F\n" +
 	"\tSetSecret\x12\x16.gatesync.v1.PutSecret\x1a!.gatesync.v1.SecretStatusResponse\x12M\n" +
 	"\fRevokeSecret\x12\x1a.gatesync.v1.RevokeSecrets\x1a!.gatesync.v1.SecretStatusResponse\x12@\n" +
-	"\x06Resync\x12\x1a.gatesync.v1.ResyncRequest\x1a\x18.gatesync.v1.ResyncEvent0\x01\x12@\n" +
+	"\x06Resync\x12\x1a.gatesync.v1.ResyncRequest\x1a\x18.gatesync.v1.ResyncEvent0\x01\x12>\n" +
+	"\x05Flush\x12\x19.gatesync.v1.FlushRequest\x1a\x1a.gatesync.v1.FlushResponse\x12@\n" +
 	"\x06Verify\x12\x1a.gatesync.v1.VerifyRequest\x1a\x18.gatesync.v1.VerifyEvent0\x01\x125\n" +
 	"\x03Log\x12\x17.gatesync.v1.LogRequest\x1a\x13.gatesync.v1.Commit0\x01\x12J\n" +
 	"\tConflicts\x12\x1d.gatesync.v1.ConflictsRequest\x1a\x1e.gatesync.v1.ConflictsResponse\x12;\n" +
@@ -5555,7 +5669,8 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\bReadTree\x12\x1c.gatesync.v1.ReadTreeRequest\x1a\x1d.gatesync.v1.ReadTreeResponse0\x01\x12O\n" +
 	"\vMaterialize\x12\x1f.gatesync.v1.MaterializeRequest\x1a\x1d.gatesync.v1.MaterializeEvent0\x01\x12J\n" +
 	"\tAddTarget\x12\x1d.gatesync.v1.AddTargetRequest\x1a\x1e.gatesync.v1.AddTargetResponse\x12S\n" +
-	"\fRemoveTarget\x12 .gatesync.v1.RemoveTargetRequest\x1a!.gatesync.v1.RemoveTargetResponse\x128\n" +
+	"\fRemoveTarget\x12 .gatesync.v1.RemoveTargetRequest\x1a!.gatesync.v1.RemoveTargetResponse\x12V\n" +
+	"\rCompareTarget\x12!.gatesync.v1.CompareTargetRequest\x1a\".gatesync.v1.CompareTargetResponse\x128\n" +
 	"\x03Why\x12\x17.gatesync.v1.WhyRequest\x1a\x18.gatesync.v1.WhyResponse\x12A\n" +
 	"\x06Doctor\x12\x1a.gatesync.v1.DoctorRequest\x1a\x1b.gatesync.v1.DoctorResponse\x12D\n" +
 	"\aActions\x12\x1b.gatesync.v1.ActionsRequest\x1a\x1c.gatesync.v1.ActionsResponse\x12G\n" +
@@ -5588,7 +5703,7 @@ func file_gatesync_v1_local_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_local_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 80)
+var file_gatesync_v1_local_proto_msgTypes = make([]protoimpl.MessageInfo, 83)
 var file_gatesync_v1_local_proto_goTypes = []any{
 	(NodeOutcome_State)(0),           // 0: gatesync.v1.NodeOutcome.State
 	(NodeOutcome_Reason)(0),          // 1: gatesync.v1.NodeOutcome.Reason
@@ -5656,49 +5771,54 @@ var file_gatesync_v1_local_proto_goTypes = []any{
 	(*AddTargetResponse)(nil),        // 63: gatesync.v1.AddTargetResponse
 	(*RemoveTargetRequest)(nil),      // 64: gatesync.v1.RemoveTargetRequest
 	(*RemoveTargetResponse)(nil),     // 65: gatesync.v1.RemoveTargetResponse
-	(*SettingsRequest)(nil),          // 66: gatesync.v1.SettingsRequest
-	(*SettingsResponse)(nil),         // 67: gatesync.v1.SettingsResponse
-	(*HoldTreeRequest)(nil),          // 68: gatesync.v1.HoldTreeRequest
-	(*HoldTreeResponse)(nil),         // 69: gatesync.v1.HoldTreeResponse
-	(*BeginDeploymentRequest)(nil),   // 70: gatesync.v1.BeginDeploymentRequest
-	(*BeginDeploymentResponse)(nil),  // 71: gatesync.v1.BeginDeploymentResponse
-	(*CommitDeploymentRequest)(nil),  // 72: gatesync.v1.CommitDeploymentRequest
-	(*CommitDeploymentResponse)(nil), // 73: gatesync.v1.CommitDeploymentResponse
-	(*AbortDeploymentRequest)(nil),   // 74: gatesync.v1.AbortDeploymentRequest
-	(*AbortDeploymentResponse)(nil),  // 75: gatesync.v1.AbortDeploymentResponse
-	(*DrainRequest)(nil),             // 76: gatesync.v1.DrainRequest
-	(*DrainResponse)(nil),            // 77: gatesync.v1.DrainResponse
-	(*LeaveRequest)(nil),             // 78: gatesync.v1.LeaveRequest
-	(*LeaveResponse)(nil),            // 79: gatesync.v1.LeaveResponse
-	(*MoveTreeRequest)(nil),          // 80: gatesync.v1.MoveTreeRequest
-	(*MoveTreeResponse)(nil),         // 81: gatesync.v1.MoveTreeResponse
-	(*HookRun)(nil),                  // 82: gatesync.v1.HookRun
-	(*BlobInfo)(nil),                 // 83: gatesync.v1.BlobInfo
-	(*Entry)(nil),                    // 84: gatesync.v1.Entry
-	(*RolloutRules)(nil),             // 85: gatesync.v1.RolloutRules
-	(*Change)(nil),                   // 86: gatesync.v1.Change
-	(*Result)(nil),                   // 87: gatesync.v1.Result
-	(*Node)(nil),                     // 88: gatesync.v1.Node
-	(*PutTarget)(nil),                // 89: gatesync.v1.PutTarget
-	(*RenewFileTokenRequest)(nil),    // 90: gatesync.v1.RenewFileTokenRequest
-	(*SecretStatusRequest)(nil),      // 91: gatesync.v1.SecretStatusRequest
-	(*PutSecret)(nil),                // 92: gatesync.v1.PutSecret
-	(*RevokeSecrets)(nil),            // 93: gatesync.v1.RevokeSecrets
-	(*WhyRequest)(nil),               // 94: gatesync.v1.WhyRequest
-	(*DoctorRequest)(nil),            // 95: gatesync.v1.DoctorRequest
-	(*ActionsRequest)(nil),           // 96: gatesync.v1.ActionsRequest
-	(*RulesRequest)(nil),             // 97: gatesync.v1.RulesRequest
-	(*PutRules)(nil),                 // 98: gatesync.v1.PutRules
-	(*PutLock)(nil),                  // 99: gatesync.v1.PutLock
-	(*RenewFileTokenResponse)(nil),   // 100: gatesync.v1.RenewFileTokenResponse
-	(*SecretStatusResponse)(nil),     // 101: gatesync.v1.SecretStatusResponse
-	(*Commit)(nil),                   // 102: gatesync.v1.Commit
-	(*WhyResponse)(nil),              // 103: gatesync.v1.WhyResponse
-	(*DoctorResponse)(nil),           // 104: gatesync.v1.DoctorResponse
-	(*ActionsResponse)(nil),          // 105: gatesync.v1.ActionsResponse
-	(*RulesResponse)(nil),            // 106: gatesync.v1.RulesResponse
-	(*SetRulesResponse)(nil),         // 107: gatesync.v1.SetRulesResponse
-	(*Outcome)(nil),                  // 108: gatesync.v1.Outcome
+	(*CompareTargetRequest)(nil),     // 66: gatesync.v1.CompareTargetRequest
+	(*CompareTargetResponse)(nil),    // 67: gatesync.v1.CompareTargetResponse
+	(*SettingsRequest)(nil),          // 68: gatesync.v1.SettingsRequest
+	(*SettingsResponse)(nil),         // 69: gatesync.v1.SettingsResponse
+	(*HoldTreeRequest)(nil),          // 70: gatesync.v1.HoldTreeRequest
+	(*HoldTreeResponse)(nil),         // 71: gatesync.v1.HoldTreeResponse
+	(*BeginDeploymentRequest)(nil),   // 72: gatesync.v1.BeginDeploymentRequest
+	(*BeginDeploymentResponse)(nil),  // 73: gatesync.v1.BeginDeploymentResponse
+	(*CommitDeploymentRequest)(nil),  // 74: gatesync.v1.CommitDeploymentRequest
+	(*CommitDeploymentResponse)(nil), // 75: gatesync.v1.CommitDeploymentResponse
+	(*AbortDeploymentRequest)(nil),   // 76: gatesync.v1.AbortDeploymentRequest
+	(*AbortDeploymentResponse)(nil),  // 77: gatesync.v1.AbortDeploymentResponse
+	(*DrainRequest)(nil),             // 78: gatesync.v1.DrainRequest
+	(*DrainResponse)(nil),            // 79: gatesync.v1.DrainResponse
+	(*LeaveRequest)(nil),             // 80: gatesync.v1.LeaveRequest
+	(*LeaveResponse)(nil),            // 81: gatesync.v1.LeaveResponse
+	(*MoveTreeRequest)(nil),          // 82: gatesync.v1.MoveTreeRequest
+	(*MoveTreeResponse)(nil),         // 83: gatesync.v1.MoveTreeResponse
+	nil,                              // 84: gatesync.v1.Summary.UnaskedEntry
+	(*HookRun)(nil),                  // 85: gatesync.v1.HookRun
+	(*BlobInfo)(nil),                 // 86: gatesync.v1.BlobInfo
+	(*Entry)(nil),                    // 87: gatesync.v1.Entry
+	(*RolloutRules)(nil),             // 88: gatesync.v1.RolloutRules
+	(*Change)(nil),                   // 89: gatesync.v1.Change
+	(*Result)(nil),                   // 90: gatesync.v1.Result
+	(*Node)(nil),                     // 91: gatesync.v1.Node
+	(*PutTarget)(nil),                // 92: gatesync.v1.PutTarget
+	(*RenewFileTokenRequest)(nil),    // 93: gatesync.v1.RenewFileTokenRequest
+	(*SecretStatusRequest)(nil),      // 94: gatesync.v1.SecretStatusRequest
+	(*PutSecret)(nil),                // 95: gatesync.v1.PutSecret
+	(*RevokeSecrets)(nil),            // 96: gatesync.v1.RevokeSecrets
+	(*FlushRequest)(nil),             // 97: gatesync.v1.FlushRequest
+	(*WhyRequest)(nil),               // 98: gatesync.v1.WhyRequest
+	(*DoctorRequest)(nil),            // 99: gatesync.v1.DoctorRequest
+	(*ActionsRequest)(nil),           // 100: gatesync.v1.ActionsRequest
+	(*RulesRequest)(nil),             // 101: gatesync.v1.RulesRequest
+	(*PutRules)(nil),                 // 102: gatesync.v1.PutRules
+	(*PutLock)(nil),                  // 103: gatesync.v1.PutLock
+	(*RenewFileTokenResponse)(nil),   // 104: gatesync.v1.RenewFileTokenResponse
+	(*SecretStatusResponse)(nil),     // 105: gatesync.v1.SecretStatusResponse
+	(*FlushResponse)(nil),            // 106: gatesync.v1.FlushResponse
+	(*Commit)(nil),                   // 107: gatesync.v1.Commit
+	(*WhyResponse)(nil),              // 108: gatesync.v1.WhyResponse
+	(*DoctorResponse)(nil),           // 109: gatesync.v1.DoctorResponse
+	(*ActionsResponse)(nil),          // 110: gatesync.v1.ActionsResponse
+	(*RulesResponse)(nil),            // 111: gatesync.v1.RulesResponse
+	(*SetRulesResponse)(nil),         // 112: gatesync.v1.SetRulesResponse
+	(*Outcome)(nil),                  // 113: gatesync.v1.Outcome
 }
 var file_gatesync_v1_local_proto_depIdxs = []int32{
 	8,   // 0: gatesync.v1.WaitResponse.hooks:type_name -> gatesync.v1.NodeHooks
@@ -5706,132 +5826,137 @@ var file_gatesync_v1_local_proto_depIdxs = []int32{
 	7,   // 2: gatesync.v1.WaitResponse.rollout_outcome:type_name -> gatesync.v1.RolloutOutcome
 	0,   // 3: gatesync.v1.NodeOutcome.state:type_name -> gatesync.v1.NodeOutcome.State
 	1,   // 4: gatesync.v1.NodeOutcome.reason:type_name -> gatesync.v1.NodeOutcome.Reason
-	82,  // 5: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
+	85,  // 5: gatesync.v1.NodeHooks.runs:type_name -> gatesync.v1.HookRun
 	13,  // 6: gatesync.v1.TokensResponse.tokens:type_name -> gatesync.v1.OpenToken
 	18,  // 7: gatesync.v1.ResyncEvent.difference:type_name -> gatesync.v1.Difference
 	19,  // 8: gatesync.v1.ResyncEvent.progress:type_name -> gatesync.v1.Progress
 	20,  // 9: gatesync.v1.ResyncEvent.summary:type_name -> gatesync.v1.Summary
-	18,  // 10: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
-	19,  // 11: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
-	20,  // 12: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
-	83,  // 13: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
-	84,  // 14: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
-	28,  // 15: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
-	84,  // 16: gatesync.v1.HeldItem.entry:type_name -> gatesync.v1.Entry
-	31,  // 17: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
-	31,  // 18: gatesync.v1.ResolveResponse.affected:type_name -> gatesync.v1.HeldItem
-	19,  // 19: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
-	49,  // 20: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
-	52,  // 21: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
-	53,  // 22: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
-	85,  // 23: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
-	86,  // 24: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
-	87,  // 25: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
-	57,  // 26: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
-	88,  // 27: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
-	60,  // 28: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
-	61,  // 29: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
-	57,  // 30: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
-	84,  // 31: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
-	89,  // 32: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
-	49,  // 33: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	49,  // 34: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
-	86,  // 35: gatesync.v1.CommitDeploymentResponse.content:type_name -> gatesync.v1.Change
-	2,   // 36: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
-	4,   // 37: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
-	9,   // 38: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
-	11,  // 39: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
-	14,  // 40: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
-	90,  // 41: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
-	91,  // 42: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
-	92,  // 43: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
-	93,  // 44: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
-	16,  // 45: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
-	21,  // 46: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
-	23,  // 47: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
-	29,  // 48: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
-	32,  // 49: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
-	34,  // 50: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
-	36,  // 51: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	36,  // 52: gatesync.v1.Local.PreviewRemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
-	38,  // 53: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
-	40,  // 54: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
-	42,  // 55: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
-	44,  // 56: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
-	46,  // 57: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
-	48,  // 58: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
-	55,  // 59: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
-	58,  // 60: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
-	62,  // 61: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
-	64,  // 62: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
-	94,  // 63: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
-	95,  // 64: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
-	96,  // 65: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
-	68,  // 66: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
-	80,  // 67: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
-	76,  // 68: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
-	78,  // 69: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
-	24,  // 70: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
-	26,  // 71: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
-	66,  // 72: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
-	97,  // 73: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
-	98,  // 74: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
-	50,  // 75: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
-	99,  // 76: gatesync.v1.Local.SetLock:input_type -> gatesync.v1.PutLock
-	70,  // 77: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
-	72,  // 78: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	72,  // 79: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
-	74,  // 80: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
-	3,   // 81: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
-	5,   // 82: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
-	10,  // 83: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
-	12,  // 84: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
-	15,  // 85: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
-	100, // 86: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
-	101, // 87: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
-	101, // 88: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
-	101, // 89: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
-	17,  // 90: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
-	22,  // 91: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
-	102, // 92: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
-	30,  // 93: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
-	33,  // 94: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
-	35,  // 95: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
-	37,  // 96: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	37,  // 97: gatesync.v1.Local.PreviewRemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
-	39,  // 98: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
-	41,  // 99: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
-	43,  // 100: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
-	45,  // 101: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
-	47,  // 102: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
-	54,  // 103: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
-	56,  // 104: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
-	59,  // 105: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
-	63,  // 106: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
-	65,  // 107: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
-	103, // 108: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
-	104, // 109: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
-	105, // 110: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
-	69,  // 111: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
-	81,  // 112: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
-	77,  // 113: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
-	79,  // 114: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
-	25,  // 115: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
-	27,  // 116: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
-	67,  // 117: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
-	106, // 118: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
-	107, // 119: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
-	51,  // 120: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
-	108, // 121: gatesync.v1.Local.SetLock:output_type -> gatesync.v1.Outcome
-	71,  // 122: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
-	73,  // 123: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	73,  // 124: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
-	75,  // 125: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
-	81,  // [81:126] is the sub-list for method output_type
-	36,  // [36:81] is the sub-list for method input_type
-	36,  // [36:36] is the sub-list for extension type_name
-	36,  // [36:36] is the sub-list for extension extendee
-	0,   // [0:36] is the sub-list for field type_name
+	84,  // 10: gatesync.v1.Summary.unasked:type_name -> gatesync.v1.Summary.UnaskedEntry
+	18,  // 11: gatesync.v1.VerifyEvent.drift:type_name -> gatesync.v1.Difference
+	19,  // 12: gatesync.v1.VerifyEvent.progress:type_name -> gatesync.v1.Progress
+	20,  // 13: gatesync.v1.VerifyEvent.summary:type_name -> gatesync.v1.Summary
+	86,  // 14: gatesync.v1.FetchContentRequest.blobs:type_name -> gatesync.v1.BlobInfo
+	87,  // 15: gatesync.v1.Conflict.lost:type_name -> gatesync.v1.Entry
+	28,  // 16: gatesync.v1.ConflictsResponse.conflicts:type_name -> gatesync.v1.Conflict
+	87,  // 17: gatesync.v1.HeldItem.entry:type_name -> gatesync.v1.Entry
+	31,  // 18: gatesync.v1.HeldResponse.items:type_name -> gatesync.v1.HeldItem
+	31,  // 19: gatesync.v1.ResolveResponse.affected:type_name -> gatesync.v1.HeldItem
+	19,  // 20: gatesync.v1.BackupChunk.progress:type_name -> gatesync.v1.Progress
+	49,  // 21: gatesync.v1.ProposeChangesetRequest.header:type_name -> gatesync.v1.ProposalHeader
+	52,  // 22: gatesync.v1.ProposeChangesetRequest.changes:type_name -> gatesync.v1.ProposalChanges
+	53,  // 23: gatesync.v1.ProposeChangesetRequest.content:type_name -> gatesync.v1.ProposalContent
+	88,  // 24: gatesync.v1.ProposalHeader.rollout:type_name -> gatesync.v1.RolloutRules
+	89,  // 25: gatesync.v1.ProposalChanges.changes:type_name -> gatesync.v1.Change
+	90,  // 26: gatesync.v1.ProposeChangesetResponse.result:type_name -> gatesync.v1.Result
+	57,  // 27: gatesync.v1.ReadTreeResponse.nodes:type_name -> gatesync.v1.TreeNode
+	91,  // 28: gatesync.v1.TreeNode.node:type_name -> gatesync.v1.Node
+	60,  // 29: gatesync.v1.MaterializeEvent.head:type_name -> gatesync.v1.MaterializeHead
+	61,  // 30: gatesync.v1.MaterializeEvent.missing:type_name -> gatesync.v1.MissingContent
+	57,  // 31: gatesync.v1.MaterializeEvent.entry:type_name -> gatesync.v1.TreeNode
+	87,  // 32: gatesync.v1.MissingContent.entry:type_name -> gatesync.v1.Entry
+	92,  // 33: gatesync.v1.AddTargetRequest.target:type_name -> gatesync.v1.PutTarget
+	49,  // 34: gatesync.v1.BeginDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	49,  // 35: gatesync.v1.CommitDeploymentRequest.header:type_name -> gatesync.v1.ProposalHeader
+	89,  // 36: gatesync.v1.CommitDeploymentResponse.content:type_name -> gatesync.v1.Change
+	2,   // 37: gatesync.v1.Local.Status:input_type -> gatesync.v1.StatusRequest
+	4,   // 38: gatesync.v1.Local.Wait:input_type -> gatesync.v1.WaitRequest
+	9,   // 39: gatesync.v1.Local.Token:input_type -> gatesync.v1.TokenRequest
+	11,  // 40: gatesync.v1.Local.Tokens:input_type -> gatesync.v1.TokensRequest
+	14,  // 41: gatesync.v1.Local.RevokeToken:input_type -> gatesync.v1.RevokeTokenRequest
+	93,  // 42: gatesync.v1.Local.RenewFileToken:input_type -> gatesync.v1.RenewFileTokenRequest
+	94,  // 43: gatesync.v1.Local.SecretStatus:input_type -> gatesync.v1.SecretStatusRequest
+	95,  // 44: gatesync.v1.Local.SetSecret:input_type -> gatesync.v1.PutSecret
+	96,  // 45: gatesync.v1.Local.RevokeSecret:input_type -> gatesync.v1.RevokeSecrets
+	16,  // 46: gatesync.v1.Local.Resync:input_type -> gatesync.v1.ResyncRequest
+	97,  // 47: gatesync.v1.Local.Flush:input_type -> gatesync.v1.FlushRequest
+	21,  // 48: gatesync.v1.Local.Verify:input_type -> gatesync.v1.VerifyRequest
+	23,  // 49: gatesync.v1.Local.Log:input_type -> gatesync.v1.LogRequest
+	29,  // 50: gatesync.v1.Local.Conflicts:input_type -> gatesync.v1.ConflictsRequest
+	32,  // 51: gatesync.v1.Local.Held:input_type -> gatesync.v1.HeldRequest
+	34,  // 52: gatesync.v1.Local.Resolve:input_type -> gatesync.v1.ResolveRequest
+	36,  // 53: gatesync.v1.Local.RemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	36,  // 54: gatesync.v1.Local.PreviewRemoveNode:input_type -> gatesync.v1.RemoveNodeRequest
+	38,  // 55: gatesync.v1.Local.Content:input_type -> gatesync.v1.ContentRequest
+	40,  // 56: gatesync.v1.Local.NodeRole:input_type -> gatesync.v1.NodeRoleRequest
+	42,  // 57: gatesync.v1.Local.TransferLeader:input_type -> gatesync.v1.TransferLeaderRequest
+	44,  // 58: gatesync.v1.Local.RotateCA:input_type -> gatesync.v1.RotateCARequest
+	46,  // 59: gatesync.v1.Local.Backup:input_type -> gatesync.v1.BackupRequest
+	48,  // 60: gatesync.v1.Local.ProposeChangeset:input_type -> gatesync.v1.ProposeChangesetRequest
+	55,  // 61: gatesync.v1.Local.ReadTree:input_type -> gatesync.v1.ReadTreeRequest
+	58,  // 62: gatesync.v1.Local.Materialize:input_type -> gatesync.v1.MaterializeRequest
+	62,  // 63: gatesync.v1.Local.AddTarget:input_type -> gatesync.v1.AddTargetRequest
+	64,  // 64: gatesync.v1.Local.RemoveTarget:input_type -> gatesync.v1.RemoveTargetRequest
+	66,  // 65: gatesync.v1.Local.CompareTarget:input_type -> gatesync.v1.CompareTargetRequest
+	98,  // 66: gatesync.v1.Local.Why:input_type -> gatesync.v1.WhyRequest
+	99,  // 67: gatesync.v1.Local.Doctor:input_type -> gatesync.v1.DoctorRequest
+	100, // 68: gatesync.v1.Local.Actions:input_type -> gatesync.v1.ActionsRequest
+	70,  // 69: gatesync.v1.Local.HoldTree:input_type -> gatesync.v1.HoldTreeRequest
+	82,  // 70: gatesync.v1.Local.MoveTree:input_type -> gatesync.v1.MoveTreeRequest
+	78,  // 71: gatesync.v1.Local.Drain:input_type -> gatesync.v1.DrainRequest
+	80,  // 72: gatesync.v1.Local.Leave:input_type -> gatesync.v1.LeaveRequest
+	24,  // 73: gatesync.v1.Local.Locate:input_type -> gatesync.v1.LocateRequest
+	26,  // 74: gatesync.v1.Local.FetchContent:input_type -> gatesync.v1.FetchContentRequest
+	68,  // 75: gatesync.v1.Local.Settings:input_type -> gatesync.v1.SettingsRequest
+	101, // 76: gatesync.v1.Local.Rules:input_type -> gatesync.v1.RulesRequest
+	102, // 77: gatesync.v1.Local.SetRules:input_type -> gatesync.v1.PutRules
+	50,  // 78: gatesync.v1.Local.SteerRollout:input_type -> gatesync.v1.SteerRolloutRequest
+	103, // 79: gatesync.v1.Local.SetLock:input_type -> gatesync.v1.PutLock
+	72,  // 80: gatesync.v1.Local.BeginDeployment:input_type -> gatesync.v1.BeginDeploymentRequest
+	74,  // 81: gatesync.v1.Local.CommitDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	74,  // 82: gatesync.v1.Local.CommitGuardedDeployment:input_type -> gatesync.v1.CommitDeploymentRequest
+	76,  // 83: gatesync.v1.Local.AbortDeployment:input_type -> gatesync.v1.AbortDeploymentRequest
+	3,   // 84: gatesync.v1.Local.Status:output_type -> gatesync.v1.StatusResponse
+	5,   // 85: gatesync.v1.Local.Wait:output_type -> gatesync.v1.WaitResponse
+	10,  // 86: gatesync.v1.Local.Token:output_type -> gatesync.v1.TokenResponse
+	12,  // 87: gatesync.v1.Local.Tokens:output_type -> gatesync.v1.TokensResponse
+	15,  // 88: gatesync.v1.Local.RevokeToken:output_type -> gatesync.v1.RevokeTokenResponse
+	104, // 89: gatesync.v1.Local.RenewFileToken:output_type -> gatesync.v1.RenewFileTokenResponse
+	105, // 90: gatesync.v1.Local.SecretStatus:output_type -> gatesync.v1.SecretStatusResponse
+	105, // 91: gatesync.v1.Local.SetSecret:output_type -> gatesync.v1.SecretStatusResponse
+	105, // 92: gatesync.v1.Local.RevokeSecret:output_type -> gatesync.v1.SecretStatusResponse
+	17,  // 93: gatesync.v1.Local.Resync:output_type -> gatesync.v1.ResyncEvent
+	106, // 94: gatesync.v1.Local.Flush:output_type -> gatesync.v1.FlushResponse
+	22,  // 95: gatesync.v1.Local.Verify:output_type -> gatesync.v1.VerifyEvent
+	107, // 96: gatesync.v1.Local.Log:output_type -> gatesync.v1.Commit
+	30,  // 97: gatesync.v1.Local.Conflicts:output_type -> gatesync.v1.ConflictsResponse
+	33,  // 98: gatesync.v1.Local.Held:output_type -> gatesync.v1.HeldResponse
+	35,  // 99: gatesync.v1.Local.Resolve:output_type -> gatesync.v1.ResolveResponse
+	37,  // 100: gatesync.v1.Local.RemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	37,  // 101: gatesync.v1.Local.PreviewRemoveNode:output_type -> gatesync.v1.RemoveNodeResponse
+	39,  // 102: gatesync.v1.Local.Content:output_type -> gatesync.v1.ContentChunk
+	41,  // 103: gatesync.v1.Local.NodeRole:output_type -> gatesync.v1.NodeRoleResponse
+	43,  // 104: gatesync.v1.Local.TransferLeader:output_type -> gatesync.v1.TransferLeaderResponse
+	45,  // 105: gatesync.v1.Local.RotateCA:output_type -> gatesync.v1.RotateCAResponse
+	47,  // 106: gatesync.v1.Local.Backup:output_type -> gatesync.v1.BackupChunk
+	54,  // 107: gatesync.v1.Local.ProposeChangeset:output_type -> gatesync.v1.ProposeChangesetResponse
+	56,  // 108: gatesync.v1.Local.ReadTree:output_type -> gatesync.v1.ReadTreeResponse
+	59,  // 109: gatesync.v1.Local.Materialize:output_type -> gatesync.v1.MaterializeEvent
+	63,  // 110: gatesync.v1.Local.AddTarget:output_type -> gatesync.v1.AddTargetResponse
+	65,  // 111: gatesync.v1.Local.RemoveTarget:output_type -> gatesync.v1.RemoveTargetResponse
+	67,  // 112: gatesync.v1.Local.CompareTarget:output_type -> gatesync.v1.CompareTargetResponse
+	108, // 113: gatesync.v1.Local.Why:output_type -> gatesync.v1.WhyResponse
+	109, // 114: gatesync.v1.Local.Doctor:output_type -> gatesync.v1.DoctorResponse
+	110, // 115: gatesync.v1.Local.Actions:output_type -> gatesync.v1.ActionsResponse
+	71,  // 116: gatesync.v1.Local.HoldTree:output_type -> gatesync.v1.HoldTreeResponse
+	83,  // 117: gatesync.v1.Local.MoveTree:output_type -> gatesync.v1.MoveTreeResponse
+	79,  // 118: gatesync.v1.Local.Drain:output_type -> gatesync.v1.DrainResponse
+	81,  // 119: gatesync.v1.Local.Leave:output_type -> gatesync.v1.LeaveResponse
+	25,  // 120: gatesync.v1.Local.Locate:output_type -> gatesync.v1.LocateResponse
+	27,  // 121: gatesync.v1.Local.FetchContent:output_type -> gatesync.v1.FetchContentResponse
+	69,  // 122: gatesync.v1.Local.Settings:output_type -> gatesync.v1.SettingsResponse
+	111, // 123: gatesync.v1.Local.Rules:output_type -> gatesync.v1.RulesResponse
+	112, // 124: gatesync.v1.Local.SetRules:output_type -> gatesync.v1.SetRulesResponse
+	51,  // 125: gatesync.v1.Local.SteerRollout:output_type -> gatesync.v1.SteerRolloutResponse
+	113, // 126: gatesync.v1.Local.SetLock:output_type -> gatesync.v1.Outcome
+	73,  // 127: gatesync.v1.Local.BeginDeployment:output_type -> gatesync.v1.BeginDeploymentResponse
+	75,  // 128: gatesync.v1.Local.CommitDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	75,  // 129: gatesync.v1.Local.CommitGuardedDeployment:output_type -> gatesync.v1.CommitDeploymentResponse
+	77,  // 130: gatesync.v1.Local.AbortDeployment:output_type -> gatesync.v1.AbortDeploymentResponse
+	84,  // [84:131] is the sub-list for method output_type
+	37,  // [37:84] is the sub-list for method input_type
+	37,  // [37:37] is the sub-list for extension type_name
+	37,  // [37:37] is the sub-list for extension extendee
+	0,   // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_local_proto_init() }
@@ -5875,7 +6000,7 @@ func file_gatesync_v1_local_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_local_proto_rawDesc), len(file_gatesync_v1_local_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   80,
+			NumMessages:   83,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -29,6 +29,7 @@ const (
 	Local_SetSecret_FullMethodName               = "/gatesync.v1.Local/SetSecret"
 	Local_RevokeSecret_FullMethodName            = "/gatesync.v1.Local/RevokeSecret"
 	Local_Resync_FullMethodName                  = "/gatesync.v1.Local/Resync"
+	Local_Flush_FullMethodName                   = "/gatesync.v1.Local/Flush"
 	Local_Verify_FullMethodName                  = "/gatesync.v1.Local/Verify"
 	Local_Log_FullMethodName                     = "/gatesync.v1.Local/Log"
 	Local_Conflicts_FullMethodName               = "/gatesync.v1.Local/Conflicts"
@@ -46,6 +47,7 @@ const (
 	Local_Materialize_FullMethodName             = "/gatesync.v1.Local/Materialize"
 	Local_AddTarget_FullMethodName               = "/gatesync.v1.Local/AddTarget"
 	Local_RemoveTarget_FullMethodName            = "/gatesync.v1.Local/RemoveTarget"
+	Local_CompareTarget_FullMethodName           = "/gatesync.v1.Local/CompareTarget"
 	Local_Why_FullMethodName                     = "/gatesync.v1.Local/Why"
 	Local_Doctor_FullMethodName                  = "/gatesync.v1.Local/Doctor"
 	Local_Actions_FullMethodName                 = "/gatesync.v1.Local/Actions"
@@ -84,6 +86,8 @@ type LocalClient interface {
 	SetSecret(ctx context.Context, in *PutSecret, opts ...grpc.CallOption) (*SecretStatusResponse, error)
 	RevokeSecret(ctx context.Context, in *RevokeSecrets, opts ...grpc.CallOption) (*SecretStatusResponse, error)
 	Resync(ctx context.Context, in *ResyncRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ResyncEvent], error)
+	// Flush is Cluster.Flush, for a member that cannot be called directly.
+	Flush(ctx context.Context, in *FlushRequest, opts ...grpc.CallOption) (*FlushResponse, error)
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyEvent], error)
 	Log(ctx context.Context, in *LogRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Commit], error)
 	Conflicts(ctx context.Context, in *ConflictsRequest, opts ...grpc.CallOption) (*ConflictsResponse, error)
@@ -109,6 +113,8 @@ type LocalClient interface {
 	// AddTarget adds a target to the cluster's configuration, or changes it.
 	AddTarget(ctx context.Context, in *AddTargetRequest, opts ...grpc.CallOption) (*AddTargetResponse, error)
 	RemoveTarget(ctx context.Context, in *RemoveTargetRequest, opts ...grpc.CallOption) (*RemoveTargetResponse, error)
+	// CompareTarget answers when the callee, which pushes to a target, has compared and updated it after this call.
+	CompareTarget(ctx context.Context, in *CompareTargetRequest, opts ...grpc.CallOption) (*CompareTargetResponse, error)
 	// Why says what exists at a path on each node, and what keeps it from being the same.
 	Why(ctx context.Context, in *WhyRequest, opts ...grpc.CallOption) (*WhyResponse, error)
 	// Doctor examines this node and its machine, with the rights of the daemon.
@@ -265,6 +271,16 @@ func (c *localClient) Resync(ctx context.Context, in *ResyncRequest, opts ...grp
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Local_ResyncClient = grpc.ServerStreamingClient[ResyncEvent]
+
+func (c *localClient) Flush(ctx context.Context, in *FlushRequest, opts ...grpc.CallOption) (*FlushResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FlushResponse)
+	err := c.cc.Invoke(ctx, Local_Flush_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
 
 func (c *localClient) Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyEvent], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -493,6 +509,16 @@ func (c *localClient) RemoveTarget(ctx context.Context, in *RemoveTargetRequest,
 	return out, nil
 }
 
+func (c *localClient) CompareTarget(ctx context.Context, in *CompareTargetRequest, opts ...grpc.CallOption) (*CompareTargetResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CompareTargetResponse)
+	err := c.cc.Invoke(ctx, Local_CompareTarget_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *localClient) Why(ctx context.Context, in *WhyRequest, opts ...grpc.CallOption) (*WhyResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(WhyResponse)
@@ -691,6 +717,8 @@ type LocalServer interface {
 	SetSecret(context.Context, *PutSecret) (*SecretStatusResponse, error)
 	RevokeSecret(context.Context, *RevokeSecrets) (*SecretStatusResponse, error)
 	Resync(*ResyncRequest, grpc.ServerStreamingServer[ResyncEvent]) error
+	// Flush is Cluster.Flush, for a member that cannot be called directly.
+	Flush(context.Context, *FlushRequest) (*FlushResponse, error)
 	Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyEvent]) error
 	Log(*LogRequest, grpc.ServerStreamingServer[Commit]) error
 	Conflicts(context.Context, *ConflictsRequest) (*ConflictsResponse, error)
@@ -716,6 +744,8 @@ type LocalServer interface {
 	// AddTarget adds a target to the cluster's configuration, or changes it.
 	AddTarget(context.Context, *AddTargetRequest) (*AddTargetResponse, error)
 	RemoveTarget(context.Context, *RemoveTargetRequest) (*RemoveTargetResponse, error)
+	// CompareTarget answers when the callee, which pushes to a target, has compared and updated it after this call.
+	CompareTarget(context.Context, *CompareTargetRequest) (*CompareTargetResponse, error)
 	// Why says what exists at a path on each node, and what keeps it from being the same.
 	Why(context.Context, *WhyRequest) (*WhyResponse, error)
 	// Doctor examines this node and its machine, with the rights of the daemon.
@@ -794,6 +824,9 @@ func (UnimplementedLocalServer) RevokeSecret(context.Context, *RevokeSecrets) (*
 func (UnimplementedLocalServer) Resync(*ResyncRequest, grpc.ServerStreamingServer[ResyncEvent]) error {
 	return status.Error(codes.Unimplemented, "method Resync not implemented")
 }
+func (UnimplementedLocalServer) Flush(context.Context, *FlushRequest) (*FlushResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Flush not implemented")
+}
 func (UnimplementedLocalServer) Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyEvent]) error {
 	return status.Error(codes.Unimplemented, "method Verify not implemented")
 }
@@ -844,6 +877,9 @@ func (UnimplementedLocalServer) AddTarget(context.Context, *AddTargetRequest) (*
 }
 func (UnimplementedLocalServer) RemoveTarget(context.Context, *RemoveTargetRequest) (*RemoveTargetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveTarget not implemented")
+}
+func (UnimplementedLocalServer) CompareTarget(context.Context, *CompareTargetRequest) (*CompareTargetResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CompareTarget not implemented")
 }
 func (UnimplementedLocalServer) Why(context.Context, *WhyRequest) (*WhyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Why not implemented")
@@ -1092,6 +1128,24 @@ func _Local_Resync_Handler(srv interface{}, stream grpc.ServerStream) error {
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Local_ResyncServer = grpc.ServerStreamingServer[ResyncEvent]
+
+func _Local_Flush_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FlushRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).Flush(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_Flush_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).Flush(ctx, req.(*FlushRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _Local_Verify_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(VerifyRequest)
@@ -1342,6 +1396,24 @@ func _Local_RemoveTarget_Handler(srv interface{}, ctx context.Context, dec func(
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(LocalServer).RemoveTarget(ctx, req.(*RemoveTargetRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Local_CompareTarget_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CompareTargetRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LocalServer).CompareTarget(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Local_CompareTarget_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LocalServer).CompareTarget(ctx, req.(*CompareTargetRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1714,6 +1786,10 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Local_RevokeSecret_Handler,
 		},
 		{
+			MethodName: "Flush",
+			Handler:    _Local_Flush_Handler,
+		},
+		{
 			MethodName: "Conflicts",
 			Handler:    _Local_Conflicts_Handler,
 		},
@@ -1752,6 +1828,10 @@ var Local_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveTarget",
 			Handler:    _Local_RemoveTarget_Handler,
+		},
+		{
+			MethodName: "CompareTarget",
+			Handler:    _Local_CompareTarget_Handler,
 		},
 		{
 			MethodName: "Why",

@@ -79,7 +79,7 @@ func (x FollowRedirect_Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowRedirect_Why.Descriptor instead.
 func (FollowRedirect_Why) EnumDescriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41, 0}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43, 0}
 }
 
 type HelloRequest struct {
@@ -224,6 +224,7 @@ type NodeState struct {
 	Raft          bool                   `protobuf:"varint,10,opt,name=raft,proto3" json:"raft,omitempty"`   // it takes part in Raft
 	Trees         []*TreeState           `protobuf:"bytes,11,rep,name=trees,proto3" json:"trees,omitempty"`
 	Visit         bool                   `protobuf:"varint,12,opt,name=visit,proto3" json:"visit,omitempty"`                                                                                                  // a single resync, which ends soon
+	ResyncOnly    bool                   `protobuf:"varint,1060,opt,name=resync_only,json=resyncOnly,proto3" json:"resync_only,omitempty"`                                                                    // no daemon has run since its last resync
 	Content       uint64                 `protobuf:"varint,13,opt,name=content,proto3" json:"content,omitempty"`                                                                                              // up to this revision it has flushed all content, of all trees and of the history
 	Missing       uint64                 `protobuf:"varint,14,opt,name=missing,proto3" json:"missing,omitempty"`                                                                                              // number of blobs that it lacks …
 	Looked        uint64                 `protobuf:"varint,15,opt,name=looked,proto3" json:"looked,omitempty"`                                                                                                // … up to this revision
@@ -364,6 +365,13 @@ func (x *NodeState) GetTrees() []*TreeState {
 func (x *NodeState) GetVisit() bool {
 	if x != nil {
 		return x.Visit
+	}
+	return false
+}
+
+func (x *NodeState) GetResyncOnly() bool {
+	if x != nil {
+		return x.ResyncOnly
 	}
 	return false
 }
@@ -815,10 +823,13 @@ type TreeState struct {
 	Gateway       *GatewayState          `protobuf:"bytes,130,opt,name=gateway,proto3" json:"gateway,omitempty"` // missing from older versions
 	// The digest of the held deletions that count as this node's own decision. It is empty if there
 	// are none, and in older versions.
-	Deletions     []byte `protobuf:"bytes,160,opt,name=deletions,proto3" json:"deletions,omitempty"`
-	HeldImport    uint64 `protobuf:"varint,170,opt,name=held_import,json=heldImport,proto3" json:"held_import,omitempty"` // the number of files of the first import that this node holds
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Deletions  []byte `protobuf:"bytes,160,opt,name=deletions,proto3" json:"deletions,omitempty"`
+	HeldImport uint64 `protobuf:"varint,170,opt,name=held_import,json=heldImport,proto3" json:"held_import,omitempty"` // the number of files of the first import that this node holds
+	// The version of the product that contains the tree, or "none". It is empty until the tree has been
+	// compared with the cluster's, and in older versions.
+	ProductVersion string `protobuf:"bytes,190,opt,name=product_version,json=productVersion,proto3" json:"product_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TreeState) Reset() {
@@ -961,6 +972,13 @@ func (x *TreeState) GetHeldImport() uint64 {
 		return x.HeldImport
 	}
 	return 0
+}
+
+func (x *TreeState) GetProductVersion() string {
+	if x != nil {
+		return x.ProductVersion
+	}
+	return ""
 }
 
 type HeldDeletionsRequest struct {
@@ -1822,6 +1840,86 @@ func (x *AppliedResponse) GetTrees() []*TreeState {
 	return nil
 }
 
+type FlushRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Trees         []string               `protobuf:"bytes,1,rep,name=trees,proto3" json:"trees,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FlushRequest) Reset() {
+	*x = FlushRequest{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FlushRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FlushRequest) ProtoMessage() {}
+
+func (x *FlushRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
+func (*FlushRequest) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *FlushRequest) GetTrees() []string {
+	if x != nil {
+		return x.Trees
+	}
+	return nil
+}
+
+type FlushResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FlushResponse) Reset() {
+	*x = FlushResponse{}
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FlushResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FlushResponse) ProtoMessage() {}
+
+func (x *FlushResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
+func (*FlushResponse) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+}
+
 type RenewRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	CsrDer        []byte                 `protobuf:"bytes,1,opt,name=csr_der,json=csrDer,proto3" json:"csr_der,omitempty"`
@@ -1831,7 +1929,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1843,7 +1941,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[20]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1856,7 +1954,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RenewRequest) GetCsrDer() []byte {
@@ -1876,7 +1974,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +1986,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[21]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +1999,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RenewResponse) GetCertPem() []byte {
@@ -1928,7 +2026,7 @@ type ManifestRequest struct {
 
 func (x *ManifestRequest) Reset() {
 	*x = ManifestRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2038,7 @@ func (x *ManifestRequest) String() string {
 func (*ManifestRequest) ProtoMessage() {}
 
 func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[22]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2051,7 @@ func (x *ManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestRequest.ProtoReflect.Descriptor instead.
 func (*ManifestRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ManifestRequest) GetTree() string {
@@ -1981,7 +2079,7 @@ type ManifestResponse struct {
 
 func (x *ManifestResponse) Reset() {
 	*x = ManifestResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2091,7 @@ func (x *ManifestResponse) String() string {
 func (*ManifestResponse) ProtoMessage() {}
 
 func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[23]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2104,7 @@ func (x *ManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestResponse.ProtoReflect.Descriptor instead.
 func (*ManifestResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ManifestResponse) GetRevision() uint64 {
@@ -2040,7 +2138,7 @@ type ManifestNode struct {
 
 func (x *ManifestNode) Reset() {
 	*x = ManifestNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2150,7 @@ func (x *ManifestNode) String() string {
 func (*ManifestNode) ProtoMessage() {}
 
 func (x *ManifestNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[24]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2163,7 @@ func (x *ManifestNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManifestNode.ProtoReflect.Descriptor instead.
 func (*ManifestNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ManifestNode) GetPath() []byte {
@@ -2093,7 +2191,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2105,7 +2203,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[25]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2118,7 +2216,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemoveMemberRequest) GetId() string {
@@ -2150,7 +2248,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2260,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[26]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2273,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 type JoinRequest struct {
@@ -2203,7 +2301,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2215,7 +2313,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[27]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2228,7 +2326,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *JoinRequest) GetTokenId() string {
@@ -2357,7 +2455,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2369,7 +2467,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[28]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2382,7 +2480,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -2487,7 +2585,7 @@ type ChangeRoleRequest struct {
 
 func (x *ChangeRoleRequest) Reset() {
 	*x = ChangeRoleRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2499,7 +2597,7 @@ func (x *ChangeRoleRequest) String() string {
 func (*ChangeRoleRequest) ProtoMessage() {}
 
 func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[29]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2512,7 +2610,7 @@ func (x *ChangeRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRoleRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ChangeRoleRequest) GetId() string {
@@ -2544,7 +2642,7 @@ type ChangeRoleResponse struct {
 
 func (x *ChangeRoleResponse) Reset() {
 	*x = ChangeRoleResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2556,7 +2654,7 @@ func (x *ChangeRoleResponse) String() string {
 func (*ChangeRoleResponse) ProtoMessage() {}
 
 func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[30]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2569,7 +2667,7 @@ func (x *ChangeRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoleResponse.ProtoReflect.Descriptor instead.
 func (*ChangeRoleResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 type TransferRequest struct {
@@ -2581,7 +2679,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +2691,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[31]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +2704,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -2624,7 +2722,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2734,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[32]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2747,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 type SeesRequest struct {
@@ -2662,7 +2760,7 @@ type SeesRequest struct {
 
 func (x *SeesRequest) Reset() {
 	*x = SeesRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2674,7 +2772,7 @@ func (x *SeesRequest) String() string {
 func (*SeesRequest) ProtoMessage() {}
 
 func (x *SeesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[33]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2687,7 +2785,7 @@ func (x *SeesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesRequest.ProtoReflect.Descriptor instead.
 func (*SeesRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SeesRequest) GetTree() string {
@@ -2715,7 +2813,7 @@ type SeesResponse struct {
 
 func (x *SeesResponse) Reset() {
 	*x = SeesResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2727,7 +2825,7 @@ func (x *SeesResponse) String() string {
 func (*SeesResponse) ProtoMessage() {}
 
 func (x *SeesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[34]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2740,7 +2838,7 @@ func (x *SeesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeesResponse.ProtoReflect.Descriptor instead.
 func (*SeesResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SeesResponse) GetHas() bool {
@@ -2775,7 +2873,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2787,7 +2885,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[35]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2800,7 +2898,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WhyRequest) GetTree() string {
@@ -2827,7 +2925,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +2937,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[36]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +2950,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WhyResponse) GetJson() []byte {
@@ -2872,7 +2970,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +2982,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[37]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +2995,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FollowRequest) GetPlace() *FollowPlace {
@@ -2928,7 +3026,7 @@ type FollowPlace struct {
 
 func (x *FollowPlace) Reset() {
 	*x = FollowPlace{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3038,7 @@ func (x *FollowPlace) String() string {
 func (*FollowPlace) ProtoMessage() {}
 
 func (x *FollowPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[38]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3051,7 @@ func (x *FollowPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPlace.ProtoReflect.Descriptor instead.
 func (*FollowPlace) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FollowPlace) GetApplied() uint64 {
@@ -3007,7 +3105,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3019,7 +3117,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[39]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3032,7 +3130,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FollowResponse) GetPulse() *FollowPulse {
@@ -3105,7 +3203,7 @@ type FollowPulse struct {
 
 func (x *FollowPulse) Reset() {
 	*x = FollowPulse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3215,7 @@ func (x *FollowPulse) String() string {
 func (*FollowPulse) ProtoMessage() {}
 
 func (x *FollowPulse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[40]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3228,7 @@ func (x *FollowPulse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowPulse.ProtoReflect.Descriptor instead.
 func (*FollowPulse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FollowPulse) GetLeader() string {
@@ -3179,7 +3277,7 @@ type FollowRedirect struct {
 
 func (x *FollowRedirect) Reset() {
 	*x = FollowRedirect{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3191,7 +3289,7 @@ func (x *FollowRedirect) String() string {
 func (*FollowRedirect) ProtoMessage() {}
 
 func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[41]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3204,7 +3302,7 @@ func (x *FollowRedirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRedirect.ProtoReflect.Descriptor instead.
 func (*FollowRedirect) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FollowRedirect) GetWhy() FollowRedirect_Why {
@@ -3236,7 +3334,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3346,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[42]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3359,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -3321,7 +3419,7 @@ type FollowSnapshot struct {
 
 func (x *FollowSnapshot) Reset() {
 	*x = FollowSnapshot{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3333,7 +3431,7 @@ func (x *FollowSnapshot) String() string {
 func (*FollowSnapshot) ProtoMessage() {}
 
 func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[43]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3346,7 +3444,7 @@ func (x *FollowSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowSnapshot.ProtoReflect.Descriptor instead.
 func (*FollowSnapshot) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FollowSnapshot) GetIndex() uint64 {
@@ -3403,7 +3501,7 @@ type FormerNode struct {
 
 func (x *FormerNode) Reset() {
 	*x = FormerNode{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3513,7 @@ func (x *FormerNode) String() string {
 func (*FormerNode) ProtoMessage() {}
 
 func (x *FormerNode) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[44]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3526,7 @@ func (x *FormerNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerNode.ProtoReflect.Descriptor instead.
 func (*FormerNode) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FormerNode) GetId() string {
@@ -3462,7 +3560,7 @@ type CheckSilentRequest struct {
 
 func (x *CheckSilentRequest) Reset() {
 	*x = CheckSilentRequest{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3474,7 +3572,7 @@ func (x *CheckSilentRequest) String() string {
 func (*CheckSilentRequest) ProtoMessage() {}
 
 func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[45]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3487,7 +3585,7 @@ func (x *CheckSilentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentRequest.ProtoReflect.Descriptor instead.
 func (*CheckSilentRequest) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CheckSilentRequest) GetId() string {
@@ -3514,7 +3612,7 @@ type CheckSilentResponse struct {
 
 func (x *CheckSilentResponse) Reset() {
 	*x = CheckSilentResponse{}
-	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3526,7 +3624,7 @@ func (x *CheckSilentResponse) String() string {
 func (*CheckSilentResponse) ProtoMessage() {}
 
 func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_peer_proto_msgTypes[46]
+	mi := &file_gatesync_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +3637,7 @@ func (x *CheckSilentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSilentResponse.ProtoReflect.Descriptor instead.
 func (*CheckSilentResponse) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_gatesync_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CheckSilentResponse) GetAnswers() bool {
@@ -3569,7 +3667,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\rHelloResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.gatesync.v1.MemberR\amembers\x12,\n" +
 	"\x05state\x18\x02 \x01(\v2\x16.gatesync.v1.NodeStateR\x05state\x12,\n" +
-	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xbe\t\n" +
+	"\x05below\x18< \x03(\v2\x16.gatesync.v1.NodeStateR\x05below\"\xe0\t\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -3584,7 +3682,9 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x04raft\x18\n" +
 	" \x01(\bR\x04raft\x12,\n" +
 	"\x05trees\x18\v \x03(\v2\x16.gatesync.v1.TreeStateR\x05trees\x12\x14\n" +
-	"\x05visit\x18\f \x01(\bR\x05visit\x12\x18\n" +
+	"\x05visit\x18\f \x01(\bR\x05visit\x12 \n" +
+	"\vresync_only\x18\xa4\b \x01(\bR\n" +
+	"resyncOnly\x12\x18\n" +
 	"\acontent\x18\r \x01(\x04R\acontent\x12\x18\n" +
 	"\amissing\x18\x0e \x01(\x04R\amissing\x12\x16\n" +
 	"\x06looked\x18\x0f \x01(\x04R\x06looked\x12\x16\n" +
@@ -3643,7 +3743,7 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x10items_per_second\x18\b \x01(\x01R\x0eitemsPerSecond\x12(\n" +
 	"\x10bytes_per_second\x18\t \x01(\x01R\x0ebytesPerSecond\x12!\n" +
 	"\fseconds_left\x18\n" +
-	" \x01(\x01R\vsecondsLeft\"\x93\x04\n" +
+	" \x01(\x01R\vsecondsLeft\"\xbd\x04\n" +
 	"\tTreeState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x12\n" +
@@ -3661,7 +3761,8 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\agateway\x18\x82\x01 \x01(\v2\x19.gatesync.v1.GatewayStateR\agateway\x12\x1d\n" +
 	"\tdeletions\x18\xa0\x01 \x01(\fR\tdeletions\x12 \n" +
 	"\vheld_import\x18\xaa\x01 \x01(\x04R\n" +
-	"heldImport\"B\n" +
+	"heldImport\x12(\n" +
+	"\x0fproduct_version\x18\xbe\x01 \x01(\tR\x0eproductVersion\"B\n" +
 	"\x14HeldDeletionsRequest\x12\x12\n" +
 	"\x04tree\x18\x01 \x01(\tR\x04tree\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\"+\n" +
@@ -3724,7 +3825,10 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"Y\n" +
 	"\x0fAppliedResponse\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12,\n" +
-	"\x05trees\x18\x02 \x03(\v2\x16.gatesync.v1.TreeStateR\x05trees\"'\n" +
+	"\x05trees\x18\x02 \x03(\v2\x16.gatesync.v1.TreeStateR\x05trees\"$\n" +
+	"\fFlushRequest\x12\x14\n" +
+	"\x05trees\x18\x01 \x03(\tR\x05trees\"\x0f\n" +
+	"\rFlushResponse\"'\n" +
 	"\fRenewRequest\x12\x17\n" +
 	"\acsr_der\x18\x01 \x01(\fR\x06csrDer\"A\n" +
 	"\rRenewResponse\x12\x19\n" +
@@ -3866,11 +3970,12 @@ const file_gatesync_v1_peer_proto_rawDesc = "" +
 	"\x0emin_silence_ns\x18\x02 \x01(\x03R\fminSilenceNs\"G\n" +
 	"\x13CheckSilentResponse\x12\x18\n" +
 	"\aanswers\x18\x01 \x01(\bR\aanswers\x12\x16\n" +
-	"\x06silent\x18\x02 \x01(\bR\x06silent2\xcc\a\n" +
+	"\x06silent\x18\x02 \x01(\bR\x06silent2\x8c\b\n" +
 	"\aCluster\x12>\n" +
 	"\x05Hello\x12\x19.gatesync.v1.HelloRequest\x1a\x1a.gatesync.v1.HelloResponse\x12D\n" +
 	"\aPropose\x12\x1b.gatesync.v1.ProposeRequest\x1a\x1c.gatesync.v1.ProposeResponse\x12D\n" +
 	"\aApplied\x12\x1b.gatesync.v1.AppliedRequest\x1a\x1c.gatesync.v1.AppliedResponse\x12>\n" +
+	"\x05Flush\x12\x19.gatesync.v1.FlushRequest\x1a\x1a.gatesync.v1.FlushResponse\x12>\n" +
 	"\x05Renew\x12\x19.gatesync.v1.RenewRequest\x1a\x1a.gatesync.v1.RenewResponse\x12I\n" +
 	"\bManifest\x12\x1c.gatesync.v1.ManifestRequest\x1a\x1d.gatesync.v1.ManifestResponse0\x01\x12S\n" +
 	"\fRemoveMember\x12 .gatesync.v1.RemoveMemberRequest\x1a!.gatesync.v1.RemoveMemberResponse\x12Z\n" +
@@ -3900,7 +4005,7 @@ func file_gatesync_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gatesync_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_gatesync_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_gatesync_v1_peer_proto_goTypes = []any{
 	(FollowRedirect_Why)(0),       // 0: gatesync.v1.FollowRedirect.Why
 	(*HelloRequest)(nil),          // 1: gatesync.v1.HelloRequest
@@ -3923,47 +4028,49 @@ var file_gatesync_v1_peer_proto_goTypes = []any{
 	(*ProposeResponse)(nil),       // 18: gatesync.v1.ProposeResponse
 	(*AppliedRequest)(nil),        // 19: gatesync.v1.AppliedRequest
 	(*AppliedResponse)(nil),       // 20: gatesync.v1.AppliedResponse
-	(*RenewRequest)(nil),          // 21: gatesync.v1.RenewRequest
-	(*RenewResponse)(nil),         // 22: gatesync.v1.RenewResponse
-	(*ManifestRequest)(nil),       // 23: gatesync.v1.ManifestRequest
-	(*ManifestResponse)(nil),      // 24: gatesync.v1.ManifestResponse
-	(*ManifestNode)(nil),          // 25: gatesync.v1.ManifestNode
-	(*RemoveMemberRequest)(nil),   // 26: gatesync.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),  // 27: gatesync.v1.RemoveMemberResponse
-	(*JoinRequest)(nil),           // 28: gatesync.v1.JoinRequest
-	(*JoinResponse)(nil),          // 29: gatesync.v1.JoinResponse
-	(*ChangeRoleRequest)(nil),     // 30: gatesync.v1.ChangeRoleRequest
-	(*ChangeRoleResponse)(nil),    // 31: gatesync.v1.ChangeRoleResponse
-	(*TransferRequest)(nil),       // 32: gatesync.v1.TransferRequest
-	(*TransferResponse)(nil),      // 33: gatesync.v1.TransferResponse
-	(*SeesRequest)(nil),           // 34: gatesync.v1.SeesRequest
-	(*SeesResponse)(nil),          // 35: gatesync.v1.SeesResponse
-	(*WhyRequest)(nil),            // 36: gatesync.v1.WhyRequest
-	(*WhyResponse)(nil),           // 37: gatesync.v1.WhyResponse
-	(*FollowRequest)(nil),         // 38: gatesync.v1.FollowRequest
-	(*FollowPlace)(nil),           // 39: gatesync.v1.FollowPlace
-	(*FollowResponse)(nil),        // 40: gatesync.v1.FollowResponse
-	(*FollowPulse)(nil),           // 41: gatesync.v1.FollowPulse
-	(*FollowRedirect)(nil),        // 42: gatesync.v1.FollowRedirect
-	(*LogEntry)(nil),              // 43: gatesync.v1.LogEntry
-	(*FollowSnapshot)(nil),        // 44: gatesync.v1.FollowSnapshot
-	(*FormerNode)(nil),            // 45: gatesync.v1.FormerNode
-	(*CheckSilentRequest)(nil),    // 46: gatesync.v1.CheckSilentRequest
-	(*CheckSilentResponse)(nil),   // 47: gatesync.v1.CheckSilentResponse
-	nil,                           // 48: gatesync.v1.NodeState.SilentMsEntry
-	nil,                           // 49: gatesync.v1.JoinResponse.RootAccessEntry
-	(*Member)(nil),                // 50: gatesync.v1.Member
-	(*Command)(nil),               // 51: gatesync.v1.Command
-	(*Outcome)(nil),               // 52: gatesync.v1.Outcome
-	(*PutTree)(nil),               // 53: gatesync.v1.PutTree
-	(*Node)(nil),                  // 54: gatesync.v1.Node
-	(*ClusterRules)(nil),          // 55: gatesync.v1.ClusterRules
+	(*FlushRequest)(nil),          // 21: gatesync.v1.FlushRequest
+	(*FlushResponse)(nil),         // 22: gatesync.v1.FlushResponse
+	(*RenewRequest)(nil),          // 23: gatesync.v1.RenewRequest
+	(*RenewResponse)(nil),         // 24: gatesync.v1.RenewResponse
+	(*ManifestRequest)(nil),       // 25: gatesync.v1.ManifestRequest
+	(*ManifestResponse)(nil),      // 26: gatesync.v1.ManifestResponse
+	(*ManifestNode)(nil),          // 27: gatesync.v1.ManifestNode
+	(*RemoveMemberRequest)(nil),   // 28: gatesync.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),  // 29: gatesync.v1.RemoveMemberResponse
+	(*JoinRequest)(nil),           // 30: gatesync.v1.JoinRequest
+	(*JoinResponse)(nil),          // 31: gatesync.v1.JoinResponse
+	(*ChangeRoleRequest)(nil),     // 32: gatesync.v1.ChangeRoleRequest
+	(*ChangeRoleResponse)(nil),    // 33: gatesync.v1.ChangeRoleResponse
+	(*TransferRequest)(nil),       // 34: gatesync.v1.TransferRequest
+	(*TransferResponse)(nil),      // 35: gatesync.v1.TransferResponse
+	(*SeesRequest)(nil),           // 36: gatesync.v1.SeesRequest
+	(*SeesResponse)(nil),          // 37: gatesync.v1.SeesResponse
+	(*WhyRequest)(nil),            // 38: gatesync.v1.WhyRequest
+	(*WhyResponse)(nil),           // 39: gatesync.v1.WhyResponse
+	(*FollowRequest)(nil),         // 40: gatesync.v1.FollowRequest
+	(*FollowPlace)(nil),           // 41: gatesync.v1.FollowPlace
+	(*FollowResponse)(nil),        // 42: gatesync.v1.FollowResponse
+	(*FollowPulse)(nil),           // 43: gatesync.v1.FollowPulse
+	(*FollowRedirect)(nil),        // 44: gatesync.v1.FollowRedirect
+	(*LogEntry)(nil),              // 45: gatesync.v1.LogEntry
+	(*FollowSnapshot)(nil),        // 46: gatesync.v1.FollowSnapshot
+	(*FormerNode)(nil),            // 47: gatesync.v1.FormerNode
+	(*CheckSilentRequest)(nil),    // 48: gatesync.v1.CheckSilentRequest
+	(*CheckSilentResponse)(nil),   // 49: gatesync.v1.CheckSilentResponse
+	nil,                           // 50: gatesync.v1.NodeState.SilentMsEntry
+	nil,                           // 51: gatesync.v1.JoinResponse.RootAccessEntry
+	(*Member)(nil),                // 52: gatesync.v1.Member
+	(*Command)(nil),               // 53: gatesync.v1.Command
+	(*Outcome)(nil),               // 54: gatesync.v1.Outcome
+	(*PutTree)(nil),               // 55: gatesync.v1.PutTree
+	(*Node)(nil),                  // 56: gatesync.v1.Node
+	(*ClusterRules)(nil),          // 57: gatesync.v1.ClusterRules
 }
 var file_gatesync_v1_peer_proto_depIdxs = []int32{
-	50, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
+	52, // 0: gatesync.v1.HelloRequest.members:type_name -> gatesync.v1.Member
 	3,  // 1: gatesync.v1.HelloRequest.state:type_name -> gatesync.v1.NodeState
 	3,  // 2: gatesync.v1.HelloRequest.below:type_name -> gatesync.v1.NodeState
-	50, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
+	52, // 3: gatesync.v1.HelloResponse.members:type_name -> gatesync.v1.Member
 	3,  // 4: gatesync.v1.HelloResponse.state:type_name -> gatesync.v1.NodeState
 	3,  // 5: gatesync.v1.HelloResponse.below:type_name -> gatesync.v1.NodeState
 	7,  // 6: gatesync.v1.NodeState.trees:type_name -> gatesync.v1.TreeState
@@ -3971,64 +4078,66 @@ var file_gatesync_v1_peer_proto_depIdxs = []int32{
 	6,  // 8: gatesync.v1.NodeState.work:type_name -> gatesync.v1.LongWork
 	5,  // 9: gatesync.v1.NodeState.check:type_name -> gatesync.v1.StateCheck
 	4,  // 10: gatesync.v1.NodeState.shortfall:type_name -> gatesync.v1.Shortfall
-	48, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
+	50, // 11: gatesync.v1.NodeState.silent_ms:type_name -> gatesync.v1.NodeState.SilentMsEntry
 	15, // 12: gatesync.v1.TreeState.rules:type_name -> gatesync.v1.TreeRules
 	13, // 13: gatesync.v1.TreeState.hooks:type_name -> gatesync.v1.HookRun
 	14, // 14: gatesync.v1.TreeState.health:type_name -> gatesync.v1.TreeHealth
 	10, // 15: gatesync.v1.TreeState.gateway:type_name -> gatesync.v1.GatewayState
 	12, // 16: gatesync.v1.GatewayState.obstacle:type_name -> gatesync.v1.Obstacle
 	11, // 17: gatesync.v1.GatewayState.failure:type_name -> gatesync.v1.GatewayFailure
-	51, // 18: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
-	52, // 19: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
+	53, // 18: gatesync.v1.ProposeRequest.command:type_name -> gatesync.v1.Command
+	54, // 19: gatesync.v1.ProposeResponse.outcome:type_name -> gatesync.v1.Outcome
 	7,  // 20: gatesync.v1.AppliedResponse.trees:type_name -> gatesync.v1.TreeState
-	25, // 21: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
-	53, // 22: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
-	54, // 23: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
-	45, // 24: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
-	50, // 25: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
-	53, // 26: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
+	27, // 21: gatesync.v1.ManifestResponse.nodes:type_name -> gatesync.v1.ManifestNode
+	55, // 22: gatesync.v1.ManifestResponse.tree:type_name -> gatesync.v1.PutTree
+	56, // 23: gatesync.v1.ManifestNode.node:type_name -> gatesync.v1.Node
+	47, // 24: gatesync.v1.JoinRequest.former:type_name -> gatesync.v1.FormerNode
+	52, // 25: gatesync.v1.JoinResponse.members:type_name -> gatesync.v1.Member
+	55, // 26: gatesync.v1.JoinResponse.trees:type_name -> gatesync.v1.PutTree
 	15, // 27: gatesync.v1.JoinResponse.rules:type_name -> gatesync.v1.TreeRules
-	55, // 28: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
-	49, // 29: gatesync.v1.JoinResponse.root_access:type_name -> gatesync.v1.JoinResponse.RootAccessEntry
-	39, // 30: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
-	41, // 31: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
-	43, // 32: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
-	44, // 33: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
-	42, // 34: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
+	57, // 28: gatesync.v1.JoinResponse.cluster_rules:type_name -> gatesync.v1.ClusterRules
+	51, // 29: gatesync.v1.JoinResponse.root_access:type_name -> gatesync.v1.JoinResponse.RootAccessEntry
+	41, // 30: gatesync.v1.FollowRequest.place:type_name -> gatesync.v1.FollowPlace
+	43, // 31: gatesync.v1.FollowResponse.pulse:type_name -> gatesync.v1.FollowPulse
+	45, // 32: gatesync.v1.FollowResponse.entries:type_name -> gatesync.v1.LogEntry
+	46, // 33: gatesync.v1.FollowResponse.snapshot:type_name -> gatesync.v1.FollowSnapshot
+	44, // 34: gatesync.v1.FollowResponse.redirect:type_name -> gatesync.v1.FollowRedirect
 	0,  // 35: gatesync.v1.FollowRedirect.why:type_name -> gatesync.v1.FollowRedirect.Why
-	50, // 36: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
+	52, // 36: gatesync.v1.FollowRedirect.instead:type_name -> gatesync.v1.Member
 	1,  // 37: gatesync.v1.Cluster.Hello:input_type -> gatesync.v1.HelloRequest
 	17, // 38: gatesync.v1.Cluster.Propose:input_type -> gatesync.v1.ProposeRequest
 	19, // 39: gatesync.v1.Cluster.Applied:input_type -> gatesync.v1.AppliedRequest
-	21, // 40: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
-	23, // 41: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
-	26, // 42: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	26, // 43: gatesync.v1.Cluster.PreviewRemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
-	30, // 44: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
-	32, // 45: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
-	34, // 46: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
-	36, // 47: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
-	8,  // 48: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
-	46, // 49: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
-	28, // 50: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
-	38, // 51: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
-	2,  // 52: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
-	18, // 53: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
-	20, // 54: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
-	22, // 55: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
-	24, // 56: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
-	27, // 57: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	27, // 58: gatesync.v1.Cluster.PreviewRemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
-	31, // 59: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
-	33, // 60: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
-	35, // 61: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
-	37, // 62: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
-	9,  // 63: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
-	47, // 64: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
-	29, // 65: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
-	40, // 66: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
-	52, // [52:67] is the sub-list for method output_type
-	37, // [37:52] is the sub-list for method input_type
+	21, // 40: gatesync.v1.Cluster.Flush:input_type -> gatesync.v1.FlushRequest
+	23, // 41: gatesync.v1.Cluster.Renew:input_type -> gatesync.v1.RenewRequest
+	25, // 42: gatesync.v1.Cluster.Manifest:input_type -> gatesync.v1.ManifestRequest
+	28, // 43: gatesync.v1.Cluster.RemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	28, // 44: gatesync.v1.Cluster.PreviewRemoveMember:input_type -> gatesync.v1.RemoveMemberRequest
+	32, // 45: gatesync.v1.Cluster.ChangeRole:input_type -> gatesync.v1.ChangeRoleRequest
+	34, // 46: gatesync.v1.Cluster.Transfer:input_type -> gatesync.v1.TransferRequest
+	36, // 47: gatesync.v1.Cluster.Sees:input_type -> gatesync.v1.SeesRequest
+	38, // 48: gatesync.v1.Cluster.Why:input_type -> gatesync.v1.WhyRequest
+	8,  // 49: gatesync.v1.Cluster.HeldDeletions:input_type -> gatesync.v1.HeldDeletionsRequest
+	48, // 50: gatesync.v1.Cluster.CheckSilent:input_type -> gatesync.v1.CheckSilentRequest
+	30, // 51: gatesync.v1.Join.Join:input_type -> gatesync.v1.JoinRequest
+	40, // 52: gatesync.v1.Feed.Follow:input_type -> gatesync.v1.FollowRequest
+	2,  // 53: gatesync.v1.Cluster.Hello:output_type -> gatesync.v1.HelloResponse
+	18, // 54: gatesync.v1.Cluster.Propose:output_type -> gatesync.v1.ProposeResponse
+	20, // 55: gatesync.v1.Cluster.Applied:output_type -> gatesync.v1.AppliedResponse
+	22, // 56: gatesync.v1.Cluster.Flush:output_type -> gatesync.v1.FlushResponse
+	24, // 57: gatesync.v1.Cluster.Renew:output_type -> gatesync.v1.RenewResponse
+	26, // 58: gatesync.v1.Cluster.Manifest:output_type -> gatesync.v1.ManifestResponse
+	29, // 59: gatesync.v1.Cluster.RemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	29, // 60: gatesync.v1.Cluster.PreviewRemoveMember:output_type -> gatesync.v1.RemoveMemberResponse
+	33, // 61: gatesync.v1.Cluster.ChangeRole:output_type -> gatesync.v1.ChangeRoleResponse
+	35, // 62: gatesync.v1.Cluster.Transfer:output_type -> gatesync.v1.TransferResponse
+	37, // 63: gatesync.v1.Cluster.Sees:output_type -> gatesync.v1.SeesResponse
+	39, // 64: gatesync.v1.Cluster.Why:output_type -> gatesync.v1.WhyResponse
+	9,  // 65: gatesync.v1.Cluster.HeldDeletions:output_type -> gatesync.v1.HeldDeletionsResponse
+	49, // 66: gatesync.v1.Cluster.CheckSilent:output_type -> gatesync.v1.CheckSilentResponse
+	31, // 67: gatesync.v1.Join.Join:output_type -> gatesync.v1.JoinResponse
+	42, // 68: gatesync.v1.Feed.Follow:output_type -> gatesync.v1.FollowResponse
+	53, // [53:69] is the sub-list for method output_type
+	37, // [37:53] is the sub-list for method input_type
 	37, // [37:37] is the sub-list for extension type_name
 	37, // [37:37] is the sub-list for extension extendee
 	0,  // [0:37] is the sub-list for field type_name
@@ -4048,7 +4157,7 @@ func file_gatesync_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_peer_proto_rawDesc), len(file_gatesync_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   49,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -22,6 +22,7 @@ const (
 	Cluster_Hello_FullMethodName               = "/gatesync.v1.Cluster/Hello"
 	Cluster_Propose_FullMethodName             = "/gatesync.v1.Cluster/Propose"
 	Cluster_Applied_FullMethodName             = "/gatesync.v1.Cluster/Applied"
+	Cluster_Flush_FullMethodName               = "/gatesync.v1.Cluster/Flush"
 	Cluster_Renew_FullMethodName               = "/gatesync.v1.Cluster/Renew"
 	Cluster_Manifest_FullMethodName            = "/gatesync.v1.Cluster/Manifest"
 	Cluster_RemoveMember_FullMethodName        = "/gatesync.v1.Cluster/RemoveMember"
@@ -48,6 +49,8 @@ type ClusterClient interface {
 	Propose(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*ProposeResponse, error)
 	// Applied answers when the callee's trees have applied a revision.
 	Applied(ctx context.Context, in *AppliedRequest, opts ...grpc.CallOption) (*AppliedResponse, error)
+	// Flush answers when the edits that wait on the callee's disk are committed.
+	Flush(ctx context.Context, in *FlushRequest, opts ...grpc.CallOption) (*FlushResponse, error)
 	// Renew signs a new certificate for the caller.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
 	// Manifest sends the committed entries of a tree. The first message has the revision.
@@ -107,6 +110,16 @@ func (c *clusterClient) Applied(ctx context.Context, in *AppliedRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AppliedResponse)
 	err := c.cc.Invoke(ctx, Cluster_Applied_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) Flush(ctx context.Context, in *FlushRequest, opts ...grpc.CallOption) (*FlushResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FlushResponse)
+	err := c.cc.Invoke(ctx, Cluster_Flush_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -245,6 +258,8 @@ type ClusterServer interface {
 	Propose(context.Context, *ProposeRequest) (*ProposeResponse, error)
 	// Applied answers when the callee's trees have applied a revision.
 	Applied(context.Context, *AppliedRequest) (*AppliedResponse, error)
+	// Flush answers when the edits that wait on the callee's disk are committed.
+	Flush(context.Context, *FlushRequest) (*FlushResponse, error)
 	// Renew signs a new certificate for the caller.
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
 	// Manifest sends the committed entries of a tree. The first message has the revision.
@@ -288,6 +303,9 @@ func (UnimplementedClusterServer) Propose(context.Context, *ProposeRequest) (*Pr
 }
 func (UnimplementedClusterServer) Applied(context.Context, *AppliedRequest) (*AppliedResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Applied not implemented")
+}
+func (UnimplementedClusterServer) Flush(context.Context, *FlushRequest) (*FlushResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Flush not implemented")
 }
 func (UnimplementedClusterServer) Renew(context.Context, *RenewRequest) (*RenewResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Renew not implemented")
@@ -390,6 +408,24 @@ func _Cluster_Applied_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServer).Applied(ctx, req.(*AppliedRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_Flush_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FlushRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Flush(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Flush_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Flush(ctx, req.(*FlushRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -578,6 +614,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Applied",
 			Handler:    _Cluster_Applied_Handler,
+		},
+		{
+			MethodName: "Flush",
+			Handler:    _Cluster_Flush_Handler,
 		},
 		{
 			MethodName: "Renew",

@@ -1,0 +1,102 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/node/internal/lineage"
+	"github.com/gatesync/gatesync/node/peers"
+	"github.com/gatesync/gatesync/node/trees"
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// flushTimeout is how long a resync waits for the edits of another member.
+const flushTimeout = 20 * time.Second
+
+// flushMembers has the other members commit the edits that wait there. The log alone does not show these edits,
+// because the only voter has a quorum before any member has noticed its return. It returns why members have not done so.
+func (s *localService) flushMembers(ctx context.Context, open []*trees.Tree) (map[string]string, error) {
+	req := &pb.FlushRequest{}
+	for _, t := range open {
+		req.Trees = append(req.Trees, t.Config.Name)
+	}
+	others := slices.DeleteFunc(slices.Clone(s.cfg.Log.Members()), func(m cluster.Member) bool { return m.ID == s.cfg.Self || m.Witness })
+	hearing, cancel := context.WithTimeout(ctx, peers.HelloTimeout+time.Second)
+	defer cancel()
+	for _, m := range others { // this node may have just started; askMembers reports those that stay silent
+		outdated := false
+		_ = s.cfg.Peers.Await(hearing, m.ID, func(h peers.Heard, alive bool) bool {
+			outdated = !alive && hasNewerLog(h.Err)
+			return alive || outdated || errors.Is(h.Err, syscall.ECONNREFUSED)
+		})
+		if outdated { // this node restarts to follow that member, which ends the call
+			return nil, cmp.Or(wait.For(ctx, QuorumWithin), fmt.Errorf("%s has a newer log, which this node does not follow yet", m.Name))
+		}
+	}
+	unasked := map[string]string{}
+	for _, r := range askMembers(ctx, s, others, question[*pb.FlushResponse]{
+		timeout: flushTimeout,
+		routed:  func(ctx context.Context, c pb.LocalClient) (*pb.FlushResponse, error) { return c.Flush(ctx, req) },
+		direct: func(ctx context.Context, conn grpc.ClientConnInterface) (*pb.FlushResponse, error) {
+			return pb.NewClusterClient(conn).Flush(ctx, req)
+		},
+	}) {
+		switch r.outcome {
+		case memberAnswered:
+		case memberOffline, memberUnreachable:
+			unasked[r.member.Name] = errSilent.Error()
+		case memberTooOld:
+			unasked[r.member.Name] = "it runs an older version"
+		case memberFailed:
+			unasked[r.member.Name] = "it has not committed them: " + status.Convert(r.err).Message()
+		}
+	}
+	return unasked, nil
+}
+
+// hasNewerLog reports whether a call has failed because this node was restored, or the cluster was recovered without it.
+func hasNewerLog(err error) bool {
+	var other *transport.IncarnationError
+	return errors.As(err, new(*lineage.RestoredError)) || errors.As(err, &other) && other.Newer()
+}
+
+// Flush answers when the edits that wait on this node are committed.
+func (s *localService) Flush(ctx context.Context, req *pb.FlushRequest) (*pb.FlushResponse, error) {
+	return &pb.FlushResponse{}, flush(ctx, s.cfg.Log, s.cfg.Trees, req.GetTrees())
+}
+
+// Flush answers when the edits that wait on this node are committed.
+func (s *clusterService) Flush(ctx context.Context, req *pb.FlushRequest) (*pb.FlushResponse, error) {
+	if _, err := s.caller(ctx); err != nil {
+		return nil, err
+	}
+	if s.cfg.OpenTrees == nil {
+		return s.UnimplementedClusterServer.Flush(ctx, req)
+	}
+	return &pb.FlushResponse{}, flush(ctx, s.cfg.Log, s.cfg.OpenTrees, req.GetTrees())
+}
+
+// flush leaves out the trees whose edits wait for an operator.
+func flush(ctx context.Context, log interface{ Barrier(context.Context) error }, set *trees.Set, names []string) (failed error) {
+	if err := log.Barrier(ctx); err != nil {
+		return err
+	}
+	open, _ := set.Ready(ctx, names) // this node need not have all of them
+	for _, t := range open {
+		if t.Release.Deployment() == nil && trees.GateObstacle(t.Release) == nil {
+			failed = errors.Join(failed, t.Syncer.Flush(ctx))
+		}
+	}
+	return failed
+}
