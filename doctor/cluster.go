@@ -86,12 +86,19 @@ func checkStopped(s *checkBuilder, f Facts) {
 			s.problem(p.Key, fmt.Sprintf("correct `%s` in gatesync.yaml", p.Key), "the daemon cannot listen on %s: %s", p.Address, p.Err)
 		}
 	}
+	if f.Cluster.ResyncOnly {
+		s.note(f.Cluster.Name, "this node's daemon does not run, so changes wait for the next `gatesync resync`")
+		return
+	}
 	s.warn(f.Cluster.Name, f.Data.Start, "this node's daemon does not run, so changes here are not replicated")
 }
 
 // unreachable reports a member to which no connection can be made. When the daemon
 // hears from it all the same, only one direction is blocked.
 func unreachable(s *checkBuilder, c Cluster, m Member) {
+	if m.ResyncOnly && m.Successor == "" {
+		return
+	}
 	if m.Heard {
 		s.found(m.Name, diagnosis.OneWay(m.Name, m.Address, m.Err))
 		return

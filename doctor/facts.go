@@ -84,6 +84,8 @@ type Cluster struct {
 	Name    string `json:"name"`
 	Address string `json:"address,omitempty"` // that other nodes dial
 	Leader  string `json:"leader,omitempty"`
+	// ResyncOnly is set if no daemon has run on this node since its last resync.
+	ResyncOnly bool `json:"resync_only,omitempty"`
 	// LeaderOf names the leader that other members follow while this node hears of
 	// none.
 	LeaderOf   string     `json:"leader_elsewhere,omitempty"`
@@ -135,6 +137,8 @@ type Member struct {
 	Successor string `json:"successor,omitempty"`
 	// BrieflySilent is set if the daemon has heard it too recently to advise its removal.
 	BrieflySilent bool `json:"briefly_silent,omitempty"`
+	// ResyncOnly is set if it runs `resync` instead of a daemon.
+	ResyncOnly bool `json:"resync_only,omitempty"`
 }
 
 // Sight says whether a member sees, through its own tree, a file that this node

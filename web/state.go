@@ -28,6 +28,8 @@ type State struct {
 	Members  int
 	Alive    int
 	Data     Data
+	// ResyncOnly counts the silent members that run `resync` instead of a daemon.
+	ResyncOnly int
 	// Proposals counts the changes that this node has proposed, by result.
 	Proposals map[string]uint64
 	// CertificateExpires is the end of this node's certificate.

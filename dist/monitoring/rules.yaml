@@ -29,7 +29,7 @@ groups:
           summary: "The gateway beside {{ $labels.instance }} gets no traffic, because its files may be old."
           command: gatesync status
       - alert: GatesyncMembersDown
-        expr: gatesync_members_alive < gatesync_members
+        expr: gatesync_members_alive < (gatesync_members - gatesync_members_resync_only or gatesync_members)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -36,6 +36,9 @@ tests:
     input_series:
       - {series: 'gatesync_members_alive{instance="gw1"}', values: 3x9 2x200}
       - {series: 'gatesync_members{instance="gw1"}', values: 3x200}
+      - {series: 'gatesync_members{instance="gw2"}', values: 3x200}
+      - {series: 'gatesync_members_alive{instance="gw2"}', values: 2x200}
+      - {series: 'gatesync_members_resync_only{instance="gw2"}', values: 1x200}
     alert_rule_test:
       - {eval_time: 9m, alertname: GatesyncMembersDown}
       - eval_time: 120m

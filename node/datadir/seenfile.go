@@ -18,6 +18,8 @@ type SeenFile struct {
 	Members  map[cluster.NodeID]SeenMember `json:"members"`
 	// NoMajority is set if the node saw for itself that no majority of the voters was left.
 	NoMajority bool `json:"no_majority,omitempty"`
+	// ResyncOnly is set if no daemon has run on this node since its last resync.
+	ResyncOnly bool `json:"resync_only,omitempty"`
 }
 
 type SeenMember struct {
@@ -25,6 +27,8 @@ type SeenMember struct {
 	Run   transport.Known `json:"run"`
 	// HeardByAny is when this or any other node last heard the member.
 	HeardByAny time.Time `json:"heard_by_any,omitzero"`
+	// Resynced is when the member last ran without a daemon. It is zero if a daemon has run there since.
+	Resynced time.Time `json:"resynced,omitzero"`
 }
 
 // AtLeast returns f with a committed position no lower than that of last. Without a leader, a

@@ -310,6 +310,15 @@ func (p *Heartbeats) Last(id cluster.NodeID) (h Heard, alive bool) {
 	return h, id == p.cfg.Self || !h.At.IsZero() && p.cfg.Now().Sub(h.At) <= aliveTimeout
 }
 
+// Newest is Last, but also returns an old state that another member has passed on.
+func (p *Heartbeats) Newest(id cluster.NodeID) Heard {
+	h, _ := p.Last(id)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h, _ = p.lastBelow(id, h)
+	return h
+}
+
 // OneWay returns why this node does not reach a member that it has heard of for some seconds. It
 // returns nil if nothing is wrong, or if the member is silent, too.
 func (p *Heartbeats) OneWay(id cluster.NodeID) error {

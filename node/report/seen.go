@@ -15,15 +15,39 @@ func (r *Report) SeenNow() (datadir.SeenFile, map[cluster.NodeID]bool) {
 		Time: time.Now(), Revision: uint64(r.Log.Revision()), Applied: applied, Members: map[cluster.NodeID]datadir.SeenMember{},
 		Node: r.File.Node, Life: r.File.CurrentIncarnation(),
 	}.AtLeast(r.Seen.Last)
-	f.NoMajority = r.noMajority()
+	f.NoMajority, f.ResyncOnly = r.noMajority(), r.resyncOnly()
 	alive := map[cluster.NodeID]bool{}
 	runs := r.Instances.Export()
 	for _, m := range r.Members.Others() {
 		h, up := r.Peers.Last(m.ID)
-		f.Members[m.ID] = datadir.SeenMember{Heard: r.lastSeen(m.ID, h), HeardByAny: r.Silences.LastHeard(m.ID), Run: runs[m.ID]}
+		f.Members[m.ID] = datadir.SeenMember{
+			Heard: r.lastSeen(m.ID, h), HeardByAny: r.Silences.LastHeard(m.ID), Run: runs[m.ID], Resynced: r.resynced(m.ID),
+		}
 		alive[m.ID] = up
 	}
 	return f, alive
+}
+
+// resyncOnly reports whether no daemon has run on this node since its last resync. A command that only reads does not change that.
+func (r *Report) resyncOnly() bool { return r.Visit && (!r.DryRun || r.Seen.Last.ResyncOnly) }
+
+// resynced returns the value of datadir.SeenMember.Resynced.
+func (r *Report) resynced(id cluster.NodeID) time.Time {
+	switch h := r.Peers.Newest(id); {
+	case h.State == nil:
+		return r.Seen.Last.Members[id].Resynced
+	case h.State.GetResyncOnly():
+		return h.At
+	}
+	return time.Time{}
+}
+
+// maxResyncInterval is how long a member without a daemon may be silent. It allows for a daily job.
+const maxResyncInterval = 26 * time.Hour
+
+// betweenResyncs reports whether a member is silent only because it has no daemon. The cluster does miss a voter.
+func (r *Report) betweenResyncs(m cluster.Member) bool {
+	return m.Role != cluster.Voter && !r.Peers.Alive(m.ID) && time.Since(r.resynced(m.ID)) < maxResyncInterval
 }
 
 // lastSeen returns when this node last heard from a member, also before its start.

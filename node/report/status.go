@@ -206,7 +206,7 @@ func (r *Report) memberStatus(ctx context.Context, m cluster.Member) status.Memb
 	}
 	if !alive {
 		since := r.Peers.SilentSince(m.ID)
-		st.DeadSince = &since
+		st.DeadSince, st.ResyncOnly = &since, r.betweenResyncs(m)
 	}
 	if h.Err != nil && !alive {
 		st.Error = strings.ReplaceAll(h.Err.Error(), context.DeadlineExceeded.Error(), "no answer in time")

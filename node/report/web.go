@@ -34,6 +34,8 @@ func (r *Report) State() web.State {
 		s.Members++
 		if r.Peers.Alive(m.ID) {
 			s.Alive++
+		} else if r.betweenResyncs(m) {
+			s.ResyncOnly++
 		}
 	}
 	for _, a := range answers {

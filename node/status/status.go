@@ -152,6 +152,8 @@ type MemberStatus struct {
 	ReadyLacking uint64 `json:"ready_lacking,omitempty"`
 	// Loading is set while its hooks have no result for the files on its disk.
 	Loading bool `json:"loading,omitempty"`
+	// ResyncOnly is set for a silent member without a vote that runs `resync` instead of a daemon.
+	ResyncOnly bool `json:"resync_only,omitempty"`
 	// AnsweredBy is the id of another node that answers at the address of this silent member.
 	AnsweredBy string `json:"answered_by,omitempty"`
 	// Diverged is set while its state is not the cluster's, as it last reported.

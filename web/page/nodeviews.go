@@ -97,6 +97,8 @@ func traffic(s status.Status, m status.MemberStatus, trees []*pb.TreeState) (ove
 	switch {
 	case m.Role == "witness":
 		return overview.State{Level: "note", Says: "has no gateway"}, nil
+	case m.ResyncOnly:
+		return overview.State{Level: "note", Says: "traffic unknown"}, nil
 	case !m.Alive:
 		return overview.State{Level: overview.Problem, Says: "traffic unknown"},
 			[]string{strings.TrimSuffix("the node does not answer: "+m.Error, ": ")}

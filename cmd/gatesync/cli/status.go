@@ -334,6 +334,8 @@ func memberRow(s status.Status, m status.MemberStatus, now time.Time) []string {
 	if !m.Alive {
 		alive = "no"
 		switch {
+		case m.ResyncOnly:
+			alive = "resync only"
 		case m.LastSeen != nil:
 			alive = "no, seen " + ago(now.Sub(*m.LastSeen))
 		case m.DeadSince != nil:

@@ -114,6 +114,8 @@ func gatherFacts(ctx context.Context, cfg config.Config) (f doctor.Facts, now *s
 	f.Cluster = s.Ask(ctx, nonces)
 	if f.Cluster.Running {
 		now = compareWithStatus(ctx, cfg.DataDir, &f.Cluster)
+	} else if seen, err := datadir.ReadSeen(datadir.Dir(cfg.DataDir).SeenPath()); err == nil {
+		f.Cluster.ResyncOnly = seen.ResyncOnly
 	}
 	for _, v := range visits {
 		v.Close()
@@ -145,7 +147,7 @@ func compareWithStatus(ctx context.Context, dataDir string, c *doctor.Cluster) *
 		for _, m := range s.Members {
 			if m.Name == c.Members[i].Name && m.Address == c.Members[i].Address {
 				c.Members[i].Heard, c.Members[i].Successor = m.Alive, diagnosis.Successor(s, m)
-				c.Members[i].BrieflySilent = diagnosis.BrieflySilent(m, time.Now())
+				c.Members[i].BrieflySilent, c.Members[i].ResyncOnly = diagnosis.BrieflySilent(m, time.Now()), m.ResyncOnly
 			}
 		}
 	}

@@ -20,6 +20,9 @@ func (d *diagnoser) members() {
 	leadersKnown := slices.ContainsFunc(s.Members, func(m status.MemberStatus) bool { return m.Leader != "" })
 	var clocks Clocks
 	for _, m := range s.Members {
+		if m.ResyncOnly && m.AnsweredBy == "" {
+			continue
+		}
 		if !m.Alive {
 			f := d.down(m).Finding()
 			if len(s.Members) == 2 && !m.Witness && s.Node.Role != "witness" {

@@ -84,6 +84,8 @@ func MemberState(s status.Status, findings []Finding, m status.MemberStatus, now
 	self := m.ID == s.Node.ID
 	state, found := firstState(findings, func(f Finding) bool { return f.Member == m.Name || self && f.Member == "" })
 	switch {
+	case m.ResyncOnly && !found:
+		return State{Label: "resync only"}
 	case !m.Alive && m.LastSeen != nil:
 		return State{Problem, "down " + text.Span(now.Sub(*m.LastSeen))}
 	case !m.Alive:
