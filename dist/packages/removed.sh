@@ -7,7 +7,7 @@ units=/etc/systemd/system
 # which may have the only copy of the cluster's key and history, and the user who owns it.
 purge() {
   rm -f "$units/gatesync.service.d/trees.conf" "$units/gatesync.service.d/hooks.conf" \
-    "$units/gatesync-hooks.socket" "$units/gatesync-hooks@.service" \
+    "$units/gatesync-hooks.socket" "$units/gatesync-hooks@.service" "$units/gatesync-resync.service" \
     "$units/gatesync-switch.socket" "$units/gatesync-switch@.service" \
     "$units/gatesync.service.d/account.conf" "$units/gatesync.service.d/places.json"
   rmdir "$units/gatesync.service.d" /var/lib/gatesync 2>/dev/null || true

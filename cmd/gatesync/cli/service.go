@@ -67,6 +67,9 @@ func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 	if err := a.tryDaemon(ctx); err != nil {
 		return err
 	}
+	if len(cfg.Trees) > 0 {
+		fmt.Fprintf(a.Stdout, "to start the gateway with current files, add to its unit: Wants=%s and After=%[1]s\n", systemd.ResyncUnit)
+	}
 	fmt.Fprintf(a.Stdout, "gatesync runs as a service, and starts at boot\n\nnext:\n"+
 		"  %[1]sgatesync status    # show the cluster\n  %[1]sgatesync token     # print the command that adds a node\n", config.Sudo())
 	return nil
@@ -117,6 +120,7 @@ func (a *app) serviceLayout(
 	}
 	l, p = systemd.Inspect(cfg, places, move), hookservice.PolicyOf(cfg, places)
 	l.Units = hookservice.Units(p, program, user.Name)
+	l.Units[systemd.ResyncUnit] = systemd.ResyncUnitFile(program, cfg.Trees)
 	for _, warning := range l.Warnings() {
 		fmt.Fprintf(a.Stderr, "warning: %s\n", warning)
 	}
