@@ -62,7 +62,8 @@ func (j *checker) endTurn() { j.turn <- struct{}{} }
 // try checks a tree that follows another one, with some held paths. With an error, nothing was judged.
 func (j *checker) try(ctx context.Context, from, m *manifest.Manifest, held heldPaths) (Outcome, error) {
 	if j.own == nil {
-		return j.withCopy(ctx, m, held, func() (Outcome, error) { return j.runProgram(ctx, changedPaths(from, m), nil) })
+		env := append(changedPaths(from, m), proposedPaths(from, m))
+		return j.withCopy(ctx, m, held, func() (Outcome, error) { return j.runProgram(ctx, env, nil) })
 	}
 	if !j.takeTurn(ctx) {
 		return Outcome{}, ctx.Err()

@@ -30,7 +30,8 @@ func (j *checker) tryFiles(ctx context.Context, from, to *manifest.Manifest) (Ou
 	}
 	var out tail
 	for i := 0; i < len(changes) && err == nil; i++ {
-		err = cmp.Or(ctx.Err(), j.judgeFile(changes[i], &out))
+		n, _ := to.Get(changes[i].Path)
+		err = cmp.Or(ctx.Err(), j.judgeFile(changes[i], isCommitted(n), &out))
 	}
 	o.Seconds, o.Output = time.Since(o.At).Seconds(), out.String()
 	switch {
@@ -45,7 +46,11 @@ func (j *checker) tryFiles(ctx context.Context, from, to *manifest.Manifest) (Ou
 	return o, err
 }
 
+// isCommitted reports whether an entry is from the log. Those that the function changed adds have no revision.
+func isCommitted(n manifest.Node) bool { return n.Revision > 0 }
+
 // newContent returns the changed files that the check judges. Content that has only moved is not among them.
+// Neither is committed XML for a node that has no files yet, because one bad API would keep all others from it.
 func (j *checker) newContent(from, to *manifest.Manifest) (changes []manifest.Change) {
 	type judged struct {
 		manifest.Digest
@@ -60,7 +65,7 @@ func (j *checker) newContent(from, to *manifest.Manifest) (changes []manifest.Ch
 		if was.Entry.Kind == manifest.File {
 			known[judged{was.Entry.Digest, format}] = true
 		}
-		if is.Entry.Kind == manifest.File {
+		if is.Entry.Kind == manifest.File && (from.Len() > 0 || !isCommitted(is) || format != setup.FormatXML) {
 			changes = append(changes, manifest.Change{Path: p, New: is.Entry})
 		}
 	})
@@ -68,7 +73,7 @@ func (j *checker) newContent(from, to *manifest.Manifest) (changes []manifest.Ch
 }
 
 // judgeFile writes a line if the check refuses a file.
-func (j *checker) judgeFile(c manifest.Change, out io.Writer) error {
+func (j *checker) judgeFile(c manifest.Change, committed bool, out io.Writer) error {
 	blob, err := j.cfg.Content(c.New.Digest)
 	if err != nil {
 		return err
@@ -82,7 +87,7 @@ func (j *checker) judgeFile(c manifest.Change, out io.Writer) error {
 		}
 		content = bytes.NewReader(all)
 	}
-	refusal := j.own.FormatOf(c.Path).Judge(c.Path, content, c.New.Size)
+	refusal := j.own.FormatOf(c.Path).Judge(c.Path, content, c.New.Size, committed)
 	if refusal == nil {
 		return nil
 	}
@@ -113,4 +118,15 @@ func changedPaths(from, to *manifest.Manifest) (env []string) {
 		return nil
 	}
 	return []string{changedVariable + "=" + strings.TrimSuffix(list.String(), "\n")}
+}
+
+// proposedPaths returns setup.ProposedVariable, with as many paths as fit.
+func proposedPaths(from, to *manifest.Manifest) string {
+	var list strings.Builder
+	manifest.Diff(from, to, func(p manifest.Path, was, is manifest.Node) {
+		if is.Entry.Kind == manifest.File && !isCommitted(is) && is.Entry.Digest != was.Entry.Digest && list.Len() < maxChangedBytes/4 {
+			list.WriteString("/" + string(p) + "\n")
+		}
+	})
+	return setup.ProposedVariable + "=" + list.String()
 }

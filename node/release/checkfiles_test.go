@@ -1,6 +1,7 @@
 package release
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/manifest"
 )
 
@@ -73,6 +75,47 @@ func TestReferencesFollowAMovedFile(t *testing.T) {
 		r.update(changed(nil, []manifest.Change{log.edit(p, site)}), log.open)
 		if got := r.firstToTree(); got != p {
 			t.Errorf("%q names the tree, want %q", got, p)
+		}
+	}
+}
+
+func TestCommittedXMLBlocksNoNode(t *testing.T) {
+	const dir, undeclared = "userstores", "<p:a/>" // earlier versions pass it
+	log, ignore := newLog(), new(manifest.Ignore)
+	j := newJudge(Config{
+		Path: t.TempDir(), Copy: filepath.Join(t.TempDir(), dir), Hooks: config.Hooks{Check: "gatesync probe synapse {dir}"},
+		Has: log.has, Content: log.open, Ignore: ignore,
+	})
+	t.Cleanup(j.close)
+	with := func(m *manifest.Manifest, p manifest.Path, text string, rev manifest.Revision) *manifest.Manifest {
+		m = m.Clone()
+		m.Set(p, manifest.Node{Entry: log.edit(p, text).New, Revision: rev})
+		return m
+	}
+	empty := manifest.New()
+	good := with(empty, "a.xml", "<a/>", 1)
+	bad, edited := with(good, "b.xml", undeclared, 2), with(good, "b.xml", undeclared, 0)
+	for name, c := range map[string]struct {
+		from, to *manifest.Manifest
+		ok       bool
+	}{
+		"a joiner":             {empty, with(bad, "c.xml", "<cut", 3), true},
+		"a node that was away": {good, bad, true},
+		"another edit":         {good, with(bad, "c.xml", "<c/>", 0), true},
+		"a bad edit":           {good, edited, false},
+		"a bad first import":   {empty, with(empty, "b.xml", undeclared, 0), false},
+		"a cut-off revision":   {good, with(good, "a.xml", "<cut", 2), false},
+	} {
+		if o, err := j.try(t.Context(), c.from, c.to, nil); err != nil || o.OK != c.ok {
+			t.Errorf("%s: %+v, %v", name, o, err)
+		}
+	}
+	if err := errors.Join(os.Mkdir(j.cfg.Copy, 0o755), os.WriteFile(j.cfg.Copy+"/b.xml", []byte(undeclared), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for to, ok := range map[*manifest.Manifest]bool{bad: true, edited: false} {
+		if err := setup.ProbeSynapseIn([]string{proposedPaths(good, to)}, j.cfg.Copy); (err == nil) != ok {
+			t.Errorf("the probe in a script: %v, want a pass: %t", err, ok)
 		}
 	}
 }

@@ -31,7 +31,7 @@ prints nothing if the test passes.
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch target := args[1]; args[0] {
 		case "synapse":
-			err = setup.ProbeSynapse(target)
+			err = setup.ProbeSynapseIn(a.Environ, target)
 		case "wars":
 			err = setup.ProbeWARs(target)
 		case "pid":

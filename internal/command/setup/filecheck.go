@@ -2,6 +2,7 @@ package setup
 
 import (
 	"archive/zip"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/xmlcheck"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/xmlmeaning"
 )
@@ -21,13 +23,16 @@ import (
 type FileCheck struct {
 	base    string           // the name of the tree's directory
 	synapse *manifest.Ignore // what WSO2 does not deploy; nil in the check of WARs
+
+	committed func(manifest.Path) bool // for walk; nil if no file is
 }
 
 // Format is what a FileCheck demands of a file. It is "" for a file that is not judged.
 type Format string
 
+// The formats.
 const (
-	formatXML Format = "XML"
+	FormatXML Format = "XML"
 	formatCAR Format = "CAR"
 	formatWAR Format = "WAR"
 )
@@ -61,19 +66,19 @@ func (c *FileCheck) FormatOf(p manifest.Path) Format {
 	case ext == ".car" && slices.Contains(above, "carbonapps"):
 		return formatCAR
 	case ext == ".xml" && (slices.Contains(above, "synapse-configs") || slices.Contains(above, "userstores")):
-		return formatXML
+		return FormatXML
 	}
 	return ""
 }
 
 // Judge returns an error that names a file if its content lacks the format. The table of contents of an archive
 // is at its end, so one that was cut off has none.
-func (f Format) Judge(p manifest.Path, content io.ReaderAt, size int64) (err error) {
+func (f Format) Judge(p manifest.Path, content io.ReaderAt, size int64, committed bool) (err error) {
 	switch f {
-	case formatXML:
-		err = xmlmeaning.WellFormedStream(io.NewSectionReader(content, 0, size))
+	case FormatXML:
+		err = judgeXML(content, size, committed)
 	case formatCAR:
-		err = judgeCAR(content, size)
+		err = judgeCAR(content, size, committed)
 	case formatWAR:
 		if _, err := zip.NewReader(content, size); err != nil {
 			return fmt.Errorf("%s is not a whole WAR: %w", p, err)
@@ -85,11 +90,20 @@ func (f Format) Judge(p manifest.Path, content io.ReaderAt, size int64) (err err
 	return nil
 }
 
+// judgeXML passes a committed document that the check of earlier versions passes, because the other gateways have it already.
+func judgeXML(content io.ReaderAt, size int64, committed bool) error {
+	err := xmlcheck.Check(io.NewSectionReader(content, 0, size))
+	if err != nil && committed && xmlmeaning.WellFormedStream(io.NewSectionReader(content, 0, size)) == nil {
+		return nil
+	}
+	return err
+}
+
 // maxDescriptor bounds what judgeCAR unpacks of one file.
 const maxDescriptor = 4 << 20
 
 // judgeCAR reads the table of contents of a Carbon application, and the descriptors of its artifacts.
-func judgeCAR(content io.ReaderAt, size int64) error {
+func judgeCAR(content io.ReaderAt, size int64, committed bool) error {
 	car, err := zip.NewReader(content, size)
 	if err != nil {
 		return fmt.Errorf("not a whole CAR: %w", err)
@@ -101,7 +115,7 @@ func judgeCAR(content io.ReaderAt, size int64) error {
 		}
 		doc, err := fs.ReadFile(car, f.Name)
 		if err == nil {
-			err = xmlmeaning.WellFormed(doc)
+			err = judgeXML(bytes.NewReader(doc), int64(len(doc)), committed)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", f.Name, err)
@@ -113,6 +127,20 @@ func judgeCAR(content io.ReaderAt, size int64) error {
 // ProbeSynapse returns an error for each XML file below a directory synapse-configs or userstores that is not
 // well-formed, and for each damaged CAR. The directories may be at any depth, as those of tenants are.
 func ProbeSynapse(dir string) error { return newFileCheck("synapse", dir).walk(dir) }
+
+// ProposedVariable tells a probe in an operator's check which files are not committed yet. Each line is a slash and a path of the tree.
+const ProposedVariable = "GATESYNC_PROPOSED"
+
+// ProbeSynapseIn is ProbeSynapse in an environment that may have ProposedVariable. dir may be a part of the tree.
+func ProbeSynapseIn(environ []string, dir string) error {
+	c := newFileCheck("synapse", dir)
+	for _, variable := range environ {
+		if proposed, ok := strings.CutPrefix(variable, ProposedVariable+"="); ok {
+			c.committed = func(p manifest.Path) bool { return !strings.Contains(proposed, "/"+string(p)+"\n") }
+		}
+	}
+	return c.walk(dir)
+}
 
 // ProbeWARs returns an error for each WAR in a directory whose table of contents cannot be read.
 func ProbeWARs(dir string) error { return newFileCheck("wars", dir).walk(dir) }
@@ -146,5 +174,5 @@ func (c *FileCheck) judgeFile(dir string, p manifest.Path) error {
 	if err != nil {
 		return err
 	}
-	return c.FormatOf(p).Judge(p, f, info.Size())
+	return c.FormatOf(p).Judge(p, f, info.Size(), c.committed != nil && c.committed(p))
 }
