@@ -336,3 +336,24 @@ func pusherStopped(t *testing.T, c *cluster, k *kept) time.Duration {
 	}
 	return took
 }
+
+// Each member, whether it pushes or not, has a replaced directory refilled before `wait --targets` succeeds.
+func TestWaitComparesTargets(t *testing.T) {
+	t.Parallel()
+	c := sshCluster(t, 3, sshAny(t))
+	write(t, c.nodes[0].tree, "a.xml", "committed")
+	c.nodes[0].waits()
+	k := keptAt(c, "gw9", "tls")
+	k.add()
+	for _, n := range c.nodes {
+		n.must("wait", "--targets")
+		if err := os.Rename(k.dst, k.dst+n.name); err != nil {
+			t.Fatal(err)
+		}
+		write(t, k.dst, "a.xml", "shipped")
+		n.must("wait", "--targets", "--timeout", "20s")
+		if got, err := os.ReadFile(filepath.Join(k.dst, "a.xml")); string(got) != "committed" {
+			t.Errorf("after a wait on %s: %q, %v", n.name, got, err)
+		}
+	}
+}

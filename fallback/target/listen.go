@@ -144,6 +144,7 @@ func (a *acceptor) handle(ctx context.Context, raw net.Conn) {
 	}
 	known, release := false, func() {}
 	defer func() { release() }()
+	notable := a.r.notable.Load()
 	err := a.r.serve(ctx, c, func() error {
 		if !a.unauthenticated.remove(raw) {
 			return net.ErrClosed
@@ -158,6 +159,8 @@ func (a *acceptor) handle(ctx context.Context, raw net.Conn) {
 		return raw.SetDeadline(time.Time{})
 	})
 	switch {
+	case err == nil && a.r.notable.Load() == notable:
+		logger.Debug("compared")
 	case err == nil:
 		logger.Info("pushed")
 	case known || errors.As(err, new(*RefusedError)):

@@ -64,6 +64,11 @@ func (r *Receiver) open(tree config.Tree, listed *listedRoot, hello *pb.PushHell
 		t, err = worktree.PreviewTarget(cfg, hello.GetFresh())
 	default:
 		t, err = worktree.OpenTarget(cfg, manifest.OrderOf(tree.Preset), hello.GetFresh() || missing)
+		// A cluster refills a directory that was replaced, but no mount point whose file system is missing.
+		if errors.Is(err, worktree.ErrRootBare) && hello.GetEpoch() > 0 && worktree.CheckRemoved(records, tree.Path) == nil {
+			r.cfg.Log.Warn("the directory was replaced, so it is filled again", "path", tree.Path)
+			t, err = worktree.OpenTarget(cfg, manifest.OrderOf(tree.Preset), true)
+		}
 	}
 	switch {
 	case err == nil:

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -57,6 +58,8 @@ type ReceiverConfig struct {
 // Receiver is the end of the target. It changes its trees to those of the source.
 // Several sessions may be served at once, but each tree has only one at a time.
 type Receiver struct {
+	notable atomic.Uint64 // counts the pushes, except for those of a daemon that change nothing
+
 	cfg   ReceiverConfig
 	codec *delta.Codec
 

@@ -111,6 +111,9 @@ func (r *Receiver) receiveTree(
 		gone: map[manifest.Path]bool{}, skip: map[manifest.Path]bool{}, keptDirs: map[manifest.Path]bool{}, placed: map[manifest.Path]*loop.Ancestor{},
 	}
 	err := x.run(ctx, m, timeout)
+	if hello.GetEpoch() == 0 || len(x.placed) > 0 {
+		r.notable.Add(1)
+	}
 	release() // before the report, after which the pusher may begin its next push
 	if err != nil {
 		return err

@@ -35,6 +35,8 @@ type targetPusher struct {
 	failures       int
 	lastWasSlow    bool // the last push took long
 
+	requested, answered atomic.Uint64 // count the calls of Upkeep.Compare
+
 	mu      sync.Mutex
 	current UpkeepState
 }
@@ -95,7 +97,7 @@ func (k *targetPusher) run() {
 			continue
 		}
 		pulse.Busy(loop, pulse.Long)
-		begun := time.Now()
+		begun, requests := time.Now(), k.requested.Load()
 		rev, err := k.push(loop)
 		if k.ctx.Err() != nil {
 			return
@@ -107,6 +109,7 @@ func (k *targetPusher) run() {
 			rest = k.failed(err)
 		} else {
 			k.succeeded(rev)
+			k.answered.Store(requests)
 		}
 		pulse.Idle(loop)
 		select {
@@ -131,7 +134,7 @@ func (k *targetPusher) trees() []string {
 // mayHaveChanges reports whether there may be something to push. Revisions of other
 // trees do not count.
 func (k *targetPusher) mayHaveChanges() bool {
-	if k.pushedRevision == 0 || time.Since(k.verified) > verifyInterval {
+	if k.pushedRevision == 0 || time.Since(k.verified) > verifyInterval || k.requested.Load() > k.answered.Load() {
 		return true
 	}
 	now := k.u.cfg.Log.Revision()

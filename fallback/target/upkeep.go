@@ -2,6 +2,7 @@ package target
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -16,13 +17,16 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/raftstore/machine"
 	"github.com/gatesync/gatesync/transport"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
 	// pollInterval is how often Upkeep reads the log even without a signal.
 	pollInterval = time.Second
 	// verifyInterval is how often a target is compared although nothing was committed.
-	verifyInterval = 10 * time.Minute
+	verifyInterval = 30 * time.Second
+	// compareInterval is how often Compare looks for its result.
+	compareInterval = 20 * time.Millisecond
 	// The wait after a failure doubles between these bounds.
 	minRetryDelay = 500 * time.Millisecond
 	maxRetryDelay = 20 * time.Second
@@ -166,6 +170,23 @@ func (u *Upkeep) States() []UpkeepState {
 		}
 	}
 	return out
+}
+
+// Compare waits until a push that begins after this call has made a target current. It fails if this member
+// is not the target's pusher, or stops being it.
+func (u *Upkeep) Compare(ctx context.Context, name string) error {
+	u.mu.Lock()
+	k := u.pushers[name]
+	u.mu.Unlock()
+	if k != nil {
+		request := k.requested.Add(1)
+		for k.wakeUp(); !k.hasEnded(); {
+			if err := wait.For(ctx, compareInterval); err != nil || k.answered.Load() >= request {
+				return err
+			}
+		}
+	}
+	return fmt.Errorf("this member does not push to target %q", name)
 }
 
 // The states of a target.

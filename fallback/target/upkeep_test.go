@@ -270,9 +270,9 @@ func TestUpkeepKeepsATargetCurrent(t *testing.T) {
 			t.Errorf("%d connections for what does not concern it", n-before)
 		}
 		write(t, dst, map[string]string{"y": "edited there"})
-		time.Sleep(time.Hour)
+		time.Sleep(time.Minute)
 		if got := read(t, dst); got["y"] != "3" {
-			t.Errorf("an edit over there stands for an hour: %v", got)
+			t.Errorf("an edit over there stands for a minute: %v", got)
 		}
 		// Another member is the pusher now, so this one pushes nothing any more.
 		a.Pusher = "n-2"

@@ -91,6 +91,9 @@ type LocalConfig struct {
 	// Settings returns the settings in force. If reload is set, it first applies those that can
 	// change without a restart.
 	Settings func(reload bool) (status.Settings, error)
+
+	// CompareTarget is target.Upkeep.Compare. It may be nil.
+	CompareTarget func(ctx context.Context, name string) error
 }
 
 // errIdle answers a wait for trees that do not run.

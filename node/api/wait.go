@@ -286,27 +286,3 @@ func (s *localService) askApplied(ctx context.Context, id cluster.NodeID, want *
 	res, err := pb.NewClusterClient(conn).Applied(ctx, want)
 	return res.GetTrees(), err
 }
-
-// waitTargets waits until each target is known to have a revision. A target that is down is waited
-// for like any other one, because the caller has asked for targets. Targets that do not have the
-// revision when ctx ends are late, and the answer says what is known of the reason.
-func (s *localService) waitTargets(ctx context.Context, rev manifest.Revision, res *pb.WaitResponse) {
-	const look = 100 * time.Millisecond // what is known of them comes with their pushers' hellos
-	for {
-		var have, late, why []string
-		for _, t := range s.cfg.Targets() {
-			if t.Revision >= uint64(rev) {
-				have = append(have, t.Name)
-				continue
-			}
-			late = append(late, t.Name)
-			why = append(why, fmt.Sprintf("target %s is %s: %s", t.Name, t.State, cmp.Or(t.Error, "`gatesync targets list` shows the progress")))
-		}
-		if len(late) > 0 && wait.For(ctx, look) == nil {
-			continue
-		}
-		res.Targets, res.LateTargets = have, late
-		res.Why = append(res.Why, why...)
-		return
-	}
-}

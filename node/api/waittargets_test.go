@@ -40,5 +40,11 @@ func TestWaitForTargets(t *testing.T) {
 		if !slices.Equal(res.GetLateTargets(), []string{"off"}) || !strings.Contains(strings.Join(res.GetWhy(), ";"), "target off is unreachable: connection refused") {
 			t.Error(res)
 		}
+		s.cfg.Targets, s.cfg.CompareTarget = list, func(context.Context, string) error { return context.Canceled }
+		ctx, cancel = context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		if s.waitTargets(ctx, 7, res); len(res.GetTargets()) > 0 {
+			t.Errorf("without a comparison: %v", res)
+		}
 	})
 }

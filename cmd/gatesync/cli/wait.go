@@ -47,7 +47,7 @@ It also lists changes that are held on any live member, because these have not b
 replicated. If a key waits for its certificate, or the reverse, the command waits too.
 
 With --targets it also waits for all targets (see ` + "`gatesync targets`" + `), including
-offline ones.
+offline ones. Each is compared with the cluster, and corrected if it differs.
 
 The exit code is 1 if a gateway does not run the revision, 4 if a change is held, and
 5 if there is no quorum.`,
