@@ -21,6 +21,11 @@ const firstScreen = `gatesync keeps a gateway's files identical on several machi
 Examples:
 ` + firstSteps + `
 
+Uses    up              the daemon: keep this machine current all the time
+        resync          catch up once after an outage, before the gateway starts
+        up, or push     in restricted environments: use an NFS mount directly,
+                        or send the files to a host outside the cluster
+
 Look    status          what runs where, and what needs you
         doctor          check this machine, and say what to do
         why PATH        why a file differs between machines
