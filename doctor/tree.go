@@ -37,6 +37,9 @@ func checkTree(s *checkBuilder, f Facts, t Tree) {
 		s.problem(t.Name, "give each a directory of its own", "%s and %s overlap", t.Real, other)
 	}
 	for _, m := range t.Inner {
+		if m.NFS() && strings.HasSuffix(m.Point, "/synapse-configs") { // WSO2 advises it, and ignoring it would leave out the APIs
+			continue
+		}
 		s.warn(t.Name, "to keep it out, name it under `ignore`",
 			"%s (%s) is mounted inside the tree: its content is replicated, and a single mounted file is written in place, so a gateway may read half of it", m.Point, m.Type)
 	}

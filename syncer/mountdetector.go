@@ -148,8 +148,9 @@ func (p *mountDetector) leaveNonce(g *worktree.OpenedRoot, again bool) {
 	p.mu.Lock()
 	present := p.nonceRoot == g
 	p.mu.Unlock()
-	nonce, err := cluster.NewNonce()+p.s.cfg.nonceSuffix(), error(nil)
-	if !present {
+	layout, err := layoutSuffix(g.FS)
+	nonce := cluster.NewNonce() + layout + p.s.cfg.nonceSuffix()
+	if !present && err == nil {
 		err = g.FS.WriteNote(noncePrefix+p.s.cfg.Self, []byte(nonce))
 	}
 	found, rerr := p.readNonces(g.FS)
@@ -297,7 +298,7 @@ func (p *mountDetector) update() mountDecision {
 	acting := n.location.Steward == p.view.self && p.takenEpoch == n.location.Epoch && n.location.Mount != ""
 	p.s.inbox.postLocation(loop.LocationChanged{
 		Unknown: n.location.Unknown, Mount: n.location.Mount, Acting: acting, Epoch: n.location.Epoch, Known: n.location.Known,
-		Failed: n.failed, MayHaveFailed: n.mayHaveFailed,
+		Failed: n.failed, MayHaveFailed: n.mayHaveFailed, Submounts: p.submounts(),
 	})
 	return n
 }

@@ -110,6 +110,9 @@ func (s mountView) decide() mountDecision {
 		n.location = unknownLocation("an unknown node has left its nonce beside the tree: this node is still reading the log, which may name it")
 	case s.storage == StorageLocal && len(mates) > 0:
 		n.location = unknownLocation("storage is local, but %s has the same directory: set storage to auto on both, or choose another directory", s.names(mates))
+	case len(s.withOtherLayout(mates)) > 0:
+		n.location = unknownLocation("%s shares only some of the mounts inside the tree with this node: mount the same directories on both",
+			s.names(s.withOtherLayout(mates)))
 	case on && len(mount.Members) > 1 && len(mates) > 0:
 		n.location = direct
 	case len(mates) > 0:

@@ -19,12 +19,19 @@ func (s *Syncer) onMount() bool {
 	return at.Mount != ""
 }
 
+// Submounts returns the directories of a local tree on which a file server is mounted.
+func (s *Syncer) Submounts() manifest.Subtrees {
+	s.mounts.mu.Lock()
+	defer s.mounts.mu.Unlock()
+	return s.mounts.submounts()
+}
+
 // scans reports whether this node scans its tree periodically. On a mount only
 // the steward does, so that the load of an idle file server does not grow with
-// the number of nodes.
+// the number of nodes. The steward cannot scan the local part of a tree with submounts.
 func (s *Syncer) scans() bool {
 	at, taken := s.mounts.current()
-	return at.Mount == "" || string(at.Steward) == s.cfg.Self && taken == at.Epoch
+	return at.Mount == "" || s.Submounts() != "" || string(at.Steward) == s.cfg.Self && taken == at.Epoch
 }
 
 // keepAside records content that is saved as a conflict without a step. If that fails, the

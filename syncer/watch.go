@@ -203,7 +203,7 @@ func (w *watcher) take(n *notifier, batch []fileEvent) {
 			if isDir, file = n.lstat(ev.path); isDir {
 				n.drop(ev.path) // the watch may belong to an earlier directory of this name
 				w.s.renamed.arrive(ev.path, w.s.cfg.Now())
-			} else if expected && file == own && !w.s.onMount() {
+			} else if expected && file == own && (!w.s.onMount() || !w.s.Submounts().Shares(ev.path)) {
 				continue
 			}
 		}

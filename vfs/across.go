@@ -25,6 +25,7 @@ func copyName(name string) string {
 // PlaceCopy implements Mover.
 func (r *Root) PlaceCopy(name string, p manifest.Path, replace bool) error {
 	return r.both("place a copy", p, name, func(stage, dirfd int, base string) error {
+		old, _ := lstatat(dirfd, base) // the zero Stat is no file
 		temp := copyName(base)
 		if err := unix.Unlinkat(dirfd, temp, 0); err != nil && !errors.Is(err, unix.ENOENT) { // left by a crash
 			return err
@@ -32,6 +33,8 @@ func (r *Root) PlaceCopy(name string, p manifest.Path, replace bool) error {
 		err := r.copyStaged(stage, name, dirfd, base, temp)
 		switch {
 		case err != nil:
+		case replace && r.caps.Submounts.Contains(p) && r.writtenSince(old, dirfd, base):
+			err = ErrChanged
 		case replace:
 			err = unix.Renameat(dirfd, temp, dirfd, base)
 		default:
@@ -43,6 +46,17 @@ func (r *Root) PlaceCopy(name string, p manifest.Path, replace bool) error {
 		}
 		return syncNames(dirfd)
 	})
+}
+
+// writtenSince reports whether a file on a file server differs from old. No lease keeps writers away
+// there while the copy is made. It opens the file, because that bypasses the cache of attributes.
+func (r *Root) writtenSince(old Stat, dirfd int, base string) bool {
+	f, err := r.openFile(dirfd, base)
+	if err != nil {
+		return old.Kind == manifest.File && !errors.Is(err, os.ErrPermission)
+	}
+	defer f.Close()
+	return !f.opened.SameFile(old) || f.opened.Size != old.Size || f.opened.MTime != old.MTime
 }
 
 // copyStaged copies a staged file or symlink to temp in dirfd, as the new version of base.

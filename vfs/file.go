@@ -96,7 +96,7 @@ func (f *file) Lease() (Lease, error) {
 	if f.lease != nil && f.root.leases.held(f.lease) {
 		return nil, pathError("lease", f.name, ErrLeased)
 	}
-	if !f.root.caps.Leases { // neither a lease nor a refusal would mean anything, see leasable
+	if !f.root.caps.Leases || f.opened.Dev != f.root.dev && !leasable(f.descriptor) { // neither a lease nor a refusal would mean anything
 		return nil, pathError("lease", f.name, ErrNoLease)
 	}
 	l, err := f.root.leases.take(f.descriptor)

@@ -235,4 +235,7 @@ type Capabilities struct {
 	// writes as a member of its group. The daemon cannot give files to that user.
 	GroupWrite bool
 	Size       int64 // of the file system when the root was opened; 0: unknown
+	// Submounts are the directories of a local root on which a file server is mounted, see Options.Replicated.
+	// The other fields do not apply to them.
+	Submounts manifest.Subtrees
 }

@@ -108,9 +108,10 @@ func (g *Gate) Resolve() error {
 	if err != nil {
 		return err
 	}
+	id := withSubmounts(m, real)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.real, g.mount = real, m.ID
+	g.real, g.mount = real, id
 	return nil
 }
 
@@ -174,7 +175,20 @@ func (g *Gate) mountID() int {
 	if err != nil {
 		return 0
 	}
-	return m.ID
+	return withSubmounts(m, g.Real())
+}
+
+// withSubmounts combines the id of a directory's mount with those of its submounts. So the gate also
+// opens when a submount that hangs is taken away.
+func withSubmounts(own Mount, dir string) int {
+	id := own.ID
+	if !own.Local() {
+		return id
+	}
+	for _, m := range mountsInside(dir, nil) {
+		id = id*65599 + m.ID
+	}
+	return id
 }
 
 // Do is Pass for a call that returns nothing but an error.

@@ -3,13 +3,14 @@ package vfs
 import (
 	"errors"
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// OpenRoot opens the root at the path of the gate. On a local file system it returns the root itself.
+// OpenRoot opens the root at the path of the gate. On a local file system without submounts it returns the root itself.
 // Otherwise it returns one whose calls all go through the gate.
 func (g *Gate) OpenRoot(o Options) (FS, error) {
 	if err := g.Resolve(); err != nil {
@@ -19,11 +20,16 @@ func (g *Gate) OpenRoot(o Options) (FS, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.Local() {
+	var inside manifest.Subtrees
+	if o.Replicated != nil {
+		inside = Submounts(g.Real(), o.Replicated)
+	}
+	if m.Local() && inside == "" {
 		return OpenRoot(g.path, o)
 	}
 	// No cache answers this call, so a mount that hangs already is noticed without the long wait.
-	if err := g.Do("open root", func() error { return unix.Statfs(g.path, &unix.Statfs_t{}) }); errors.Is(err, ErrHung) {
+	served := filepath.Join(g.path, string(inside.First()))
+	if err := g.Do("open root", func() error { return unix.Statfs(served, &unix.Statfs_t{}) }); errors.Is(err, ErrHung) {
 		return nil, err
 	}
 	root, err := PassLong(g, "open root", func() (*Root, error) { return OpenRoot(g.path, o) }, func(r *Root) { _ = r.Close() })
@@ -91,7 +97,7 @@ func (f *gatedFS) close(path string, fn func() error) error {
 // Check reads the kernel's list of mounts first. So it also answers if the root is on a mount that
 // hangs and that was replaced by another one.
 func (f *gatedFS) Check() error {
-	if m, err := f.gate.Mount(); err == nil && m.ID != f.mount {
+	if m, err := f.gate.Mount(); err == nil && withSubmounts(m, f.gate.Real()) != f.mount {
 		return pathError("check", f.Path(), ErrRootReplaced)
 	}
 	return f.do("check", "", f.FS.Check)

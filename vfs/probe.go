@@ -81,7 +81,7 @@ func (r *Root) probe() (c Capabilities, err error) {
 		if st := (unix.Statfs_t{}); unix.Fstatfs(dirfd, &st) == nil {
 			c.Size = int64(st.Blocks) * st.Bsize
 		}
-		c.Leases = r.leasable() && r.probeLease()
+		c.Leases = leasable(r.root.descriptor) && r.probeLease()
 		a, b := probeName(), probeName()
 		defer func() { _ = unix.Unlinkat(dirfd, a, 0); _ = unix.Unlinkat(dirfd, b, 0) }()
 		from, err := openat(dirfd, a, unix.O_RDWR|unix.O_CREAT|unix.O_EXCL, 0o600)
@@ -104,13 +104,13 @@ func (r *Root) probe() (c Capabilities, err error) {
 	return c, err
 }
 
-// leasable reports whether leases on this file system are reliable. NFSv4 grants a lease only
+// leasable reports whether leases on the file system of d are reliable. NFSv4 grants a lease only
 // while the server has given it a delegation. Otherwise it fails with the error that means "a
 // writer", and it breaks the lease for the daemon's own renames, so that no deletion would
 // ever be done. SMB behaves alike.
-func (r *Root) leasable() bool {
+func leasable(d *descriptor) bool {
 	own := false
-	_ = r.root.do(func(fd int) error {
+	_ = d.do(func(fd int) error {
 		var st unix.Statfs_t
 		err := unix.Fstatfs(fd, &st)
 		own = err == nil && !slices.Contains([]int64{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC}, int64(st.Type))

@@ -30,6 +30,8 @@ type Options struct {
 	ReadOnly bool
 	// Host is the machine; the zero value is the real one.
 	Host platform.Host
+	// Replicated reports whether a directory belongs to the tree. If it is nil, the root has no Capabilities.Submounts.
+	Replicated func(dir manifest.Path) bool
 
 	// pause is called between a look and the change that rests on it: tests act as
 	// the gateway's user there.
@@ -41,8 +43,10 @@ type Options struct {
 type Root struct {
 	path    string // as people call it: absolute, symlinks in it not resolved
 	root    dir
-	real    string // path without symlinks, when the root was opened
-	mount   Mount  // zero if it is not known
+	real    string      // path without symlinks, when the root was opened
+	mount   Mount       // zero if it is not known
+	dev     uint64      // of the root
+	watch   *mountWatch // nil: submounts do not count
 	stage   *stagingArea
 	node    string                                               // the node that owns stage; "" if stage is the whole staging directory
 	beneath func(dirfd int, path string, flags int) (int, error) // beneath or walkBeneath
@@ -99,14 +103,18 @@ func OpenRoot(path string, o Options) (*Root, error) {
 		}
 		return nil, err
 	}
+	if st, err := r.Lstat(""); err == nil {
+		r.dev = st.Dev
+	}
 	r.leases = newLeaseKeeper(o.Host)
 	if o.ReadOnly {
-		r.caps.Leases = r.leasable()
+		r.caps.Leases = leasable(r.root.descriptor)
 	} else if r.caps, err = r.probe(); err != nil {
 		_ = r.Close()
 		return nil, fmt.Errorf("try out the staging directory %s: %w", r.stage.name, err)
 	}
 	r.caps.GroupWrite = r.sharedByGroup()
+	r.findSubmounts(o.Replicated)
 	return r, nil
 }
 
@@ -179,7 +187,7 @@ func (r *Root) Check() error {
 	if r.stage.lost() {
 		return fmt.Errorf("%s: %w: its staging directory %s was removed", r.path, ErrRootReplaced, r.Staging())
 	}
-	return nil
+	return r.checkSubmounts()
 }
 
 // removeUnusedStaging removes the empty staging directory beside a root to which the path does not

@@ -33,6 +33,9 @@ func (r *Root) ReadNote(name string) ([]byte, error) {
 	if err := stagedName(name); err != nil {
 		return nil, pathError("read", name, err)
 	}
+	if r.caps.Submounts != "" {
+		return r.readSubmountNote(name)
+	}
 	if !r.notesInAttributes() {
 		return r.readInside(name)
 	}
@@ -46,6 +49,9 @@ func (r *Root) WriteNote(name string, content []byte) error {
 	if err := stagedName(name); err != nil {
 		return pathError("write", name, err)
 	}
+	if r.caps.Submounts != "" {
+		return r.eachSubmount(func(sub *Root) error { return sub.WriteNote(name, content) })
+	}
 	if !r.notesInAttributes() {
 		return r.writeInside(name, content, false)
 	}
@@ -54,6 +60,9 @@ func (r *Root) WriteNote(name string, content []byte) error {
 
 // ListNotes implements Shared.
 func (r *Root) ListNotes(prefix string) (list []string, err error) {
+	if r.caps.Submounts != "" {
+		return r.listSubmountNotes(prefix)
+	}
 	if r.notesInAttributes() {
 		err = pathError("list", prefix, r.root.do(func(fd int) (err error) { list, err = noteAttributes(fd); return err }))
 	} else {
@@ -99,6 +108,9 @@ func (r *Root) Nudge(p manifest.Path) error {
 func (r *Root) RemoveNote(name string) error {
 	if err := stagedName(name); err != nil {
 		return pathError("remove", name, err)
+	}
+	if r.caps.Submounts != "" {
+		return r.eachSubmount(func(sub *Root) error { return sub.RemoveNote(name) })
 	}
 	var err error
 	if r.notesInAttributes() {

@@ -1,15 +1,18 @@
 package fsuser
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/oldkernel"
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -41,6 +44,29 @@ func OnNFS(path string) (Dir, bool) {
 	}
 	m, err := vfs.MountOf(d.Path)
 	return d, err == nil && strings.HasPrefix(m.Type, "nfs")
+}
+
+// TreeOnNFS is OnNFS for a tree. Of a local tree it returns the first replicated directory that is mounted from NFS.
+func TreeOnNFS(path, preset string, ignore []string) (Dir, bool) {
+	root, onNFS := OnNFS(path)
+	if onNFS || root.Path == "" {
+		return root, onNFS
+	}
+	if _, err := os.Stat(path); err != nil { // root is a directory above the tree
+		return root, false
+	}
+	for _, dir := range Submounts(root.Path, preset, ignore).List() {
+		if d, ok := OnNFS(filepath.Join(root.Path, string(dir))); ok {
+			return d, true
+		}
+	}
+	return root, false
+}
+
+// Submounts is vfs.Submounts for a tree with these rules.
+func Submounts(dir, preset string, ignore []string) manifest.Subtrees {
+	rules, _ := manifest.NewIgnore(cmp.Or(preset, "plain"), ignore) // bad rules ignore nothing, and the settings report them
+	return vfs.Submounts(dir, func(p manifest.Path) bool { return !rules.Match(p, true) })
 }
 
 func dirAt(path string) (Dir, error) {

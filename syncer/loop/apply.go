@@ -174,7 +174,7 @@ func (l *Loop) stepEnded(w *work, r StepResult) {
 		if w.step.Repair {
 			l.repairs.add(w.path, l.now)
 		}
-		if l.location.shared() && l.rulings[w.path] == Restore {
+		if l.location.sharedAt(w.path) && l.rulings[w.path] == Restore {
 			l.location.restores.add(w.path, l.now.Add(l.cfg.Settle))
 		}
 		l.changedDirs.changes++ // also if the ancestor stays, as after a restore

@@ -14,11 +14,11 @@ func (l *Loop) compareAttributes(w *work, f *pathFacts, verdict manifest.Verdict
 		c.Touches = 0 // the file is new to the gateway anyway
 	}
 	edited := !a.Satisfies(d) && !c.Satisfies(d) && (a.Satisfies(c) || w.own(f.ancestor, f.committed))
-	witnessed := w.evidence.here || !l.location.shared() && l.root.phase == member
+	witnessed := w.evidence.here || !l.location.sharedAt(w.path) && l.root.phase == member
 	switch {
 	case edited && witnessed && f.pathEdits == manifest.EditsOffered && f.ruling != Restore:
 		return manifest.Offer
-	case d.Satisfies(c), l.location.shared() && (edited || !l.location.steward()):
+	case d.Satisfies(c), l.location.sharedAt(w.path) && (edited || !l.location.steward(w.path)):
 		return verdict
 	case edited && (d.HasAccountsOf(c) || f.pathEdits.Of(manifest.Offer) == manifest.Stand):
 		return verdict

@@ -188,7 +188,7 @@ func (bb *batchBuilder) cleared(p manifest.Path, b *batch) bool {
 func (bb *batchBuilder) notEmptied(w *work, d manifest.Entry, whyHeld string, b *batch) {
 	switch {
 	case bb.holdWithContent(w, d, whyHeld, b):
-	case !bb.l.location.steward() && (bb.l.works.doubtsBelow(w.path) || bb.idleBelow(w.path)):
+	case !bb.l.location.steward(w.path) && (bb.l.works.doubtsBelow(w.path) || bb.idleBelow(w.path)):
 		c, _ := bb.l.view.Manifest.Get(w.path)
 		bb.l.leaveToSteward(w, c) // the steward holds or restores its content
 	case bb.l.cfg.Ignore.MatchBelow(bb.l.view.Manifest, w.path):

@@ -101,8 +101,8 @@ func (l *Loop) takeChange(c manifest.Commit, ch manifest.Committed, live bool) {
 	if old := ch.Old.Entry; !old.Absent() {
 		rev.was = &old
 	}
-	if l.location.ours(c) {
-		rev.mount = c.Origin.Kind == manifest.FromMount && l.location.shared()
+	if l.location.oursAt(c, ch.Path) {
+		rev.mount = c.Origin.Kind == manifest.FromMount && l.location.sharedAt(w.path)
 		// After a loss of power only later proposals count as this disk's.
 		rev.own = rev.mount || !l.progress.afterPowerLoss || w.proposal.entry != nil && w.proposal.entry.Same(ch.New) ||
 			l.progress.refused[checksum(ch.Path, ch.New)]

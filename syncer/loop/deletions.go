@@ -108,13 +108,17 @@ func (l *Loop) countCommits(commits []manifest.Commit) {
 // mount these are the commits of all its nodes.
 func (l *Loop) countCommit(c manifest.Commit) {
 	g := &l.deletions
-	if !l.location.ours(c) {
-		for _, ch := range c.Changes {
-			if ch.Old.Entry.IsLeaf() {
-				g.overwritten(ch.Path, ch.Old.Entry, ch.New)
-			}
+	foreign := func(ch manifest.Committed) bool { return !l.location.oursAt(c, ch.Path) }
+	for _, ch := range c.Changes {
+		if ch.Old.Entry.IsLeaf() && foreign(ch) {
+			g.overwritten(ch.Path, ch.Old.Entry, ch.New)
 		}
+	}
+	if !l.location.ours(c) {
 		return
+	}
+	if l.location.Submounts != "" {
+		c.Changes = slices.DeleteFunc(slices.Clone(c.Changes), foreign)
 	}
 	age := min(max(l.now.Sub(time.Unix(0, c.Time)), 0), l.cfg.Window) // the leader's clock may be wrong
 	at := l.now.Add(-age)

@@ -158,6 +158,8 @@ type RootLost struct{ Why string }
 type RootBack struct {
 	Fresh bool
 	Aside bool // files that the log does not have are saved as copies, because they belong to an earlier incarnation
+	// Installed is true if the root came with a new installation of the gateway. With InPlace, that was unpacked over the former root.
+	Installed, InPlace bool
 }
 
 // LocationChanged says whether other nodes have the same directory, and whether this
@@ -168,6 +170,8 @@ type LocationChanged struct {
 	Acting  bool   // this node is the steward and has begun its work
 	Epoch   uint64 // of the steward
 	Known   bool   // another node of the mount knows the files there
+	// Submounts are the only directories that the other nodes of Mount have. If it is empty, they have the whole tree.
+	Submounts manifest.Subtrees
 
 	// Failed is true if another node has left the directory because it failed. MayHaveFailed is true
 	// if a node of the directory that keeps a standby copy has not said yet whether it is still there.
@@ -253,6 +257,8 @@ type Propose struct {
 	Origin  manifest.Origin
 	// Large is true for a batch beyond Config.BatchBytes, such as a first import. It may need several log entries.
 	Large bool
+	// Upgrade is true if it has files of another version of the gateway.
+	Upgrade bool
 	// Begun, of a joiner, is saved before anything is proposed (State.Begun).
 	Begun *manifest.Revision
 	AsOf  manifest.Revision // of the view with which the changes were compared
@@ -335,6 +341,9 @@ const (
 	GuardRoom       Guard = "room"           // no space
 	GuardWrite      Guard = "write"          // edited in a tree that takes no edits (write: never)
 	GuardRewritten  Guard = "rewritten"      // … again each time after it was undone
+
+	GuardVersion        Guard = "version"         // came with another version of the gateway than the cluster's; no operator has to act
+	GuardVersionChanged Guard = "version-changed" // … and the cluster has changed the path since
 )
 
 // Rescan asks for a complete scan. Answered by any number of Hinted and then Scanned.

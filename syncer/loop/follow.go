@@ -45,7 +45,7 @@ func (l *Loop) follow(w *work, s sides, why string) {
 		}
 		l.holdBack(w, GuardLeft, "what is held back stands in it", s.disk)
 		return
-	case s.disk.IsDir() && !s.committed.Entry.IsDir() && (l.location.steward() || l.rulings[w.path] == Restore):
+	case s.disk.IsDir() && !s.committed.Entry.IsDir() && (l.location.steward(w.path) || l.rulings[w.path] == Restore):
 		w.step = l.plan(l.step(w, s, ""))
 		l.wait(w)
 		l.steps.leaving.add(w.path)
@@ -55,7 +55,7 @@ func (l *Loop) follow(w *work, s sides, why string) {
 		}
 		return
 	}
-	if !l.location.steward() && l.rulings[w.path] != Restore {
+	if !l.location.steward(w.path) && l.rulings[w.path] != Restore {
 		l.lookForCommitted(w) // the steward writes it
 		return
 	}

@@ -47,12 +47,12 @@ func newGroupWaits(settle time.Duration, timers *timerHeap) groupWaits {
 // awaitsDeletions reports whether proposals wait until the missing files are judged. In a
 // directory that other nodes have, too, their gateways have met the change already.
 func (l *Loop) awaitsDeletions() bool {
-	if l.location.shared() {
+	if l.location.shared() && l.location.Submounts == "" {
 		return false
 	}
 	t := &l.groups
 	for p := range t.missing {
-		if !l.isPartOfChange(p) {
+		if l.location.sharedAt(p) || !l.isPartOfChange(p) {
 			t.missing.drop(p)
 			continue
 		}

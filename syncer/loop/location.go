@@ -9,11 +9,19 @@ type location struct {
 	restores        recentRestores
 }
 
-// shared reports whether other nodes have this directory.
+// shared reports whether other nodes have this directory, or a part of it.
 func (loc *location) shared() bool { return loc.Mount != "" }
 
-// steward reports whether this node writes changes from elsewhere.
-func (loc *location) steward() bool { return !loc.shared() || loc.Acting }
+// sharedAt reports whether other nodes have the same file at p.
+func (loc *location) sharedAt(p manifest.Path) bool { return loc.shared() && loc.Submounts.Shares(p) }
+
+// steward reports whether this node writes changes from elsewhere to p.
+func (loc *location) steward(p manifest.Path) bool { return !loc.sharedAt(p) || loc.Acting }
+
+// oursAt is ours for one path of a commit. Another node of the mount has its own disk outside of the submounts.
+func (loc *location) oursAt(c manifest.Commit, p manifest.Path) bool {
+	return loc.ours(c) && (c.ID.Node == loc.self || loc.sharedAt(p))
+}
 
 // ours reports whether a commit was first seen on this disk, by this node or another
 // node of the mount.
@@ -39,7 +47,7 @@ func (loc *location) origin() manifest.Origin {
 // mount was known.
 func (loc *location) knowOwn(w *work) {
 	for i, k := range w.news.chain {
-		if loc.shared() && k.from != "" && (k.from == loc.Mount || k.self) {
+		if loc.sharedAt(w.path) && k.from != "" && (k.from == loc.Mount || k.self) {
 			w.news.chain[i].own, w.news.chain[i].mount = true, true
 		}
 	}

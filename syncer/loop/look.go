@@ -190,7 +190,7 @@ func (l *Loop) look(paths []manifest.Path) {
 		w.again, w.lookMark = false, l.works.mark
 		a, _ := l.anc.Get(p)
 		at := LookAt{Path: p, Was: a}
-		if l.location.shared() {
+		if l.location.sharedAt(p) {
 			at.Want = l.view.Manifest.Entry(p)
 		}
 		if w.proposal.failed && w.obs.Result == Seen {
@@ -301,7 +301,7 @@ func (l *Loop) absenceConfirmed(w *work, obs Observation) bool {
 	if _, covered := l.notes.coverAbove(w.path); covered {
 		return true // it is held, not deleted
 	}
-	if l.location.shared() && l.view.Tree != "" && l.view.Manifest.Entry(w.path).Absent() {
+	if l.location.sharedAt(w.path) && l.view.Tree != "" && l.view.Manifest.Entry(w.path).Absent() {
 		return true // another node of the mount has reported the deletion
 	}
 	if w.missingSince.IsZero() {

@@ -185,7 +185,7 @@ func (e netEffect) addNew(c *loss.Change, lastMissing time.Time) {
 		if w := l.works.get(p); !there || w != nil && (w.again || w.trouble.tries > 0 && !w.proposal.failed) { // it is being written
 			continue
 		}
-		if _, agreed := l.anc.Get(p); l.location.shared() && !agreed && (a.at.Before(lastMissing) || !e.seenLately(p)) {
+		if _, agreed := l.anc.Get(p); l.location.sharedAt(p) && !agreed && (a.at.Before(lastMissing) || !e.seenLately(p)) {
 			continue
 		}
 		counted := incoming.has(p) || l.view.Manifest.Entry(p).IsLeaf()
@@ -204,7 +204,7 @@ func (e netEffect) incoming() pathSet {
 	l.works.each(func(w *work) bool {
 		queued := l.proposals.small.has(w.path) || l.proposals.big.has(w.path) ||
 			l.proposals.links.has(w.path) && !l.groups.leadsToNewDir(w.path, w.obs.Entry.LinkTarget(), l.now)
-		sent := !l.location.shared() && w.state == proposed
+		sent := !l.location.sharedAt(w.path) && w.state == proposed
 		if (queued || sent) && e.seenLately(w.path) && !w.again && w.obs.Entry.IsLeaf() && l.view.Manifest.Entry(w.path).Absent() {
 			in.add(w.path)
 		}

@@ -61,7 +61,7 @@ func (l *Loop) endEarlierRules() bool {
 
 // foundAfterOutage reports whether the first scan after a possible failure of the directory has found the path.
 func (l *Loop) foundAfterOutage(w *work) bool {
-	return w.inGap && (l.gap.failed || l.location.MayHaveFailed)
+	return w.inGap && l.location.Submounts.Shares(w.path) && (l.gap.failed || l.location.MayHaveFailed)
 }
 
 // isFromBackup reports whether a difference may be the old state of a file server that has failed.
@@ -84,7 +84,7 @@ func (l *Loop) isFromBackup(w *work, f *pathFacts) bool {
 // replaceBackup restores the committed entry. On a shared directory it waits first, because another node
 // may have seen the write. A node that is not the steward keeps the work, because it may become the steward.
 func (l *Loop) replaceBackup(w *work, s sides) {
-	if !l.location.shared() || !l.keepLooking(w, visibilityTimeout) {
+	if !l.location.sharedAt(w.path) || !l.keepLooking(w, visibilityTimeout) {
 		l.follow(w, s, whyOutage)
 	}
 }

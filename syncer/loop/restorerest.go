@@ -45,7 +45,7 @@ func (l *Loop) holdRest() {
 
 // restoredElsewhere reports whether another machine of a mount has undone a refused edit, which may be a restore there.
 func (l *Loop) restoredElsewhere(p manifest.Path, n Note) bool {
-	if !l.location.shared() || !n.isRechecked() {
+	if !l.location.sharedAt(p) || !n.isRechecked() {
 		return false
 	}
 	w := l.works.get(p)

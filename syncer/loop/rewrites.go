@@ -58,7 +58,7 @@ func (l *Loop) outlivesDeletion(w *work, f *pathFacts) bool {
 	last := w.news.chain[len(w.news.chain)-1]
 	written := l.rewrites[w.path]
 	if len(w.news.chain) == 1 && f.note.Guard == "" || w.evidence.here { // otherwise a step may have written it just before a crash
-		written = max(written, writtenAgain(w, f.sides, l.location.shared()))
+		written = max(written, writtenAgain(w, f.sides, l.location.sharedAt(w.path)))
 	}
 	return last.deleted > 0 && !last.own && last.back == 0 && written > last.deleted
 }

@@ -105,9 +105,10 @@ func (l *Loop) locationChanged(p LocationChanged) {
 	l.readyAll()
 }
 
-// knownMount ends the join if another node of the mount knows the files there.
+// knownMount ends the join if another node of the mount knows the files there. No other node knows
+// the files outside of submounts.
 func (l *Loop) knownMount() {
-	if l.location.shared() && l.location.Known && l.root.joiner() {
+	if l.location.shared() && l.location.Known && l.location.Submounts == "" && l.root.joiner() {
 		l.root.endJoin()
 	}
 }
@@ -154,10 +155,10 @@ func (l *Loop) handleSharedDifference(w *work, v manifest.Verdict, s sides) bool
 	if w.ownOnMount(s.committed) && l.keepLooking(w, visibilityTimeout) {
 		return true
 	}
-	if !l.location.steward() {
+	if !l.location.steward(w.path) {
 		l.lookForCommitted(w)
 	}
-	return !l.location.steward()
+	return !l.location.steward(w.path)
 }
 
 // handleOvertakenRestore decides about a file that this node restored while its deletion was committed.
@@ -187,14 +188,14 @@ func (l *Loop) handleSharedEdit(w *work, s sides) bool {
 	switch {
 	case w.evidence.here, w.proposal.asParent, w.dirToMake, noted, l.root.joinsWith(s.ancestor):
 		return false
-	case !l.location.steward() && !w.evidence.missed:
+	case !l.location.steward(w.path) && !w.evidence.missed:
 		l.leaveToSteward(w, s.committed)
 		return true
 	case s.disk.SameContent(s.committed.Entry) || !l.former(w, s.disk):
 		return false
 	case !l.predatesThisNode(w, s) && l.location.Epoch <= 1:
 		return l.keepLooking(w, l.cfg.Settle)
-	case !l.location.steward():
+	case !l.location.steward(w.path):
 		l.leaveToSteward(w, s.committed)
 	case !l.keepLooking(w, visibilityTimeout):
 		l.follow(w, s, "content that the path had before came back after a change of stewards, and no node saw who wrote it")
@@ -284,7 +285,7 @@ func (w *work) ownOnMount(c manifest.Node) bool {
 
 // settle returns how long a file must be missing.
 func (l *Loop) settle(w *work) time.Duration {
-	if l.location.shared() && !w.evidence.here {
+	if l.location.sharedAt(w.path) && !w.evidence.here {
 		return unseenSettleFactor * l.cfg.Settle
 	}
 	return l.cfg.Settle

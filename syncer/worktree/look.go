@@ -30,7 +30,7 @@ func writerGrace() []time.Duration {
 // a store. later is true for a large file if big is false: the caller hands it to
 // the looker of large files.
 func (t *Tree) Look(ctx context.Context, root vfs.FS, at loop.LookAt, big bool, into PutContent) (obs loop.Observation, later bool) {
-	if t.hooks.Shared() {
+	if t.sharedAt(root, at.Path) {
 		return t.lookShared(ctx, root, at, big, into)
 	}
 	obs, later = t.lookAt(ctx, root, at, big, into)
@@ -136,7 +136,8 @@ func (t *Tree) firstLook(root vfs.FS, at loop.LookAt) (st vfs.Stat, open newFile
 		open.file, err = t.openFile(root, at.Path)
 		if err == nil {
 			st = open.file.Opened()
-			open.settled = root.Capabilities().Leases && !near(began, st.CTime, racyWindow)
+			caps := root.Capabilities()
+			open.settled = caps.Leases && !caps.Submounts.Contains(at.Path) && !near(began, st.CTime, racyWindow)
 			return st, open, nil
 		}
 		if open.file = nil; errors.Is(err, fs.ErrNotExist) {
@@ -251,7 +252,7 @@ func (t *Tree) lookFile(ctx context.Context, root vfs.FS, open newFile, obs loop
 // openFile opens a file for reading. On a shared mount it bypasses the caches,
 // because other machines write there.
 func (t *Tree) openFile(root vfs.FS, p manifest.Path) (vfs.File, error) {
-	if t.hooks.Shared() {
+	if t.sharedAt(root, p) {
 		return root.OpenFresh(p)
 	}
 	return root.Open(p)

@@ -175,7 +175,7 @@ func (a *applier) step(j *stepJob) {
 	defer func() { a.keepOld = a.keepOld || j.unwritten() }()
 	var err error
 	if !j.step.Ordered {
-		if err := a.t.hooks.MayWrite(); err != nil {
+		if err := a.mayWrite(j.step.Path); err != nil {
 			a.failed(j, err)
 			return
 		}

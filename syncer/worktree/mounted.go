@@ -28,6 +28,13 @@ func inVolume(err error) bool { return errors.Is(err, unix.EXDEV) }
 // tree. If the file itself is mounted, it can only be written in place, and a reader may
 // see half of it. h is the old file, nil if there was none or it is a symlink.
 func (a *applier) putInVolume(j *stepJob, h *openedFile) error {
+	if h != nil && h.lease == nil { // a program may have written since the first check
+		again, err := a.openExpected(j.step.Path, j.step.Expect)
+		if err != nil {
+			return err
+		}
+		again.release()
+	}
 	replaces := !j.step.Expect.Entry.Absent()
 	err := a.writable(j.step.Path, func() error { return a.owning(j).PlaceCopy(j.name, j.step.Path, replaces) })
 	if err == nil {

@@ -139,7 +139,7 @@ func (a *applier) takeOut(j *stepJob) (gone bool, err error) {
 // writtenAgain reports whether a file with the expected content was written after the loop has decided to remove it.
 // The times on a mount may come from a cache, so they prove nothing.
 func (a *applier) writtenAgain(h *openedFile, s loop.Step) bool {
-	return !a.t.hooks.Shared() && h.lease != nil && s.Expect.Stamp.CTime != 0 && h.st.MTime != s.Expect.Stamp.MTime
+	return !a.t.sharedAt(a.fs, s.Path) && h.lease != nil && s.Expect.Stamp.CTime != 0 && h.st.MTime != s.Expect.Stamp.MTime
 }
 
 // stagedAs reports whether the displaced file has the expected content.

@@ -67,7 +67,7 @@ func (a *applier) moveFile(old, next *stepJob) {
 // the two. If it returns false, the jobs have to be done one by one.
 func (a *applier) rename(old, next *stepJob) bool {
 	from, to := old.step, next.step
-	if !from.Ordered && a.t.hooks.MayWrite() != nil {
+	if !from.Ordered && (a.mayWrite(from.Path) != nil || a.mayWrite(to.Path) != nil) {
 		return false
 	}
 	h, err := a.openExpected(from.Path, from.Expect)

@@ -17,7 +17,7 @@ func (a *app) checkTreeAccess(ctx context.Context, f *nodeFlags, trees []config.
 	}
 	self := fsuser.Self()
 	for _, t := range trees {
-		d, onNFS := fsuser.OnNFS(t.Path)
+		d, onNFS := fsuser.TreeOnNFS(t.Path, t.Preset, t.Ignore)
 		switch {
 		case !onNFS:
 		case f.service, !f.startsNow && self.UID == 0 && config.HasService(a.dataDir): // `up --service` starts this node

@@ -31,7 +31,7 @@ func ChooseUser(ctx context.Context, trees []config.Tree) (Choice, error) {
 	}
 	var dirs []fsuser.Dir
 	for _, t := range trees {
-		if d, ok := fsuser.OnNFS(t.Path); ok {
+		if d, ok := fsuser.TreeOnNFS(t.Path, t.Preset, t.Ignore); ok {
 			dirs = append(dirs, d)
 		}
 	}
