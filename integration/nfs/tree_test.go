@@ -29,7 +29,7 @@ func readTree(root string) (snapshot, error) {
 		switch {
 		case rel == ".":
 			return nil
-		case rel == ".gatesync":
+		case d.Name() == ".gatesync":
 			return filepath.SkipDir
 		case strings.HasPrefix(d.Name(), ".nfs"): // a removed file that a process has open
 			return nil

@@ -48,7 +48,7 @@ func (s saved) switchedByHand(t config.Tree) (sw pathSwitch, ok bool) {
 		return sw, false
 	}
 	sw.Method, sw.Link, sw.Hooked, sw.Why = ByLink, resolveParent(link), true, "the gateway's path was switched by hand"
-	sw.Remote, sw.Above = remote(sw.From), mountPoint(sw.From)
+	sw.Remote, sw.Above, sw.Submounts = remote(sw.From), mountPoint(sw.From), s.Submounts
 	return sw, true
 }
 

@@ -54,6 +54,9 @@ func (m *Mover) checkApart(dir string) error {
 			return refuse("%s and %s (%s) lie in one another: name another directory", dir, what, other)
 		}
 	}
+	if s.Places[dir].Submounts != "" {
+		return m.checkSubmounts(dir)
+	}
 	if s.Places[dir].Remote && !remote(dir) {
 		return refuse("%s was on a file server and is on a local disk now: mount it first", dir)
 	}
@@ -143,7 +146,7 @@ func (m *Mover) checkSpace(dir string, tree *manifest.Manifest) error {
 // usersOf names the other running nodes whose tree a directory is, and reports whether a node that does
 // not run has it. A node that has left it has announced another nonce.
 func (m *Mover) usersOf(dir string) (names []string, offline bool, err error) {
-	nonces, err := vfs.NotesOf(dir, syncer.NoncePrefix)
+	nonces, err := vfs.NotesOf(m.sharedPart(dir), syncer.NoncePrefix)
 	shares := m.owner.Shares()
 	for note, nonce := range nonces {
 		id := cluster.NodeID(strings.TrimPrefix(note, syncer.NoncePrefix))
@@ -192,13 +195,17 @@ func (m *Mover) makeDir(dir string, gate *vfs.Gate, like fs.FileInfo) error {
 // lock keeps other nodes from filling a directory at the same time. A kill releases it.
 func (m *Mover) lock(ctx context.Context, dir string, gate *vfs.Gate) (unlock func(), err error) {
 	path, flags := dir, os.O_RDONLY
-	if remote(dir) { // NFS locks only files that are open for writing
-		path, flags = filepath.Join(dir, manifest.MarkerDir, "move.lock"), os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW
+	if shared := m.sharedPart(dir); remote(shared) { // NFS locks only files that are open for writing
+		path, flags = filepath.Join(shared, manifest.MarkerDir, "move.lock"), os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW
 		root, err := gate.OpenRoot(m.cfg.RootOptions)
 		if err != nil {
 			return nil, err
 		}
-		_, err = root.MarkerIdentity() // makes the directory
+		if shared == dir {
+			_, err = root.MarkerIdentity() // makes the directory
+		} else {
+			err = root.WriteNote("move", nil) // likewise
+		}
 		if err = errors.Join(err, root.Close()); err != nil {
 			return nil, err
 		}
@@ -229,8 +236,9 @@ func (m *Mover) awaitShared(ctx context.Context, dir string, gate *vfs.Gate, vie
 	defer root.Close()
 	t := m.owner.Current()
 	var missing []manifest.Path
+	submounts := m.submountsOf(dir)
 	view.Manifest.All(func(p manifest.Path, n manifest.Node) bool {
-		if !t.Syncer.Worktree().Ignores(p, n.Entry.IsDir()) {
+		if submounts.Shares(p) && !t.Syncer.Worktree().Ignores(p, n.Entry.IsDir()) {
 			missing = append(missing, p)
 		}
 		return true
@@ -279,7 +287,7 @@ func (m *Mover) outdatedIn(ctx context.Context, dir string, gate *vfs.Gate) (pat
 	err = c.Survey(ctx, func(v worktree.Surveyed) error {
 		now, err := m.view()
 		current := v.Entry.Same(before.Manifest.Entry(v.Path)) || err == nil && v.Entry.Same(now.Manifest.Entry(v.Path))
-		if v.Result == loop.Seen && v.Entry.IsLeaf() && !current &&
+		if v.Result == loop.Seen && v.Entry.IsLeaf() && !current && place.Submounts.Shares(v.Path) &&
 			place.MayBeFromBackup(v.Stamp.MTime, m.cfg.Worktree.InHistory(v.Path, v.Entry), c.Held(v.Path)) {
 			paths = append(paths, v.Path)
 		}

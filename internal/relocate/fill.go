@@ -52,7 +52,7 @@ func (m *Mover) keep(ctx context.Context, dir string) (Result, error) {
 	if len(d.users) > 0 {
 		return res, refuse("%s is the tree's directory on %s: name a directory of its own", dir, strings.Join(d.users, ", "))
 	}
-	if err := m.noteMirrored(res.From); err != nil {
+	if err := errors.Join(m.noteMirrored(res.From), m.noteSubmounts()); err != nil {
 		return res, err
 	}
 	source := m.source(ctx)
@@ -84,7 +84,12 @@ func (m *Mover) view() (manifest.View, error) {
 }
 
 // fill makes a directory equal to the view. Content there that the history lacks is saved as a conflict.
-func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Result) (err error) {
+func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Result) error {
+	return m.fillExcept(ctx, dir, "", gate, res)
+}
+
+// fillExcept is fill without the directories that belong to a steward.
+func (m *Mover) fillExcept(ctx context.Context, dir string, shared manifest.Subtrees, gate *vfs.Gate, res *Result) (err error) {
 	if m.journal.get().Places[dir].Followed {
 		if _, err := m.sweep(ctx, dir, res); err != nil && ctx.Err() != nil {
 			return err // after any other error, the edits are saved as copies below
@@ -94,7 +99,7 @@ func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Resul
 	if err = errors.Join(err, m.saveUnswept(dir)); err != nil {
 		return err
 	}
-	if err := m.journal.updatePlace(dir, func(p *Place) { p.Followed, p.Remote = false, remote(dir) }); err != nil {
+	if err := m.journal.updatePlace(dir, func(p *Place) { p.Followed, p.Remote = false, remote(dir) || p.Submounts != "" }); err != nil {
 		return err
 	}
 	c, err := m.openCopy(dir, gate, true)
@@ -114,7 +119,7 @@ func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Resul
 		}
 	}
 	for pass := 1; ; pass++ {
-		f := filler{m: m, copy: c, view: view, res: res}
+		f := filler{m: m, copy: c, view: view, res: res, shared: shared}
 		if err := f.run(ctx); err != nil {
 			return err
 		}
@@ -134,10 +139,11 @@ func (m *Mover) fill(ctx context.Context, dir string, gate *vfs.Gate, res *Resul
 
 // filler is one pass of a fill.
 type filler struct {
-	m    *Mover
-	copy *worktree.Copy
-	view manifest.View
-	res  *Result
+	m      *Mover
+	copy   *worktree.Copy
+	view   manifest.View
+	res    *Result
+	shared manifest.Subtrees // are left as they are
 
 	steps   []loop.Step
 	agreed  []loop.Update
@@ -177,7 +183,9 @@ func (f *filler) run(ctx context.Context) error {
 func (f *filler) compare(ctx context.Context) error {
 	seen, covers := map[manifest.Path]bool{}, map[manifest.Path]bool{}
 	err := f.copy.Survey(ctx, func(v worktree.Surveyed) error {
-		seen[v.Path] = true
+		if seen[v.Path] = true; f.shared.Contains(v.Path) {
+			return nil
+		}
 		if covers[v.Path] = v.Result == loop.Unfit || covers[v.Path.Dir()]; !covers[v.Path] { // a local link, or below one
 			delete(covers, v.Path)
 			f.plan(ctx, v)
@@ -188,7 +196,7 @@ func (f *filler) compare(ctx context.Context) error {
 		switch {
 		case covers[p.Dir()]:
 			covers[p] = true
-		case !seen[p] && !f.copy.Ignores(p, n.Entry.IsDir()):
+		case !seen[p] && !f.shared.Contains(p) && !f.copy.Ignores(p, n.Entry.IsDir()):
 			f.steps = append(f.steps, worktree.NewStep(loop.Observation{Path: p, Result: loop.Gone}, n, ""))
 		}
 		return true

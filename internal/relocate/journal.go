@@ -55,6 +55,8 @@ type pathSwitch struct {
 	Hooked    bool   `json:"hooked,omitempty"` // hooks.switch has succeeded, or the path was switched by hand
 
 	Brought time.Time `json:"brought,omitzero"` // see Place
+
+	Submounts manifest.Subtrees `json:"submounts,omitempty"` // of From
 }
 
 // journal keeps the durable state of one tree's moves, and carries out the steps that a kill may
@@ -166,7 +168,7 @@ func (j *journal) completion(sw pathSwitch) []func() error {
 func (s *saved) arrive(sw pathSwitch, boot string) {
 	now, path := time.Now(), Resolve(s.Path)
 	left := PlaceLeft(now, sw.Immediate)
-	left.Brought, left.Remote, left.Mount = sw.Brought, sw.Remote, sw.Above
+	left.Brought, left.Remote, left.Mount, left.Submounts = sw.Brought, sw.Remote || sw.Submounts != "", sw.Above, sw.Submounts
 	s.Places[sw.From] = left
 	delete(s.Places, sw.To)
 	s.Mirrored = sw.To

@@ -138,6 +138,10 @@ func (mv *move) plan(ctx context.Context) (view manifest.View, err error) {
 	}
 	mv.sw.Immediate, mv.sw.Standby, mv.sw.Why = mv.opts.Immediate || mv.urgent || mv.rootLost(), mv.opts.Standby, mv.opts.Why
 	mv.res.From, mv.res.Method, mv.res.Link = mv.sw.From, mv.sw.Method, mv.sw.Link
+	if mv.sw.Method == ByExchange && mv.sw.Submounts != "" {
+		mv.res.warn("the mount of %s moves to %s: change or remove its line in /etc/fstab, or the next boot mounts it over the new files",
+			mv.sw.Submounts, mv.sw.From)
+	}
 	mv.toGate, mv.urgent = mv.gate(ctx, dir), mv.sw.Immediate
 	if !mv.sw.Immediate {
 		mv.poll(ctx, logTimeout, func() bool { _, err := mv.view(); return err == nil })
@@ -221,6 +225,11 @@ func (mv *move) prepare(ctx context.Context, view manifest.View, source sourceDi
 		mv.settle(ctx)
 		if err := mv.awaitShared(ctx, to, mv.toGate, view); err != nil {
 			return err
+		}
+		if former.Submounts != "" {
+			if err := mv.fillExcept(ctx, to, former.Submounts, mv.toGate, &mv.res); err != nil {
+				return err
+			}
 		}
 		mv.sw.Brought = mv.bring(ctx, source, to, mv.toGate, bringPolicy{newer: returning, parted: parted}, &mv.res)
 		return nil

@@ -166,7 +166,7 @@ func (m *Mover) openCopy(dir string, gate *vfs.Gate, claim bool) (*worktree.Copy
 		}
 		return gate.OpenRoot(m.cfg.RootOptions)
 	}
-	return worktree.OpenCopy(cfg, manifest.OrderOf(m.cfg.Tree.Preset), remote(dir), claim)
+	return worktree.OpenCopy(cfg, manifest.OrderOf(m.cfg.Tree.Preset), remote(m.sharedPart(dir)), claim)
 }
 
 // Finder returns the Mover of a tree, or nil if the tree was never open.

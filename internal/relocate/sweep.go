@@ -162,7 +162,7 @@ func (m *Mover) sweep(ctx context.Context, dir string, res *Result) (open []mani
 	}()
 	gate := m.gate(ctx, dir)
 	switch hidden := m.hidden(dir); {
-	case hidden && m.pinned == nil, !hidden && s.place.Remote && !remote(dir):
+	case hidden && m.pinned == nil, !hidden && s.place.Remote && (!remote(m.sharedPart(dir)) || m.checkSubmounts(dir) != nil):
 		return nil, fmt.Errorf("%s is not mounted", dir)
 	case !hidden:
 		users, err := vfs.Pass(gate, "read the nonces", func() ([]string, error) {
@@ -219,8 +219,11 @@ type sweeper struct {
 	open   []manifest.Path
 }
 
+// sharedAt reports whether other nodes propose what is left at a path.
+func (s *sweeper) sharedAt(p manifest.Path) bool { return s.shared && s.place.Submounts.Shares(p) }
+
 func (s *sweeper) run(ctx context.Context) error {
-	if s.shared && !s.place.Followed {
+	if s.sharedAt("") && !s.place.Followed {
 		return nil
 	}
 	var edits, deletions []worktree.Surveyed
@@ -243,18 +246,16 @@ func (s *sweeper) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.shared {
-		s.open = nil
-	}
-	deletions = slices.DeleteFunc(deletions, func(v worktree.Surveyed) bool { return s.copy.Held(v.Path) })
-	if !s.shared && s.place.CarriesDeletions(len(deletions), s.copy.Known(), s.m.owner.DeleteLimit()) {
+	s.open = slices.DeleteFunc(s.open, s.sharedAt)
+	deletions = slices.DeleteFunc(deletions, func(v worktree.Surveyed) bool { return s.copy.Held(v.Path) || s.sharedAt(v.Path) })
+	if s.place.CarriesDeletions(len(deletions), s.copy.Known(), s.m.owner.DeleteLimit()) {
 		slices.Reverse(deletions) // a directory after what is in it
 		edits = append(deletions, edits...)
 	}
 	for _, v := range edits {
 		if u, done := s.takeOver(ctx, v); done {
 			read = append(read, u)
-		} else if !s.shared {
+		} else if !s.sharedAt(v.Path) {
 			s.open = append(s.open, v.Path)
 		}
 	}
@@ -280,7 +281,7 @@ func (s *sweeper) takeOver(ctx context.Context, v worktree.Surveyed) (u loop.Upd
 	}
 	why := whyUnread
 	switch held := s.copy.Held(v.Path) || cfg.Worktree.Edits != manifest.EditsOffered; {
-	case s.shared && (held || v.Entry.IsLeaf() && !s.m.unread(v)):
+	case s.sharedAt(v.Path) && (held || v.Entry.IsLeaf() && !s.m.unread(v)):
 		return u, true
 	case held:
 		why = repair.SavedHeldAtMove
@@ -298,7 +299,7 @@ func (s *sweeper) takeOver(ctx context.Context, v worktree.Surveyed) (u loop.Upd
 	if ctx.Err() != nil {
 		return u, false
 	}
-	if s.shared || !s.m.unread(v) {
+	if s.sharedAt(v.Path) || !s.m.unread(v) {
 		return u, true
 	}
 	c, err := t.Syncer.Worktree().KeepAside(loop.Keep{Path: v.Path, Aside: loop.Aside{Lost: v.Entry, Winner: committed.Revision, Why: why}})

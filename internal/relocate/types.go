@@ -22,6 +22,8 @@ type State struct {
 	Standby bool `json:"standby,omitempty"`
 	// Places has the other directories that this node has filled or left.
 	Places map[string]Place `json:"places,omitempty"`
+
+	Submounts manifest.Subtrees `json:"submounts,omitempty"` // of Directory, as of the last standby copy
 }
 
 // Place is a directory that is not the tree's at present.
@@ -45,6 +47,8 @@ type Place struct {
 	// that has happened for the first time.
 	Followed bool `json:"followed,omitempty"`
 	Swept    bool `json:"swept,omitempty"`
+
+	Submounts manifest.Subtrees `json:"submounts,omitempty"` // when the tree left it
 }
 
 // PlaceLeft describes a directory that the tree has just left. immediate is true if it was not read for that.

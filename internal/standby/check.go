@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/vfs"
@@ -22,8 +23,17 @@ func Check(t config.Tree) error {
 	}
 	path := cmp.Or(t.Link, t.Path)
 	path = filepath.Join(relocate.Resolve(filepath.Dir(path)), filepath.Base(path))
-	if m, err := vfs.MountOf(path); t.Hooks.Switch == "" && err == nil && (m.Point == path || !m.Local()) {
-		return fmt.Errorf("tree %s cannot be switched to its standby copy, because %s is a mount point or lies on a file server: "+
+	m, err := vfs.MountOf(path)
+	switch inside := fsuser.Submounts(path, t.Preset, t.Ignore); {
+	case t.Hooks.Switch != "" || err != nil:
+	case inside != "":
+		return fmt.Errorf("tree %s cannot be switched to its standby copy, because %s is mounted inside %s, which is no symbolic link: %s",
+			t.Name, inside, path, relocate.LinkSteps(t.Name, path, inside))
+	case m.Point == path:
+		return fmt.Errorf("tree %s cannot be switched to its standby copy, because %s is a mount point, and no symbolic link: "+
+			"set standby together with hooks.switch in gatesync.yaml; or %s", t.Name, path, relocate.LinkSteps(t.Name, path, ""))
+	case !m.Local():
+		return fmt.Errorf("tree %s cannot be switched to its standby copy, because %s lies on a file server: "+
 			"let the gateway read through a symbolic link on a local disk, and give that as the tree's path or as link=PATH; "+
 			"or set standby together with hooks.switch in gatesync.yaml", t.Name, path)
 	}

@@ -190,19 +190,27 @@ func (g *Guard) step(ctx context.Context) {
 
 // health probes the tree's directory on the mount.
 func (g *Guard) health(at relocate.State, tree TreeFacts) Health {
-	dir, active := at.Directory, onCopy(at, g.dir)
+	dir, submounts, active := at.Directory, at.Submounts, onCopy(at, g.dir)
 	if active {
-		dir = at.Previous
+		dir, submounts = at.Previous, at.Places[at.Previous].Submounts
 	}
 	if dir == "" {
 		return Unknown
 	}
-	if g.prober == nil || g.prober.dir != dir {
+	if g.prober == nil || g.prober.dir != dir || g.prober.submounts != submounts {
 		g.prober, g.known = newProber(dir), sample{}
+		g.prober.submounts = submounts
+	}
+	if relocate.Unmounted(dir, submounts) != "" {
+		return Unmounted
 	}
 	s := g.prober.probe()
 	if active {
 		return s.left(at.Places[dir].Remote)
+	}
+	if submounts != "" && tree.Manifest != nil {
+		tree.HasFiles = false
+		tree.Manifest.Under(s.submount, func(manifest.Path, manifest.Node) bool { tree.HasFiles = true; return false })
 	}
 	health := s.inUse(g.known, tree)
 	if health == Healthy {

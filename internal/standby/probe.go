@@ -25,17 +25,19 @@ const (
 // sample is the raw result of a probe.
 type sample struct {
 	vfs.DirProbe
-	missing bool  // the mount answers, and does not have the directory
-	orphan  bool  // the directory above it is missing, too
-	err     error // the mount does not answer
+	submount manifest.Path // that was probed; "" for the directory itself
+	missing  bool          // the mount answers, and does not have the directory
+	orphan   bool          // the directory above it is missing, too
+	err      error         // the mount does not answer
 }
 
 // prober probes one directory. While a probe hangs it starts no other, unless the directory is
 // mounted anew. So a mount that hangs costs one thread.
 type prober struct {
-	dir  string
-	gate *vfs.Gate
-	late atomic.Pointer[sample] // an answer that came after its timeout
+	dir       string
+	submounts manifest.Subtrees // are probed instead of dir
+	gate      *vfs.Gate
+	late      atomic.Pointer[sample] // an answer that came after its timeout
 }
 
 func newProber(dir string) *prober {
@@ -54,8 +56,17 @@ func (p *prober) probe() sample {
 	return s
 }
 
-// read probes the directory, or the nearest one above it that exists.
+// read probes the directory, or the nearest one above it that exists. Of several submounts all must
+// answer, and the last one is judged.
 func (p *prober) read() (s sample, err error) {
+	for _, s.submount = range p.submounts.List() {
+		if s.DirProbe, err = vfs.ProbeDir(filepath.Join(p.dir, string(s.submount)), maxProbeNames); err != nil {
+			break
+		}
+	}
+	if p.submounts != "" {
+		return s, err
+	}
 	for dir := p.dir; ; dir, s.missing, s.orphan = filepath.Dir(dir), true, s.missing {
 		s.DirProbe, err = vfs.ProbeDir(dir, maxProbeNames)
 		if absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR); !absent || dir == filepath.Dir(dir) {

@@ -103,9 +103,10 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		return cfg, usage(cmd, err)
 	}
 	for _, t := range cfg.Trees {
-		if err := standby.Check(t); err != nil {
-			return cfg, usage(cmd, err)
-		}
+		err = errors.Join(err, standby.Check(t)) // all at once, because the remedy stops the gateway
+	}
+	if err != nil {
+		return cfg, usage(cmd, err)
 	}
 	a.printPlans(f.plans, cfg.GatewayRole)
 	a.warnOfLinks(cfg.Trees)

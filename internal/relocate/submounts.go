@@ -1,0 +1,69 @@
+package relocate
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/vfs"
+)
+
+// Replicated returns vfs.Options.Replicated for a tree. Other machines mount the whole of a root that keeps its marker.
+func Replicated(w worktree.Config) func(manifest.Path) bool {
+	return func(dir manifest.Path) bool { return !w.KeepMarker && !w.Ignore.Match(dir, true) }
+}
+
+// Unmounted returns those of a directory's submounts that are not mounted now. It touches no file server.
+func Unmounted(dir string, submounts manifest.Subtrees) manifest.Subtrees {
+	if submounts == "" {
+		return ""
+	}
+	return submounts.Without(vfs.Submounts(dir, nil))
+}
+
+// submounts returns those of the tree's present directory, also if they have failed since the last standby copy.
+func (m *Mover) submounts() manifest.Subtrees {
+	return manifest.SubtreesOf(append(m.journal.get().Submounts.List(), m.owner.Current().Syncer.Submounts().List()...)...)
+}
+
+// noteSubmounts saves the submounts, so that a daemon that starts without them knows that they have failed.
+func (m *Mover) noteSubmounts() error {
+	now := m.submounts()
+	if now == m.journal.get().Submounts {
+		return nil
+	}
+	return m.journal.update(func(s *saved) { s.Submounts = now })
+}
+
+// submountsOf returns the submounts that a directory had when the tree left it.
+func (m *Mover) submountsOf(dir string) manifest.Subtrees {
+	return m.journal.get().Places[dir].Submounts
+}
+
+// sharedPart returns the directory in which the nodes that use dir find each other.
+func (m *Mover) sharedPart(dir string) string {
+	return filepath.Join(dir, string(m.submountsOf(dir).First()))
+}
+
+// checkSubmounts refuses a directory that lacks one of its submounts.
+func (m *Mover) checkSubmounts(dir string) error {
+	if missing := Unmounted(dir, m.submountsOf(dir)); missing != "" {
+		return refuse("nothing is mounted at %s, where the tree was: mount it first", filepath.Join(dir, string(missing.First())))
+	}
+	return nil
+}
+
+// LinkSteps returns the steps that turn the gateway's path into a link, which a node can switch. The path is
+// a mount point, or has the given submounts.
+func LinkSteps(tree, path string, submounts manifest.Subtrees) string {
+	const first = "stop the gateway and gatesync, take these steps as root, and start both again:\n"
+	if submounts != "" {
+		return fmt.Sprintf(first+"    mv -T %[1]s %[2]s\n    ln -s %[2]s %[1]s\n    # in /etc/fstab, mount %[3]s below %[2]s",
+			text.Quote(path), text.Quote(path+".nfs"), submounts)
+	}
+	return fmt.Sprintf(first+"    umount %[1]s\n    mv -T %[1]s %[2]s\n    mkdir -p %[3]s\n    ln -s %[3]s %[1]s\n"+
+		"    # in /etc/fstab, change the mount point to %[3]s\n    mount %[3]s",
+		text.Quote(path), text.Quote(path+".unused"), text.Quote("/mnt/gatesync/"+tree))
+}
