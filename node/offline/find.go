@@ -25,7 +25,7 @@ type FoundTree struct {
 // findSettings completes the settings of a joiner from a member's answer, as far as o asks
 // for that. It does not change cfg.
 func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o JoinOptions) (config.Config, []FoundTree, error) {
-	if o.Again || !o.FindTrees && !o.FindName && !o.Witness {
+	if o.Again || !o.FindTrees && !o.FindName && !o.Witness && len(o.Optional) == 0 {
 		return cfg, nil, nil
 	}
 	res, err := describe(ctx, datadir.Dir(cfg.DataDir), tok, o)
@@ -53,6 +53,12 @@ func findSettings(ctx context.Context, cfg config.Config, tok transport.Token, o
 	}
 	if o.FindName {
 		cfg.Name = freeName(cfg.Name, res.GetNames())
+	}
+	for _, t := range res.GetTrees() {
+		named := func(own config.Tree) bool { return own.Name == t.GetName() }
+		if i := slices.IndexFunc(o.Optional, named); i >= 0 && !slices.ContainsFunc(cfg.Trees, named) {
+			cfg.Trees = append(slices.Clip(cfg.Trees), o.Optional[i])
+		}
 	}
 	if !o.FindTrees {
 		return cfg, nil, nil

@@ -47,6 +47,8 @@ type JoinOptions struct {
 	Witness bool
 	// Equip may complete the settings after FindTrees. It gets the kind of gateway of each tree, and may be nil.
 	Equip func(cfg *config.Config, kinds map[string]string)
+	// Optional has further trees. The node takes those whose names the cluster has.
+	Optional []config.Tree
 	// CheckFound may refuse the trees after FindTrees has added some. It may be nil.
 	CheckFound func([]config.Tree) error
 	Version    string

@@ -141,7 +141,7 @@ func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offli
 		return made, usage(cmd, errors.New("--token is missing: `gatesync token` on a member prints one"))
 	}
 	o.Witness, o.FindTrees, o.FindName = f.witness, !f.witness && len(cfg.Trees) == 0, !f.named
-	o.Equip = f.equip(cmd.Context(), a)
+	o.Equip, o.Optional = f.equip(cmd.Context(), a), f.optionalTrees()
 	o.CheckFound = func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) }
 	return offline.Join(cmd.Context(), cfg, o)
 }

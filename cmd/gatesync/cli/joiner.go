@@ -44,6 +44,14 @@ func (f *gatewayFlags) equip(ctx context.Context, a *app) func(*config.Config, m
 	}
 }
 
+// optionalTrees returns the trees of --gateway that a joiner takes only if the cluster has them.
+func (f *gatewayFlags) optionalTrees() (trees []config.Tree) {
+	for _, p := range f.plans {
+		trees = append(trees, p.Optional...)
+	}
+	return trees
+}
+
 // withOwnHooks gives a tree the hooks for this machine's gateway of the cluster's kind, and reports whether it has.
 func (a *app) withOwnHooks(ctx context.Context, t config.Tree, all []status.ClusterTree) (config.Tree, bool) {
 	i := slices.IndexFunc(all, func(c status.ClusterTree) bool { return c.Name == t.Name && setup.IsKind(c.Gateway) })
@@ -92,7 +100,7 @@ func (a *app) dryJoin(cmd *cobra.Command, f *joinFlags, members []string, tokenF
 	if o.Config, err = a.joinConfig(cmd, f, o.Join); err != nil {
 		return err
 	}
-	o.Join.FindTrees = !f.witness && !f.again && len(o.Config.Trees) == 0
+	o.Join.FindTrees, o.Join.Optional = !f.witness && !f.again && len(o.Config.Trees) == 0, f.optionalTrees()
 	if o.Join.Secret, err = a.joinSecret(f.secretFile); err != nil {
 		fmt.Fprintf(a.Stderr, "warning: %v\n", err)
 	}

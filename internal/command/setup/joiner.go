@@ -53,7 +53,7 @@ func (m Machine) locate(ctx context.Context, kind, path string, dirs []string, o
 	for _, dir := range dirs {
 		r := Request{Kind: kind, Dir: dir}
 		p, err := m.Find(ctx, r, o)
-		if err == nil && indexOfPath(p.Trees, path) >= 0 {
+		if p = p.WithOptional([]config.Tree{{Path: path}}); err == nil && indexOfPath(p.Trees, path) >= 0 {
 			return r, p, nil
 		}
 		first = cmp.Or(first, err, fmt.Errorf("the %s of this machine does not read %s", kind, path))

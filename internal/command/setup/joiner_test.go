@@ -66,6 +66,14 @@ func TestIntegrators(t *testing.T) {
 	} {
 		home := installation(t, append(files, wso2ServerDir+"/x", "")...)
 		p, err := Machine{Proc: home}.Find(t.Context(), Request{"wso2", home}, Options{DryRun: true})
+		server, registry := config.Tree{Path: "/old/" + wso2ServerDir}, config.Tree{Path: "/old/registry"}
+		if indexOfPath(p.WithOptional([]config.Tree{server}).Trees, home+"/registry") >= 0 {
+			t.Errorf("the registry is replicated without a request: %+v", p)
+		}
+		if moved := p.WithOptional([]config.Tree{server, registry}); len(moved.Trees) != 2 {
+			t.Errorf("the registry of an earlier installation is left out: %+v", moved)
+		}
+		p = p.WithOptional([]config.Tree{{Path: home + "/registry"}})
 		if err != nil || submatch(`:(\d+)/`, p.Trees[0].Hooks.Health)+" "+p.Trees[1].Name+" "+p.Role != want {
 			t.Errorf("want %s: %+v, %v", want, p, err)
 		}

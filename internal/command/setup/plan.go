@@ -49,9 +49,10 @@ type Plan struct {
 	Version  string // empty if it is unknown
 	Dir      string // where it is installed
 	Trees    []config.Tree
-	Role     string   // the setting gateway_role, if it is not the default
-	Notes    []string // explain a choice
-	Warnings []string // name something that the operator should change
+	Optional []config.Tree // replicated only on request, or if the cluster has them
+	Role     string        // the setting gateway_role, if it is not the default
+	Notes    []string      // explain a choice
+	Warnings []string      // name something that the operator should change
 
 	certificates []string      // the files that the configuration names
 	connected    []config.Tree // other trees that reload this gateway

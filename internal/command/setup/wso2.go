@@ -86,7 +86,7 @@ func (m Machine) findWSO2(ctx context.Context, home string, o Options) (Plan, er
 		if exists(t.Path) && t.Hooks.Check != "" {
 			p.warnOfCheck(fsuser.Try(t.Path, func() error { return ProbeSynapse(t.Path) }))
 		}
-		if _, onNFS := fsuser.OnNFS(t.Path); onNFS {
+		if _, onNFS := fsuser.TreeOnNFS(t.Path, t.Preset, t.Ignore); onNFS {
 			p.note("tree %s is on NFS, so the gateway loses its files with the file server; to switch to a local copy then, "+
 				"give the tree a `standby` directory (docs/shared-mounts.md)", t.Name)
 		}
@@ -178,9 +178,24 @@ func planWSO2(f wso2Facts, o Options) (Plan, error) {
 		{Name: "tenants", Path: filepath.Join(f.home, wso2TenantsDir), Preset: "wso2", Owner: o.owner(f.owner), Hooks: hooks},
 	}
 	if f.micro { // it has no tenants, and a registry has files of any kind
-		registry := &p.Trees[1]
+		registry := p.Trees[1]
 		registry.Name, registry.Path, registry.Hooks.Check = "registry", filepath.Join(f.home, wso2RegistryDir), ""
+		p.Trees, p.Optional = p.Trees[:1], []config.Tree{WithSafeguards(registry)}
+		p.note("the registry is replicated only if the cluster has that tree, or with --tree registry=%s, "+
+			"because each node's deployer writes and removes its own resources there", registry.Path)
 	}
 	p.note("there is no apply hook, because WSO2 deploys changed files itself")
 	return p, nil
+}
+
+// WithOptional adds Micro Integrator's registry to the plan if it is among some trees. These may be in an earlier installation.
+func (p Plan) WithOptional(trees []config.Tree) Plan {
+	isRegistry := func(t config.Tree) bool {
+		home, ok := strings.CutSuffix(t.Path, "/"+wso2RegistryDir)
+		return indexOfPath(p.Optional, t.Path) >= 0 || ok && indexOfPath(trees, filepath.Join(home, wso2ServerDir)) >= 0
+	}
+	if len(p.Optional) > 0 && slices.ContainsFunc(trees, isRegistry) {
+		p.Trees, p.Optional = slices.Concat(p.Trees, p.Optional), nil
+	}
+	return p
 }

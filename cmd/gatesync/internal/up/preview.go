@@ -90,6 +90,10 @@ func previewVia(ctx context.Context, o Options, via string, compile IgnoreOnDisk
 	}
 	cfg, kinds := o.Config, map[string]string{}
 	for _, t := range res.GetTrees() {
+		named := func(own config.Tree) bool { return own.Name == t.GetName() }
+		if i := slices.IndexFunc(o.Join.Optional, named); i >= 0 && !slices.ContainsFunc(cfg.Trees, named) {
+			cfg.Trees = append(cfg.Trees, o.Join.Optional[i])
+		}
 		if kinds[t.GetName()] = t.GetGateway(); o.Join.FindTrees {
 			if t.GetPath() == "" {
 				return nil, fmt.Errorf("%w: %s does not have tree %q: name it with --tree", ErrNoListing, via, t.GetName())
