@@ -99,11 +99,12 @@ func (c *Config) setDefaults() {
 		c.ScanInterval = time.Minute
 	}
 	if c.Loop.Settle == 0 {
-		adopt, whole, order, limit, common := c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.MaxDelete, c.Loop.ClusterIgnore
+		set := c.Loop
 		c.Loop = loop.DefaultConfig(c.Self, c.Tree)
-		c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.ClusterIgnore = adopt, whole, order, common
-		if limit != (manifest.DeleteLimit{}) {
-			c.Loop.MaxDelete = limit
+		c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.ClusterIgnore = set.Adopt, set.WholeImport, set.Order, set.ClusterIgnore
+		c.Loop.OtherVersion = set.OtherVersion
+		if set.MaxDelete != (manifest.DeleteLimit{}) {
+			c.Loop.MaxDelete = set.MaxDelete
 		}
 	}
 	c.Loop.Self, c.Loop.Tree, c.Loop.Edits, c.Loop.ClusterWins, c.Loop.Ignore = c.Self, c.Tree, c.Edits, c.ClusterWins, c.Ignore

@@ -16,6 +16,7 @@ func (s *Syncer) RunIdle(ctx context.Context) error {
 		return ErrRunning
 	}
 	defer s.running.Store(false)
+	s.idle.Store(true)
 	for {
 		select {
 		case <-ctx.Done():
@@ -77,7 +78,8 @@ func (s *Syncer) IdleExplain(ctx context.Context, p manifest.Path) (known loop.E
 // endsWithEdit reports whether a guard lets go of a path once the disk matches the cluster again.
 func endsWithEdit(g loop.Guard) bool {
 	switch g {
-	case loop.GuardMassDelete, loop.GuardJoiner, loop.GuardRecords, loop.GuardUnfit, loop.GuardRefused, loop.GuardCheck, loop.GuardWrite:
+	case loop.GuardMassDelete, loop.GuardJoiner, loop.GuardRecords, loop.GuardUnfit, loop.GuardRefused, loop.GuardCheck, loop.GuardWrite,
+		loop.GuardVersion, loop.GuardVersionChanged:
 		return true
 	}
 	return false

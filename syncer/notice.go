@@ -39,10 +39,7 @@ func (s *Syncer) checkRoot(ctx context.Context) error {
 		}
 	}
 	s.tree.Root().Kick.Send()
-	return s.rootLooks.wait(ctx, s.closed, before+1, func() bool {
-		lost, _ := s.tree.Root().State()
-		return lost == ""
-	})
+	return s.rootLooks.wait(ctx, s.closed, before+1, s.hasRoot)
 }
 
 // rootLooks counts the looks for a lost root, so that others can wait for a new one.

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
@@ -28,6 +29,7 @@ func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
 		s.checkAlone(ctx, e)
 		return
 	}
+	s.awaitRemoval(ctx, e.Changes)
 	offered := e
 	if !s.check(ctx, &e) {
 		return
@@ -74,8 +76,8 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 		Origin: e.Origin,
 		Time:   s.cfg.Now().UnixNano(), Changes: e.Changes,
 	}
-	if set.Message == "" {
-		set.Message = s.reasons.of(e.Changes)
+	if set.Message = s.reasons.of(e.Changes); e.Upgrade {
+		set.Message = product.UpgradeMessage
 	}
 	if s.cfg.Check != nil || e.Large { // only an atomic changeset can span log entries
 		set.Mode = manifest.Atomic // the check may refuse a part of what has passed together

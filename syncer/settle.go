@@ -14,6 +14,9 @@ import (
 // Rescan scans the whole tree and waits for the end of the scan. The loop then
 // still works on what the scan has found. Settle waits for that, too.
 func (s *Syncer) Rescan(ctx context.Context) error {
+	if err := s.awaitInstall(ctx); err != nil {
+		return err
+	}
 	if lost, _ := s.tree.Root().State(); lost != "" {
 		return fmt.Errorf("%w: %s", worktree.ErrRootLost, lost)
 	}

@@ -52,6 +52,7 @@ type Syncer struct {
 
 	newMarkerAllowed atomic.Bool // the next look for the root may make a new marker
 	running          atomic.Bool
+	idle             atomic.Bool   // RunIdle has taken the place of Run
 	closed           chan struct{} // closed by Close
 	closing          sync.Once
 	starting         atomic.Bool                  // loop.Status.Starting
@@ -109,7 +110,7 @@ func (s *Syncer) begin(known loop.State) {
 	s.readUpTo = known.Followed
 	s.agreedFloor.Store(uint64(known.Floor()))
 	s.initial = known
-	if known.Joiner && !known.Begun {
+	if known.Joiner && !known.Begun && s.tree.Root().ProductVersion() == "" { // otherwise it needs the cluster's version first
 		s.cfg.Outdated = nil // it fetches content while the log still arrives
 	}
 	if known.Ancestors != nil {

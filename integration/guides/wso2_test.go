@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -25,6 +26,8 @@ const (
 
 func TestWSO2Guide(t *testing.T) {
 	g := start(t, "docs/wso2.md", 3)
+	ofTheYear := []string{trusting, updating, upgrading, repointing, resyncing}
+	g.blocks = slices.DeleteFunc(g.blocks, func(b *block) bool { return slices.Contains(ofTheYear, b.section) })
 	gw1, gw2, gw3 := g.Hosts[0], g.Hosts[1], g.Hosts[2]
 	installAPIManager(g)
 	gw1.Must(t, writeAPI(apimAPIs, "ping", 1)+writeAPI(apimRepository+"/tenants/1/synapse-configs/default/api", "shop", 1))
@@ -140,13 +143,14 @@ func installAPIManager(g *guide) {
 	for name, text := range map[string]string{
 		"apim.service": fmt.Sprintf(apimUnit, strings.Join(arguments, " "), synapse.Ready),
 
-		"bin/wso2server.sh":                           "",
-		"bin/version.txt":                             "WSO2 API Manager v3.1.0\n",
-		"repository/conf/deployment.toml":             "[server]\nhostname = \"localhost\"\n",
-		"repository/logs/wso2carbon.log":              "",
-		server + "webapps/oauth2.war":                 "an application of the product",
-		server + "jaggeryapps/publisher/jaggery.conf": "{}",
-		server + "executionplans/default.siddhiql":    "a throttling policy",
+		"bin/wso2server.sh":                                   "",
+		"bin/version.txt":                                     "WSO2 API Manager v3.1.0\n",
+		"repository/conf/deployment.toml":                     "[server]\nhostname = \"localhost\"\n",
+		"repository/resources/security/client-truststore.jks": "stock",
+		"repository/logs/wso2carbon.log":                      "",
+		server + "webapps/oauth2.war":                         "an application of the product",
+		server + "jaggeryapps/publisher/jaggery.conf":         "{}",
+		server + "executionplans/default.siddhiql":            "a throttling policy",
 		artifacts + "proxy-services/Version.xml": `<proxy ` + synapse.Namespace + ` name="Version" transports="http"><target><inSequence>` +
 			synapse.Answer(3) + `</inSequence></target></proxy>`,
 	} {

@@ -36,6 +36,7 @@ func clean(s *pb.NodeState) {
 		}
 		t.Stays, t.Failed = cluster.PlainText(t.GetStays(), maxVerdict), cluster.PlainText(t.GetFailed(), maxVerdict)
 		t.Deletions = t.GetDeletions()[:min(len(t.GetDeletions()), maxDigest)]
+		t.ProductVersion = cluster.PlainText(t.GetProductVersion(), maxVersion)
 		cleanRules(t.GetRules())
 		cleanHooks(t)
 	}

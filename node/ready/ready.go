@@ -47,6 +47,8 @@ type Tree struct {
 	Missing int
 	// Starting is set while the tree may have differences from before the daemon's start that it must give up.
 	Starting bool
+	// Filling is set until a gateway that was installed anew has got the files, and has had the time to load them.
+	Filling bool
 	// ImportHeldOn names another node that holds the first import of the tree, or is "".
 	ImportHeldOn string
 	// Lacks is set if the cluster has a revision that the tree does not have.
@@ -145,6 +147,8 @@ func (t Tree) reason(told, limit time.Duration) string {
 	switch {
 	case t.Lost != "":
 		return "cannot be used: " + t.Lost
+	case t.Filling:
+		return "was installed anew, and its gateway may not have loaded the cluster's files yet"
 	case t.Starting:
 		return "may still have files that differ from the cluster's, and replaces them once a leader is known (cluster_wins)"
 	case t.ImportHeldOn != "":

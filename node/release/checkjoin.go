@@ -26,6 +26,30 @@ func (g *Gate) mayJoin(floor manifest.Revision) bool {
 	return g.cfg.Hooks.Apply != "" && (floor == 0 || g.cfg.AuthorFirst && g.cfg.Record.Loaded.Generation == 0)
 }
 
+func (g *Gate) beginJoin() {
+	g.joining.Store(true)
+	g.joins.Send()
+}
+
+// noteInstalls treats a new installation of the gateway as a join.
+func (g *Gate) noteInstalls(disk loop.Placement) {
+	if n := int64(disk.Installs); g.installs.Swap(n) != n && g.holder.Load() != nil && g.cfg.Hooks.Apply != "" {
+		g.beginJoin()
+	}
+}
+
+// clearJoins calls clearJoin for each join, until ctx ends.
+func (g *Gate) clearJoins(ctx context.Context, tree holder) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-g.joins:
+			g.clearJoin(ctx, tree)
+		}
+	}
+}
+
 // awaitsJoin reports whether the hooks must wait for clearJoin.
 func (g *Gate) awaitsJoin() bool {
 	if !g.joining.Load() {

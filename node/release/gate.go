@@ -93,6 +93,8 @@ type Gate struct {
 	refusing wait.Broadcast         // sent when a view is refused
 	holder   atomic.Pointer[holder] // set by Run
 	joining  atomic.Bool            // clearJoin has not ended
+	joins    wait.Signal            // sent when it has to begin
+	installs atomic.Int64           // the last loop.Placement.Installs
 	yielding atomic.Int32           // counts the edits that wait for the main tree
 	pairs    pairWatch
 	mount    *vfs.Gate // for reads in the tree
@@ -130,7 +132,7 @@ type Refused struct {
 // New returns a Gate. The settings have been validated.
 func New(cfg Config) *Gate {
 	cfg.spare = &hookservice.Spare{}
-	g := &Gate{Log: cfg.Log, cfg: cfg, again: wait.NewSignal(), hold: cfg.Hold}
+	g := &Gate{Log: cfg.Log, cfg: cfg, again: wait.NewSignal(), joins: wait.NewSignal(), hold: cfg.Hold}
 	g.mount, g.reordered, g.pairs.opened = vfs.NewGate(cfg.Path), wait.NewSignal(), time.Now()
 	if cfg.Hooks.Check != "" || cfg.Hooks.SharedWith != "" {
 		g.judge = newJudge(cfg)
@@ -199,9 +201,9 @@ func (g *Gate) Run(ctx context.Context, s Syncer) {
 	defer wg.Wait()
 	if tree, ok := s.(holder); ok && g.judge != nil && g.judge.own == nil {
 		if g.mayJoin(s.Floor()) {
-			g.joining.Store(true)
-			wg.Go(func() { g.clearJoin(ctx, tree) })
+			g.beginJoin()
 		}
+		wg.Go(func() { g.clearJoins(ctx, tree) })
 		g.holder.Store(&tree)
 		wg.Go(func() { g.watchHeld(ctx) })
 	}

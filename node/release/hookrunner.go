@@ -192,6 +192,7 @@ func (r *hookRunner) observe(ctx context.Context) error {
 		return err
 	}
 	r.notePurge(placement)
+	r.gate.noteInstalls(placement)
 	placement.Changes += r.reports.Load()
 	r.gate.noteProgress(placement)
 	obstacle, main := cmp.Or(r.whyMainClosed(), r.siblingObstacle(ctx)), r.mainTree()

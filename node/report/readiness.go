@@ -84,6 +84,7 @@ func (r *Report) askTrees(ctx context.Context) []treeAnswer {
 	var asking sync.WaitGroup
 	for i, t := range all {
 		asking.Go(func() {
+			t.Syncer.Worktree().Root().Glance()
 			st, err := t.Syncer.StatusOrLast(ctx)
 			answers[i] = treeAnswer{tree: t, status: st, err: err}
 		})
@@ -129,7 +130,8 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		if s, _ := r.standby(name); s.Stalled && rt.Lost == "" { // an idle tree notices it later than the probe
 			rt.Lost = s.Why
 		}
-		if rt.Lost != "" {
+		rt.Filling = is.Filling || now.Before(is.Filled.Add(a.tree.Config.Hooks.HealthAfter.Std()))
+		if replaced, _ := a.tree.Syncer.Worktree().Root().Installing(); rt.Lost != "" && !replaced { // a new gateway is no last resort
 			rt.LostEntries = 1
 			if view, known := r.Log.View(name); known {
 				rt.LostEntries = max(1, view.Manifest.Len())

@@ -34,6 +34,8 @@ type Tree struct {
 	Deployer *deploy.Deployer
 	// Ignore has the compiled preset and patterns of Config.
 	Ignore *manifest.Ignore
+	// ProductVersion returns TreeState.product_version. It may be nil.
+	ProductVersion func() string
 
 	job     *catchUpJob
 	digests digests

@@ -73,6 +73,9 @@ func (s *Set) States() []*pb.TreeState {
 			}
 		}
 		state.Unfit = !t.Syncer.Steady()
+		if t.ProductVersion != nil {
+			state.ProductVersion = t.ProductVersion()
+		}
 		addRelease(state, t.Release)
 		state.Rules = &pb.TreeRules{Tree: t.Config.Name, Preset: t.Config.Preset, Ignore: t.Config.Ignore}
 		out = append(out, state)
@@ -137,14 +140,14 @@ func (t *stateCache) put(state *pb.TreeState, failing string) {
 // Waiting counts the paths that guards hold until an operator does something. what says in
 // short which of them can be approved or restored; the others cannot be replicated at all,
 // like a FIFO. Directories that are left behind with ignored files do not count, and
-// neither do edits in a tree whose settings say that they may stay.
+// neither do edits in a tree whose settings say that they may stay, or the files of another version of the gateway.
 func Waiting(st loop.Status) (paths int, what string) {
 	if st.RootLost != "" {
 		return 1, "its directory cannot be used (" + st.RootLost + ")"
 	}
 	var guards []loop.Guard
 	for g, noted := range st.Noted {
-		if g != loop.GuardLeft && g != loop.GuardWrite && len(belowRoot(noted)) > 0 {
+		if g != loop.GuardLeft && g != loop.GuardWrite && g != loop.GuardVersion && len(belowRoot(noted)) > 0 {
 			guards = append(guards, g)
 		}
 	}

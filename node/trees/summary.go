@@ -83,9 +83,9 @@ func (d *digests) dir(dir manifest.Path, anc *loop.AncestorMap) manifest.Digest 
 func RejectedCount(st loop.Status) int { return len(st.Noted[loop.GuardRejected]) }
 
 // HeldCount counts the paths that status shows as held: all noted paths except the rejected
-// ones, or the whole tree.
+// ones and those of another version of the gateway, or the whole tree.
 func HeldCount(st loop.Status) int {
-	n := len(st.Notes) - RejectedCount(st)
+	n := len(st.Notes) - RejectedCount(st) - len(st.Noted[loop.GuardVersion])
 	if _, noted := st.Notes[""]; st.RootLost != "" && !noted {
 		n++
 	}

@@ -74,7 +74,7 @@ func (l *Loop) decide(w *work) {
 			return
 		}
 	}
-	if l.location.shared() && l.handleSharedDifference(w, verdict, f.sides) {
+	if l.location.sharedAt(w.path) && l.handleSharedDifference(w, verdict, f.sides) {
 		return
 	}
 	if verdict == manifest.Materialize && l.ownCommitReverted(w, f.sides) {
@@ -89,7 +89,7 @@ func (l *Loop) decide(w *work) {
 	case manifest.Nothing:
 		l.decideUnchanged(w, f.sides)
 	case manifest.Agree:
-		l.agree(w, ancestorOf(f.committed, f.stamp), w.seen() && (!l.location.shared() || w.evidence.here))
+		l.agree(w, ancestorOf(f.committed, f.stamp), w.seen() && (!l.location.sharedAt(w.path) || w.evidence.here))
 		l.forgetUnless(w.path, manifest.Entry{})
 		l.finish(w)
 	case manifest.Materialize:
@@ -108,7 +108,7 @@ func (l *Loop) decideUnchanged(w *work, s sides) {
 	case !w.seen():
 	case !s.disk.Absent() && s.stamp != s.ancestor.Stamp:
 		// The file was written again, perhaps with the same content, which may not be flushed.
-		if at := writtenAgain(w, s, l.location.shared()); at != 0 && !w.whileClosed && (!noted || w.evidence.here) {
+		if at := writtenAgain(w, s, l.location.sharedAt(w.path)); at != 0 && !w.whileClosed && (!noted || w.evidence.here) {
 			l.rewrites[w.path] = at
 		}
 		s.ancestor.Stamp = s.stamp
@@ -126,13 +126,13 @@ func (l *Loop) decideConflict(w *work, f *pathFacts) {
 		return
 	}
 	switch delay := f.conflictDelay(w, l.now, l.cfg.Settle); {
-	case f.note.Guard == GuardRecords && f.ruling == Approve:
+	case f.note.Guard == GuardRecords && f.ruling == Approve, f.approvedVersion():
 		l.offer(w, f)
 	case l.isEarlierRevision(w, f.sides):
 		l.follow(w, f.sides, "")
 	case l.awaitsRestore(w, f.ancestor):
 		l.follow(w, f.sides, l.conflictReason(w, f.disk, l.whyRefilled(w)))
-	case delay > 0 && !l.location.shared():
+	case delay > 0 && !l.location.sharedAt(w.path):
 		w.trouble.setbacks++
 		l.lookLater(w, delay)
 	default:
@@ -159,8 +159,11 @@ const whyNotRestored = "it was written to a replaced directory before the commit
 
 // whyRefilled tells a file that an operator's restore has found in a replaced directory from one that was written later.
 func (l *Loop) whyRefilled(w *work) string {
-	if l.root.refilling() && !l.root.rejoining() && !w.evidence.here && !l.location.shared() {
+	if l.root.refilling() && !l.root.rejoining() && !w.evidence.here && !l.location.sharedAt(w.path) {
 		return repair.SavedByRestore + ", after " + whyNotRestored
+	}
+	if l.installed.is && !w.evidence.here {
+		return repair.SavedAtJoin
 	}
 	return whyNotRestored
 }
@@ -178,7 +181,7 @@ func (l *Loop) awaitsRestore(w *work, a Ancestor) bool {
 // its records. But a file that was deleted in this run was there before.
 func (l *Loop) ownCommitReverted(w *work, s sides) bool {
 	deleted := w.seenPresent && w.obs.Result == Gone
-	sameDisk := !l.location.shared() && !l.root.joiner() && !l.root.replaced
+	sameDisk := !l.location.sharedAt(w.path) && !l.root.joiner() && !l.root.replaced
 	return sameDisk && l.rulings[w.path] != Restore && w.own(s.ancestor, s.committed) && (w.news.chain[0].sent || deleted)
 }
 
@@ -204,7 +207,7 @@ func (l *Loop) former(w *work, d manifest.Entry) bool {
 
 // agree moves the ancestor forward. An absent entry deletes it.
 func (l *Loop) agree(w *work, a Ancestor, flush bool) {
-	u := Update{Path: w.path, Flush: flush, News: w.liveNews && l.location.shared() && !w.evidence.here}
+	u := Update{Path: w.path, Flush: flush, News: w.liveNews && l.location.sharedAt(w.path) && !w.evidence.here}
 	if !a.Entry.Absent() {
 		u.Ancestor = &a
 	}

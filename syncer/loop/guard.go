@@ -34,7 +34,9 @@ func firstHold(stage guardStage, f pathFacts) (Note, bool) {
 		{beforeComparison, isOtherMountedFile, mountedFileNote},
 
 		{onConflict, lacksRecords, recordsNote},
+		{onConflict, isOfOtherVersion, versionNote},
 
+		{onHeldEdit, isOfOtherVersion, versionNote},
 		{onHeldEdit, isRejectedByGateway, rejectedNote},
 		{onHeldEdit, awaitsOperator, renewedNote},
 		{onHeldEdit, isLeftByRestore, renewedNote},

@@ -75,7 +75,7 @@ func (l *Loop) forget(p manifest.Path) {
 	if n.holdsDeletion() {
 		// On a mount, a file that comes back without an event of this machine may be another node's restore.
 		w := l.works.get(p)
-		restored := l.location.shared() && w != nil && w.obs.Entry.IsLeaf() && !w.evidence.here
+		restored := l.location.sharedAt(p) && w != nil && w.obs.Entry.IsLeaf() && !w.evidence.here
 		l.deletions.holds.ended(p, l.rulings[p] != 0 || restored, l.now)
 	}
 	l.notes.drop(p)

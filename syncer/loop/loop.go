@@ -42,6 +42,8 @@ type Config struct {
 	// Former reports whether a path held some content in an earlier revision, as far
 	// as the history goes back. It reads the log. It may be nil.
 	Former func(manifest.Path, manifest.Entry) bool
+	// OtherVersion reports whether a joiner's entry came with another version of the gateway than the cluster's. It may be nil.
+	OtherVersion func(manifest.Path, manifest.Entry) bool
 	// LocalTarget returns where a link into another tree leads on this node, or why it cannot be written. It may be nil.
 	LocalTarget func(manifest.Entry) (string, error)
 	// Order is how the gateway wants files to come and go.
@@ -83,10 +85,11 @@ type Loop struct {
 	progress    progress
 
 	// The directory.
-	root     rootState
-	location location
-	gap      watchGap
-	earlier  earlierRules
+	root      rootState
+	installed installation
+	location  location
+	gap       watchGap
+	earlier   earlierRules
 
 	// The paths that may differ.
 	works             *workMap
@@ -220,6 +223,8 @@ func (l *Loop) take(ev Event) {
 		l.locationChanged(ev)
 	case Ruling:
 		l.rule(ev)
+	case VersionReached:
+		l.releaseVersion()
 	case Paused:
 		l.root.pause(true)
 	case Resumed:
@@ -242,6 +247,7 @@ func (l *Loop) reportProgress() {
 	if !l.mayAct() {
 		return
 	}
+	l.endFilling()
 	if l.root.awaitsIdle() && (l.works.allStuck() || l.sharedJoinSettled()) && l.root.idle() {
 		l.emit(Joined{})
 	}

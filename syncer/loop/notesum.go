@@ -47,7 +47,7 @@ func (m *noteMap) computeSum(anc *AncestorMap, committed *manifest.Manifest) *no
 			continue
 		}
 		s.byGuard[n.Guard] = append(s.byGuard[n.Guard], p)
-		if a, _ := anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) {
+		if a, _ := anc.Get(p); !c.Entry.Same(a.Entry) && !c.Entry.Same(n.Entry) && n.Guard != GuardVersion {
 			s.unplaced = max(s.unplaced, c.Revision)
 		}
 		s.addChecked(p, n)

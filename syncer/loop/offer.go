@@ -60,7 +60,7 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 // pass all guards whatever it contains.
 func (l *Loop) WouldProposeNew(p manifest.Path) bool {
 	w := l.works.get(p)
-	if w == nil || l.location.shared() || l.root.refilling() {
+	if w == nil || l.location.sharedAt(w.path) || l.root.refilling() {
 		return false
 	}
 	f := l.facts(w)
@@ -179,7 +179,10 @@ func (l *Loop) send(b batch) uint64 {
 		w.again, w.proposal.entry, w.proposal.answered, w.proposal.sinceEvent = false, &c.New, false, true
 	}
 	large := b.bytes > l.cfg.BatchBytes+l.cfg.BatchBytes/4 // an ordinary batch exceeds its bound by one change
-	l.emit(Propose{Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision, Large: large})
+	l.emit(Propose{
+		Batch: id, Changes: b.changes, Origin: l.location.origin(), Begun: l.root.begun, AsOf: l.view.Revision, Large: large,
+		Upgrade: l.upgrades(b.changes),
+	})
 	return id
 }
 
@@ -243,7 +246,7 @@ func (l *Loop) endProposal(w *work) bool {
 		return false
 	default:
 		w.trouble.why = "refused: " + w.proposal.refused.String()
-		if l.location.shared() && w.proposal.refused != manifest.Aborted {
+		if l.location.sharedAt(w.path) && w.proposal.refused != manifest.Aborted {
 			w.onMount().beaten = *w.proposal.entry
 		}
 		if w.proposal.refused == manifest.NoParent {

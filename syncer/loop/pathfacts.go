@@ -32,6 +32,7 @@ type pathFacts struct {
 	ruling Verb         // an operator's decision; 0: none
 
 	ownAncestor  bool           // this node is the author of the ancestor
+	otherVersion bool           // a joiner has found a file of another version of the gateway
 	dirToPropose bool           // a file in this directory is to be proposed
 	pathEdits    manifest.Edits // what happens to an edit of this path
 	repairFutile bool           // the path was edited again after each of several repairs
@@ -74,6 +75,7 @@ func (l *Loop) facts(w *work) pathFacts {
 	approved := l.root.takenOver || l.progress.followed == 0 && l.progress.floor > 0
 	f.approvedAfterPowerLoss = approved && !l.progress.sameBoot
 	f.ownAncestor = f.ancestor.Author == l.cfg.Self
+	f.otherVersion = l.cameWithVersion(p, &f)
 	if cover, covered := l.notes.coverAbove(p); covered {
 		f.cover = coverFacts{path: cover, why: l.notes.at(cover).Why, ruled: l.rulings[cover] != 0}
 	}

@@ -24,6 +24,7 @@ func (l *Loop) rootGone(why string) {
 
 // rootFound continues the work in a root that is back, or begins it in a new one.
 func (l *Loop) rootFound(ev RootBack) {
+	l.takeInstalled(ev)
 	if !l.root.lost() && !ev.Fresh {
 		return
 	}

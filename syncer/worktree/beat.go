@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"context"
 	"errors"
 
 	"github.com/gatesync/gatesync/vfs"
@@ -64,12 +65,17 @@ func (k *rootKeeper) tend(g *OpenedRoot, alone func(vfs.FS) bool) (changed bool,
 	k.mu.Unlock()
 	switch {
 	case k.repairable(g.FS, err):
+		if k.isBeingRemoved(context.Background()) {
+			return false, nil
+		}
 		if err := k.writeMarker(g.FS, k.Name(), false); err != nil {
 			return false, err
 		}
-		if place, err = k.locate(g.FS, place.Marker); err != nil {
+		here, err := k.locate(g.FS, place.Marker)
+		if err != nil {
 			return true, err
 		}
+		place.RootIdentity, place.Labeled = here.RootIdentity, here.Labeled
 		return true, k.savePlace(place)
 	case err != nil || foreign:
 		return false, k.Verify(g) // informs all users

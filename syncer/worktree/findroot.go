@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -16,6 +17,12 @@ type rootPlace struct {
 	Marker string `json:"marker"`
 	// Labeled is set if the directory has a label instead of a marker file.
 	Labeled bool `json:"labeled,omitempty"`
+
+	// See reinstall.go.
+	Local     bool                 `json:"local,omitempty"`     // it is on this machine's disk, and no other machine mounts it
+	Product   product.Installation `json:"product,omitzero"`    // that contains it
+	Installed bool                 `json:"installed,omitempty"` // it came with a new installation
+	Missed    bool                 `json:"missed,omitempty"`    // its path has been empty for longer than a swap takes
 }
 
 func (k *rootKeeper) savedPlace() rootPlace {
@@ -26,12 +33,13 @@ func (k *rootKeeper) savedPlace() rootPlace {
 
 // Found describes a root that was found and may be used.
 type Found struct {
-	Root     *OpenedRoot
-	Reopened bool   // it is another directory, or another opening, than before
-	Marker   string // name of its marker
-	Find     uint64 // number of this finding
-	Fresh    bool   // the records belong to another marker or to none, and say nothing about this root
-	Older    bool   // its marker was of an older generation
+	Root      *OpenedRoot
+	Reopened  bool   // it is another directory, or another opening, than before
+	Marker    string // name of its marker
+	Find      uint64 // number of this finding
+	Fresh     bool   // the records belong to another marker or to none, and say nothing about this root
+	Older     bool   // its marker was of an older generation
+	Installed bool   // it came with a new installation
 
 	place rootPlace
 }
@@ -51,14 +59,25 @@ func (k *rootKeeper) find(
 	k.mu.Unlock()
 	defer func() { done() }()
 
+	installed, err := k.awaitInstall(ctx, g, remake)
+	if err != nil {
+		return Found{}, k.stayLost(err)
+	}
 	found, err := k.reopen(g)
 	if err != nil {
 		return Found{}, k.stayLost(err)
 	}
 	watched := g != nil && (!found.Reopened || found.Root.identity.SameMount(g.identity))
-	err = k.recognize(&found, first, remake, watched)
+	if installed {
+		err = k.takeInstalled(&found)
+	} else {
+		err = k.recognize(&found, first, remake, watched)
+	}
 	if err == nil {
 		found.place, err = k.locate(found.Root.FS, found.Marker)
+	}
+	if err == nil {
+		err = k.noteInstall(&found, installed, first)
 	}
 	news := k.judge(&found, first)
 	if err == nil && prepare != nil {

@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -60,6 +61,7 @@ type rootKeeper struct {
 	restored  func(vfs.FS) (bool, error)
 	outage    atomic.Bool // its file server has failed since the root was last found
 	labels    labelPolicy
+	install   installWatch
 	markerDue atomic.Bool // Verify has found work for Tend
 	Kick      wait.Signal // ends a pause of the goroutine that looks for the root
 	free      atomic.Int64
@@ -123,6 +125,7 @@ func (k *rootKeeper) Verify(g *OpenedRoot) error {
 		k.markerDue.Store(true)
 		err = nil
 	}
+	err = cmp.Or(k.checkProduct(g), err)
 	k.mu.Lock()
 	switch {
 	case err != nil:

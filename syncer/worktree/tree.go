@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/blob"
 	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/platform"
+	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -59,6 +60,7 @@ type Config struct {
 	Unmarked func() bool
 	// KeepMarker gives the root a marker file in any case, because other machines mount it.
 	KeepMarker bool
+	Reinstalls Reinstalls
 
 	// OpenRoot opens the root. The Tree calls it again when another directory has
 	// replaced the root (a remount), and closes what it has opened.
@@ -205,6 +207,7 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	}, t.logger)
 	t.cfg.Ignore = cfg.Ignore.Unpacked((&unpackedDirs{root: t.root, seen: map[manifest.Path]bool{}}).has)
 	t.root.since = cfg.Since
+	t.root.install = installWatch{Reinstalls: cfg.Reinstalls, dir: product.Of(cfg.Reinstalls.MainPreset, cfg.Reinstalls.MainPath), now: cfg.Now}
 	t.root.onLost = hooks.RootLost
 	t.root.labels = labelPolicy{allowed: cfg.Unmarked, never: cfg.KeepMarker, records: recordsPath}
 	t.root.onPlace, t.root.hadFiles = t.records.savePlace, t.records.hasAncestors

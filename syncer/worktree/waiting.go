@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -90,8 +91,9 @@ func readUncommitted(tx *sealed.Tx, unsaved []loop.Remember) (edits, error) {
 	for _, r := range unsaved {
 		notes[r.Path] = r.Note
 	}
+	noEdits := []loop.Guard{loop.GuardUnfit, loop.GuardRejected, loop.GuardVersion}
 	for p, n := range notes {
-		if _, newer := found[p]; !newer && n != nil && n.Entry.IsLeaf() && n.Guard != loop.GuardUnfit && n.Guard != loop.GuardRejected {
+		if _, newer := found[p]; !newer && n != nil && n.Entry.IsLeaf() && !slices.Contains(noEdits, n.Guard) {
 			found[p] = n.Entry
 		}
 	}

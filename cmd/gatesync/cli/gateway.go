@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/fsuser"
 	"github.com/gatesync/gatesync/node/datadir"
@@ -74,7 +76,7 @@ func (f *gatewayFlags) findGateways(cmd *cobra.Command, a *app, typed []config.T
 		if err != nil {
 			return nil, err
 		}
-		f.plans = append(f.plans, p)
+		f.plans = append(f.plans, p.WithOptional(typed))
 	}
 	others, err := setup.Merge(f.plans, typed)
 	if err != nil {
@@ -134,7 +136,14 @@ func (a *app) addGateways(cmd *cobra.Command, f *gatewayFlags, typed []config.Tr
 		}
 		return []string{err.Error()}, nil
 	}
-	for _, p := range f.plans {
+	for i, p := range f.plans {
+		p = p.WithOptional(cfg.Trees)
+		if paths := p.Repoint(cfg.Trees); len(paths) > 0 && f.requests[i].Dir != "" {
+			if cfg, err = a.repoint(cmd.Context(), paths); err != nil {
+				return nil, err
+			}
+			f.added = true
+		}
 		added, err := a.addGateway(p, &cfg)
 		if err != nil {
 			if err = fmt.Errorf("--gateway %s cannot be added: %w", p.Kind, err); f.service {
@@ -149,6 +158,18 @@ func (a *app) addGateways(cmd *cobra.Command, f *gatewayFlags, typed []config.Tr
 		lines = append(lines, fmt.Sprintf("--health is %q, and no tree has that as `hooks.health`", f.health))
 	}
 	return lines, nil
+}
+
+// repoint gives trees their paths in another directory of their product, and returns the new settings.
+func (a *app) repoint(ctx context.Context, paths [][2]string) (config.Config, error) {
+	if _, _, err := a.changeSettings(ctx, func() error { return config.SetAll(a.dataDir, paths) }); err != nil {
+		return config.Config{}, err
+	}
+	for _, p := range paths {
+		fmt.Fprintf(a.Stdout, "%s is now %s\n", p[0], text.Path(p[1]))
+	}
+	fmt.Fprintln(a.Stdout, "the new directory gets the cluster's files, and the former one stays as it is")
+	return a.load(nil)
 }
 
 // addGateway adds the trees or the hooks of a plan to the settings file and to cfg, and reports whether it has.
@@ -175,7 +196,7 @@ func (a *app) addGateway(p setup.Plan, cfg *config.Config) (added bool, err erro
 // ownCreated gives the directories that were created for gateways to the owner of their trees.
 func (f *gatewayFlags) ownCreated(made offline.Made) error {
 	for _, p := range f.plans {
-		for _, t := range p.Trees {
+		for _, t := range slices.Concat(p.Trees, p.Optional) {
 			if t.Owner == "" || !slices.Contains(made.Created, t.Path) {
 				continue
 			}

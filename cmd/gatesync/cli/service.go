@@ -38,7 +38,9 @@ func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 		return err
 	}
 	if a.serviceIsCurrent(ctx, layout) {
-		fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
+		if !f.added {
+			fmt.Fprintln(a.Stdout, "gatesync already runs as a service with these settings; nothing was changed")
+		}
 		return a.tryDaemon(ctx)
 	}
 	provisional, _ := a.readProvisional() // the daemon reports a damaged file

@@ -41,6 +41,7 @@ finds the trees, their preset and owner, and the hooks, prints them, and writes 
 to gatesync.yaml. A node without hooks gets them. A joiner without --gateway and --tree
 looks for the cluster's kind of gateway. --dry-run only prints; for a joiner it also
 lists the files that would be replaced, added and held, and the token stays valid.
+wso2=DIR or tomcat=DIR points an existing node at another directory of its product.
 
 With --service the daemon runs as a systemd service, and the command returns when the
 daemon has passed a trial write and the check in each tree. The service is given
@@ -241,7 +242,7 @@ func (a *app) foundOrJoin(cmd *cobra.Command, f *upFlags) (res up.Result, err er
 		return res, err
 	}
 	o.Join.Witness, o.Join.FindTrees, o.Join.FindName = f.witness, !f.witness && len(o.Config.Trees) == 0, !f.named
-	o.Join.Equip = f.equip(cmd.Context(), a)
+	o.Join.Equip, o.Join.Optional = f.equip(cmd.Context(), a), f.optionalTrees()
 	o.Join.CheckFound = func(trees []config.Tree) error { return a.checkTreeAccess(cmd.Context(), &f.nodeFlags, trees) }
 	return up.Make(cmd.Context(), o)
 }

@@ -123,7 +123,7 @@ func (c Client) StillHeld(ctx context.Context, tree string) error {
 	res, err := c.Held(ctx, &pb.HeldRequest{})
 	held := slices.DeleteFunc(res.GetItems(), func(item *pb.HeldItem) bool {
 		guard := loop.Guard(item.GetGuard())
-		return item.GetTree() != tree || guard == loop.GuardUnfit || guard == loop.GuardLeft
+		return item.GetTree() != tree || guard == loop.GuardUnfit || guard == loop.GuardLeft || guard == loop.GuardVersion
 	})
 	if err != nil || len(held) == 0 {
 		return err

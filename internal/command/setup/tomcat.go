@@ -149,6 +149,9 @@ func (m Machine) findTomcat(ctx context.Context, dir string, o Options) (Plan, e
 		return Plan{}, fmt.Errorf("%s: %w", file, err)
 	}
 	f.appBase = resolved(absolute(base, f.conf.host.AppBase))
+	if filepath.Dir(f.appBase) == resolved(base) { // base may be a link that an upgrade switches
+		f.appBase = filepath.Join(base, filepath.Base(f.appBase))
+	}
 	f.owner, f.endpoints = cmp.Or(ownerOf(f.appBase), user, ownerOf(base)), endpoints(ctx, f.conf.urls, o)
 	p := planTomcat(f, o)
 	if assumed {

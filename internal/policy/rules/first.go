@@ -18,3 +18,6 @@ func First(preset string) Set {
 
 // Gateway is the key under which the nodes record the kind of gateway that reads a tree. It changes no setting.
 const Gateway = "gateway"
+
+// GatewayVersion is the key under which they record the version of the gateway to which the tree's files belong.
+const GatewayVersion = "gateway_version"

@@ -3,15 +3,17 @@ package tree
 import (
 	"hash/maphash"
 
+	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/manifest"
 )
 
 // contentHistory remembers which content each path has held, as a hash of 8 bytes. A lookup collides
 // once in 2^64 times.
 type contentHistory struct {
-	seed maphash.Seed
-	held map[uint64]manifest.Revision // the last revision that added or replaced the content
-	upTo manifest.Revision            // that it was told of
+	seed     maphash.Seed
+	held     map[uint64]manifest.Revision // the last revision that added or replaced the content
+	upgraded map[uint64]bool              // that revision changed the version of the gateway
+	upTo     manifest.Revision            // that it was told of
 }
 
 // heldContent identifies a file or a symlink at a path.
@@ -24,7 +26,7 @@ type heldContent struct {
 }
 
 func newContentHistory() *contentHistory {
-	return &contentHistory{seed: maphash.MakeSeed(), held: map[uint64]manifest.Revision{}}
+	return &contentHistory{seed: maphash.MakeSeed(), held: map[uint64]manifest.Revision{}, upgraded: map[uint64]bool{}}
 }
 
 // add takes the commits after upTo. now is the newest revision.
@@ -34,7 +36,11 @@ func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 			for _, e := range []manifest.Entry{ch.Old.Entry, ch.New} {
 				if e.IsLeaf() {
 					f.held[f.key(ch.Path, e)] = c.Revision
+					delete(f.upgraded, f.key(ch.Path, e))
 				}
+			}
+			if c.Message == product.UpgradeMessage {
+				f.upgraded[f.key(ch.Path, ch.Old.Entry)], f.upgraded[f.key(ch.Path, ch.New)] = true, true
 			}
 		}
 	}

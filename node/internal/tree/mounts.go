@@ -81,6 +81,14 @@ func (t *treeMounts) Former(p manifest.Path, e manifest.Entry) bool {
 	return t.history().has(p, e)
 }
 
+// outdated is Former without the files that were replaced only because the gateways changed their version.
+func (t *treeMounts) outdated(p manifest.Path, e manifest.Entry) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	h := t.history()
+	return h.has(p, e) && !h.upgraded[h.key(p, e)]
+}
+
 // InHistory reports whether a revision that the log still keeps has some content at a path.
 func (t *treeMounts) InHistory(p manifest.Path, e manifest.Entry) bool {
 	t.mu.Lock()

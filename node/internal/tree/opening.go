@@ -14,10 +14,12 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/command/setup"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/policy/operation"
 	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/internal/policy/rules"
+	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
@@ -69,10 +71,15 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	if !first && !at.Moved {
 		cfg.ClusterWins = p.Current().Syncer.Starting() // new rules have interrupted the start
 	}
+	main := setup.ProductTree(t, n.Trees.Wanted())
+	cfg.Reinstalls = worktree.Reinstalls{
+		Path: at.Root, MainPath: main.Path, MainPreset: main.Preset, Repointed: detached,
+		Deploying: func() bool { return released.Deployment() != nil }, MakeRoot: func() error { return makeRoot(at.Root) },
+	}
 	settings := syncer.Config{
 		Config: cfg, Self: string(n.File.Node), Log: released,
 		Carrier: n.Carrier, Inline: n.Carrier.Inline.Pack, PutAndSend: n.Carrier.PutAndSend,
-		MakeRoot: func() error { return makeRoot(at.Root) },
+		MakeRoot: cfg.Reinstalls.MakeRoot,
 		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
 		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(), Outdated: p.outdatedFor(released, at.Since),
@@ -110,6 +117,10 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	if at.Away && t.Storage == syncer.StorageDirect { // the setting describes the directory that the tree has left
 		settings.Storage = syncer.StorageAuto
 	}
+	versions := newUpgrade(p, product.Of(main.Preset, main.Path))
+	if versions.dir.HasVersions() {
+		settings.Loop.OtherVersion = versions.brought
+	}
 	sy, err := syncer.Open(settings)
 	if err != nil {
 		return nil, err
@@ -117,7 +128,10 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	if released.Deployment() != nil {
 		sy.Pause()
 	}
-	return opening{p, &trees.Tree{Config: t, Syncer: sy, Gate: gate, Release: released, Ignore: cfg.Ignore, Deployer: p.deployer}}, nil
+	versions.syncer = sy
+	return opening{p, versions, &trees.Tree{
+		Config: t, Syncer: sy, Gate: gate, Release: released, Ignore: cfg.Ignore, Deployer: p.deployer, ProductVersion: versions.reported,
+	}}, nil
 }
 
 // configure returns the settings for every directory of the tree.
@@ -156,7 +170,7 @@ func (p *parts) configure(t config.Tree) (c relocate.Config, err error) {
 	}
 	return relocate.Config{
 		Tree: t, DataDir: n.Fixed.DataDir, Self: n.File.Node, Worktree: w, Launcher: n.Launcher, Carrier: n.Carrier, Logger: n.Logger,
-		RootOptions: vfs.Options{Node: string(n.File.Node), Owner: w.Owner, Host: n.Host},
+		RootOptions: vfs.Options{Node: string(n.File.Node), Owner: w.Owner, Host: n.Host, Replicated: relocate.Replicated(w)},
 	}, nil
 }
 
@@ -235,11 +249,13 @@ func (p *parts) makeMissingRoot(path string, gate *vfs.Gate) {
 
 // opening implements openTree.
 type opening struct {
-	of *parts
+	of      *parts
+	upgrade *upgrade
 	*trees.Tree
 }
 
 func (o opening) publish() {
+	o.of.upgrade.Store(o.upgrade)
 	o.of.tree.Store(o.Tree)
 	o.of.node.Trees.Add(o.Tree)
 }
@@ -252,6 +268,7 @@ func (o opening) run(ctx context.Context) (err error) {
 	var beside sync.WaitGroup
 	beside.Go(func() { o.Release.Run(ctx, o.Syncer) })
 	beside.Go(func() { o.Deployer.Run(ctx) })
+	beside.Go(func() { o.upgrade.run(ctx) })
 	err = o.Syncer.Run(ctx)
 	cancel()
 	o.Gate.Hurry()

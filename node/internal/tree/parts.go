@@ -45,8 +45,9 @@ type parts struct {
 	generations *treestate.Generations
 	catchUp     *catchUp
 
-	gate atomic.Pointer[vfs.Gate] // of the root's path
-	tree atomic.Pointer[trees.Tree]
+	gate    atomic.Pointer[vfs.Gate] // of the root's path
+	tree    atomic.Pointer[trees.Tree]
+	upgrade atomic.Pointer[upgrade] // of that tree
 }
 
 func newParts(g *Group, t config.Tree) *parts {
@@ -127,6 +128,7 @@ func (p *parts) tend(ctx context.Context) {
 		})
 	}
 	for {
+		p.Current().Syncer.Worktree().Root().Glance()
 		_, _ = p.Generation() // the next round saves it again
 		if p.mover.Strayed() {
 			p.followPath(ctx)

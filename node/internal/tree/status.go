@@ -16,6 +16,9 @@ func (g *Group) AddStatus(s *status.Status) {
 			continue
 		}
 		t.Operation, t.SwitchRisk = p.owner.current().String(), standby.SwitchRisk(p.Settings())
+		if notice := p.upgrade.Load().last.Load().Explain(); notice != "" {
+			t.Notices = append(t.Notices, notice)
+		}
 		if p.owner.state() == operation.Held && t.Storage != syncer.StorageLocal {
 			t.HoldSharedWith = p.reportedSharers()
 		}

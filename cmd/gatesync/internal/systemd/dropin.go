@@ -11,6 +11,8 @@ import (
 type Place struct {
 	Real  string   // the path without symlinks; it need not exist
 	Links []string // the symlinks that lead there
+	// Linked is the path in the settings, if it leads through a link to a product's directory. An upgrade switches that link.
+	Linked string
 }
 
 // Layout is what the drop-in depends on.
@@ -58,7 +60,10 @@ func (l Layout) writable() []string {
 	var paths []string
 	for _, t := range l.Trees {
 		paths = append(paths, l.parentOr(t.Real)) // files are staged beside the tree if possible
-		for _, link := range t.Links {            // a deployment may switch the link to a directory near it
+		if t.Linked != "" && l.harmless(filepath.Dir(t.Real)) {
+			paths = append(paths, l.parentOr(t.Linked))
+		}
+		for _, link := range t.Links { // a deployment may switch the link to a directory near it
 			if dir := filepath.Dir(link); l.harmless(dir) {
 				paths = append(paths, dir)
 			}

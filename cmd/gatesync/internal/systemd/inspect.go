@@ -10,6 +10,8 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/account"
+	"github.com/gatesync/gatesync/internal/command/setup"
+	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/vfs"
 )
 
@@ -31,7 +33,11 @@ func Inspect(cfg config.Config, places Places, move *Move) Layout {
 	}
 	l := Layout{Homes: homes(read("/etc/passwd")), Remote: remoteMounts(read("/proc/self/mountinfo"), read("/etc/fstab"))}
 	for _, t := range cfg.Trees {
-		l.Trees = append(l.Trees, locate(t.Path))
+		place, main := locate(t.Path), setup.ProductTree(t, cfg.Trees)
+		if home := product.Of(main.Preset, main.Path).Home; home != "" && locate(home).Real != home && !withinAny(place.Real, l.Remote...) {
+			place.Linked = t.Path
+		}
+		l.Trees = append(l.Trees, place)
 		for _, dir := range places[t.Name] {
 			l.Trees = append(l.Trees, locate(dir))
 		}

@@ -1,0 +1,112 @@
+package product
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/gatesync/gatesync/internal/base/smallfile"
+)
+
+const (
+	wso2Server  = "/repository/deployment/server"
+	wso2Version = "bin/version.txt"
+)
+
+// Dir is the place where a tree's product would be. The zero value stands for a tree that has none.
+type Dir struct {
+	Home   string
+	root   string
+	tomcat bool
+}
+
+// Of returns the product's directory of a tree, by the text of its path.
+func Of(preset, root string) Dir {
+	root = filepath.Clean(root)
+	for _, inside := range []string{wso2Server, "/repository/tenants"} {
+		if at := strings.LastIndex(root+"/", inside+"/"); at > 0 {
+			return Dir{Home: root[:at], root: root}
+		}
+	}
+	if preset == "tomcat" {
+		return Dir{Home: filepath.Dir(root), root: root, tomcat: true}
+	}
+	return Dir{}
+}
+
+// Encloses reports whether a path is in the product, by its text.
+func (d Dir) Encloses(path string) bool { return d.Home != "" && strings.HasPrefix(path, d.Home+"/") }
+
+// Installation identifies what was unpacked once. It is stored in a tree's records. A field is empty if its file is missing.
+type Installation struct {
+	Parent  string `json:"parent,omitempty"`  // the directory that contains the tree's
+	Program string `json:"program,omitempty"` // a file that each archive of the product brings
+	Version string `json:"version,omitempty"`
+}
+
+// Installation reads what is installed now.
+func (d Dir) Installation() Installation {
+	program := wso2Version
+	if d.tomcat {
+		program = "bin/bootstrap.jar"
+	}
+	return Installation{Parent: identityOf(filepath.Dir(d.root)), Program: identityOf(filepath.Join(d.Home, program)), Version: d.Version()}
+}
+
+var versionNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\d{1,9}\.\d{1,9}\.\d{1,9}`) })
+
+// HasVersions reports whether the files in the tree depend on the product's version.
+func (d Dir) HasVersions() bool { return d.Home != "" && !d.tomcat }
+
+// Version returns the version of a WSO2 product, or "".
+func (d Dir) Version() string {
+	if !d.HasVersions() {
+		return ""
+	}
+	text, _ := smallfile.Read(filepath.Join(d.Home, wso2Version), smallfile.Settings) // without it, the version is unknown
+	return string(versionNumber().Find(text))
+}
+
+// HasLayout reports whether the directories exist without which it is no product.
+func (d Dir) HasLayout() bool {
+	if d.tomcat {
+		return exists(filepath.Join(d.Home, "conf")) && exists(d.root)
+	}
+	return d.Home != "" && exists(d.Home+wso2Server)
+}
+
+// Contains reports whether a tree comes and goes with the product. One on a volume of its own does not.
+func (d Dir) Contains(tree string) bool {
+	root, errRoot := stat(tree, 0)
+	parent, errParent := stat(filepath.Dir(d.root), 0)
+	return errRoot == nil && errParent == nil && root.dev == parent.dev
+}
+
+// State says how much is there of the installation that follows an earlier one.
+func (d Dir) State(earlier, now Installation) State {
+	switch {
+	case d.HasLayout() && (now.Program != "" || earlier.Program == ""):
+		return Whole
+	case now.Program != "" || exists(d.root):
+		return Partial
+	}
+	return Absent
+}
+
+// identityOf returns a text that differs for a file that was made again, or "" if it is missing.
+func identityOf(path string) string {
+	switch st, err := stat(path, 0); {
+	case err != nil:
+		return ""
+	case st.born != 0: // overlayfs gives other inode numbers at each mount
+		return fmt.Sprint("born ", st.born)
+	}
+	return "handle " + handleOf(path)
+}
+
+func exists(path string) bool {
+	_, err := stat(path, 0)
+	return err == nil
+}

@@ -1,0 +1,100 @@
+package loop
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gatesync/gatesync/manifest"
+)
+
+// This file is about a root that a new installation of the gateway has brought, perhaps of another version.
+
+// installation is the state of such a root.
+type installation struct {
+	is       bool // RootBack.Installed
+	filling  bool // it has not had the cluster's files yet
+	filledAt time.Time
+	count    int // Placement.Installs
+}
+
+// takeInstalled notes whether a root comes from an installation. Nothing in it is adopted, and no earlier hold or approval is about it.
+func (l *Loop) takeInstalled(ev RootBack) {
+	if l.installed.is = ev.Installed; !ev.Installed {
+		return
+	}
+	l.cfg.Adopt = false
+	l.installed.filling = l.installed.filling || !ev.InPlace && (ev.Fresh || l.root.joiner())
+	if !ev.Fresh {
+		return
+	}
+	l.installed.count++
+	if !l.root.refilling() {
+		l.root.ruleNext(0)
+	}
+	l.notes.unreadDirs = pathSet{}
+	for _, p := range slices.Collect(l.notes.paths.all()) {
+		l.forget(p)
+	}
+	clear(l.rulings)
+}
+
+// endFilling notes when the root has got the files that the cluster had.
+func (l *Loop) endFilling() {
+	if l.installed.filling && !l.root.joiner() && (l.Applied() > 0 || l.view.Manifest.Len() == 0) {
+		l.installed.filling, l.installed.filledAt = false, l.now
+	}
+}
+
+// ofVersion reports whether a guard keeps a file of another version of the gateway.
+func (g Guard) ofVersion() bool { return g == GuardVersion || g == GuardVersionChanged }
+
+// cameWithVersion reports whether an unknown file of a joiner belongs to another version of the gateway than the cluster's.
+func (l *Loop) cameWithVersion(p manifest.Path, f *pathFacts) bool {
+	unknown := l.root.joinsWith(f.ancestor) && !l.root.recovering() && !l.root.refilling() && !l.location.sharedAt(p)
+	return l.cfg.OtherVersion != nil && unknown && !f.disk.Absent() && l.cfg.OtherVersion(p, f.disk)
+}
+
+// isOfOtherVersion reports whether the path has such a file. A directory goes on as soon as a new file in it needs it.
+func isOfOtherVersion(f pathFacts) bool {
+	if f.ruling != 0 || f.disk.Absent() || f.dirToPropose || !f.otherVersion && !f.note.Guard.ofVersion() {
+		return false
+	}
+	theirs := f.committed.Entry
+	return theirs.Absent() || theirs.IsLeaf() && f.disk.IsLeaf() && !theirs.SameContent(f.disk)
+}
+
+func versionNote(f pathFacts) Note {
+	if f.note.Guard == GuardVersionChanged || f.note.Guard == GuardVersion && f.note.Base != f.committed.Revision {
+		return f.hold(GuardVersionChanged, "came with another version of the gateway, and the cluster has changed it since")
+	}
+	return f.hold(GuardVersion, "came with another version of the gateway, and is committed when all gateways have that version")
+}
+
+// approvedVersion reports whether such a file may replace the committed one with which it was compared.
+func (f *pathFacts) approvedVersion() bool {
+	return f.ruling == Approve && f.note.Guard.ofVersion() && f.note.Base == f.committed.Revision
+}
+
+// upgrades reports whether some changes have files of another version.
+func (l *Loop) upgrades(changes []manifest.Change) bool {
+	return slices.ContainsFunc(changes, func(c manifest.Change) bool { return c.New.IsLeaf() && l.notes.at(c.Path).Guard.ofVersion() })
+}
+
+// VersionReached reports that the cluster has this gateway's version now.
+type VersionReached struct{}
+
+func (VersionReached) event() {}
+
+// releaseVersion proposes the files of this gateway's version. It gives up those that the cluster has changed meanwhile,
+// and all if the tree takes no edits.
+func (l *Loop) releaseVersion() {
+	for _, p := range slices.Collect(l.notes.paths.all()) {
+		switch guard := l.notes.at(p).Guard; {
+		case !guard.ofVersion() || l.rulings[p] != 0:
+		case guard == GuardVersion && !l.readOnly.closed():
+			l.rulePath(p, Approve)
+		default:
+			l.rulePath(p, Restore)
+		}
+	}
+}

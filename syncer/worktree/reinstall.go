@@ -1,0 +1,210 @@
+package worktree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/gatesync/gatesync/internal/product"
+	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
+)
+
+// This file tells a new installation from a deployment. Both put other files at the tree's path.
+
+const (
+	// maxSwapTime is how long a deployment may leave the path without a directory.
+	maxSwapTime = 3 * time.Second
+	// shrinkInterval is the time between two counts of a directory that a program may be removing.
+	shrinkInterval = 200 * time.Millisecond
+)
+
+// Reinstalls lets a Tree take a new installation as a joiner takes its directory. The zero value turns that off.
+type Reinstalls struct {
+	Path string // of the root
+	// MainPath and MainPreset are those of the tree by which the product is recognized. That may be this one.
+	MainPath, MainPreset string
+	// Repointed is true if the tree has had another path, so that its first root is a new installation, too.
+	Repointed bool
+	// Deploying reports whether `gatesync deploy` runs, for which any new directory is an edit.
+	Deploying func() bool
+	MakeRoot  func() error
+}
+
+// installError is why a root is lost while its product is removed or unpacked.
+type installError struct {
+	dir     string
+	state   product.State
+	inPlace bool // the root is still the same directory
+}
+
+func (e *installError) Error() string {
+	if e.state == product.Whole {
+		return fmt.Sprintf("%s was installed anew. Nothing in it spreads, and it gets the cluster's files when nothing was written there for %s",
+			e.dir, product.QuietTime)
+	}
+	return fmt.Sprintf("%s was removed, or is incomplete. Nothing is deleted elsewhere, and a new installation gets the cluster's files", e.dir)
+}
+
+// installWatch is the part of a rootKeeper that knows about installations.
+type installWatch struct {
+	Reinstalls
+	dir product.Dir
+	now func() time.Time
+
+	// These belong to the goroutine that looks for the root.
+	missingSince time.Time
+	arrival      product.Arrival
+}
+
+// checkProduct returns an *installError if the product is not the one in which the root was found. g may be nil.
+func (k *rootKeeper) checkProduct(g *OpenedRoot) error {
+	saved, dir := k.savedPlace().Product, k.install.dir
+	if saved.Parent == "" || dir.Home == "" {
+		return nil
+	}
+	now := dir.Installation()
+	if now == saved {
+		return nil
+	}
+	return &installError{dir: dir.Home, state: dir.State(saved, now), inPlace: g != nil && g.FS.Check() == nil}
+}
+
+// awaitInstall reports whether the path has a new installation. It fails while one is removed or unpacked, because opening
+// the root would write there. g is the last opening or nil, and remake is true if an operator wants the directory as it is.
+func (k *rootKeeper) awaitInstall(ctx context.Context, g *OpenedRoot, remake bool) (installed bool, err error) {
+	w := &k.install
+	if w.Path == "" || w.Deploying() {
+		w.missingSince = time.Time{}
+		return false, nil
+	}
+	if err = k.checkProduct(g); err == nil && !remake {
+		err = k.checkAbsence()
+	}
+	news, ok := errors.AsType[*installError](err)
+	switch {
+	case !ok:
+		if w.arrival = (product.Arrival{}); err == nil && g != nil && k.isBeingRemoved(ctx) {
+			err = &installError{dir: w.dir.Home, inPlace: true}
+		}
+		return false, err
+	case remake && news.state != product.Whole:
+		return true, nil
+	case !w.arrival.Unpacked(w.now(), news.state, func() int64 { return product.Activity(news.dir) }):
+		return false, err
+	}
+	if err := w.MakeRoot(); err != nil && !errors.Is(err, fs.ErrExist) { // an archive may leave an empty directory out
+		return false, fmt.Errorf("make the tree's directory: %w", err)
+	}
+	return true, nil
+}
+
+// checkAbsence saves that the root has been missing for long. It returns an *installError if another directory has followed.
+func (k *rootKeeper) checkAbsence() error {
+	w, place := &k.install, k.savedPlace()
+	if !place.Local {
+		return nil
+	}
+	if !w.missingSince.IsZero() && w.now().Sub(w.missingSince) >= maxSwapTime {
+		place.Missed = true
+		if err := k.savePlace(place); err != nil {
+			return fmt.Errorf("cannot write the tree's records: %w", err)
+		}
+	}
+	if _, err := os.Stat(w.Path); !errors.Is(err, fs.ErrNotExist) {
+		w.missingSince = time.Time{}
+	} else if w.missingSince.IsZero() {
+		w.missingSince = w.now()
+	}
+	if !place.Missed {
+		return nil
+	}
+	switch here, err := vfs.IdentityAt(w.Path); {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w (%w)", vfs.ErrRootMissing, err)
+	case err == nil && here.FileSystem == place.FileSystem && !place.Same(here):
+		return &installError{dir: w.Path, state: product.Whole}
+	}
+	return nil
+}
+
+// noteInstall adds to a found root which installation it belongs to.
+func (k *rootKeeper) noteInstall(found *Found, installed, first bool) error {
+	w, saved, place := &k.install, k.savedPlace(), &found.place
+	if w.Path == "" {
+		return nil
+	}
+	place.Local = (vfs.GateOf(found.Root.FS) == nil || found.Root.FS.Capabilities().Submounts != "") && !k.labels.never
+	if place.Local && w.dir.Encloses(w.Path) && (saved.Product.Parent != "" || w.dir.HasLayout()) && w.dir.Contains(w.Path) {
+		place.Product = w.dir.Installation()
+	}
+	place.Installed = installed || first && w.Repointed && place.Product.Parent != "" || saved.Installed && saved.Marker == place.Marker
+	found.Installed, w.missingSince = place.Installed, time.Time{}
+	if installed || w.Deploying() {
+		w.arrival = product.Arrival{}
+		return nil
+	}
+	return k.checkProduct(nil) // it may have been switched since awaitInstall
+}
+
+// takeInstalled gives a new installation a new marker, unless it belongs to another tree.
+func (k *rootKeeper) takeInstalled(found *Found) error {
+	_, err := k.inspect(found.Root.FS)
+	if err == nil || errors.Is(err, ErrNoMarker) || errors.Is(err, errOlder) || errors.Is(err, errEarlierIncarnation) {
+		k.logger.Info("the tree's directory was installed anew, so it is filled like a joiner's")
+		found.Marker, err = k.newMarker(found.Root.FS, false, false)
+	}
+	return err
+}
+
+// isBeingRemoved reports whether the root is still there, in a product that loses files. A new file would make `rm -rf` fail.
+func (k *rootKeeper) isBeingRemoved(ctx context.Context) bool {
+	saved := k.savedPlace()
+	if saved.Product.Parent == "" {
+		return false
+	}
+	here, err := vfs.IdentityAt(k.install.Path)
+	return err == nil && saved.Same(here) && shrinks(ctx, k.install.dir.Home)
+}
+
+func shrinks(ctx context.Context, dir string) bool {
+	before := product.Count(dir)
+	return wait.For(ctx, shrinkInterval) == nil && product.Count(dir) < before
+}
+
+// AwaitRemoval waits while a program removes files in the root of a product, also ignored ones. It may be removing all of it.
+func (k *rootKeeper) AwaitRemoval(ctx context.Context) {
+	for going := k.savedPlace().Product.Parent != ""; going; {
+		going = shrinks(ctx, k.install.Path)
+	}
+}
+
+// Glance notices that a local root or its product has gone, which no file event reports.
+func (k *rootKeeper) Glance() {
+	g, done, err := k.Borrow()
+	if err != nil {
+		return
+	}
+	defer done()
+	if k.savedPlace().Local && (k.checkProduct(g) != nil || errors.Is(g.FS.Check(), vfs.ErrRootMissing)) {
+		_ = k.Verify(g) // informs all users
+	}
+}
+
+// Installing describes a root that is lost because of its installation. replaced is true if the gateway has lost
+// the cluster's files, and soon if the root will be back without anybody's help.
+func (k *rootKeeper) Installing() (replaced, soon bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	e, ok := errors.AsType[*installError](k.cause)
+	if !ok || k.lost == "" {
+		return false, false
+	}
+	return !e.inPlace, e.state == product.Whole
+}
+
+// ProductVersion returns the version of the product that has brought the root, or "".
+func (k *rootKeeper) ProductVersion() string { return k.savedPlace().Product.Version }
