@@ -12,6 +12,7 @@ import (
 const (
 	episodes  = 3 // the cluster settles after each
 	maxFaults = 3 // of one episode
+	resync    = "gatesync resync --timeout 1m"
 )
 
 // generator writes the script of a seed.
@@ -51,6 +52,9 @@ func generate(seed uint64) string {
 	g.say("cluster %s %d %s", g.kind, shape.gateways, shape.extra)
 	for range episodes {
 		g.episode()
+	}
+	if g.kind == vcluster.WSO2 && g.IntN(3) == 0 {
+		g.upgrade()
 	}
 	return g.script.String()
 }
@@ -119,7 +123,7 @@ func (g *generator) task(n string) string {
 		batch := artifact(g.kind, fmt.Sprintf("%s-{1..%d}", text, size))
 		return fmt.Sprintf("write %[1]s %[2]s; gatesync wait; sleep 5s; remove %[1]s; gatesync wait; gatesync approve", batch, text)
 	case 10:
-		return "gatesync resync --timeout 1m"
+		return resync
 	case 11, 12:
 		return g.secondTree(n, text)
 	}
@@ -142,7 +146,9 @@ func (g *generator) other(than string) string {
 
 func (g *generator) fault() {
 	n := pick(g, g.nodes...)
-	switch choice := g.IntN(20); {
+	switch choice := g.IntN(23); {
+	case choice >= 20:
+		g.reinstall()
 	case choice < 6 && g.mayLose:
 		g.loseDisk(n)
 	case choice == 6 && g.mayGrow:
@@ -154,10 +160,29 @@ func (g *generator) fault() {
 	case choice == 13:
 		g.say("%s: stop gateway", pick(g, g.gateways...))
 	case choice == 14:
-		g.say("%s: stop daemon; gatesync resync --timeout 1m", g.running())
+		g.say("%s: stop daemon; %s", g.running(), pick(g, resync, "stop gateway; "+resync+"; start gateway"))
 	default:
 		g.say("%s %s %s", pick(g, "cut", "cut", "cut", "drop", "firewall", "delay 150ms", "throttle 40000"), n, pick(g, "", "", g.other(n)))
 	}
+}
+
+// reinstall updates one gateway. The directory of nginx counts as new only if its daemon sees it missing.
+func (g *generator) reinstall() {
+	n, before, gap := g.running(), "sleep 5s", "10s"
+	if g.kind == vcluster.WSO2 {
+		before, gap = pick(g, "sleep 1s", "sleep 1s; stop daemon"), pick(g, "0s", "1s", gap)
+	}
+	g.say("await")
+	g.say("%s: %s; reinstall %s; %s; start gateway", n, before, gap, pick(g, "sleep 0s", resync))
+}
+
+// upgrade gives all gateways another version, one after the other.
+func (g *generator) upgrade() {
+	for _, n := range g.gateways {
+		g.say("%s: reinstall 1s 3.2.0; %s; start gateway; readyz 200 1m", n, pick(g, "sleep 0s", resync+" exits 0"))
+		g.say("%s: write %s %s; gatesync wait exits 0", pick(g, g.gateways...), artifact(g.kind, "shared"), n)
+	}
+	g.say("settle")
 }
 
 // running switches a gateway on, and returns it.

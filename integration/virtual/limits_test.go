@@ -26,6 +26,7 @@ const (
 	limitOldTree     limit = "A file system that was rolled back to a snapshot is not detected, and its old files count as edits"
 	limitAuthorStops limit = "It is taken back after 30 seconds, or after 10 if the node is silent"
 	limitRefuses     limit = "The gateway keeps its files and its traffic"
+	limitLastResort  limit = "a node that is unready only because of held deletions or a lost directory stays ready"
 	limitFrozenLock  limit = "A machine that is frozen for that long can continue its command"
 )
 
@@ -57,6 +58,13 @@ func (o *oracle) lostDisk(n *vcluster.Node, how fact) {
 	if o.facts[pair] && n.Role == vcluster.Member {
 		o.keepOnly(limitPairDisk, slices.DeleteFunc(o.c.Gateways(), func(g *vcluster.Node) bool { return g == n || g.Role != n.Role })...)
 	}
+}
+
+// uninstalled notes that a node has lost its trees, and has kept its log.
+func (o *oracle) uninstalled(n *vcluster.Node) {
+	defer o.lock()()
+	o.note(n, reinstalled)
+	o.of(n).files, o.of(n).edits, o.of(n).joins = nil, nil, true
 }
 
 // restored notes the restore of a snapshot. before has the files that the trees had.
@@ -112,6 +120,7 @@ func (o *oracle) apart(n *vcluster.Node, since time.Time) bool {
 
 func (o *oracle) excusesLag(n *vcluster.Node) bool {
 	return o.excuse(limitPairApart, o.facts[pair] && o.apart(n, time.Now())) || o.excusesFork(n, time.Now()) ||
+		o.excuse(limitLastResort, o.c.Kind() != vcluster.WSO2 && o.of(n).had(time.Now().Add(-time.Second), noDirectory)) ||
 		o.excuse(limitRefuses, o.facts[restoredTrees] && o.namesCertificate()) // an old tree may lack a certificate
 }
 
@@ -137,7 +146,7 @@ func (o *oracle) excusesOverlap(taker, holder *vcluster.Node) bool {
 func (o *oracle) excusesLoss(w *write) bool {
 	var never time.Time
 	m := o.of(w.node)
-	return o.excuse(limitLostDisk, m.had(w.at, rebuilt, restoredLog, restoredTrees)) ||
+	return o.excuse(limitLostDisk, m.had(w.at, rebuilt, reinstalled, restoredLog, restoredTrees)) ||
 		o.excuse(limitJoiner, w.beforeJoin) ||
 		o.excuse(limitRejoin, m.had(never, restoredLog) || o.facts[recovery] && !m.had(never, recovery)) ||
 		o.excuse(limitAuthorStops, o.facts[authorFirst] && !w.spread && m.had(w.at, noPower, frozen, noDaemon, noGateway, badLink))

@@ -3,6 +3,8 @@ package virtual
 import (
 	"errors"
 	"fmt"
+	"strings"
+	"time"
 
 	"github.com/gatesync/gatesync/internal/testbed/vcluster"
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
@@ -13,16 +15,17 @@ func machineVerbs() map[string]verb {
 		return verb{"", func(s *session, _ []string) error { do(s.play, s.node); return nil }}
 	}
 	return map[string]verb{
-		"off":      plain((*play).powerOff),
-		"on":       plain((*play).boot),
-		"reboot":   plain((*play).reboot),
-		"freeze":   plain(func(p *play, n *vcluster.Node) { p.oracle.begin(n, frozen); n.Machine.Freeze(true) }),
-		"thaw":     plain((*play).thaw),
-		"rebuild":  plain((*play).rebuild),
-		"stop":     {"daemon|gateway", (*session).stop},
-		"start":    {"daemon|gateway", (*session).restart},
-		"snapshot": {"NAME", (*session).snapshot},
-		"restore":  {"NAME [disk|data|trees]", (*session).restore},
+		"off":       plain((*play).powerOff),
+		"on":        plain((*play).boot),
+		"reboot":    plain((*play).reboot),
+		"freeze":    plain(func(p *play, n *vcluster.Node) { p.oracle.begin(n, frozen); n.Machine.Freeze(true) }),
+		"thaw":      plain((*play).thaw),
+		"rebuild":   plain((*play).rebuild),
+		"reinstall": {"GAP [VERSION]", (*session).reinstall},
+		"stop":      {"daemon|gateway", (*session).stop},
+		"start":     {"daemon|gateway", (*session).restart},
+		"snapshot":  {"NAME", (*session).snapshot},
+		"restore":   {"NAME [disk|data|trees]", (*session).restore},
 	}
 }
 
@@ -60,6 +63,26 @@ func (p *play) rebuild(n *vcluster.Node) {
 	p.powerOff(n)
 	n.Rebuild()
 	p.oracle.lostDisk(n, rebuilt)
+}
+
+// reinstall removes the gateway, and unpacks it again after some time. It does not start it.
+func (s *session) reinstall(args []string) error {
+	gap, err := time.ParseDuration(args[0])
+	if err != nil {
+		return err
+	}
+	if s.node.Gateway == nil || s.node.IsOff() {
+		return errors.New("it needs a gateway on a machine that is on")
+	}
+	s.oracle.begin(s.node, noGateway)
+	s.oracle.uninstalled(s.node)
+	s.oracle.begin(s.node, noDirectory)
+	defer s.oracle.end(s.node, noDirectory)
+	s.node.Uninstall()
+	time.Sleep(gap)
+	s.node.Install(strings.Join(args[1:], ""))
+	s.oracle.uninstalled(s.node)
+	return nil
 }
 
 // isGateway reports whether a step is about the gateway, and not the daemon.

@@ -23,6 +23,7 @@ const (
 	ruleInnocent  rule = "an innocent change ends up on all gateways"
 	ruleCurrent   rule = "a ready node is current"
 	ruleAvailable rule = "a gateway is ready while one machine has failed"
+	ruleVersion   rule = "a ready gateway has the files of its own version"
 	ruleSettles   rule = "the cluster settles"
 	ruleScript    rule = "the script's expectations hold"
 )
@@ -32,23 +33,26 @@ type fact string
 
 // Faults that last. Like the events below, they are facts until the cluster has settled.
 const (
-	noPower   fact = "no power"
-	frozen    fact = "frozen"
-	noDaemon  fact = "daemon stopped"
-	noGateway fact = "gateway stopped"
-	farLink   fact = "delayed link"
-	badLink   fact = "bad link"
+	noPower     fact = "no power"
+	frozen      fact = "frozen"
+	noDaemon    fact = "daemon stopped"
+	noGateway   fact = "gateway stopped"
+	noDirectory fact = "gateway removed"
+	farLink     fact = "delayed link"
+	badLink     fact = "bad link"
 )
 
 // Events.
 const (
 	rebuilt       fact = "rebuilt"
+	reinstalled   fact = "gateway reinstalled"
 	restoredLog   fact = "log restored"
 	restoredAlone fact = "data directory restored alone"
 	restoredTrees fact = "trees restored"
 	earlierEra    fact = "snapshot from before a rebuild, a restore or a recovery"
 	recovery      fact = "recovered"
 	grown         fact = "grown"
+	approval      fact = "approve used"
 	lockUsed      fact = "lock used"
 	harmWritten   fact = "harmful change made"
 	typoWritten   fact = "typo made in place"
@@ -147,7 +151,7 @@ func (o *oracle) begin(n *vcluster.Node, fault fact) {
 	defer o.lock()()
 	o.note(n, fault)
 	o.of(n).faults[fault] = true
-	if fault != farLink && fault != noGateway {
+	if fault != farLink && fault != noGateway && fault != noDirectory {
 		o.facts[interrupted] = true
 	}
 }

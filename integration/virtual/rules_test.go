@@ -60,11 +60,25 @@ func (o *oracle) look(n *vcluster.Node, ready bool) {
 		m.readySince = now
 	}
 	o.counts["ready answers"]++
+	o.checkInstalled(n, files)
 	if behind := o.ledger.lacking(files, now.Add(-maxLag)); len(behind) > 0 && !o.excusesLag(n) {
 		if o.c.Kind() != vcluster.Plain && o.lacksLargeFile(files) {
 			o.facts[checkLacks] = true
 		}
 		o.reportLack(ruleCurrent, n, behind)
+	}
+}
+
+// checkInstalled checks a ready node after a gateway was reinstalled.
+func (o *oracle) checkInstalled(n *vcluster.Node, files vcluster.Files) {
+	if !o.facts[reinstalled] || o.c.Kind() != vcluster.WSO2 {
+		return
+	}
+	if has := files[vcluster.VersionFile]; has != contentOf(vcluster.VersionFile, n.Gateway.Version()) && !o.facts[approval] {
+		o.report(ruleVersion, fmt.Sprintf("%s runs %s with %q", n.Name, n.Gateway.Version(), has))
+	}
+	if serves := n.Gateway.Serves(); serves != nil && o.of(n).had(time.Time{}, reinstalled) {
+		o.reportLack(ruleCurrent, n, o.ledger.where(func(w *write) bool { return w.node == nil && !w.excused && !o.ledger.shows(serves, w) }))
 	}
 }
 
@@ -187,6 +201,7 @@ func (o *oracle) approved(n *vcluster.Node, begun time.Time, code int) {
 	}
 	unlock := o.lock()
 	o.counts["approvals"]++
+	o.facts[approval] = true
 	held := o.ledger.where(func(w *write) bool { return w.node == n && w.content == "" && w.acknowledged.IsZero() && isLeft(w) })
 	if unlock(); code == 0 || len(held) == 0 {
 		return
@@ -228,6 +243,7 @@ func (o *oracle) settled() {
 	for file := range files {
 		o.ledger.versions(file)
 	}
+	delete(o.ledger, vcluster.VersionFile) // see checkInstalled
 	for file, versions := range o.ledger {
 		if len(versions) > 1 || versions[0].excused || versions[0].content != files[file] {
 			o.ledger[file] = []*write{agreedVersion(file, files[file], now)}

@@ -2,8 +2,6 @@ package vcluster
 
 import (
 	"os"
-	"path/filepath"
-	"strings"
 	"testing/synctest"
 
 	"github.com/gatesync/gatesync/internal/testbed/vhost"
@@ -103,13 +101,7 @@ func (n *Node) Rebuild() {
 
 func (n *Node) install() {
 	n.c.check(os.MkdirAll(n.Machine.Dir, 0o755))
-	if n.Gateway == nil {
-		return
-	}
-	for tree := range n.trees() {
-		n.c.check(os.MkdirAll(n.Path(tree), 0o755))
-	}
-	for name, text := range n.Gateway.stock {
-		n.c.check(n.Machine.WriteFile(filepath.Join(n.Machine.Dir, name), []byte(strings.ReplaceAll(text, diskWord, n.Machine.Dir))))
+	if n.Gateway != nil {
+		n.Install("")
 	}
 }

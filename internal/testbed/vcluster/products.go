@@ -1,6 +1,7 @@
 package vcluster
 
 import (
+	"path"
 	"strings"
 	"time"
 )
@@ -20,12 +21,20 @@ const (
 // diskWord stands for the directory of a machine.
 const diskWord = "{disk}"
 
+// versionWord stands for the version of the gateway.
+const versionWord = "{version}"
+
+// VersionFile is the file of WSO2 that differs in each version.
+const VersionFile = "server/synapse-configs/default/api/_TokenAPI_.xml"
+
 // nginxPackage has the other files of Debian's package. The guard and a take-back judge a change by its share of the tree.
 const nginxPackage = "fastcgi.conf fastcgi_params koi-utf koi-win mime.types proxy_params scgi_params uwsgi_params win-utf"
 
 // product is what the installation of a gateway leaves on a machine. Paths are relative to the disk.
 type product struct {
 	kind      Kind
+	home      string // what a reinstall removes
+	version   string
 	trees     map[string]string
 	stock     map[string]string
 	flags     []string // of `gatesync up`
@@ -41,23 +50,25 @@ func productOf(kind Kind) product {
 			stock["etc/nginx/"+name] = "# " + name
 		}
 		return product{
-			kind: kind, port: "80", trees: map[string]string{"nginx": "etc/nginx", "certs": "etc/letsencrypt"},
+			kind: kind, home: "etc/nginx", port: "80", trees: map[string]string{"nginx": "etc/nginx", "certs": "etc/letsencrypt"},
 			stock: stock,
 			flags: []string{"--gateway", "nginx", "--tree", "certs={disk}/etc/letsencrypt,preset=certbot"},
 		}
 	case WSO2:
 		const server = "opt/apim/repository/deployment/server"
 		return product{
-			kind: kind, port: "8280", pollEvery: 15 * time.Second,
+			kind: kind, home: "opt/apim", version: "3.1.0", port: "8280", pollEvery: 15 * time.Second,
 			trees: map[string]string{"server": server, "tenants": "opt/apim/repository/tenants"},
 			stock: map[string]string{
-				"opt/apim/bin/version.txt":                             "WSO2 API Manager v3.1.0\n",
+				"opt/apim/bin/version.txt":                             "WSO2 API Manager v{version}\n",
+				path.Dir(server) + "/" + VersionFile:                   `<api name="_TokenAPI_.xml">{version}</api>` + "\n",
 				server + "/synapse-configs/default/sequences/main.xml": `<sequence xmlns="http://ws.apache.org/ns/synapse" name="main"/>`,
 			},
 			flags: []string{"--gateway", "wso2={disk}/opt/apim"},
 		}
 	}
 	return product{
-		kind: Plain, port: "80", trees: map[string]string{"files": "srv/files"}, flags: []string{"--tree", "files={disk}/srv/files"},
+		kind: Plain, home: "srv/files", port: "80", trees: map[string]string{"files": "srv/files"},
+		flags: []string{"--tree", "files={disk}/srv/files"},
 	}
 }
