@@ -78,11 +78,10 @@ func (s *Syncer) IdleExplain(ctx context.Context, p manifest.Path) (known loop.E
 // endsWithEdit reports whether a guard lets go of a path once the disk matches the cluster again.
 func endsWithEdit(g loop.Guard) bool {
 	switch g {
-	case loop.GuardMassDelete, loop.GuardJoiner, loop.GuardRecords, loop.GuardUnfit, loop.GuardRefused, loop.GuardCheck, loop.GuardWrite,
-		loop.GuardVersion, loop.GuardVersionChanged:
+	case loop.GuardMassDelete, loop.GuardJoiner, loop.GuardRecords, loop.GuardUnfit, loop.GuardRefused, loop.GuardCheck, loop.GuardWrite:
 		return true
 	}
-	return false
+	return g.OfVersion()
 }
 
 // guard returns the guard of a path that is held and has no note yet.

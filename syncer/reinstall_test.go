@@ -19,8 +19,8 @@ const unpackFunction = `unpack() {
 `
 
 type reinstallCase struct {
-	preset, script     string
-	deploying, spreads bool
+	preset, before, script string
+	deploying, spreads     bool
 }
 
 func TestPromise_NoSurpriseDelete_NewProductIsNoEdit(t *testing.T) {
@@ -35,6 +35,8 @@ func TestPromise_NoSurpriseDelete_NewProductIsNoEdit(t *testing.T) {
 		"copied":            {preset: "wso2", script: "cp -a v1 v2; printf stock >v2/$T/main; ln -sfn v2 app"},
 		"unpacked over it":  {preset: "wso2", script: "unpack v1"},
 		"emptied Tomcat":    {preset: "tomcat", script: "rm -r v1/*; unpack v1"},
+		"emptied base":      {preset: "tomcat", before: "rm -r v1/bin", script: "unpack v2; rm -r v2/bin v1/*; mv v2/* v1"},
+		"swapped in a base": {preset: "tomcat", before: "rm -r v1/bin", script: swap, spreads: true},
 		"missing for long":  {script: "rm -r app/$T; sleep 6; mkdir app/$T; sleep 1; printf stock >app/$T/main"},
 		"swapped tree":      {preset: "wso2", script: swap, spreads: true},
 		"swapped webapps":   {preset: "tomcat", script: swap, spreads: true},
@@ -58,12 +60,12 @@ func (c reinstallCase) run(t *testing.T) {
 			t.Fatalf("%s: %v: %s", script, err, out)
 		}
 	}
-	sh("unpack v1; ln -s v1 app; printf ours | tee app/$T/main >app/$T/api")
+	sh("unpack v1; ln -s v1 app; printf ours | tee app/$T/main >app/$T/api; " + c.before)
 	b.root = filepath.Join(b.dir, "app", tree)
 	b.change = func(cfg *Config) {
 		cfg.Loop.Adopt = true
 		cfg.Reinstalls = worktree.Reinstalls{
-			Path: b.root, MainPath: b.root, MainPreset: c.preset,
+			Path: b.root, MainPath: b.root, MainPreset: c.preset, Unpacked: new(sync.Map),
 			Deploying: func() bool { return c.deploying }, MakeRoot: func() error { return nil },
 		}
 	}

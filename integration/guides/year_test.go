@@ -58,6 +58,9 @@ func liveAYear(g *guide) {
 	gw2.Must(t, "echo uploaded >"+trustStore)
 	publish(gw2, "spring")
 	g.runAt(gw1, updating)
+	// As the Ansible role does it, the gateway starts with the stock files.
+	gw2.Must(t, `systemctl stop apim; rm -rf /opt/wso2am-3.1.0; tar -xzf ~admin/wso2am-3.1.0.tar.gz -C /opt; systemctl start apim`)
+	gw2.Await(t, "curl -fsS 127.0.0.1:7947/readyz")
 	g.everywhere(apiVersion("spring"), "version 1.")
 	g.everywhere("cat "+trustStore, "uploaded")
 

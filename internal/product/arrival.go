@@ -50,3 +50,6 @@ func (a *Arrival) Unpacked(now time.Time, state State, activity func() int64) bo
 	}
 	return now.Sub(a.changed) >= quiet || now.Sub(a.began) >= busyLimit
 }
+
+// BeganBefore reports whether the directory was there before a time, in its present state.
+func (a *Arrival) BeganBefore(t time.Time) bool { return a.state != Absent && a.began.Before(t) }

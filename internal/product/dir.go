@@ -44,6 +44,15 @@ type Installation struct {
 	Parent  string `json:"parent,omitempty"`  // the directory that contains the tree's
 	Program string `json:"program,omitempty"` // a file that each archive of the product brings
 	Version string `json:"version,omitempty"`
+	// Conf and Root are set for a CATALINA_BASE without the program. A deployment may swap one of these directories.
+	Conf string `json:"conf,omitempty"`
+	Root string `json:"root,omitempty"`
+}
+
+// Replaces reports whether i is another installation than an earlier one.
+func (i Installation) Replaces(earlier Installation) bool {
+	return i.Parent != earlier.Parent || i.Program != earlier.Program || i.Version != earlier.Version ||
+		i.Conf != earlier.Conf && i.Root != earlier.Root
 }
 
 // Installation reads what is installed now.
@@ -52,7 +61,11 @@ func (d Dir) Installation() Installation {
 	if d.tomcat {
 		program = "bin/bootstrap.jar"
 	}
-	return Installation{Parent: identityOf(filepath.Dir(d.root)), Program: identityOf(filepath.Join(d.Home, program)), Version: d.Version()}
+	i := Installation{Parent: identityOf(filepath.Dir(d.root)), Program: identityOf(filepath.Join(d.Home, program)), Version: d.Version()}
+	if d.tomcat && i.Program == "" {
+		i.Conf, i.Root = identityOf(filepath.Join(d.Home, "conf")), identityOf(d.root)
+	}
+	return i
 }
 
 var versionNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\d{1,9}\.\d{1,9}\.\d{1,9}`) })
@@ -72,9 +85,9 @@ func (d Dir) Version() string {
 // HasLayout reports whether the directories exist without which it is no product.
 func (d Dir) HasLayout() bool {
 	if d.tomcat {
-		return exists(filepath.Join(d.Home, "conf")) && exists(d.root)
+		return Exists(filepath.Join(d.Home, "conf")) && Exists(d.root)
 	}
-	return d.Home != "" && exists(d.Home+wso2Server)
+	return d.Home != "" && Exists(d.Home+wso2Server)
 }
 
 // Contains reports whether a tree comes and goes with the product. One on a volume of its own does not.
@@ -89,7 +102,7 @@ func (d Dir) State(earlier, now Installation) State {
 	switch {
 	case d.HasLayout() && (now.Program != "" || earlier.Program == ""):
 		return Whole
-	case now.Program != "" || exists(d.root):
+	case now.Program != "" || Exists(d.root):
 		return Partial
 	}
 	return Absent
@@ -106,7 +119,8 @@ func identityOf(path string) string {
 	return "handle " + handleOf(path)
 }
 
-func exists(path string) bool {
+// Exists reports whether a path leads somewhere.
+func Exists(path string) bool {
 	_, err := stat(path, 0)
 	return err == nil
 }

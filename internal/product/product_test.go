@@ -43,21 +43,25 @@ func TestNextStepOfAnUpgrade(t *testing.T) {
 	for name, c := range map[string]struct {
 		cluster, own, other string
 		kept                int
+		begun               bool
 		want                Step
 	}{
-		"no upgrade":                 {"3.1", "3.1", "3.1", 0, Stay},
-		"a new cluster":              {"", "3.1", "", 0, Record},
-		"the record was removed":     {"", "3.2", "3.1", 2, Stay},
-		"the first gateway":          {"3.1", "3.2", "3.1", 2, Stay},
-		"the other one is silent":    {"3.1", "3.2", "", 2, Stay},
-		"this one is not compared":   {"3.1", "", "", 0, Stay},
-		"the other one is a copy":    {"3.1", "3.2", NoVersion, 2, Record},
-		"this one is a copy":         {"", NoVersion, NoVersion, 0, Stay},
-		"the last gateway":           {"3.1", "3.2", "3.2", 2, Record},
-		"the cluster has moved on":   {"3.2", "3.2", "", 2, Release},
-		"this gateway has gone back": {"3.2", "3.1", "3.2", 2, Stay},
+		"no upgrade":                 {"3.1", "3.1", "3.1", 0, false, Stay},
+		"a new cluster":              {"", "3.1", "", 0, false, Record},
+		"the record was removed":     {"", "3.2", "3.1", 2, true, Stay},
+		"the beginning":              {"3.1", "3.2", "3.1", 0, false, Begin},
+		"not upgraded yet":           {"3.1", "3.1", "3.2", 0, true, Stay},
+		"given up":                   {"3.1", "3.1", "3.1", 0, true, Record},
+		"the first gateway":          {"3.1", "3.2", "3.1", 2, true, Stay},
+		"the other one is silent":    {"3.1", "3.2", "", 2, true, Stay},
+		"this one is not compared":   {"3.1", "", "", 0, false, Stay},
+		"the other one is a copy":    {"3.1", "3.2", NoVersion, 2, true, Record},
+		"this one is a copy":         {"", NoVersion, NoVersion, 0, false, Stay},
+		"the last gateway":           {"3.1", "3.2", "3.2", 2, true, Record},
+		"the cluster has moved on":   {"3.2", "3.2", "", 2, true, Release},
+		"this gateway has gone back": {"3.2", "3.1", "3.2", 2, true, Stay},
 	} {
-		if got := (Versions{c.cluster, c.own, map[string]string{"gw2": c.other}, c.kept}).Next(); got != c.want {
+		if got := (Versions{c.cluster, c.own, map[string]string{"gw2": c.other}, c.kept, c.begun}).Next(); got != c.want {
 			t.Errorf("%s: step %d, want %d", name, got, c.want)
 		}
 	}

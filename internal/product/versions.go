@@ -20,6 +20,7 @@ type Versions struct {
 	Own     string            // unknown until the tree has been compared with the cluster's
 	Others  map[string]string // by the name of each other node that has the tree, or may have it
 	Kept    int               // paths that this node keeps because of its version
+	Begun   bool              // the cluster has recorded the beginning of an upgrade
 }
 
 // Step is what a node does about the versions.
@@ -27,7 +28,8 @@ type Step uint8
 
 const (
 	Stay    Step = iota
-	Record       // its version becomes the cluster's
+	Begin        // it records that an upgrade has begun
+	Record       // its version becomes the cluster's, and the upgrade ends
 	Release      // it stops keeping its paths
 )
 
@@ -35,12 +37,13 @@ const (
 func (v Versions) Next() Step {
 	switch {
 	case v.Own == "" || v.Own == NoVersion:
-	case v.Own == v.Cluster:
-		if v.Kept > 0 {
-			return Release
-		}
+	case v.Own == v.Cluster && v.Kept > 0:
+		return Release
+	case v.Own == v.Cluster && !v.Begun:
 	case v.Cluster == "" && v.Kept == 0, len(v.differing()) == 0:
 		return Record
+	case !v.Begun:
+		return Begin
 	}
 	return Stay
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/gatesync/gatesync/node/trees"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer"
+	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/wait"
 	"github.com/gatesync/gatesync/work"
@@ -256,6 +257,9 @@ func (r Resync) summary(ctx context.Context) (*pb.Summary, error) {
 		}
 		applied = min(applied, st.Loop.Applied)
 		sum.Held += uint64(trees.HeldCount(st.Loop))
+		if st.Loop.Installed {
+			sum.HeldStock += uint64(len(st.Loop.Noted[loop.GuardJoiner]))
+		}
 		sum.Conflicts += uint64(conflicts)
 		if waits := t.Release.Status().Waits; waits != "" {
 			sum.Unloaded = append(sum.Unloaded, fmt.Sprintf("tree %s: %s", t.Config.Name, notLoaded(waits)))

@@ -37,7 +37,7 @@ func heldIn(s loop.Status) heldPaths {
 	held := heldPaths{}
 	for _, guard := range []loop.Guard{
 		loop.GuardJoiner, loop.GuardRecords, loop.GuardWrite, loop.GuardRewritten, loop.GuardLeft, loop.GuardRefused, loop.GuardCheck,
-		loop.GuardVersion, loop.GuardVersionChanged,
+		loop.GuardVersion, loop.GuardVersionChanged, loop.GuardVersionEdited,
 	} {
 		for _, p := range s.Noted[guard] {
 			if n := s.Notes[p]; p != "" && (guard != loop.GuardCheck || repair.ParseReason(n.Why).IsUntried()) {

@@ -343,7 +343,8 @@ const (
 	GuardRewritten  Guard = "rewritten"      // … again each time after it was undone
 
 	GuardVersion        Guard = "version"         // came with another version of the gateway than the cluster's; no operator has to act
-	GuardVersionChanged Guard = "version-changed" // … and the cluster has changed the path since
+	GuardVersionChanged Guard = "version-changed" // … and the cluster has changed the path during the upgrade
+	GuardVersionEdited  Guard = "version-edited"  // … and was edited here afterwards
 )
 
 // Rescan asks for a complete scan. Answered by any number of Hinted and then Scanned.

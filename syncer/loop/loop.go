@@ -42,8 +42,8 @@ type Config struct {
 	// Former reports whether a path held some content in an earlier revision, as far
 	// as the history goes back. It reads the log. It may be nil.
 	Former func(manifest.Path, manifest.Entry) bool
-	// OtherVersion reports whether a joiner's entry came with another version of the gateway than the cluster's. It may be nil.
-	OtherVersion func(manifest.Path, manifest.Entry) bool
+	// OtherVersion returns the guard of a joiner's entry that came with another version of the gateway, or "". It may be nil.
+	OtherVersion func(manifest.Path, manifest.Entry) Guard
 	// LocalTarget returns where a link into another tree leads on this node, or why it cannot be written. It may be nil.
 	LocalTarget func(manifest.Entry) (string, error)
 	// Order is how the gateway wants files to come and go.

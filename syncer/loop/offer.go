@@ -23,6 +23,10 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 		l.follow(w, f.sides, l.conflictReason(w, f.disk, repair.SavedByRestore))
 		return
 	}
+	if l.isRetired(w, f) {
+		l.follow(w, f.sides, repair.SavedAtJoin)
+		return
+	}
 	if l.replacedAbove(w.path) {
 		l.follow(w, f.sides, l.whyReplaced(w, f, repair.SavedInTheWay, "its directory was replaced by another node"))
 		return

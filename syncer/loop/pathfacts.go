@@ -32,7 +32,7 @@ type pathFacts struct {
 	ruling Verb         // an operator's decision; 0: none
 
 	ownAncestor  bool           // this node is the author of the ancestor
-	otherVersion bool           // a joiner has found a file of another version of the gateway
+	otherVersion Guard          // see Config.OtherVersion
 	dirToPropose bool           // a file in this directory is to be proposed
 	pathEdits    manifest.Edits // what happens to an edit of this path
 	repairFutile bool           // the path was edited again after each of several repairs

@@ -45,18 +45,29 @@ func (l *Loop) endFilling() {
 	}
 }
 
-// ofVersion reports whether a guard keeps a file of another version of the gateway.
-func (g Guard) ofVersion() bool { return g == GuardVersion || g == GuardVersionChanged }
+// OfVersion reports whether a guard keeps a file of another version of the gateway.
+func (g Guard) OfVersion() bool {
+	return g == GuardVersion || g == GuardVersionChanged || g == GuardVersionEdited
+}
 
-// cameWithVersion reports whether an unknown file of a joiner belongs to another version of the gateway than the cluster's.
-func (l *Loop) cameWithVersion(p manifest.Path, f *pathFacts) bool {
+// cameWithVersion asks Config.OtherVersion about an unknown file of a joiner.
+func (l *Loop) cameWithVersion(p manifest.Path, f *pathFacts) Guard {
 	unknown := l.root.joinsWith(f.ancestor) && !l.root.recovering() && !l.root.refilling() && !l.location.sharedAt(p)
-	return l.cfg.OtherVersion != nil && unknown && !f.disk.Absent() && l.cfg.OtherVersion(p, f.disk)
+	if l.cfg.OtherVersion == nil || !unknown || f.disk.Absent() {
+		return ""
+	}
+	return l.cfg.OtherVersion(p, f.disk)
+}
+
+// isRetired reports whether a new installation has brought a file that the cluster has had and has deleted.
+func (l *Loop) isRetired(w *work, f *pathFacts) bool {
+	return l.installed.is && l.root.joiner() && f.ruling == 0 && f.otherVersion == "" && !f.note.Guard.OfVersion() &&
+		!l.location.sharedAt(w.path) && l.isEarlierRevision(w, f.sides)
 }
 
 // isOfOtherVersion reports whether the path has such a file. A directory goes on as soon as a new file in it needs it.
 func isOfOtherVersion(f pathFacts) bool {
-	if f.ruling != 0 || f.disk.Absent() || f.dirToPropose || !f.otherVersion && !f.note.Guard.ofVersion() {
+	if f.ruling != 0 || f.disk.Absent() || f.dirToPropose || f.otherVersion == "" && !f.note.Guard.OfVersion() {
 		return false
 	}
 	theirs := f.committed.Entry
@@ -64,20 +75,28 @@ func isOfOtherVersion(f pathFacts) bool {
 }
 
 func versionNote(f pathFacts) Note {
-	if f.note.Guard == GuardVersionChanged || f.note.Guard == GuardVersion && f.note.Base != f.committed.Revision {
-		return f.hold(GuardVersionChanged, "came with another version of the gateway, and the cluster has changed it since")
+	const came = "came with another version of the gateway, and "
+	guard, noted := f.note.Guard, f.note.Guard.OfVersion()
+	if !noted {
+		guard = f.otherVersion
 	}
-	return f.hold(GuardVersion, "came with another version of the gateway, and is committed when all gateways have that version")
+	switch {
+	case noted && f.disk.IsLeaf() && !f.note.Entry.SameContent(f.disk), guard == GuardVersionEdited && f.note.Base == f.committed.Revision:
+		return f.hold(GuardVersionEdited, came+"was edited here; the edit is committed when all gateways have that version")
+	case guard == GuardVersionChanged, noted && f.note.Base != f.committed.Revision:
+		return f.hold(GuardVersionChanged, came+"the cluster has changed it during the upgrade")
+	}
+	return f.hold(GuardVersion, came+"is committed when all gateways have that version")
 }
 
 // approvedVersion reports whether such a file may replace the committed one with which it was compared.
 func (f *pathFacts) approvedVersion() bool {
-	return f.ruling == Approve && f.note.Guard.ofVersion() && f.note.Base == f.committed.Revision
+	return f.ruling == Approve && f.note.Guard.OfVersion() && f.note.Base == f.committed.Revision
 }
 
 // upgrades reports whether some changes have files of another version.
 func (l *Loop) upgrades(changes []manifest.Change) bool {
-	return slices.ContainsFunc(changes, func(c manifest.Change) bool { return c.New.IsLeaf() && l.notes.at(c.Path).Guard.ofVersion() })
+	return slices.ContainsFunc(changes, func(c manifest.Change) bool { return c.New.IsLeaf() && l.notes.at(c.Path).Guard.OfVersion() })
 }
 
 // VersionReached reports that the cluster has this gateway's version now.
@@ -90,8 +109,8 @@ func (VersionReached) event() {}
 func (l *Loop) releaseVersion() {
 	for _, p := range slices.Collect(l.notes.paths.all()) {
 		switch guard := l.notes.at(p).Guard; {
-		case !guard.ofVersion() || l.rulings[p] != 0:
-		case guard == GuardVersion && !l.readOnly.closed():
+		case !guard.OfVersion() || l.rulings[p] != 0:
+		case guard != GuardVersionChanged && !l.readOnly.closed():
 			l.rulePath(p, Approve)
 		default:
 			l.rulePath(p, Restore)

@@ -87,7 +87,7 @@ func (l *Loop) rulingApplies(p manifest.Path, n Note, verb Verb) bool {
 		return verb == Approve
 	case verb == Retry:
 		// The others must be approved or restored.
-		return n.Guard != GuardMassDelete && n.Guard != GuardHidden && !n.leftByRestore() && !n.Guard.ofVersion() &&
+		return n.Guard != GuardMassDelete && n.Guard != GuardHidden && !n.leftByRestore() && !n.Guard.OfVersion() &&
 			(!n.Guard.needsOperator() || n.Guard.IsEdit() && l.cfg.Edits == manifest.EditsRepaired)
 	case n.Guard == GuardUnlinked:
 		return false

@@ -39,6 +39,8 @@ type Status struct {
 
 	MaxDelete manifest.DeleteLimit // of the deletion guard
 
+	// Installed is true if the root came with a new installation of the gateway.
+	Installed bool
 	// Filling is true while a new installation lacks the cluster's files. Filled is when that has last ended, or zero.
 	Filling bool
 	Filled  time.Time
@@ -95,7 +97,7 @@ func (l *Loop) Status() Status {
 		Notes:   sum.notes, Noted: sum.byGuard, Missing: sum.missing(l.view.Manifest.Len()), Edited: sum.edited, EditedAll: sum.editedAll,
 	}
 	s.Edits, s.Repaired, s.Opening = l.cfg.Edits, l.repairs.total, l.readOnly.opening()
-	s.Filling, s.Filled = l.installed.filling, l.installed.filledAt
+	s.Installed, s.Filling, s.Filled = l.installed.is, l.installed.filling, l.installed.filledAt
 	s.Starting, s.LocalLinks = l.root.start != started, sum.localLinks
 	s.LastMissing, s.BeforeMissing = l.progress.lastMissing, l.progress.beforeMissing
 	s.HoldsChanged, s.MaxDelete = l.deletions.holds.touched, l.cfg.MaxDelete

@@ -49,7 +49,7 @@ func (k *rootKeeper) Tend(alone func(vfs.FS) bool) *OpenedRoot {
 		return nil
 	}
 	changed, err := k.tend(g, alone)
-	if err != nil {
+	if err = errors.Join(err, k.followProduct()); err != nil {
 		k.logger.Debug("cannot bring the root's marker up to date", "err", err)
 	}
 	if !changed {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
+	"sync"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/product"
@@ -32,6 +32,8 @@ type Reinstalls struct {
 	// Deploying reports whether `gatesync deploy` runs, for which any new directory is an edit.
 	Deploying func() bool
 	MakeRoot  func() error
+	// Unpacked is common to the trees of a node, and has the time at which one of them last took each directory.
+	Unpacked *sync.Map
 }
 
 // installError is why a root is lost while its product is removed or unpacked.
@@ -67,7 +69,7 @@ func (k *rootKeeper) checkProduct(g *OpenedRoot) error {
 		return nil
 	}
 	now := dir.Installation()
-	if now == saved {
+	if !now.Replaces(saved) {
 		return nil
 	}
 	return &installError{dir: dir.Home, state: dir.State(saved, now), inPlace: g != nil && g.FS.Check() == nil}
@@ -93,13 +95,24 @@ func (k *rootKeeper) awaitInstall(ctx context.Context, g *OpenedRoot, remake boo
 		return false, err
 	case remake && news.state != product.Whole:
 		return true, nil
-	case !w.arrival.Unpacked(w.now(), news.state, func() int64 { return product.Activity(news.dir) }):
+	case !w.isUnpacked(news):
 		return false, err
 	}
 	if err := w.MakeRoot(); err != nil && !errors.Is(err, fs.ErrExist) { // an archive may leave an empty directory out
 		return false, fmt.Errorf("make the tree's directory: %w", err)
 	}
 	return true, nil
+}
+
+// isUnpacked reports whether a new directory can be filled. Once another tree fills its part, it will not be quiet.
+func (w *installWatch) isUnpacked(news *installError) bool {
+	if w.arrival.Unpacked(w.now(), news.state, func() int64 { return product.Activity(news.dir) }) {
+		w.Unpacked.Store(news.dir, w.now())
+		return true
+	}
+	stored, _ := w.Unpacked.Load(news.dir)
+	at, ok := stored.(time.Time)
+	return ok && w.arrival.BeganBefore(at)
 }
 
 // checkAbsence saves that the root has been missing for long. It returns an *installError if another directory has followed.
@@ -114,7 +127,7 @@ func (k *rootKeeper) checkAbsence() error {
 			return fmt.Errorf("cannot write the tree's records: %w", err)
 		}
 	}
-	if _, err := os.Stat(w.Path); !errors.Is(err, fs.ErrNotExist) {
+	if product.Exists(w.Path) {
 		w.missingSince = time.Time{}
 	} else if w.missingSince.IsZero() {
 		w.missingSince = w.now()
@@ -148,6 +161,18 @@ func (k *rootKeeper) noteInstall(found *Found, installed, first bool) error {
 		return nil
 	}
 	return k.checkProduct(nil) // it may have been switched since awaitInstall
+}
+
+// followProduct saves that a deployment has swapped another directory of the product.
+func (k *rootKeeper) followProduct() error {
+	place := k.savedPlace()
+	if place.Product.Conf == "" {
+		return nil
+	}
+	if now := k.install.dir.Installation(); now.Conf != "" && now.Root != "" && !now.Replaces(place.Product) {
+		place.Product = now
+	}
+	return k.savePlace(place)
 }
 
 // takeInstalled gives a new installation a new marker, unless it belongs to another tree.
@@ -189,7 +214,7 @@ func (k *rootKeeper) Glance() {
 		return
 	}
 	defer done()
-	if k.savedPlace().Local && (k.checkProduct(g) != nil || errors.Is(g.FS.Check(), vfs.ErrRootMissing)) {
+	if k.savedPlace().Local && (k.checkProduct(nil) != nil || !product.Exists(k.install.Path)) { // neither asks a mount in the tree
 		_ = k.Verify(g) // informs all users
 	}
 }

@@ -244,7 +244,7 @@ func (r *resyncReport) finish() error {
 	switch {
 	case len(r.diffs) > 0:
 		return silent(errDifferences)
-	case s.GetHeld() > 0:
+	case s.GetHeld() > s.GetHeldStock():
 		return silent(client.ErrHeld)
 	}
 	return nil

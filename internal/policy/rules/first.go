@@ -21,3 +21,6 @@ const Gateway = "gateway"
 
 // GatewayVersion is the key under which they record the version of the gateway to which the tree's files belong.
 const GatewayVersion = "gateway_version"
+
+// UpgradeSince is the key under which they record the revision at which a gateway first had another version.
+const UpgradeSince = "gateway_upgrade_since"

@@ -13,6 +13,7 @@ type contentHistory struct {
 	seed     maphash.Seed
 	held     map[uint64]manifest.Revision // the last revision that added or replaced the content
 	upgraded map[uint64]bool              // that revision changed the version of the gateway
+	edited   map[uint64]manifest.Revision // the last other revision of each path
 	upTo     manifest.Revision            // that it was told of
 }
 
@@ -26,7 +27,9 @@ type heldContent struct {
 }
 
 func newContentHistory() *contentHistory {
-	return &contentHistory{seed: maphash.MakeSeed(), held: map[uint64]manifest.Revision{}, upgraded: map[uint64]bool{}}
+	return &contentHistory{
+		seed: maphash.MakeSeed(), held: map[uint64]manifest.Revision{}, upgraded: map[uint64]bool{}, edited: map[uint64]manifest.Revision{},
+	}
 }
 
 // add takes the commits after upTo. now is the newest revision.
@@ -41,6 +44,8 @@ func (f *contentHistory) add(commits []manifest.Commit, now manifest.Revision) {
 			}
 			if c.Message == product.UpgradeMessage {
 				f.upgraded[f.key(ch.Path, ch.Old.Entry)], f.upgraded[f.key(ch.Path, ch.New)] = true, true
+			} else {
+				f.edited[f.key(ch.Path, manifest.Entry{})] = c.Revision
 			}
 		}
 	}

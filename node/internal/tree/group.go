@@ -68,7 +68,8 @@ type Node struct {
 	// got them yet. It may be nil.
 	Newest func() (config.Config, *pb.ClusterRules)
 
-	gates *sync.Map // see release.Config.Shared
+	gates    *sync.Map // see release.Config.Shared
+	unpacked *sync.Map // see worktree.Reinstalls
 }
 
 // Group has the supervisors of a node's trees.
@@ -83,7 +84,7 @@ type Group struct {
 
 // NewGroup returns a Group without trees.
 func NewGroup(n Node) *Group {
-	n.gates = new(sync.Map)
+	n.gates, n.unpacked = new(sync.Map), new(sync.Map)
 	return &Group{node: n, added: wait.NewSignal()}
 }
 

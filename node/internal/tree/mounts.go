@@ -12,6 +12,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/syncer/loop"
 )
 
 // treeMounts gives a syncer the part of the log that concerns the mounts of its tree.
@@ -81,12 +82,18 @@ func (t *treeMounts) Former(p manifest.Path, e manifest.Entry) bool {
 	return t.history().has(p, e)
 }
 
-// outdated is Former without the files that were replaced only because the gateways changed their version.
-func (t *treeMounts) outdated(p manifest.Path, e manifest.Entry) bool {
+// versionGuard judges an entry that came with another version of the gateway, in an upgrade that began after a revision.
+// It returns "" for an outdated copy of the cluster's file.
+func (t *treeMounts) versionGuard(p manifest.Path, e manifest.Entry, begun manifest.Revision) loop.Guard {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	h := t.history()
-	return h.has(p, e) && !h.upgraded[h.key(p, e)]
+	switch h := t.history(); {
+	case h.has(p, e) && !h.upgraded[h.key(p, e)]:
+		return ""
+	case e.IsLeaf() && h.edited[h.key(p, manifest.Entry{})] > begun:
+		return loop.GuardVersionChanged
+	}
+	return loop.GuardVersion
 }
 
 // InHistory reports whether a revision that the log still keeps has some content at a path.

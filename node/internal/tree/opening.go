@@ -73,7 +73,7 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	}
 	main := setup.ProductTree(t, n.Trees.Wanted())
 	cfg.Reinstalls = worktree.Reinstalls{
-		Path: at.Root, MainPath: main.Path, MainPreset: main.Preset, Repointed: detached,
+		Path: at.Root, MainPath: main.Path, MainPreset: main.Preset, Repointed: detached, Unpacked: n.unpacked,
 		Deploying: func() bool { return released.Deployment() != nil }, MakeRoot: func() error { return makeRoot(at.Root) },
 	}
 	settings := syncer.Config{

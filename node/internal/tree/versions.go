@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -19,9 +22,6 @@ import (
 	"github.com/gatesync/gatesync/vfs"
 )
 
-// writersTime is how long a read-only tree waits for other nodes to commit the files of its version. Then it takes the cluster's.
-const writersTime = time.Minute
-
 // upgrade carries out what package product decides about the gateways' versions, for one opening of a tree.
 type upgrade struct {
 	of     *parts
@@ -35,7 +35,7 @@ type upgrade struct {
 func newUpgrade(of *parts, dir product.Dir) *upgrade {
 	u := &upgrade{of: of, dir: dir}
 	if u.last.Store(&product.Versions{}); !dir.HasVersions() {
-		u.last.Store(&product.Versions{Own: product.NoVersion})
+		u.last.Store(&product.Versions{Own: u.unversioned()})
 	}
 	return u
 }
@@ -43,18 +43,26 @@ func newUpgrade(of *parts, dir product.Dir) *upgrade {
 // reported returns the version that the other nodes learn.
 func (u *upgrade) reported() string { return u.last.Load().Own }
 
-func (u *upgrade) clusterVersion() string {
+// rules returns the newest rules of the tree.
+func (u *upgrade) rules() *pb.RuleSet {
 	all := u.of.node.Log.Rules()
 	if u.of.node.Newest != nil {
 		_, all = u.of.node.Newest()
 	}
-	return rules.Of(all, u.of.name).Value(rules.GatewayVersion)
+	return rules.Find(all.GetTrees(), u.of.name)
 }
 
 // brought implements loop.Config.OtherVersion.
-func (u *upgrade) brought(p manifest.Path, e manifest.Entry) bool {
-	own, common := u.syncer.Worktree().Root().ProductVersion(), u.clusterVersion()
-	return own != "" && common != "" && own != common && !u.of.mounts.outdated(p, e)
+func (u *upgrade) brought(p manifest.Path, e manifest.Entry) loop.Guard {
+	set := rules.FromProto(u.rules().GetRules())
+	if own, common := u.syncer.Worktree().Root().ProductVersion(), set.Value(rules.GatewayVersion); own == "" || common == "" || own == common {
+		return ""
+	}
+	begun, err := strconv.ParseUint(set.Value(rules.UpgradeSince), 10, 64)
+	if err != nil { // this gateway is the first
+		begun = math.MaxUint64
+	}
+	return u.of.mounts.versionGuard(p, e, manifest.Revision(begun))
 }
 
 func (u *upgrade) run(ctx context.Context) {
@@ -82,50 +90,69 @@ func (u *upgrade) step(ctx context.Context, gate *vfs.Gate) error {
 	if err != nil {
 		return err
 	}
-	kept := len(st.Noted[loop.GuardVersion]) + len(st.Noted[loop.GuardVersionChanged])
-	v := product.Versions{Cluster: u.clusterVersion(), Others: u.others(), Kept: kept}
+	present := u.rules()
+	set := rules.FromProto(present.GetRules())
+	v := product.Versions{Cluster: set.Value(rules.GatewayVersion), Begun: set[rules.UpgradeSince] != nil}
+	v.Others = u.others(v.Cluster)
+	v.Kept = len(st.Noted[loop.GuardVersion]) + len(st.Noted[loop.GuardVersionChanged]) + len(st.Noted[loop.GuardVersionEdited])
 	if st.Scanned && !st.Joiner {
-		v.Own = cmp.Or(own, product.NoVersion)
+		v.Own = cmp.Or(own, u.unversioned())
 	}
 	u.last.Store(&v)
-	next := v.Next()
+	n, next := u.of.node, v.Next()
 	if next != product.Release || u.releasing.IsZero() {
 		u.releasing = time.Now()
 	}
 	switch {
-	case next == product.Stay || !u.of.node.Members.LogRead() || !u.of.node.Log.Quorum():
-	case next == product.Record:
-		err = u.record(ctx, v)
-	case st.Edits == manifest.EditsOffered || time.Since(u.releasing) > writersTime:
-		u.syncer.ReleaseVersion()
+	case next == product.Stay || !n.Members.LogRead() || !n.Log.Quorum():
+		return nil
+	case next == product.Release:
+		if time.Since(u.releasing) >= releaseDelay(st) || n.Visit {
+			u.syncer.ReleaseVersion()
+		}
+		return nil
+	case next == product.Begin:
+		set[rules.UpgradeSince] = []string{fmt.Sprint(uint64(st.Revision))}
+	default:
+		set[rules.GatewayVersion], set[rules.UpgradeSince] = []string{v.Own}, nil
 	}
-	return err
+	return n.putRules(ctx, &pb.PutRules{
+		Tree: u.of.name, Rules: set.Proto(), Expected: present.GetVersion(), Author: "gatesync", Node: n.File.Name, Id: rand.Text(),
+	})
 }
 
-// others returns product.Versions.Others.
-func (u *upgrade) others() map[string]string {
+// releaseDelay orders the nodes, because the first commit of a path wins. Edited files go first. A read-only tree takes
+// the cluster's files when the others have had their time.
+func releaseDelay(st loop.Status) time.Duration {
+	switch {
+	case st.Edits != manifest.EditsOffered:
+		return time.Minute
+	case len(st.Noted[loop.GuardVersionEdited]) > 0:
+		return 0
+	}
+	return 3 * watchInterval
+}
+
+// unversioned returns the version of a tree without one. A health hook shows that a gateway reads it, so an upgrade must wait.
+func (u *upgrade) unversioned() string {
+	if u.of.Settings().Hooks.Health != "" {
+		return ""
+	}
+	return product.NoVersion
+}
+
+// others returns product.Versions.Others. A silent node may have left the cluster's version since its last report.
+func (u *upgrade) others(common string) map[string]string {
 	n, versions := u.of.node, map[string]string{}
 	for _, m := range n.Members.Others() {
-		states, _ := n.Peer(m.ID)
+		states, alive := n.Peer(m.ID)
 		if i := slices.IndexFunc(states, func(t *pb.TreeState) bool { return t.GetName() == u.of.name }); i >= 0 {
-			versions[m.Name] = states[i].GetProductVersion()
+			if versions[m.Name] = states[i].GetProductVersion(); !alive && versions[m.Name] == common {
+				versions[m.Name] = ""
+			}
 		} else if len(states) == 0 && !m.Witness {
 			versions[m.Name] = ""
 		}
 	}
 	return versions
-}
-
-// record makes this node's version the cluster's, unless another node was faster.
-func (u *upgrade) record(ctx context.Context, v product.Versions) error {
-	n := u.of.node
-	present := rules.Find(n.Log.Rules().GetTrees(), u.of.name)
-	set := rules.FromProto(present.GetRules())
-	if set.Value(rules.GatewayVersion) != v.Cluster {
-		return nil
-	}
-	set[rules.GatewayVersion] = []string{v.Own}
-	return n.putRules(ctx, &pb.PutRules{
-		Tree: u.of.name, Rules: set.Proto(), Expected: present.GetVersion(), Author: "gatesync", Node: n.File.Name, Id: rand.Text(),
-	})
 }

@@ -1345,6 +1345,7 @@ type Summary struct {
 	Stopped         []string          `protobuf:"bytes,14,rep,name=stopped,proto3" json:"stopped,omitempty"`                                                                           // the trees whose gateway does not run
 	Polling         []string          `protobuf:"bytes,15,rep,name=polling,proto3" json:"polling,omitempty"`                                                                           // the trees whose gateway finds the new files later by itself
 	Unasked         map[string]string `protobuf:"bytes,16,rep,name=unasked,proto3" json:"unasked,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by name, why edits may still wait on a member
+	HeldStock       uint64            `protobuf:"varint,17,opt,name=held_stock,json=heldStock,proto3" json:"held_stock,omitempty"`                                                     // of the held paths, those that a new installation has beside the cluster's files
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1489,6 +1490,13 @@ func (x *Summary) GetUnasked() map[string]string {
 		return x.Unasked
 	}
 	return nil
+}
+
+func (x *Summary) GetHeldStock() uint64 {
+	if x != nil {
+		return x.HeldStock
+	}
+	return 0
 }
 
 type VerifyRequest struct {
@@ -5373,7 +5381,7 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\n" +
 	"bytes_done\x18\x04 \x01(\x04R\tbytesDone\x12\x1f\n" +
 	"\vbytes_total\x18\x05 \x01(\x04R\n" +
-	"bytesTotal\"\xb2\x04\n" +
+	"bytesTotal\"\xd1\x04\n" +
 	"\aSummary\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1a\n" +
@@ -5391,7 +5399,9 @@ const file_gatesync_v1_local_proto_rawDesc = "" +
 	"\bunloaded\x18\r \x03(\tR\bunloaded\x12\x18\n" +
 	"\astopped\x18\x0e \x03(\tR\astopped\x12\x18\n" +
 	"\apolling\x18\x0f \x03(\tR\apolling\x12;\n" +
-	"\aunasked\x18\x10 \x03(\v2!.gatesync.v1.Summary.UnaskedEntryR\aunasked\x1a:\n" +
+	"\aunasked\x18\x10 \x03(\v2!.gatesync.v1.Summary.UnaskedEntryR\aunasked\x12\x1d\n" +
+	"\n" +
+	"held_stock\x18\x11 \x01(\x04R\theldStock\x1a:\n" +
 	"\fUnaskedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"%\n" +

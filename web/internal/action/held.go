@@ -106,8 +106,7 @@ func applies(verb string, g loop.Guard) bool {
 	case g.IsUnread():
 		return verb == "approve"
 	case verb == "retry":
-		return g != loop.GuardMassDelete && g != loop.GuardHidden && g != loop.GuardJoiner && g != loop.GuardRecords &&
-			g != loop.GuardVersion && g != loop.GuardVersionChanged
+		return g != loop.GuardMassDelete && g != loop.GuardHidden && g != loop.GuardJoiner && g != loop.GuardRecords && !g.OfVersion()
 	}
 	return true
 }

@@ -31,9 +31,9 @@ RemainAfterExit=%t
 `
 
 // ResyncUnitFile returns the text of ResyncUnit. It runs before each start of the gateway, or only before
-// the first one if apply restarts the gateway, because the hook and the resync would wait for each other.
+// the first one if a hook may restart the gateway, because the hook and the resync would wait for each other.
 func ResyncUnitFile(program string, trees []config.Tree) []byte {
-	once := slices.ContainsFunc(trees, func(t config.Tree) bool { return strings.Contains(t.Hooks.Apply, "restart") })
+	once := slices.ContainsFunc(trees, func(t config.Tree) bool { return t.Hooks.Apply != "" || t.Hooks.Switch != "" })
 	return fmt.Appendf(nil, resyncUnit, strings.ReplaceAll(program, "%", "%%"), config.ServiceDataDir, once)
 }
 
