@@ -133,7 +133,7 @@ func TestPromise_Converge_MountHangs(t *testing.T) {
 				h.committed(t, "mine-"+round, "written here")
 			}
 			b.has("changed", "by 2")
-			b.settle()
+			b.until("it has settled again", func() bool { return b.s.Settle(ctxOf(t)) == nil })
 			if c := conflictsOf(t, b); len(c) != 0 {
 				t.Errorf("conflicts %+v", c)
 			}

@@ -29,7 +29,7 @@ func (s *Syncer) propose(ctx context.Context, e loop.Propose, marker string) {
 		s.checkAlone(ctx, e)
 		return
 	}
-	s.awaitRemoval(ctx, e.Changes)
+	s.tree.Root().AwaitInstaller(ctx, e.Changes)
 	offered := e
 	if !s.check(ctx, &e) {
 		return

@@ -44,6 +44,7 @@ type Installation struct {
 	Parent  string `json:"parent,omitempty"`  // the directory that contains the tree's
 	Program string `json:"program,omitempty"` // a file that each archive of the product brings
 	Version string `json:"version,omitempty"`
+	Synapse bool   `json:"synapse,omitempty"` // it has synapse-configs
 	// Conf and Root are set for a CATALINA_BASE without the program. A deployment may swap one of these directories.
 	Conf string `json:"conf,omitempty"`
 	Root string `json:"root,omitempty"`
@@ -62,6 +63,7 @@ func (d Dir) Installation() Installation {
 		program = "bin/bootstrap.jar"
 	}
 	i := Installation{Parent: identityOf(filepath.Dir(d.root)), Program: identityOf(filepath.Join(d.Home, program)), Version: d.Version()}
+	i.Synapse = d.HasVersions() && Exists(d.Home+wso2Server+"/synapse-configs")
 	if d.tomcat && i.Program == "" {
 		i.Conf, i.Root = identityOf(filepath.Join(d.Home, "conf")), identityOf(d.root)
 	}
@@ -100,7 +102,7 @@ func (d Dir) Contains(tree string) bool {
 // State says how much is there of the installation that follows an earlier one.
 func (d Dir) State(earlier, now Installation) State {
 	switch {
-	case d.HasLayout() && (now.Program != "" || earlier.Program == ""):
+	case d.HasLayout() && (now.Program != "" || earlier.Program == "") && (now.Synapse || !earlier.Synapse):
 		return Whole
 	case now.Program != "" || Exists(d.root):
 		return Partial

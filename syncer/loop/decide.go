@@ -77,7 +77,7 @@ func (l *Loop) decide(w *work) {
 	if l.location.sharedAt(w.path) && l.handleSharedDifference(w, verdict, f.sides) {
 		return
 	}
-	if verdict == manifest.Materialize && l.ownCommitReverted(w, f.sides) {
+	if verdict == manifest.Materialize && (l.ownCommitReverted(w, f.sides) || l.deletedKeptFile(w, &f)) {
 		l.recordOwnCommit(w, f.committed)
 		return
 	}

@@ -224,7 +224,7 @@ func (l *Loop) take(ev Event) {
 	case Ruling:
 		l.rule(ev)
 	case VersionReached:
-		l.releaseVersion()
+		l.releaseVersion(ev)
 	case Paused:
 		l.root.pause(true)
 	case Resumed:

@@ -89,6 +89,19 @@ func versionNote(f pathFacts) Note {
 	return f.hold(GuardVersion, came+"is committed when all gateways have that version")
 }
 
+// deletedKeptFile reports whether a program has deleted such a file, which stood for the committed one. So that one is deleted, too.
+// If it may have gone with another root or in a power cut, it is only forgotten.
+func (l *Loop) deletedKeptFile(w *work, f *pathFacts) bool {
+	if !f.note.Guard.OfVersion() || f.look.Result != Gone || !f.ancestor.Entry.Absent() {
+		return false
+	}
+	if l.root.joiner() || !l.progress.sameBoot {
+		l.forget(w.path)
+		return false
+	}
+	return f.note.Base == f.committed.Revision && f.ruling == 0 && f.committed.Entry.IsLeaf()
+}
+
 // approvedVersion reports whether such a file may replace the committed one with which it was compared.
 func (f *pathFacts) approvedVersion() bool {
 	return f.ruling == Approve && f.note.Guard.OfVersion() && f.note.Base == f.committed.Revision
@@ -100,16 +113,18 @@ func (l *Loop) upgrades(changes []manifest.Change) bool {
 }
 
 // VersionReached reports that the cluster has this gateway's version now.
-type VersionReached struct{}
+type VersionReached struct {
+	OnlyEdited bool // the other files are kept for now
+}
 
 func (VersionReached) event() {}
 
 // releaseVersion proposes the files of this gateway's version. It gives up those that the cluster has changed meanwhile,
 // and all if the tree takes no edits.
-func (l *Loop) releaseVersion() {
+func (l *Loop) releaseVersion(ev VersionReached) {
 	for _, p := range slices.Collect(l.notes.paths.all()) {
 		switch guard := l.notes.at(p).Guard; {
-		case !guard.OfVersion() || l.rulings[p] != 0:
+		case !guard.OfVersion() || l.rulings[p] != 0, ev.OnlyEdited && guard != GuardVersionEdited:
 		case guard != GuardVersionChanged && !l.readOnly.closed():
 			l.rulePath(p, Approve)
 		default:

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/product"
 	"github.com/gatesync/gatesync/vfs"
-	"github.com/gatesync/gatesync/wait"
 )
 
 // This file tells a new installation from a deployment. Both put other files at the tree's path.
@@ -18,8 +18,6 @@ import (
 const (
 	// maxSwapTime is how long a deployment may leave the path without a directory.
 	maxSwapTime = 3 * time.Second
-	// shrinkInterval is the time between two counts of a directory that a program may be removing.
-	shrinkInterval = 200 * time.Millisecond
 )
 
 // Reinstalls lets a Tree take a new installation as a joiner takes its directory. The zero value turns that off.
@@ -48,7 +46,7 @@ func (e *installError) Error() string {
 		return fmt.Sprintf("%s was installed anew. Nothing in it spreads, and it gets the cluster's files when nothing was written there for %s",
 			e.dir, product.QuietTime)
 	}
-	return fmt.Sprintf("%s was removed, or is incomplete. Nothing is deleted elsewhere, and a new installation gets the cluster's files", e.dir)
+	return e.dir + " was removed, or is incomplete. Nothing is deleted elsewhere, and a new installation gets the cluster's files"
 }
 
 // installWatch is the part of a rootKeeper that knows about installations.
@@ -56,6 +54,8 @@ type installWatch struct {
 	Reinstalls
 	dir product.Dir
 	now func() time.Time
+
+	lookedAt atomic.Int64 // when AwaitInstaller has last read the product, in Unix nanoseconds
 
 	// These belong to the goroutine that looks for the root.
 	missingSince time.Time
@@ -193,18 +193,6 @@ func (k *rootKeeper) isBeingRemoved(ctx context.Context) bool {
 	}
 	here, err := vfs.IdentityAt(k.install.Path)
 	return err == nil && saved.Same(here) && shrinks(ctx, k.install.dir.Home)
-}
-
-func shrinks(ctx context.Context, dir string) bool {
-	before := product.Count(dir)
-	return wait.For(ctx, shrinkInterval) == nil && product.Count(dir) < before
-}
-
-// AwaitRemoval waits while a program removes files in the root of a product, also ignored ones. It may be removing all of it.
-func (k *rootKeeper) AwaitRemoval(ctx context.Context) {
-	for going := k.savedPlace().Product.Parent != ""; going; {
-		going = shrinks(ctx, k.install.Path)
-	}
 }
 
 // Glance notices that a local root or its product has gone, which no file event reports.

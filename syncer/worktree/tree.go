@@ -207,7 +207,8 @@ func Open(cfg Config, hooks Hooks) (*Tree, Opened, error) {
 	}, t.logger)
 	t.cfg.Ignore = cfg.Ignore.Unpacked((&unpackedDirs{root: t.root, seen: map[manifest.Path]bool{}}).has)
 	t.root.since = cfg.Since
-	t.root.install = installWatch{Reinstalls: cfg.Reinstalls, dir: product.Of(cfg.Reinstalls.MainPreset, cfg.Reinstalls.MainPath), now: cfg.Now}
+	home := product.Of(cfg.Reinstalls.MainPreset, cfg.Reinstalls.MainPath)
+	t.root.install = installWatch{Reinstalls: cfg.Reinstalls, dir: home, now: cfg.Now}
 	t.root.onLost = hooks.RootLost
 	t.root.labels = labelPolicy{allowed: cfg.Unmarked, never: cfg.KeepMarker, records: recordsPath}
 	t.root.onPlace, t.root.hadFiles = t.records.savePlace, t.records.hasAncestors

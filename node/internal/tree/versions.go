@@ -55,7 +55,8 @@ func (u *upgrade) rules() *pb.RuleSet {
 // brought implements loop.Config.OtherVersion.
 func (u *upgrade) brought(p manifest.Path, e manifest.Entry) loop.Guard {
 	set := rules.FromProto(u.rules().GetRules())
-	if own, common := u.syncer.Worktree().Root().ProductVersion(), set.Value(rules.GatewayVersion); own == "" || common == "" || own == common {
+	own, common := u.syncer.Worktree().Root().ProductVersion(), set.Value(rules.GatewayVersion)
+	if own == "" || common == "" || own == common {
 		return ""
 	}
 	begun, err := strconv.ParseUint(set.Value(rules.UpgradeSince), 10, 64)
@@ -107,9 +108,7 @@ func (u *upgrade) step(ctx context.Context, gate *vfs.Gate) error {
 	case next == product.Stay || !n.Members.LogRead() || !n.Log.Quorum():
 		return nil
 	case next == product.Release:
-		if time.Since(u.releasing) >= releaseDelay(st) || n.Visit {
-			u.syncer.ReleaseVersion()
-		}
+		u.syncer.ReleaseVersion(loop.VersionReached{OnlyEdited: time.Since(u.releasing) < releaseDelay(st) && !n.Visit})
 		return nil
 	case next == product.Begin:
 		set[rules.UpgradeSince] = []string{fmt.Sprint(uint64(st.Revision))}
@@ -121,14 +120,11 @@ func (u *upgrade) step(ctx context.Context, gate *vfs.Gate) error {
 	})
 }
 
-// releaseDelay orders the nodes, because the first commit of a path wins. Edited files go first. A read-only tree takes
-// the cluster's files when the others have had their time.
+// releaseDelay is how long unedited files wait for the edited ones of other nodes, because the first commit of a path wins.
+// A read-only tree takes the cluster's files when all others have had their time.
 func releaseDelay(st loop.Status) time.Duration {
-	switch {
-	case st.Edits != manifest.EditsOffered:
+	if st.Edits != manifest.EditsOffered {
 		return time.Minute
-	case len(st.Noted[loop.GuardVersionEdited]) > 0:
-		return 0
 	}
 	return 3 * watchInterval
 }
