@@ -45,11 +45,12 @@ func (s *localService) waitTargets(ctx context.Context, rev manifest.Revision, r
 				have = append(have, t.Name)
 				continue
 			}
-			if t.State == target.StateCurrent {
-				t.State = "not compared yet"
+			state := t.State
+			if state == target.StateCurrent {
+				state = "not compared yet"
 			}
 			late = append(late, t.Name)
-			why = append(why, fmt.Sprintf("target %s is %s: %s", t.Name, t.State, cmp.Or(t.Error, "`gatesync targets list` shows the progress")))
+			why = append(why, fmt.Sprintf("target %s is %s: %s", t.Name, state, cmp.Or(t.Error, "`gatesync targets list` shows the progress")))
 		}
 		if len(late) == 0 || wait.For(ctx, targetInterval) != nil {
 			res.Targets, res.LateTargets, res.Why = have, late, append(res.Why, why...)
