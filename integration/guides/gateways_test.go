@@ -135,7 +135,7 @@ func (g gatewayGuide) undoWhileGw2Reboots(script, want string) {
 	g.expect([]*booted.Host{g.Hosts[0], g.Hosts[2]}, script, want)
 	gw2.Boot(g.t)
 	gw2.Await(g.t, get("http://127.0.0.1:7947/readyz"))
-	gw2.Must(g.t, "gatesync wait --timeout 2m")
+	gw2.Await(g.t, "gatesync wait --timeout 2m") // on a busy machine, Tomcat takes longer to start than health waits
 	g.everywhere(script, want)
 }
 
