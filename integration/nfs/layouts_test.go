@@ -21,9 +21,6 @@ func TestPromise_Converge_MountInsideTheTree(t *testing.T) { liveWithLayout(t, "
 
 // WSO2's advice for version 2: deployment/server is the mount point.
 func TestPromise_Converge_TreeIsTheMountPoint(t *testing.T) {
-	if size(true, false) {
-		t.Skip("runs with GATESYNC_LONG=1; the tenants of MountInsideTheTree are a mount point, too")
-	}
 	liveWithLayout(t, "")
 }
 
