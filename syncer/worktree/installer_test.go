@@ -53,3 +53,16 @@ func TestOnlyAnInstallersChangesWaitForIt(t *testing.T) {
 		})
 	}
 }
+
+func TestProductIsReplacedAfterItsRootWasLost(t *testing.T) {
+	home := t.TempDir()
+	k := &rootKeeper{install: installWatch{dir: product.Of("tomcat", home+"/webapps")}, lost: "it is missing", cause: os.ErrNotExist}
+	k.place.Product = k.install.dir.Installation()
+	before, _ := k.Installing()
+	if err := os.Remove(home); err != nil {
+		t.Fatal(err)
+	}
+	if after, _ := k.Installing(); before || !after {
+		t.Errorf("replaced: %v with the product, and %v without it", before, after)
+	}
+}

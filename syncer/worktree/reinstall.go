@@ -211,12 +211,12 @@ func (k *rootKeeper) Glance() {
 // the cluster's files, and soon if the root will be back without anybody's help.
 func (k *rootKeeper) Installing() (replaced, soon bool) {
 	k.mu.Lock()
-	defer k.mu.Unlock()
-	e, ok := errors.AsType[*installError](k.cause)
-	if !ok || k.lost == "" {
-		return false, false
+	lost, cause := k.lost != "", k.cause
+	k.mu.Unlock()
+	if e, ok := errors.AsType[*installError](cause); ok && lost {
+		return !e.inPlace, e.state == product.Whole
 	}
-	return !e.inPlace, e.state == product.Whole
+	return lost && k.checkProduct(nil) != nil, false // the root may have gone before the rest of the product
 }
 
 // ProductVersion returns the version of the product that has brought the root, or "".
