@@ -11,7 +11,7 @@ import (
 )
 
 // newestFormat is the newest format of the log that the program under test understands.
-const newestFormat = 7
+const newestFormat = 8
 
 // release is a version that operators have. New versions must open its data and work with its
 // members.
