@@ -98,7 +98,7 @@ func (s *VoterControl) votersHold(view []Standing, revision manifest.Revision) b
 // the leader would take its vote as if a replacement had been promoted, and a restart would cost it the vote.
 // In a pair that is wanted, because the other member then commits alone.
 func keepsVote(members []Standing, self cluster.NodeID) bool {
-	return count(members).all%2 == 0 && !isPair(members) && !slices.ContainsFunc(members, func(m Standing) bool {
+	return count(members).all%2 == 0 && !staysPaired(members, self) && !slices.ContainsFunc(members, func(m Standing) bool {
 		return m.ID != self && (m.Role == cluster.Voter && !m.stays() || mayGetVote(m))
 	})
 }

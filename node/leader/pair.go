@@ -4,12 +4,20 @@ import (
 	"slices"
 
 	"github.com/gatesync/gatesync/cluster"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// isPair reports whether two members take part in Raft, and no observer is about to join them.
-func isPair(members []Standing) bool {
-	return len(pick(members, func(m Standing) bool { return m.Role != cluster.Follower || mayGetVote(m) && !m.Unreachable })) == 2
+// staysPaired reports whether a voter is still in a pair when all members vote that are about to.
+func staysPaired(members []Standing, voter cluster.NodeID) bool {
+	var soon []cluster.Member
+	for _, m := range members {
+		if mayGetVote(m) && !m.Unreachable {
+			m.Role = cluster.Voter
+		}
+		soon = append(soon, m.Member)
+	}
+	return len(pair.Partners(soon, voter)) > 0
 }
 
 // strandsContent reports whether taking a member's vote would leave one voter, which lacks content.

@@ -8,6 +8,8 @@ func TestVotesOfAPair(t *testing.T) {
 		{"the voter with the content stays", "V1 V2", "V1", "V1"},
 		{"an operator wants two", "V1 V2+", "", ""},
 		{"a third member catches up", "V1 V2 l3", "", ""},
+		{"a third member is dead", "V1 V2 d3", "", "V2"},
+		{"a third member is demoted", "V1 V2 r3-", "", "V2"},
 		{"the voter stops", "X1 r2", "", "r2"},
 		{"the voter stops during a transfer", "X1 r2", "r2", ""},
 		{"the handover ends", "X1 V2", "", "X1"},

@@ -185,7 +185,7 @@ func (e electorate) makeOdd() (Step, bool) {
 	chosen := slices.ContainsFunc(e.kept, func(m Standing) bool { return m.Wish == cluster.Voter })
 	switch {
 	case !ok || !e.calm():
-	case isPair(e.members) && !chosen:
+	case staysPaired(e.members, m.ID) && !chosen:
 		return Step{m.ID, cluster.NonVoter, "two voters would stop with the failure of either"}, true
 	case inZone(e.kept, m) > 1 && inZone(e.kept, m) < len(e.kept):
 		return Step{m.ID, cluster.NonVoter, "its zone has the most votes"}, true

@@ -1,7 +1,7 @@
 // Package ready decides whether a load balancer should send traffic to the gateway
 // beside this node.
 //
-// Reasons is a pure function over Facts, which package node collects. A History
+// Decide is a pure function over Facts, which package report collects. A History
 // remembers what leaders have said was committed, so that the node can tell since when a
 // tree has lacked something. The node's own log cannot tell this, because it is late
 // itself on a slow or broken line.

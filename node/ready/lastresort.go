@@ -3,6 +3,8 @@ package ready
 import (
 	"slices"
 	"time"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // handoverDelay is how long a better gateway must have been ready before one that was needed
@@ -40,9 +42,10 @@ func (f Facts) Shortfall() (s Shortfall) {
 
 // Gateway is another node that answers, and whose /readyz answers 200.
 type Gateway struct {
-	Trees []string
-	Lacks int       // its Shortfall.Entries
-	At    time.Time // when it found that, by this node's clock
+	Trees   []string
+	Applied map[string]manifest.Revision // of those trees
+	Lacks   int                          // its Shortfall.Entries
+	At      time.Time                    // when it found that, by this node's clock
 }
 
 // LastResort decides whether a node stays ready despite a hold, because no better gateway is

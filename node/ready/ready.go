@@ -2,10 +2,12 @@ package ready
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Facts is what a node knows about itself at one moment.
@@ -20,8 +22,11 @@ type Facts struct {
 	Closed   []string // trees of the settings that are not open yet
 	Stuck    []string // loops that trees need and that stand still
 
-	// AwaitsVote is set while this node has replaced a voter and does not vote yet. If it were ready,
-	// an orchestrator would stop the next voter.
+	// EmptyBesideAnother is set if the cluster has no files, and its list of addresses also leads to another cluster.
+	EmptyBesideAnother bool
+	// VotesDue is set if the leader will soon move votes. It delays only the first readiness, see State.
+	VotesDue bool
+	// AwaitsVote makes the node unready without a time limit. The daemon sets VotesDue instead.
 	AwaitsVote bool
 
 	// Silence is the time since a leader last reported the committed revision. If none has done
@@ -29,11 +34,13 @@ type Facts struct {
 	Silence time.Duration
 	Told    bool
 	Others  Others
-	// AloneInPair is set if the cluster has two members, the other one does not answer, and the settings let
+	// AloneInPair is set if this node is in a pair, no partner answers, and the settings let
 	// this one serve. It cannot tell a dead machine from a cut link, and may be the last gateway.
 	AloneInPair bool
 
 	Trees []Tree
+	// Gateways are the other nodes that are ready. They are needed only if ComparesGateways says so.
+	Gateways []Gateway
 }
 
 // Tree holds the facts about one tree.
@@ -56,6 +63,11 @@ type Tree struct {
 	// Stays is set if the tree keeps its files on purpose, because the settings refuse newer
 	// ones. If that made a gateway unready, one wrong file could take all of them off.
 	Stays bool
+	// LacksContent is set if the tree stays only because the files for its check cannot be fetched.
+	LacksContent bool
+	Applied      manifest.Revision
+	// BrokenSince is when a change of the tree made the gateway unhealthy, or zero.
+	BrokenSince time.Time
 	// Reached is set if the tree has had everything that a leader had committed, at any
 	// time since the daemon started. Behind is how long ago that was.
 	Reached bool
@@ -70,7 +82,7 @@ type Tree struct {
 // progress once a second, and a call may take two.
 const maxReportAge = 3 * time.Second
 
-// Reasons lists why the gateway should get no traffic. The list is empty if it should.
+// Reasons lists what speaks against traffic at this moment. Decide makes the verdict from it.
 func (f Facts) Reasons() (why []string) {
 	say := func(format string, args ...any) { why = append(why, fmt.Sprintf(format, args...)) }
 	if f.Drained {
@@ -81,6 +93,9 @@ func (f Facts) Reasons() (why []string) {
 	}
 	if f.AwaitsVote {
 		say("this node has taken the place of a voter, and waits for its vote")
+	}
+	if f.EmptyBesideAnother {
+		say("this cluster has no files, and its list of addresses also leads to another cluster")
 	}
 	if f.Diverged != nil {
 		say("%v", f.Diverged)
@@ -100,6 +115,12 @@ func (f Facts) Reasons() (why []string) {
 	for _, t := range f.Trees {
 		if f.AloneInPair && (t.Reached || !f.Told) {
 			t.Lacks, t.Starting = false, false // both would last until the other node returns
+		}
+		if t.LacksContent && slices.ContainsFunc(f.Gateways, t.olderThan) {
+			t.Stays = false
+		}
+		if !t.BrokenSince.IsZero() && slices.ContainsFunc(f.Gateways, t.healthyOn) {
+			say("tree %s has a change that made the gateway unhealthy: see `gatesync status`", t.Name)
 		}
 		if reason := t.reason(f.limit(), f.Limit); reason != "" {
 			say("tree %s %s", t.Name, reason)

@@ -73,6 +73,13 @@ func (g *Gate) Stays() string {
 	return r.String()
 }
 
+// LacksContent reports whether the check cannot run because the committed files cannot be fetched.
+func (g *Gate) LacksContent() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.refused != nil && g.refused.noContent && g.hold == nil
+}
+
 // Upcoming returns the revision that the tree gets if the check passes. It is 0 if the check has refused its files.
 func (g *Gate) Upcoming() manifest.Revision {
 	g.mu.Lock()

@@ -193,6 +193,8 @@ func (j *checker) missing(m *manifest.Manifest) (blobs []manifest.BlobRef, err e
 	return blobs, nil
 }
 
+var errNoContent = errors.New("content is missing")
+
 // fetch brings content to this node.
 func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef, bases manifest.Bases) error {
 	var mu sync.Mutex
@@ -204,7 +206,10 @@ func (j *checker) fetch(ctx context.Context, missing []manifest.BlobRef, bases m
 	})
 	mu.Lock()
 	defer mu.Unlock()
-	return cmp.Or(err, failed)
+	if err = cmp.Or(err, failed); err != nil {
+		return fmt.Errorf("%w: %w", errNoContent, err)
+	}
+	return nil
 }
 
 // checkEdits runs the check hook. Edits are checked together with those that were refused

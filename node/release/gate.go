@@ -2,6 +2,7 @@ package release
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"slices"
@@ -126,7 +127,8 @@ type Refused struct {
 	Since    time.Time `json:"since"`
 	Why      string    `json:"why"`
 
-	upTo manifest.Revision // the newest one that was checked
+	upTo      manifest.Revision // the newest one that was checked
+	noContent bool              // the check could not run, because files could not be fetched
 }
 
 // New returns a Gate. The settings have been validated.
@@ -367,7 +369,7 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 		g.release(unchecked)
 		from = unchecked
 	}
-	g.refuse(o, newest, from)
+	g.refuse(o, err, newest, from)
 	g.announceRefusal()
 	if err == nil {
 		g.showOwn(ctx, newest, from)
@@ -376,14 +378,14 @@ func (g *Gate) advance(ctx context.Context, again bool) bool {
 }
 
 // refuse notes that a view is not taken.
-func (g *Gate) refuse(o Outcome, newest, from manifest.View) {
+func (g *Gate) refuse(o Outcome, err error, newest, from manifest.View) {
 	first := uint64(newest.Revision)
 	if commits, whole := g.Log.Since(g.cfg.Tree, from.Revision); whole && len(commits) > 0 {
 		first = uint64(commits[0].Revision)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	is := &Refused{Revision: first, Since: time.Now(), Why: o.refusal(), upTo: newest.Revision}
+	is := &Refused{Revision: first, Since: time.Now(), Why: o.refusal(), upTo: newest.Revision, noContent: errors.Is(err, errNoContent)}
 	g.refusing.Send()
 	if g.refused != nil {
 		is.Revision, is.Since = g.refused.Revision, g.refused.Since

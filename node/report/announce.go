@@ -22,7 +22,7 @@ const (
 )
 
 // announcedReadiness is what a hello says about /readyz. A hello must not wait for the trees.
-type announcedReadiness struct{ last atomic.Pointer[verdict] }
+type announcedReadiness struct{ last atomic.Pointer[ready.Verdict] }
 
 // AnnounceReadiness keeps the readiness in this node's hellos current until ctx ends.
 func (r *Report) AnnounceReadiness(ctx context.Context) error {
@@ -30,10 +30,7 @@ func (r *Report) AnnounceReadiness(ctx context.Context) error {
 		pulse.Busy(ctx, pulse.Short)
 		v, interval := r.readiness(), readyInterval
 		r.announced.last.Store(&v)
-		if v.lacks > 0 {
-			r.Peers.HearAll()
-		}
-		if len(v.unready) > 0 && time.Since(r.Started) < time.Minute {
+		if len(v.Unready) > 0 && time.Since(r.Started) < time.Minute {
 			interval = unreadyInterval
 		}
 		pulse.Idle(ctx)
@@ -49,10 +46,10 @@ func (r *Report) AnnounceReadiness(ctx context.Context) error {
 // its gateway lacked then.
 func (r *Report) lastReadiness() (unready string, lacks *pb.Shortfall) {
 	switch v := r.announced.last.Load(); {
-	case v != nil && len(v.unready) == 0 && r.Drained(): // the next drain must not count on this node
+	case v != nil && len(v.Unready) == 0 && r.Drained(): // the next drain must not count on this node
 		return firstReason(ready.Facts{Drained: true}.Reasons()), nil
 	case v != nil:
-		return firstReason(v.unready), &pb.Shortfall{Entries: uint64(v.lacks), AgeMs: uint64(time.Since(v.at).Milliseconds())}
+		return firstReason(v.Unready), &pb.Shortfall{Entries: uint64(v.Lacks), AgeMs: uint64(time.Since(v.At).Milliseconds())}
 	case r.Visit: // it has no /readyz
 		return "", nil
 	}

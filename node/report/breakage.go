@@ -6,30 +6,12 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/ready"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-const (
-	// breakNoticeDelay is how much later than this node another one may notice that the same change broke its gateway.
-	breakNoticeDelay = time.Second
-	// takenBackShown is how long the status shows a change that was taken back.
-	takenBackShown = 24 * time.Hour
-)
-
-// brokenReasons names the trees whose files made this gateway unhealthy, if a healthy gateway is ready.
-func (r *Report) brokenReasons(answers []treeAnswer) (why []string) {
-	for _, a := range answers {
-		h, name := a.tree.Release.Health(), a.tree.Config.Name
-		if h.Broken && slices.ContainsFunc(r.readyGateways(), func(g ready.Gateway) bool {
-			return slices.Contains(g.Trees, name) && g.At.Sub(h.Failure.Since) > breakNoticeDelay
-		}) {
-			why = append(why, "tree "+name+" has a change that made the gateway unhealthy: see `gatesync status`")
-		}
-	}
-	return why
-}
+// takenBackShown is how long the status shows a change that was taken back.
+const takenBackShown = 24 * time.Hour
 
 // breakage returns the change that has broken gateways, or nil. A rollout reports its own failures.
 func (r *Report) breakage(tree string) *status.Breakage {

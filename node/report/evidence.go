@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/policy/pair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/peers"
 )
@@ -102,13 +103,29 @@ func (r *Report) refusedUnderLeader(h peers.Heard) bool {
 	return told && h.RefusesSince.Before(now.Add(-silence))
 }
 
-// aloneInPair reports whether the cluster has two members, and the other one does not answer.
-func (r *Report) aloneInPair() bool {
-	others := r.Members.Others()
-	if r.Members.Uncertain() { // the address book is newer than a log that is not read to its end
-		others = slices.DeleteFunc(r.Book.Members(), func(m cluster.Member) bool { return m.ID == r.File.Node })
+// partnersSilent reports whether this node is in a pair, and no partner answers. It takes the newest voters
+// that any node has reported, because the pair may have grown while this node was offline.
+func (r *Report) partnersSilent(e evidence) bool {
+	newest := e.membership
+	for _, s := range e.others {
+		if s.membership.index > newest.index && len(s.membership.voters) > 0 {
+			newest = s.membership
+		}
 	}
-	return len(others) == 1 && !r.Peers.Alive(others[0].ID)
+	if len(newest.voters) == 0 {
+		return false
+	}
+	members := []cluster.Member{{ID: r.File.Node}}
+	for _, id := range newest.voters {
+		members = append(members, cluster.Member{ID: cluster.NodeID(id), Role: cluster.Voter})
+	}
+	for _, m := range r.Members.Others() {
+		if m.Role != cluster.Follower && !cluster.Contains(members, m.ID) {
+			members = append(members, cluster.Member{ID: m.ID})
+		}
+	}
+	partners := pair.Partners(members, r.File.Node)
+	return len(partners) > 0 && !slices.ContainsFunc(partners, func(m cluster.Member) bool { return r.Peers.Alive(m.ID) })
 }
 
 // servesInPair reports whether the settings let this node serve without the other member of a pair. An

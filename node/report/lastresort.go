@@ -5,49 +5,28 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/ready"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
-// verdict is the answer of /readyz.
-type verdict struct {
-	unready []string // why the gateway should get no traffic
-	despite []string // the holds despite which it should, because no better gateway is ready
-	lacks   int      // entries that it lacks because of holds
-	at      time.Time
-}
-
-// lastResort holds the state of the decision for all callers, so that they get the same answer.
-type lastResort struct {
+// readyState holds the state of the decision for all callers, so that they get the same answer.
+type readyState struct {
 	mu    sync.Mutex
-	state ready.LastResort
-	votes voteWait
+	state ready.State
 }
 
-// judge decides whether the gateway should get traffic.
-func (r *Report) judge(answers []treeAnswer) verdict {
+// judge collects the facts for ready.Decide, and returns its verdict.
+func (r *Report) judge(answers []treeAnswer) (v ready.Verdict) {
 	f := r.readyFacts(answers)
-	v := verdict{unready: f.Reasons(), lacks: f.Shortfall().Entries}
-	var gateways []ready.Gateway
-	if v.lacks > 0 {
-		gateways = r.readyGateways()
+	if f.ComparesGateways() {
+		f.Gateways = r.readyGateways()
+		r.Peers.HearAll()
 	}
-	r.lastResort.mu.Lock()
-	defer r.lastResort.mu.Unlock()
-	v.at = time.Now()
-	if w := &r.lastResort.votes; len(v.unready) == 0 && !w.over {
-		if *w = w.next(v.at, r.expectsVotes()); !w.over {
-			v.unready = []string{"this node has the files, and waits up to a minute for the leader to move votes"}
-		}
-	}
-	if r.lastResort.state = r.lastResort.state.Next(v.at, f, gateways); r.lastResort.state.Keeps() {
-		v.unready, v.despite = nil, v.unready
-		r.lastResort.votes.over = true
-	}
-	v.unready = append(v.unready, r.brokenReasons(answers)...)
-	if r.emptyBesideAnother() {
-		v.unready = append(v.unready, "this cluster has no files, and its list of addresses also leads to another cluster")
-	}
+	r.ready.mu.Lock()
+	defer r.ready.mu.Unlock()
+	f.VotesDue = !r.ready.state.Served && r.expectsVotes()
+	r.ready.state, v = ready.Decide(time.Now(), r.ready.state, f)
 	return v
 }
 
@@ -75,9 +54,11 @@ func readyGateway(s *pb.NodeState, sent time.Time) (ready.Gateway, bool) {
 		age = time.Duration(min(s.GetShortfall().GetAgeMs(), 1<<32)) * time.Millisecond
 	}
 	g := ready.Gateway{Lacks: int(min(s.GetShortfall().GetEntries(), 1<<30)), At: sent.Add(-age)}
+	g.Applied = map[string]manifest.Revision{}
 	for _, t := range s.GetTrees() {
 		if t.GetGateway().GetFailure() == nil {
 			g.Trees = append(g.Trees, t.GetName())
+			g.Applied[t.GetName()] = manifest.Revision(t.GetApplied())
 		}
 	}
 	return g, true

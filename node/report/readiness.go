@@ -9,7 +9,6 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/leader"
 	"github.com/gatesync/gatesync/node/ready"
 	"github.com/gatesync/gatesync/node/trees"
 	"github.com/gatesync/gatesync/syncer"
@@ -56,9 +55,9 @@ func (r *Report) leaderRevision() (revision manifest.Revision, at time.Time, ok 
 }
 
 // Unready implements web.Source.
-func (r *Report) Unready() []string { return r.readiness().unready }
+func (r *Report) Unready() []string { return r.readiness().Unready }
 
-func (r *Report) readiness() verdict {
+func (r *Report) readiness() ready.Verdict {
 	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
 	return r.judge(r.askTrees(ctx))
@@ -102,13 +101,12 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 	f := ready.Facts{
 		Limit: limits.MaxLag.Std(), Policy: limits.WithoutQuorum,
 		Removed: r.Members.SelfRemoved() || r.Peers.Disowned(), Others: others,
-		Data: r.Presence.Gone(), Drained: r.Drained(), Diverged: r.Diverged(),
+		Data: r.Presence.Gone(), Drained: r.Drained(), Diverged: r.Diverged(), EmptyBesideAnother: r.emptyBesideAnother(),
 	}
-	f.AwaitsVote = leader.AwaitsVote(r.Log.Members(), r.File.Node, now)
 	f.Silence, f.Told = r.History.Silence(now)
 	// A joiner that has never had the files is no survivor.
 	hasFiles := f.Told || slices.ContainsFunc(answers, treeAnswer.hasFiles)
-	f.AloneInPair = hasFiles && r.servesInPair(limits.WithoutQuorum) && r.aloneInPair()
+	f.AloneInPair = hasFiles && r.servesInPair(limits.WithoutQuorum) && others != ready.LeaderElsewhere && r.partnersSilent(seen)
 	for _, stuck := range r.Loops.Stuck(now) {
 		if strings.HasPrefix(stuck.Name, TreePart) { // without the other loops the files still come
 			f.Stuck = append(f.Stuck, stuck.String())
@@ -127,6 +125,10 @@ func (r *Report) readyFacts(answers []treeAnswer) ready.Facts {
 		}
 		rt := ready.Tree{Name: name, Lost: is.RootLost, Missing: is.Missing, Failing: len(is.Failing), Stays: a.tree.Release.Stays() != ""}
 		rt.Starting, rt.ImportHeldOn = is.Starting, r.importHolder(name)
+		rt.Applied, rt.LacksContent = is.Applied, a.tree.Release.LacksContent()
+		if h := a.tree.Release.Health(); h.Broken {
+			rt.BrokenSince = h.Failure.Since
+		}
 		if s, _ := r.standby(name); s.Stalled && rt.Lost == "" { // an idle tree notices it later than the probe
 			rt.Lost = s.Why
 		}

@@ -83,9 +83,9 @@ type Report struct {
 	Drained       func() bool // reports whether an operator wants no traffic here
 	Gateways      leader.Gateways
 
-	announced  announcedReadiness
-	lastResort lastResort
-	parts      []func(*status.Status)
+	announced announcedReadiness
+	ready     readyState
+	parts     []func(*status.Status)
 }
 
 // AddPart registers a function that adds a feature's part to each status. Call it before the node runs.

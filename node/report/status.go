@@ -60,7 +60,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	s.Blobs.Dropped, s.Blobs.DroppedBytes = r.Blobs.Dropped.Count()
 	answers := r.askTrees(ctx)
 	readiness := r.judge(answers)
-	s.Unready, s.ReadyDespite = readiness.unready, readiness.despite
+	s.Unready, s.ReadyDespite = readiness.Unready, readiness.Despite
 	s.Ready = len(s.Unready) == 0
 	s.Stuck = r.Stuck()
 	s.Diverged = divergenceStatus(r.Divergence.State())
@@ -107,7 +107,7 @@ func (r *Report) status(ctx context.Context, summarize bool) status.Status {
 	for _, m := range members {
 		ms := r.memberStatus(ctx, m)
 		if m.ID == r.File.Node {
-			ms.Unready, ms.ReadyLacking = firstReason(s.Unready), readyLacking(s.Ready, uint64(readiness.lacks))
+			ms.Unready, ms.ReadyLacking = firstReason(s.Unready), readyLacking(s.Ready, uint64(readiness.Lacks))
 		}
 		s.Members = append(s.Members, ms)
 	}

@@ -10,29 +10,11 @@ import (
 )
 
 const (
-	// maxVoteWait bounds how long a node that has all files stays unready because votes are about to move.
-	maxVoteWait = time.Minute
 	// reapHorizon is how soon a silent voter must lose its vote, so that waiting for it is of use.
 	reapHorizon = 45 * time.Second
 	// maxJoinToStart is how long after its join the daemon of a new node starts at the latest.
 	maxJoinToStart = time.Minute
 )
-
-// voteWait delays the first readiness of a daemon until the votes have moved, because an orchestrator
-// then stops the next machine. It never makes a node unready that was ready.
-type voteWait struct {
-	since time.Time // when the node first had no other reason to be unready
-	over  bool
-}
-
-// next returns the state of a node that has no other reason to be unready.
-func (w voteWait) next(now time.Time, due bool) voteWait {
-	if w.since.IsZero() {
-		w.since = now
-	}
-	w.over = w.over || !due || now.Sub(w.since) >= maxVoteWait
-	return w
-}
 
 // votesDue reports whether the leader will soon change the voters in a way that a starting node waits for.
 // A new node waits for any change. Another node waits for its own vote, and for the second step of a move.
@@ -69,6 +51,9 @@ func reseated(members []leader.Standing, p leader.Policy) []leader.Standing {
 func (r *Report) expectsVotes() bool {
 	if r.Visit {
 		return false
+	}
+	if leader.AwaitsVote(r.Log.Members(), r.File.Node, time.Now()) {
+		return true
 	}
 	leads, _ := r.Log.Leader()
 	var members []leader.Standing

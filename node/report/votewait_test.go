@@ -34,14 +34,3 @@ func TestVotesDue(t *testing.T) {
 		}
 	}
 }
-
-func TestVoteWaitIsBoundedAndHappensOnce(t *testing.T) {
-	now := time.Unix(1, 0)
-	w := voteWait{}.next(now, true)
-	if w.next(now.Add(maxVoteWait-1), true).over || !w.next(now.Add(maxVoteWait), true).over {
-		t.Error("the wait does not end at its bound")
-	}
-	if !w.next(now, false).next(now, true).over {
-		t.Error("a node that was ready waits again")
-	}
-}

@@ -13,14 +13,29 @@ import (
 // keyHeader carries the key in all calls of a join. Older members ignore it.
 const keyHeader = "gatesync-address-key"
 
-// Other returns the other member, if exactly two take part in Raft and self is one of them.
+// Partners returns the members that form a pair with self, or none if self is in no pair. A member is in a pair
+// if one other member votes, and that voter is its partner. The partners of an only voter are the other members
+// in Raft. So a further member ends a pair only when it votes.
+func Partners(members []cluster.Member, self cluster.NodeID) []cluster.Member {
+	others := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.ID == self || m.Role == cluster.Follower })
+	voters := slices.DeleteFunc(slices.Clone(others), func(m cluster.Member) bool { return m.Role != cluster.Voter })
+	switch {
+	case len(voters) > 1 || !cluster.Contains(members, self):
+		return nil
+	case len(voters) == 1:
+		return voters
+	}
+	return others
+}
+
+// Other returns the partner of self, if each of the two is the only partner of the other.
 func Other(members []cluster.Member, self cluster.NodeID) (cluster.Member, bool) {
-	raft := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.Role == cluster.Follower })
-	i := slices.IndexFunc(raft, func(m cluster.Member) bool { return m.ID == self })
-	if len(raft) != 2 || i < 0 {
+	mine := Partners(members, self)
+	if len(mine) != 1 {
 		return cluster.Member{}, false
 	}
-	return raft[1-i], true
+	theirs := Partners(members, mine[0].ID)
+	return mine[0], len(theirs) == 1 && theirs[0].ID == self
 }
 
 // Unwritable begins the entry of NodeState.Stuck by which a node reports a full or failing data disk.

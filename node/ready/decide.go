@@ -1,0 +1,58 @@
+package ready
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// maxVoteWait bounds how long a node that has all files stays unready because votes are about to move.
+const maxVoteWait = time.Minute
+
+// State is what Decide remembers. The zero value is the state of a daemon that has just started.
+type State struct {
+	// Served is set once the node was ready. Until then it waits for votes that are due, because an
+	// orchestrator stops the next machine as soon as this one is ready.
+	Served bool
+
+	waitsSince time.Time // when votes first were the only reason to be unready
+	lastResort LastResort
+}
+
+// Verdict is the answer of /readyz.
+type Verdict struct {
+	Unready []string // why the gateway should get no traffic
+	Despite []string // the holds despite which it should, because no better gateway is ready
+	Lacks   int      // entries that it lacks because of holds
+	At      time.Time
+}
+
+// Decide returns the next state, and whether the gateway should get traffic.
+func Decide(now time.Time, s State, f Facts) (State, Verdict) {
+	v := Verdict{Unready: f.Reasons(), Lacks: f.Shortfall().Entries, At: now}
+	s.lastResort = s.lastResort.Next(now, f, f.Gateways)
+	switch {
+	case s.lastResort.Keeps():
+		v.Unready, v.Despite = nil, v.Unready
+	case len(v.Unready) == 0 && f.VotesDue && !s.Served && !f.AloneInPair:
+		if s.waitsSince = cmp.Or(s.waitsSince, now); now.Sub(s.waitsSince) < maxVoteWait {
+			v.Unready = []string{"this node has the files, and waits up to a minute for the leader to move votes"}
+		}
+	}
+	s.Served = s.Served || len(v.Unready) == 0
+	return s, v
+}
+
+// ComparesGateways reports whether the node has a fault that counts only if a better gateway is ready.
+func (f Facts) ComparesGateways() bool {
+	return slices.ContainsFunc(f.Trees, func(t Tree) bool {
+		return t.Missing > 0 || t.LostEntries > 0 || t.LacksContent || !t.BrokenSince.IsZero()
+	})
+}
+
+func (t Tree) olderThan(g Gateway) bool { return t.Applied < g.Applied[t.Name] }
+
+// healthyOn reports whether a gateway was still healthy after the tree had broken this one.
+func (t Tree) healthyOn(g Gateway) bool {
+	return slices.Contains(g.Trees, t.Name) && g.At.Sub(t.BrokenSince) > noticeDelay
+}
