@@ -5,9 +5,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/gatesync/gatesync/internal/policy/lease"
 	"github.com/gatesync/gatesync/internal/testbed/daemontest"
 )
 
@@ -56,5 +58,54 @@ func TestALockThatCannotBeRenewedEndsItsCommandFirst(t *testing.T) {
 	c.leader(time.Minute)
 	if a := other.locked("test ! -e "+running+" && echo ran", "--skip-if-taken"); a.stdout != "ran\n" {
 		t.Errorf("after the holder's daemon has died: %+v", a)
+	}
+}
+
+// The holder reads a counter and stops. Its command writes after three increments by later holders have reached its node.
+func TestPromise_NoLoss_LateWriteOfALostLockIsAConflict(t *testing.T) {
+	t.Parallel()
+	for name, signal := range map[string]syscall.Signal{"frozen": syscall.SIGSTOP, "killed": syscall.SIGKILL} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 3)
+			holder, other := c.nodes[1], c.nodes[2]
+			write(t, holder.tree, "count", "0")
+			holder.waits()
+			holder.waitNewestFormat()
+			script := `(n=$(cat count); printf yes >has-read; while test -e has-read; do sleep 0.1; done; printf $((n+1)) >count) & wait`
+			run := daemontest.Start(t, holder.command(holder.lockArgs(script)...), holder.logFile())
+			other.waitFile("has-read", "yes")
+			if err := run.Signal(signal); err != nil {
+				t.Fatal(err)
+			}
+			for _, n := range []*node{other, other, holder} {
+				if a := n.locked(`n=$(cat count); printf $((n+1)) >count`); a.code != 0 {
+					t.Fatalf("%s: %+v", n.name, a)
+				}
+			}
+			holder.kill()
+			holder.start()
+			write(t, other.tree, "unrelated", "theirs")
+			holder.waitFile("unrelated", "theirs")
+			write(t, holder.tree, "unrelated", "ours")
+			other.waitFile("unrelated", "ours")
+
+			if err := os.Remove(filepath.Join(holder.tree, "has-read")); err != nil {
+				t.Fatal(err)
+			}
+			holder.waitForConflicts(map[string]string{"count": "1"})
+			for _, n := range c.nodes {
+				n.waitFile("count", "3")
+			}
+			_ = run.Signal(syscall.SIGCONT) // it may be dead
+			if <-run.Exited(); run.State().Success() {
+				t.Error("the run that has lost its lock exits with 0")
+			}
+			eventually(t, time.Minute, "the daemon has forgotten the run", func() error {
+				return os.Remove(filepath.Join(holder.data, lease.RunsDir)) // fails until it is empty
+			})
+			write(t, holder.tree, "count", "by hand")
+			other.waitFile("count", "by hand")
+		})
 	}
 }

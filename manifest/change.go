@@ -165,6 +165,8 @@ type Commit struct {
 	TakesBack Revision
 	// Unchecked is true if all nodes take the files of this revision without their check hook.
 	Unchecked bool
+	// Locks has the holder of each lock that was held on the author's node, by the lock's name. It needs log format 8.
+	Locks map[string]string
 }
 
 // Committed is one change of a Commit, with the node before and the entry after it.

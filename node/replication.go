@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/internal/samedeletion"
 	"github.com/gatesync/gatesync/node/api"
 	"github.com/gatesync/gatesync/node/content"
+	"github.com/gatesync/gatesync/node/internal/locks"
 	"github.com/gatesync/gatesync/node/internal/tree"
 	"github.com/gatesync/gatesync/node/opener"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -29,6 +30,7 @@ type replication struct {
 	scrubber    *content.Scrubber
 	upkeep      *target.Upkeep // of the targets that this node pushes to
 	sshTargets  *api.SSHTargets
+	lockRuns    *locks.Runs
 }
 
 func (n *replication) open() {
@@ -43,10 +45,12 @@ func (n *replication) open() {
 	n.upkeep = n.newUpkeep()
 	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.logger}
 	n.voterControl.Lacks = n.keeper.LacksBlobs
+	n.lockRuns = &locks.Runs{DataDir: n.cfg.DataDir, Self: string(n.file.Node), Log: n.log, Settle: n.settleTrees, Logger: n.logger}
+	n.lockRuns.Load()
 	n.supervisors = tree.NewGroup(tree.Node{
 		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: n.opts.Host.BootID(), DryRun: n.opts.DryRun,
 		Visit: n.opts.Visit, Log: n.log, Members: n.members, Counted: n.counted, Blobs: n.blobs, Carrier: n.carrier, Trees: n.trees,
-		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings, Host: n.opts.Host,
+		Launcher: n.opts.Launcher, Logger: n.logger, Newest: n.newestSettings, Host: n.opts.Host, LostLock: n.lockRuns.LostLock,
 		Stuck: func(id cluster.NodeID) []string {
 			h, _ := n.peers.Last(id)
 			return h.State.GetStuck()
@@ -75,6 +79,8 @@ func (n *replication) start(s *stages) error {
 	s.run("states of the trees", time.Second, n.trees.Observe)
 	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
 	s.run("ignored paths", time.Second, n.untrackIgnored)
+	s.run("expiry of locks", time.Second, func(ctx context.Context) error { return locks.Expire(ctx, n.log) })
+	s.run("lost locks", time.Second, n.lockRuns.Run)
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)
 	s.run("keeper", time.Second, n.keeper.Run).flushes()
@@ -86,6 +92,14 @@ func (n *replication) start(s *stages) error {
 		s.run("scrub", time.Second, n.scrubber.Run)
 	}
 	return nil
+}
+
+// settleTrees waits until the trees have decided about all earlier writes. It skips trees that are closed or lost.
+func (n *replication) settleTrees(ctx context.Context) {
+	open, _ := n.trees.Ready(ctx, nil)
+	for _, t := range open {
+		_ = t.Settle(ctx)
+	}
 }
 
 func (n *replication) movers() *relocate.Movers { return &relocate.Movers{Finder: n.supervisors} }

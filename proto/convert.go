@@ -3,6 +3,8 @@ package proto
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -143,6 +145,9 @@ func FromCommit(c manifest.Commit) *pb.Commit {
 		TimeNs: c.Time, Message: c.Message, Changes: make([]*pb.Committed, len(c.Changes)), TakesBack: uint64(c.TakesBack),
 		Unchecked: c.Unchecked,
 	}
+	for _, name := range slices.Sorted(maps.Keys(c.Locks)) {
+		m.Locks = append(m.Locks, &pb.CommitLock{Name: name, Holder: c.Locks[name]})
+	}
 	for i, ch := range c.Changes {
 		m.Changes[i] = &pb.Committed{Path: []byte(ch.Path), Old: FromNode(ch.Old), New: FromEntry(ch.New)}
 	}
@@ -156,6 +161,12 @@ func ToCommit(m *pb.Commit) (manifest.Commit, error) {
 		Origin: toOrigin(m.GetOrigin()), Time: m.GetTimeNs(), Message: m.GetMessage(),
 		Changes: make([]manifest.Committed, len(m.GetChanges())), TakesBack: manifest.Revision(m.GetTakesBack()),
 		Unchecked: m.GetUnchecked(),
+	}
+	for _, l := range m.GetLocks() {
+		if c.Locks == nil {
+			c.Locks = map[string]string{}
+		}
+		c.Locks[l.GetName()] = l.GetHolder()
 	}
 	if m.GetOrigin().GetKind() > 0xff {
 		return c, fmt.Errorf("commit of unknown origin %d", m.GetOrigin().GetKind())

@@ -65,6 +65,9 @@ func (s *Store) CheckToken(id string, secretDigest []byte, node string) error {
 // Secrets returns what the cluster knows of its join secrets. The caller must not change it.
 func (s *Store) Secrets() *pb.StoredSecrets { return s.machine.Secrets() }
 
+// Locks is machine.Machine.Locks.
+func (s *Store) Locks() []*pb.Lock { return s.machine.Locks() }
+
 // Rules returns the cluster's rules, or nil. The caller must not change them.
 func (s *Store) Rules() *pb.ClusterRules { return s.machine.Rules() }
 

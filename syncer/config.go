@@ -102,7 +102,7 @@ func (c *Config) setDefaults() {
 		set := c.Loop
 		c.Loop = loop.DefaultConfig(c.Self, c.Tree)
 		c.Loop.Adopt, c.Loop.WholeImport, c.Loop.Order, c.Loop.ClusterIgnore = set.Adopt, set.WholeImport, set.Order, set.ClusterIgnore
-		c.Loop.OtherVersion = set.OtherVersion
+		c.Loop.OtherVersion, c.Loop.LostLock = set.OtherVersion, set.LostLock
 		if set.MaxDelete != (manifest.DeleteLimit{}) {
 			c.Loop.MaxDelete = set.MaxDelete
 		}

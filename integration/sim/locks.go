@@ -28,6 +28,12 @@ type lockRun struct {
 }
 
 func (w *world) startLockRuns() {
+	if w.opt.lockRuns == 0 {
+		return
+	}
+	for _, n := range w.nodes {
+		n.expireLocks(new(lease.Watch), n.life)
+	}
 	working := new(string)
 	for i := range w.opt.lockRuns {
 		w.after(w.some(time.Minute), func() {
@@ -36,6 +42,30 @@ func (w *world) startLockRuns() {
 			r.request()
 		})
 	}
+}
+
+// expireLocks models the daemon's part. Its log may be behind, and its requests may be late.
+func (n *node) expireLocks(watch *lease.Watch, life int) {
+	w := n.w
+	if w.faultsEnded {
+		return
+	}
+	if life != n.life {
+		watch, life = new(lease.Watch), n.life
+	}
+	if n.alive {
+		for _, req := range watch.Due(n.machine.Locks(), w.now) {
+			w.after(w.mostly(lease.RequestTimeout), func() { w.putLock(req) })
+		}
+	}
+	w.after(time.Second, func() { n.expireLocks(watch, life) })
+}
+
+func (w *world) putLock(req *pb.PutLock) *pb.Outcome {
+	if w.faultsEnded || !w.quorate(w.voters) {
+		return nil
+	}
+	return w.append(record{cmd: command(&pb.Command{Do: &pb.Command_PutLock{PutLock: req}})})
 }
 
 func (r *lockRun) clock() time.Time {
@@ -48,20 +78,14 @@ func (r *lockRun) request() {
 	if w.faultsEnded {
 		return
 	}
-	req := r.lease.Request(r.action, sent)
-	commit := func() *pb.Outcome {
-		if w.faultsEnded || !w.quorate(w.voters) {
-			return nil
-		}
-		return w.append(record{cmd: command(&pb.Command{Do: &pb.Command_PutLock{PutLock: req}})})
-	}
+	req := r.lease.Request(r.action)
 	if w.chance(0.03) {
 		r.deafUntil = w.now.Add(w.some(2 * lease.Expiry))
 	}
 	var out *pb.Outcome
 	if r.n.alive && w.leader(r.n) != nil && w.now.After(r.deafUntil) {
-		if out = commit(); w.chance(0.05) {
-			w.after(w.some(time.Minute), func() { commit() })
+		if out = w.putLock(req); w.chance(0.05) {
+			w.after(w.some(time.Minute), func() { w.putLock(req) })
 		}
 	}
 	if r.action == pb.PutLock_RELEASE {
@@ -69,7 +93,7 @@ func (r *lockRun) request() {
 	}
 	w.after(w.mostly(lease.RequestTimeout), func() {
 		if out != nil && !w.chance(0.1) {
-			r.lease.Answered(req, out.GetLock(), sent, r.clock())
+			r.lease.Answered(out.GetLock(), sent)
 		}
 		if r.action == pb.PutLock_TAKE && r.clock().Before(r.lease.ValidUntil()) {
 			r.startCommand()

@@ -27,7 +27,6 @@ func knownFailures() []knownFailure {
 
 		// Logs and locks.
 		{"deletion-beside-an-old-log", []rule{ruleRuns}, []fact{restoredAlone, itIsEdit, itIsGone}},
-		{"dead-lock-holder", []rule{ruleLockFree}, []fact{interrupted}},
 		{"restored-survivor", twoLogs, []fact{pair, restoredLog, earlierEra}},
 		{"takeover-ignores-the-third", twoLogs, []fact{pair, grown, rebuilt}},
 		{"takeover-without-the-content", []rule{ruleSettles, ruleAvailable}, []fact{pair, rebuilt, largeWritten}},

@@ -52,8 +52,8 @@ func locked(f *os.File) bool {
 	return false
 }
 
-// inUse reports whether a process holds the lock file at path. It reports true if that is unknown.
-func inUse(path string) bool {
+// InUse reports whether a process holds the lock file at path. It reports true if that is unknown.
+func InUse(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist)

@@ -57,5 +57,5 @@ func (r Record) Describe() string {
 
 // AwaitsUser reports whether the deployment lasts until a command commits or aborts it.
 func (r Record) AwaitsUser(now time.Time, lockFile string) bool {
-	return r.Phase == Open && !now.After(r.Deadline) && (!r.Attached || inUse(lockFile))
+	return r.Phase == Open && !now.After(r.Deadline) && (!r.Attached || InUse(lockFile))
 }

@@ -110,7 +110,7 @@ func (d *Deployer) watch(ctx context.Context, r Record) error {
 	case now.After(r.Deadline):
 		return d.startAbort(r, whyTimeout)
 	case !r.Attached:
-	case inUse(d.cfg.LockFile):
+	case InUse(d.cfg.LockFile):
 		d.attachBy = time.Time{}
 	case now.After(d.attachBy):
 		return d.startAbort(r, whyAbandoned)

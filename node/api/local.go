@@ -72,6 +72,8 @@ type LocalConfig struct {
 	// WaitApplied waits until this node has applied a revision, and returns the
 	// newest one that it has.
 	WaitApplied func(ctx context.Context, rev manifest.Revision) (manifest.Revision, error)
+	// LockAnswered gets each committed request of `gatesync lock`, and the lock after it. It may be nil.
+	LockAnswered func(context.Context, *pb.PutLock, *pb.Lock) error
 	// Lacking describes the content that this node waits for and no live member has.
 	Lacking func() []string
 	// KnowsCommitted reports whether this node has read all entries of its log that it

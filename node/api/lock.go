@@ -19,6 +19,9 @@ func (s *localService) SetLock(ctx context.Context, req *pb.PutLock) (*pb.Outcom
 	ctx, cancel := context.WithTimeout(ctx, lease.RequestTimeout)
 	defer cancel()
 	out, err := s.cfg.Log.Do(ctx, &pb.Command{Do: &pb.Command_PutLock{PutLock: req}})
+	if err == nil && s.cfg.LockAnswered != nil {
+		err = s.cfg.LockAnswered(ctx, req, out.GetLock())
+	}
 	if err != nil {
 		return nil, s.explain(err)
 	}

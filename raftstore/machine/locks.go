@@ -6,13 +6,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gatesync/gatesync/internal/policy/logformat"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // locksFormat is the format from which the log has locks.
 const locksFormat feature = UntrackFormat
 
-// maxLocks bounds the locks that are taken. One whose holder has died counts until its name is used again.
+// maxLocks bounds the locks that are taken.
 const maxLocks = 1000
 
 // putLock changes a lock, and returns it as it is afterwards.
@@ -44,6 +45,26 @@ func (s *state) putLock(p *pb.PutLock) *pb.Outcome {
 		s.locks = slices.Concat(s.locks[:at], []*pb.Lock{now}, rest)
 	}
 	return &pb.Outcome{Lock: now}
+}
+
+// Locks returns the locks that are taken, by name. The caller must not change them.
+func (m *Machine) Locks() []*pb.Lock {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.locks
+}
+
+// locksOn returns manifest.Commit.Locks for a commit of a member.
+func (s *state) locksOn(member string) (holders map[string]string) {
+	for _, l := range s.locks {
+		if s.has(logformat.CommitLocks) && l.GetNode() == s.members[member].GetName() {
+			if holders == nil {
+				holders = map[string]string{}
+			}
+			holders[l.GetName()] = l.GetHolder()
+		}
+	}
+	return holders
 }
 
 func validLock(l *pb.Lock) bool {

@@ -70,7 +70,7 @@ func (s *state) decide(id manifest.ChangesetID, c *pb.Changeset) *pb.Outcome {
 		t.nodes, t.shared = w.nodes, nil
 		commit := s.worded(manifest.Commit{
 			Revision: w.revision, ID: id, Tree: c.GetTree(), Origin: originOf(c), Time: c.GetTimeNs(), Message: c.GetMessage(),
-			Unchecked: unchecked,
+			Unchecked: unchecked, Locks: s.locksOn(id.Node),
 		})
 		s.commit(commit, w.committed)
 		s.rollOut(t, commit, c.GetRollout())

@@ -44,6 +44,8 @@ type Config struct {
 	Former func(manifest.Path, manifest.Entry) bool
 	// OtherVersion returns the guard of a joiner's entry that came with another version of the gateway, or "". It may be nil.
 	OtherVersion func(manifest.Path, manifest.Entry) Guard
+	// LostLock returns the name of a lock if an edit of the path may come from a command that has lost it, or "". It may be nil.
+	LostLock func(tree string, p manifest.Path, committed manifest.Node) string
 	// LocalTarget returns where a link into another tree leads on this node, or why it cannot be written. It may be nil.
 	LocalTarget func(manifest.Entry) (string, error)
 	// Order is how the gateway wants files to come and go.

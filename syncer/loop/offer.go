@@ -39,6 +39,10 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 	if f.ruling != Approve && l.holdOrRepairEdit(w, f) {
 		return
 	}
+	if lock := l.lostLock(w, f); lock != "" {
+		l.follow(w, f.sides, "a command on this node had lost the lock "+lock+", and a later holder's change was committed first")
+		return
+	}
 	if f.disk.Absent() {
 		switch {
 		case l.proposals.removals.has(w.path): // already judged
@@ -58,6 +62,14 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 	if l.enqueue(w, f.sides) {
 		l.deletions.written(w.path, f.ancestor.Entry, f.disk, l.now)
 	}
+}
+
+// lostLock asks Config.LostLock about an edit. In a shared directory, the edit may be that of the present holder on another node.
+func (l *Loop) lostLock(w *work, f *pathFacts) string {
+	if l.cfg.LostLock == nil || f.ruling == Approve || f.disk.IsDir() || l.location.sharedAt(w.path) {
+		return ""
+	}
+	return l.cfg.LostLock(l.cfg.Tree, w.path, f.committed)
 }
 
 // WouldProposeNew reports whether a file that the running look finds at p is new to the cluster, and would

@@ -57,6 +57,7 @@ for some seconds beside the next holder.`,
 		if a.json {
 			command.Stdout = command.Stderr
 		}
+		o.DataDir = a.dataDir
 		a.awaitSocket(cmd.Context(), o.Timeout)
 		err := a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return a.client(c).Locked(cmd.Context(), command, o) })
 		skipped := errors.Is(err, client.ErrLockTaken)

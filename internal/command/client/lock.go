@@ -13,8 +13,11 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/gatesync/gatesync/internal/base/backoff"
 	"github.com/gatesync/gatesync/internal/base/text"
+	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/lease"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
@@ -23,6 +26,7 @@ import (
 // LockOptions say which lock a command needs.
 type LockOptions struct {
 	Name    string
+	DataDir string
 	Timeout time.Duration // for getting the lock; 0 means no limit
 	Skip    bool          // give up with ErrLockTaken if the lock has a living holder
 }
@@ -70,6 +74,7 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 	renewing.Go(func() { l.renew(holding); stop() })
 
 	before, err := l.sync(ctx)
+	defer markWorking(lease.RunFile(o.DataDir, id))()
 	switch {
 	case err == nil && len(before.GetApplied()) == 0:
 		err = errors.Join(WaitError(before, lockSyncTimeout), errors.New("see `gatesync status`"))
@@ -83,6 +88,16 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 		marker: lockVariable + "=" + id, orphaned: syscall.SIGKILL, mustStop: l.mustStop, stopTimeout: lease.StopTime - 2*time.Second,
 	})
 	after, err := l.sync(holding)
+	stop()
+	renewing.Wait()
+	if l.lost(ctx) {
+		// After a sync, the release tells the daemon at once that further edits are not the command's.
+		brief, cancel := context.WithTimeout(ctx, lease.RequestTimeout)
+		defer cancel()
+		_, err = l.sync(brief)
+		uncommitted = err != nil
+		return errors.Join(ran, errors.New("the lock has expired, so changes of the command may be saved copies: see `gatesync conflicts`"))
+	}
 	if uncommitted = err != nil; uncommitted {
 		return errors.Join(ran, fmt.Errorf("the command's changes may not be committed yet: %w", err))
 	}
@@ -92,15 +107,34 @@ func (c Client) Locked(ctx context.Context, command Command, o LockOptions) erro
 	return ran
 }
 
+// markWorking locks the run's file until end is called. The command's programs inherit that file lock, so the daemon knows
+// that they may still write if this process is killed.
+func markWorking(path string) (end func()) {
+	f, err := deploy.Lock(path)
+	if err != nil { // the daemon is older, or has logged why it could not make the file
+		return func() {}
+	}
+	_, _ = unix.FcntlInt(f.Fd(), unix.F_SETFD, 0) // exec.Cmd.ExtraFiles would replace the caller's descriptor 3
+	return func() {
+		_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // also for servers that the command has started
+		_ = f.Close()
+	}
+}
+
+// lost reports whether the cluster says that the run no longer holds the lock. The clock of a suspended machine does not show that.
+func (l *locker) lost(ctx context.Context) bool {
+	_, _ = l.send(ctx, pb.PutLock_RENEW) // without an answer, the last one counts
+	return l.lease.ValidUntil().IsZero()
+}
+
 // send makes one request, and returns the state of the lock.
 func (l *locker) send(ctx context.Context, action pb.PutLock_Action) (*pb.Lock, error) {
 	ctx, cancel := context.WithTimeout(ctx, lease.RequestTimeout+time.Second) // the daemon explains its own timeout
 	defer cancel()
 	sent := time.Now()
-	req := l.lease.Request(action, sent)
-	out, err := l.daemon.SetLock(ctx, req)
+	out, err := l.daemon.SetLock(ctx, l.lease.Request(action))
 	if err == nil {
-		l.lease.Answered(req, out.GetLock(), sent, time.Now())
+		l.lease.Answered(out.GetLock(), sent)
 	}
 	l.validUntil.Store(new(l.lease.ValidUntil()))
 	return out.GetLock(), err
@@ -119,6 +153,8 @@ func (l *locker) take(ctx context.Context, o LockOptions) error {
 			return ErrLockTaken
 		case l.mustStop() == "":
 			return nil
+		case lease.Expired(state):
+			continue // the next request takes it
 		case err != nil && (late || time.Since(answered) > lease.Validity):
 			return fmt.Errorf("the command did not run: %w", err)
 		case late:

@@ -1,7 +1,7 @@
-// Package lease decides when one run of `gatesync lock` may take a lock, and how long it may rely on it.
+// Package lease decides how long one run of `gatesync lock` may rely on a lock, and when a lock expires.
 //
-// No two clocks are compared. A holder counts from the moment at which it sent its last successful request. A waiter
-// takes the lock over when it has seen that request as the last one for a longer time.
+// No two clocks are compared. A holder counts from the moment at which it sent its last successful request. Each daemon
+// counts a longer time from the moment at which it found that request in its log.
 //
-// The package is pure. Package client and the simulator use it. One goroutine at a time may use a Lease.
+// The package is pure. The command, the daemon and the simulator use it. One goroutine at a time may use a Lease or a Watch.
 package lease

@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"encoding/hex"
+	"path/filepath"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -17,15 +19,22 @@ const (
 	Validity = 20 * time.Second
 	// StopTime is how long the holder then has to end its command.
 	StopTime = 7 * time.Second
-	// Expiry is how long a lock must be without a renewal before a waiter takes it.
+	// Expiry is how long a lock must be without a renewal before a daemon marks it as expired.
 	Expiry = Validity + StopTime + 3*time.Second
 )
+
+// RunsDir is the folder of a data directory with a file for each run that may still write.
+const RunsDir = "lock-holders"
+
+// RunFile returns the path of a run's file.
+func RunFile(dataDir, holder string) string {
+	return filepath.Join(dataDir, RunsDir, hex.EncodeToString([]byte(holder)))
+}
 
 // Lease is what one run knows of a lock.
 type Lease struct {
 	own        *pb.Lock
 	other      *pb.Lock // the last seen state with another holder
-	otherSince time.Time
 	validUntil time.Time
 	wasInUse   bool
 }
@@ -36,26 +45,24 @@ func New(name, holder, node string) *Lease {
 }
 
 // Request returns the next request.
-func (l *Lease) Request(action pb.PutLock_Action, now time.Time) *pb.PutLock {
+func (l *Lease) Request(action pb.PutLock_Action) *pb.PutLock {
 	l.own.Renewals++
 	req := &pb.PutLock{Action: action, Lock: proto.CloneOf(l.own)}
-	if action == pb.PutLock_TAKE && l.other != nil && now.Sub(l.otherSince) >= Expiry {
+	if action == pb.PutLock_TAKE && Expired(l.other) {
 		req.Expired = l.other
 	}
 	return req
 }
 
-// Answered records the state of the lock after a request that was sent at one time, and answered at another.
-func (l *Lease) Answered(req *pb.PutLock, state *pb.Lock, sent, now time.Time) {
-	own, changed := state.GetHolder() == l.own.GetHolder(), !proto.Equal(state, l.other)
-	l.wasInUse = l.wasInUse || l.other != nil && changed && (!own || req.GetExpired() == nil)
-	switch {
-	case own:
+// Answered records the state of the lock after a request that was sent at some time.
+func (l *Lease) Answered(state *pb.Lock, sent time.Time) {
+	own, changed := state.GetHolder() == l.own.GetHolder(), l.other != nil && !proto.Equal(state, l.other)
+	byExpiry := Expired(state) || own && Expired(l.other)
+	l.wasInUse = l.wasInUse || changed && !byExpiry
+	if own {
 		l.validUntil, l.other = sent.Add(Validity), nil
-	case changed:
-		l.validUntil, l.other, l.otherSince = time.Time{}, state, now
-	default:
-		l.validUntil = time.Time{}
+	} else {
+		l.validUntil, l.other = time.Time{}, state
 	}
 }
 

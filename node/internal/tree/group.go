@@ -62,6 +62,8 @@ type Node struct {
 	Logger   *slog.Logger
 	// Peer returns what another member has reported about its trees, and whether it runs.
 	Peer func(cluster.NodeID) (states []*pb.TreeState, alive bool)
+	// LostLock is loop.Config.LostLock.
+	LostLock func(tree string, p manifest.Path, committed manifest.Node) string
 	// Stuck returns what another member has reported as stuck.
 	Stuck func(cluster.NodeID) []string
 	// Newest returns the settings with the newest rules of the cluster, and those rules. Configure may not have

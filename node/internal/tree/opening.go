@@ -121,6 +121,7 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 	if versions.dir.HasVersions() {
 		settings.Loop.OtherVersion = versions.brought
 	}
+	settings.Loop.LostLock = n.LostLock
 	sy, err := syncer.Open(settings)
 	if err != nil {
 		return nil, err

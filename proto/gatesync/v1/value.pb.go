@@ -846,6 +846,7 @@ type Commit struct {
 	Changes       []*Committed           `protobuf:"bytes,7,rep,name=changes,proto3" json:"changes,omitempty"`
 	TakesBack     uint64                 `protobuf:"varint,120,opt,name=takes_back,json=takesBack,proto3" json:"takes_back,omitempty"` // the end of a rollout that failed: the first of the revisions that it takes back
 	Unchecked     bool                   `protobuf:"varint,200,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // as in Changeset
+	Locks         []*CommitLock          `protobuf:"bytes,900,rep,name=locks,proto3" json:"locks,omitempty"`                           // by name; from format 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -943,6 +944,66 @@ func (x *Commit) GetUnchecked() bool {
 	return false
 }
 
+func (x *Commit) GetLocks() []*CommitLock {
+	if x != nil {
+		return x.Locks
+	}
+	return nil
+}
+
+// CommitLock is a lock that a run on the node of a commit's author held.
+type CommitLock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Holder        string                 `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommitLock) Reset() {
+	*x = CommitLock{}
+	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommitLock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommitLock) ProtoMessage() {}
+
+func (x *CommitLock) ProtoReflect() protoreflect.Message {
+	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommitLock.ProtoReflect.Descriptor instead.
+func (*CommitLock) Descriptor() ([]byte, []int) {
+	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *CommitLock) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CommitLock) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
 // Member is a node that the log lists.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -964,7 +1025,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	mi := &file_gatesync_v1_value_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1037,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_gatesync_v1_value_proto_msgTypes[12]
+	mi := &file_gatesync_v1_value_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1050,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{12}
+	return file_gatesync_v1_value_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Member) GetId() string {
@@ -1145,7 +1206,7 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\tCommitted\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12#\n" +
 	"\x03old\x18\x02 \x01(\v2\x11.gatesync.v1.NodeR\x03old\x12$\n" +
-	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\"\xb2\x02\n" +
+	"\x03new\x18\x03 \x01(\v2\x12.gatesync.v1.EntryR\x03new\"\xe2\x02\n" +
 	"\x06Commit\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12(\n" +
 	"\x02id\x18\x02 \x01(\v2\x18.gatesync.v1.ChangesetIDR\x02id\x12\x12\n" +
@@ -1156,7 +1217,12 @@ const file_gatesync_v1_value_proto_rawDesc = "" +
 	"\achanges\x18\a \x03(\v2\x16.gatesync.v1.CommittedR\achanges\x12\x1d\n" +
 	"\n" +
 	"takes_back\x18x \x01(\x04R\ttakesBack\x12\x1d\n" +
-	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\"\xc3\x02\n" +
+	"\tunchecked\x18\xc8\x01 \x01(\bR\tunchecked\x12.\n" +
+	"\x05locks\x18\x84\a \x03(\v2\x17.gatesync.v1.CommitLockR\x05locks\"8\n" +
+	"\n" +
+	"CommitLock\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06holder\x18\x02 \x01(\tR\x06holder\"\xc3\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1183,7 +1249,7 @@ func file_gatesync_v1_value_proto_rawDescGZIP() []byte {
 	return file_gatesync_v1_value_proto_rawDescData
 }
 
-var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_gatesync_v1_value_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_gatesync_v1_value_proto_goTypes = []any{
 	(*Entry)(nil),        // 0: gatesync.v1.Entry
 	(*Node)(nil),         // 1: gatesync.v1.Node
@@ -1197,7 +1263,8 @@ var file_gatesync_v1_value_proto_goTypes = []any{
 	(*Result)(nil),       // 9: gatesync.v1.Result
 	(*Committed)(nil),    // 10: gatesync.v1.Committed
 	(*Commit)(nil),       // 11: gatesync.v1.Commit
-	(*Member)(nil),       // 12: gatesync.v1.Member
+	(*CommitLock)(nil),   // 12: gatesync.v1.CommitLock
+	(*Member)(nil),       // 13: gatesync.v1.Member
 }
 var file_gatesync_v1_value_proto_depIdxs = []int32{
 	0,  // 0: gatesync.v1.Node.entry:type_name -> gatesync.v1.Entry
@@ -1213,11 +1280,12 @@ var file_gatesync_v1_value_proto_depIdxs = []int32{
 	3,  // 10: gatesync.v1.Commit.id:type_name -> gatesync.v1.ChangesetID
 	4,  // 11: gatesync.v1.Commit.origin:type_name -> gatesync.v1.Origin
 	10, // 12: gatesync.v1.Commit.changes:type_name -> gatesync.v1.Committed
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	12, // 13: gatesync.v1.Commit.locks:type_name -> gatesync.v1.CommitLock
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_gatesync_v1_value_proto_init() }
@@ -1231,7 +1299,7 @@ func file_gatesync_v1_value_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gatesync_v1_value_proto_rawDesc), len(file_gatesync_v1_value_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,48 @@
+package lease
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+)
+
+const (
+	// expiredHolder marks a lock that has expired. Any run may take it. The mark tells the waiters that the holder has not finished.
+	expiredHolder = "expired"
+	// markTime is how long that mark stays. Each waiter asks several times in it.
+	markTime = 5 * time.Second
+)
+
+// Expired reports whether a lock is marked as expired.
+func Expired(l *pb.Lock) bool { return l.GetHolder() == expiredHolder }
+
+// Watch measures how long each lock has been unchanged. The zero value is ready.
+type Watch struct{ seen map[string]sighting }
+
+type sighting struct {
+	state *pb.Lock
+	since time.Time
+}
+
+// Due takes all locks of the log and a time after they were read. It returns the requests that mark expired locks and remove
+// old marks. A request has no effect on a lock that was renewed or taken meanwhile, so the log may be behind.
+func (w *Watch) Due(locks []*pb.Lock, now time.Time) (due []*pb.PutLock) {
+	before := w.seen
+	w.seen = make(map[string]sighting, len(locks))
+	for _, l := range locks {
+		s := before[l.GetName()]
+		switch age := now.Sub(s.since); {
+		case !proto.Equal(s.state, l):
+			s = sighting{l, now}
+		case Expired(l) && age >= markTime:
+			due = append(due, &pb.PutLock{Action: pb.PutLock_RELEASE, Lock: l})
+		case age >= Expiry:
+			mark := &pb.Lock{Name: l.GetName(), Holder: expiredHolder, Node: "a dead holder"}
+			due = append(due, &pb.PutLock{Action: pb.PutLock_TAKE, Lock: mark, Expired: l})
+		}
+		w.seen[l.GetName()] = s
+	}
+	return due
+}
