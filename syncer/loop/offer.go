@@ -40,7 +40,7 @@ func (l *Loop) offer(w *work, f *pathFacts) {
 		return
 	}
 	if lock := l.lostLock(w, f); lock != "" {
-		l.follow(w, f.sides, "a command on this node had lost the lock "+lock+", and a later holder's change was committed first")
+		l.follow(w, f.sides, repair.SavedLate+lock)
 		return
 	}
 	if f.disk.Absent() {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/blob"
+	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
@@ -344,7 +345,7 @@ func (a *applier) plan() (rec Job) {
 				name: j.name, path: j.step.Path, ino: j.ino, expect: j.step.Expect, winner: j.step.New.Revision,
 			})
 		}
-		if as := j.step.Aside; as != nil && !a.t.inHistory(j.step.Path, as.Lost) {
+		if as := j.step.Aside; as != nil && (repair.IsLate(as.Why) || !a.t.inHistory(j.step.Path, as.Lost)) {
 			c := newConflict(j.step.Path, as.Lost, as.Winner, as.Why, a.t.cfg.Now())
 			j.conflict = c.ID
 			rec.conflicts = append(rec.conflicts, c)

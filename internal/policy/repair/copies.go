@@ -15,6 +15,13 @@ const (
 	SavedOlderAtMove = "it is an ignored file that differed between two directories of the tree, and the other one was newer"
 )
 
+// SavedLate and the name of a lock are the reason of a late write.
+const SavedLate = "a later holder had changed it, after a command on this node lost the lock "
+
+// IsLate reports whether a reason is that of a late write. Such a write is saved even if the history has its content,
+// because it would otherwise be undone without a report.
+func IsLate(why string) bool { return strings.HasPrefix(why, SavedLate) }
+
 // IsConflict reports whether a saved copy with this reason is an edit that lost against another change.
 // An unknown reason counts as a conflict, so that no lost edit goes unreported.
 func IsConflict(why string) bool { return CopyCause(why) == "" }
