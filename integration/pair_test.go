@@ -173,7 +173,7 @@ func TestPromise_NoLoss_TakeoverWithOutdatedVoters(t *testing.T) {
 	c.spreads(fourth, "later")
 }
 
-// With cluster_wins, a restarted survivor returns to its own log, and then loads new edits.
+// With cluster_wins, a restarted survivor keeps a file that its log does not know, and loads new edits.
 func TestPromise_NoSinglePoint_SurvivorRestartsWithClusterWins(t *testing.T) {
 	t.Parallel()
 	c, _, _ := gatewayPair(t)
@@ -183,10 +183,14 @@ func TestPromise_NoSinglePoint_SurvivorRestartsWithClusterWins(t *testing.T) {
 	write(t, other.tree, "a.conf", "of the image")
 	other.vars = append(other.vars, "GATESYNC_CLUSTER_WINS=true")
 	other.launch()
-	eventually(t, time.Minute, "the log wins, and then an edit is loaded", func() error {
-		if checkFile(other.tree, "a.conf", "1") == nil { // an edit before the end of the start is restored, too
-			write(t, other.tree, "a.conf", "2")
+	eventually(t, time.Minute, "the file waits for the voter", func() error {
+		if out := other.ask("status", "--json").stdout; !strings.Contains(out, "stays until the cluster confirms") {
+			return fmt.Errorf("status says %s", out)
 		}
+		return checkFile(other.tree, "a.conf", "of the image")
+	})
+	write(t, other.tree, "a.conf", "2")
+	eventually(t, time.Minute, "the edit is loaded", func() error {
 		return checkFile(filepath.Dir(other.gatewayFile()), filepath.Base(other.gatewayFile()), "2")
 	})
 	voter.start()

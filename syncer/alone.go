@@ -13,9 +13,6 @@ import (
 // strandedInterval is how often a running proposal asks whether it is worth waiting for.
 const strandedInterval = 2 * time.Second
 
-// leaderTimeout is how long a start with ClusterWins waits for the other member of a pair.
-const leaderTimeout = 10 * time.Second
-
 // stranded reports whether the gateway should load a batch that was not committed.
 func (s *Syncer) stranded() bool {
 	return s.cfg.Alone != nil && s.cfg.Alone() || s.cfg.VoterFull != nil && s.cfg.VoterFull()

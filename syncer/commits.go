@@ -9,24 +9,25 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 )
 
-// outdatedInterval is how often Config.Outdated is asked again.
-const outdatedInterval = 100 * time.Millisecond
+// phaseInterval is how often Config.Phase and Config.Outdated are asked again.
+const phaseInterval = 100 * time.Millisecond
 
 // watchLog informs the loop about committed revisions.
 func (s *Syncer) watchLog(ctx context.Context) {
 	ch, stop := s.cfg.Log.Watch()
 	defer stop()
 	joining := s.initial.Joiner
-	leaderDue, alone := time.After(leaderTimeout), false
+	phase := loop.LogPhase{Unread: true}
+	s.inbox.post(phase)
 	for {
 		pulse.Busy(ctx, pulse.Short)
-		caughtUp := s.hasCaughtUp()
+		phase = s.postPhase(phase)
 		var again <-chan time.Time
-		n, outdated := s.readLog(joining, alone)
-		if outdated {
-			again = time.After(outdatedInterval)
+		n, outdated := s.readLog(joining, phase.Unread)
+		if outdated || phase.Unread || phase.Alone {
+			again = time.After(phaseInterval)
 		}
-		if caughtUp && s.logRead {
+		if !phase.Unread && s.logRead {
 			joining = false
 		}
 		pulse.Idle(ctx)
@@ -34,10 +35,6 @@ func (s *Syncer) watchLog(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-leaderDue:
-			if alone = s.cfg.Alone != nil && s.cfg.Alone(); !s.logRead {
-				leaderDue = time.After(leaderTimeout)
-			}
 		case <-again:
 		case <-s.started:
 		case _, ok := <-ch:
@@ -49,17 +46,32 @@ func (s *Syncer) watchLog(ctx context.Context) {
 	}
 }
 
-// hasCaughtUp notes and reports whether the log has everything that was committed before this run.
-func (s *Syncer) hasCaughtUp() bool {
-	if !s.caughtUp.Load() && s.cfg.Log.CaughtUp() {
-		s.caughtUp.Store(true)
+// postPhase tells the loop if the log has left a phase, and returns the present one. A confirmed log stays so.
+func (s *Syncer) postPhase(was loop.LogPhase) loop.LogPhase {
+	if !was.Unread && !was.Alone {
+		return was
 	}
-	return s.caughtUp.Load()
+	is := s.cfg.Phase()
+	if is.Unread != was.Unread || is.Alone != was.Alone {
+		s.inbox.post(is)
+	}
+	is.Newest = nil // only the loop needs it
+	return is
+}
+
+// needsCurrentLog reports whether the tree takes no first view from a log that is still being read.
+func (s *Syncer) needsCurrentLog() bool {
+	switch {
+	case s.initial.Lost: // the log would bring back files that were deleted long ago
+		return true
+	case s.initial.Joiner && !s.initial.Begun && s.tree.Root().ProductVersion() != "": // it needs the cluster's version
+		return true
+	}
+	return s.starting.Load() && (s.cfg.Alone == nil || !s.cfg.Alone()) // a survivor needs a view to load its edits
 }
 
 // readLog posts the commits since the last call, and returns their number. See loop.Committed for joining.
-// alone is set if this member of a pair has waited in vain for a leader, so that its own log counts.
-func (s *Syncer) readLog(joining, alone bool) (posted int, outdated bool) {
+func (s *Syncer) readLog(joining, unread bool) (posted int, outdated bool) {
 	view, ok := s.cfg.Log.View(s.cfg.Tree)
 	// Raft restarts at its snapshot and applies the log again. Until that has
 	// reached the revisions that this disk may have, the log has no news.
@@ -69,10 +81,7 @@ func (s *Syncer) readLog(joining, alone bool) (posted int, outdated bool) {
 	if !ok || view.Revision < s.readUpTo || !s.logRead && uint64(view.Revision) < s.agreedFloor.Load() || s.logRead && view.Revision == s.readUpTo {
 		return 0, false
 	}
-	// Without the records it is unknown which revisions the disk has followed. A
-	// log that is still being read would bring back files that were deleted long
-	// ago. Likewise, a start with ClusterWins would remove files that were committed last.
-	if !s.logRead && (s.initial.Lost || s.starting.Load() && !alone) && !s.cfg.Log.CaughtUp() {
+	if !s.logRead && unread && s.needsCurrentLog() {
 		return 0, false
 	}
 	if view.Revision > s.readUpTo && s.cfg.Outdated != nil && s.cfg.Outdated(view.Revision) {

@@ -61,6 +61,8 @@ type Config struct {
 	Alone func() bool
 	// VoterFull is like Alone, but each batch gets a short try, because a nearly full voter commits small ones.
 	VoterFull func() bool
+	// Phase reports how far the log is confirmed in this run. One goroutine calls it. If it is nil, Log.CaughtUp decides.
+	Phase func() loop.LogPhase
 	// Outdated reports whether the disk may be newer than a revision that its records have not reached. The
 	// tree does not take that revision then. One goroutine calls it. It may be nil.
 	Outdated func(manifest.Revision) bool
@@ -95,6 +97,9 @@ type Config struct {
 
 func (c *Config) setDefaults() {
 	c.Config.SetDefaults()
+	if c.Phase == nil {
+		c.Phase = func() loop.LogPhase { return loop.LogPhase{Unread: !c.Log.CaughtUp()} }
+	}
 	if c.ScanInterval == 0 {
 		c.ScanInterval = time.Minute
 	}

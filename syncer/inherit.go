@@ -49,7 +49,7 @@ func (p *mountDetector) removed() (ids []string, g *worktree.OpenedRoot) {
 		all, err := g.FS.Stagers()
 		ids = append(ids, all...)
 		p.mu.Lock()
-		if err == nil && p.root == g && p.s.hasCaughtUp() && !p.anyRemoved(all) {
+		if err == nil && p.root == g && p.s.cfg.Log.CaughtUp() && !p.anyRemoved(all) {
 			p.stagersRoot = g
 		}
 		p.mu.Unlock()

@@ -275,7 +275,7 @@ func (p *mountDetector) update() mountDecision {
 	defer p.mu.Unlock()
 	p.view.shares = p.s.cfg.Mounts.Shares()
 	p.view.joiner = p.holdsUnknown
-	p.view.logUnread = !p.s.hasCaughtUp()
+	p.view.logUnread = !p.s.cfg.Log.CaughtUp()
 	p.view.formerMates = p.view.matesOfLastRun()
 	n := p.view.decide()
 	was := p.refuses

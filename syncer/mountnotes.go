@@ -14,7 +14,7 @@ func (p *mountDetector) alone(root vfs.FS) bool {
 		return true
 	}
 	now, err := p.readNonces(root)
-	if err != nil || !p.s.hasCaughtUp() {
+	if err != nil || !p.s.cfg.Log.CaughtUp() {
 		return false
 	}
 	p.mu.Lock()

@@ -94,7 +94,7 @@ func (s *Syncer) proposeBatch(ctx context.Context, e loop.Propose, refs []manife
 		set.Receipts = receipts
 	}
 	if e.Creates() {
-		if !s.hasCaughtUp() {
+		if !s.cfg.Log.CaughtUp() {
 			return manifest.Result{}, loop.ErrBacklog
 		}
 		later, _ := s.cfg.Log.Since(s.cfg.Tree, e.AsOf)

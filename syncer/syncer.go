@@ -57,7 +57,6 @@ type Syncer struct {
 	closing          sync.Once
 	starting         atomic.Bool                  // loop.Status.Starting
 	started          wait.Signal                  // sent when that ends
-	caughtUp         atomic.Bool                  // the log has been, in this run
 	lastStatus       atomic.Pointer[cachedStatus] // nil before the first call of Status
 	firstRoot        *worktree.Found              // the root that Open found; nil: none
 
@@ -110,7 +109,7 @@ func (s *Syncer) begin(known loop.State) {
 	s.readUpTo = known.Followed
 	s.agreedFloor.Store(uint64(known.Floor()))
 	s.initial = known
-	if known.Joiner && !known.Begun && s.tree.Root().ProductVersion() == "" { // otherwise it needs the cluster's version first
+	if known.Joiner && !known.Begun {
 		s.cfg.Outdated = nil // it fetches content while the log still arrives
 	}
 	if known.Ancestors != nil {

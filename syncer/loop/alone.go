@@ -24,7 +24,7 @@ func (l *Loop) Uncommitted() (changes []manifest.Change) {
 // sumUncommitted returns a checksum of those edits, and reports whether the tree has no other work.
 func (l *Loop) sumUncommitted() (sum uint64, only bool) {
 	changes := l.Uncommitted()
-	only = len(changes) > 0 && len(changes) == l.works.len()
+	only = len(changes) > 0 && len(changes)+len(l.unconfirmed.kept) == l.works.len()
 	for _, c := range changes {
 		sum += checksum(c.Path, c.New)
 		offered := l.works.byPath[c.Path].proposal.entry

@@ -50,6 +50,7 @@ func (l *Loop) decide(w *work) {
 	default:
 		return
 	}
+	l.endKeeping(w)
 	if l.rulings[w.path] == Restore && !l.view.Manifest.Entry(w.path).Absent() {
 		w.treatUnfitLinkAsSeen()
 	}
@@ -255,6 +256,8 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 // waited for it.
 func (l *Loop) finish(w *work) {
 	delete(l.rulings, w.path)
+	delete(l.unconfirmed.kept, w.path)
+	l.unconfirmed.ruled.drop(w.path)
 	l.unqueue(w)
 	l.wakeAround(w)
 	if w.again {

@@ -160,6 +160,8 @@ type RootBack struct {
 	Aside bool // files that the log does not have are saved as copies, because they belong to an earlier incarnation
 	// Installed is true if the root came with a new installation of the gateway. With InPlace, that was unpacked over the former root.
 	Installed, InPlace bool
+	// Unmarked is true if the root had no marker of this incarnation, so the cluster has not written its files.
+	Unmarked bool
 }
 
 // LocationChanged says whether other nodes have the same directory, and whether this

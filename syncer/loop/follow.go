@@ -11,6 +11,9 @@ import (
 // content loses and is saved as a conflict for that reason.
 func (l *Loop) follow(w *work, s sides, why string) {
 	l.unqueue(w)
+	if l.keepUnknown(w, s) {
+		return
+	}
 	if s.merged == nil {
 		l.deletions.overwritten(w.path, s.disk, s.committed.Entry)
 	}

@@ -85,6 +85,7 @@ type Loop struct {
 	rewrites    rewrites
 	overwrites  uint64 // see Placement
 	progress    progress
+	unconfirmed unconfirmed
 
 	// The directory.
 	root      rootState
@@ -133,6 +134,7 @@ func New(cfg Config, st State) *Loop {
 		refusals: newRefusals(st.Notes), repairs: newRepairs(), firstImport: newFirstImport(cfg, st),
 		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed}, earlier: earlierRules{all: st.EarlierRules},
 	}
+	l.unconfirmed = unconfirmed{kept: map[manifest.Path]manifest.Entry{}, ruled: pathSet{}}
 	if l.anc == nil {
 		l.anc = NewAncestorMap()
 	}
@@ -201,6 +203,10 @@ func (l *Loop) take(ev Event) {
 		l.looked(ev)
 	case Committed:
 		l.committed(ev)
+		l.reviewKept()
+	case LogPhase:
+		l.unconfirmed.phase = ev
+		l.reviewKept()
 	case Withheld:
 		l.withheld(ev)
 	case Proposed:

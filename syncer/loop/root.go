@@ -25,6 +25,7 @@ func (l *Loop) rootGone(why string) {
 // rootFound continues the work in a root that is back, or begins it in a new one.
 func (l *Loop) rootFound(ev RootBack) {
 	l.takeInstalled(ev)
+	l.unconfirmed.foreign = ev.Unmarked || ev.Installed || l.unconfirmed.foreign && !ev.Fresh
 	if !l.root.lost() && !ev.Fresh {
 		return
 	}
@@ -111,7 +112,8 @@ func (l *Loop) endJoining() {
 	if !l.root.joiner() || !l.mayAct() {
 		return
 	}
-	if l.works.counted().due > 0 || !l.holdStuck(l.works.each) {
+	awaitsLog := len(l.unconfirmed.kept) > 0 && !l.unconfirmed.phase.Alone
+	if awaitsLog || l.works.counted().due > 0 || !l.holdStuck(l.works.each) {
 		return
 	}
 	if l.root.rejoining() { // a file that cannot be saved as a copy now must not count as an edit later

@@ -112,6 +112,7 @@ func (l *Loop) rulePath(p manifest.Path, verb Verb) {
 		l.rulings[p] = verb
 	}
 	w := l.works.ensure(p)
+	l.unconfirmed.ruled.add(p)
 	if w.state != proposed && w.state != applying && w.state != looking {
 		l.lookNow(w)
 	}

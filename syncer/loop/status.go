@@ -130,7 +130,7 @@ func (w *work) stuck() bool {
 	if w.trouble.rechecks > 0 {
 		return false
 	}
-	if w.shared != nil && w.state == lookDue && w.shared.doubts > doubtsStuck {
+	if w.trouble.awaitsPeer || w.shared != nil && w.state == lookDue && w.shared.doubts > doubtsStuck {
 		return true
 	}
 	return w.state == lookDue && (max(w.trouble.tries, w.trouble.setbacks) > stuckTries || w.trouble.fails > stuckTries && !w.trouble.noRoom)

@@ -40,6 +40,7 @@ type Found struct {
 	Fresh     bool   // the records belong to another marker or to none, and say nothing about this root
 	Older     bool   // its marker was of an older generation
 	Installed bool   // it came with a new installation
+	Unmarked  bool   // it had no marker, or one of an older generation
 
 	place rootPlace
 }
@@ -163,6 +164,7 @@ func (k *rootKeeper) recognize(found *Found, first, remake, watched bool) error 
 		found.Marker, err = k.newMarker(root, false, false)
 	case errors.Is(err, errOlder), (first || remake) && errors.Is(err, ErrNoMarker):
 		found.Older = errors.Is(err, errOlder)
+		found.Unmarked = found.Older || m.Made == ""
 		found.Marker, err = k.newMarker(root, first && !found.Older, found.Older)
 	case (watched || saved.Marker == k.Name() && saved.Same(found.Root.identity)) && k.repairable(root, err):
 		found.Marker, found.Older = k.Name(), false

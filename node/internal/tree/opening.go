@@ -8,9 +8,11 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 
+	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -82,8 +84,9 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 		MakeRoot: cfg.Reinstalls.MakeRoot,
 		Loop:     loop.Config{Adopt: n.File.Adopt && !detached, WholeImport: true, Order: manifest.OrderOf(t.Preset), MaxDelete: deleteLimit(t)},
 		Mounts:   p.mounts, Storage: t.Storage, Announce: at.Moved, Nudge: t.Nudge, ScanInterval: n.Fixed.Scan.Std(),
-		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(), Outdated: p.outdatedFor(released, at.Since),
+		HasStandby: t.Standby != "", LeftFailed: p.mover.LeftFailed(),
 	}
+	p.awaitConfirmation(&settings, released, at.Since)
 	if n.Newest != nil && !n.DryRun {
 		_, common := n.Newest()
 		settings.Loop.ClusterIgnore = rules.Ignored(rules.Of(common, t.Name))
@@ -94,12 +97,12 @@ func (p *parts) open(ctx context.Context, t config.Tree) (openTree, error) {
 			if n.Log.Quorum() {
 				return false
 			}
-			_, isPair := pair.Other(n.Log.Members(), n.File.Node)
+			isPair := len(pair.Partners(n.Log.Members(), n.File.Node)) > 0
 			return isPair && (released.Stays() == "" || p.awaitsAuthor(released))
 		}
 		settings.VoterFull = func() bool {
-			other, isPair := pair.Other(n.Log.Members(), n.File.Node)
-			return isPair && pair.VoterFull(other, n.Stuck(other.ID)) && released.Stays() == ""
+			isFull := func(m cluster.Member) bool { return pair.VoterFull(m, n.Stuck(m.ID)) }
+			return slices.ContainsFunc(pair.Partners(n.Log.Members(), n.File.Node), isFull) && released.Stays() == ""
 		}
 	}
 	settings.CheckFor = func(edits []manifest.Change) syncer.Check {

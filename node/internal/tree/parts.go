@@ -43,7 +43,7 @@ type parts struct {
 	detached    bool // the tree has forgotten its former directory
 	mover       *relocate.Mover
 	generations *treestate.Generations
-	catchUp     *catchUp
+	startup     *startup
 
 	gate    atomic.Pointer[vfs.Gate] // of the root's path
 	tree    atomic.Pointer[trees.Tree]

@@ -76,6 +76,9 @@ func changesIgnored(from, to *manifest.Manifest, ignore *manifest.Ignore) (found
 	return found
 }
 
+// CaughtUp gives the tree the node's answer, which a later loss of the quorum does not change.
+func (l *ruledLog) CaughtUp() bool { return l.read() }
+
 func (l *ruledLog) Propose(ctx context.Context, set manifest.Changeset) (manifest.Result, error) {
 	if !l.read() {
 		return manifest.Result{}, loop.ErrBacklog
