@@ -35,19 +35,45 @@ func CheckRun(ctx context.Context, o Options) error {
 	if len(o.Members) == 0 {
 		o.Members = o.Config.Seeds
 	}
-	if len(o.Members) == 0 || overlap(former, o.Members) {
-		return nil
+	f, err := readCloneFacts(ctx, o, former)
+	if err != nil {
+		return err
 	}
-	if !o.Join.Secret.IsZero() {
-		return refuseClone(ctx, o, former)
+	if f.newList && o.Join.Secret.IsZero() {
+		address, _, err := datadir.AddressToward(o.Config, "", node.Address, o.Members)
+		if f.newAddress = err == nil && address != node.Address; f.newAddress {
+			ids := clustersAt(ctx, spellings(ctx, o.Members))
+			f.onlyOthers = cmp.Or(ids...) != "" && !slices.Contains(ids, node.Cluster)
+		}
 	}
-	if address, _, err := datadir.AddressToward(o.Config, "", node.Address, o.Members); err != nil || address == node.Address {
-		return nil // a member with a wrong seed keeps running, and reports two clusters
-	}
-	ids := clustersAt(ctx, spellings(ctx, o.Members))
-	if other := cmp.Or(ids...); other != "" && !slices.Contains(ids, node.Cluster) {
+	return f.refusal(o, node.Cluster)
+}
+
+// cloneFacts compare the list and the credentials of a start with the node's cluster. A fact that is not known is false.
+type cloneFacts struct {
+	token       tokenFacts
+	newList     bool // the node has not been started with one of the listed addresses before
+	listsMember bool // a listed address is that of a member, or another spelling of a former one
+	otherSecret bool // the cluster has secrets, and the given one is not among them
+	newAddress  bool // this machine has another address than the node had
+	onlyOthers  bool // the list leads to another cluster, and not to the node's
+}
+
+// refusal returns an error if this machine is meant for another cluster than own. A member with only a
+// wrong list keeps running, and reports two clusters.
+func (f cloneFacts) refusal(o Options, own string) error {
+	dir, list := o.Config.DataDir, strings.Join(o.Members, ",")
+	switch {
+	case f.token.foreign():
+		return fmt.Errorf("the token is of another cluster: this node belongs to cluster %s, and nothing was changed.\n"+
+			"To join the other cluster, stop the daemon, remove %s and the .gatesync directory in each tree, and run this command again. "+
+			"The trees keep their files.\nTo stay, omit the token", own, dir)
+	case f.newList && f.otherSecret && !f.listsMember:
+		return fmt.Errorf("%s belongs to cluster %s, which has neither the list %s nor this secret. "+
+			cloneAdvice+" or the former secret", dir, own, list)
+	case f.newList && f.newAddress && f.onlyOthers:
 		return fmt.Errorf("%s belongs to cluster %s, but this machine has a new address, and its new list %s leads only to another cluster. "+
-			cloneAdvice, string(d), node.Cluster, strings.Join(o.Members, ","))
+			cloneAdvice, dir, own, list)
 	}
 	return nil
 }

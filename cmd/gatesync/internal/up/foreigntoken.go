@@ -47,34 +47,29 @@ func (f *tokenFacts) ask(ctx context.Context, address, own string, tok transport
 	f.ownAnswers, f.ownAccepts, f.ownRefuses = true, f.ownAccepts || err == nil, f.ownRefuses || errors.As(err, &otherCA)
 }
 
-// refuseForeignToken returns an error if the token asks for another cluster than the node's.
-func refuseForeignToken(ctx context.Context, o Options, former []string) error {
+// readTokenFacts asks the listed addresses about the token, and warns about one that is of no use.
+func readTokenFacts(ctx context.Context, o Options, newList bool) tokenFacts {
 	typed, readErr := o.token()
 	tok, parseErr := transport.ParseToken(typed)
 	node, nodeErr := datadir.Dir(o.Config.DataDir).ReadNode()
 	id, idErr := transport.LoadIdentity(datadir.IdentityFiles(o.Config))
 	if typed == "" || errors.Join(readErr, nodeErr, idErr) != nil {
-		return nil // the daemon reports what it cannot read
+		return tokenFacts{} // the daemon reports what it cannot read
 	}
-	f := tokenFacts{trusted: id.Trusts(tok.Fingerprint), newList: len(o.Members) > 0 && !overlap(former, o.Members)}
+	f := tokenFacts{trusted: id.Trusts(tok.Fingerprint), newList: newList}
 	switch {
 	case f.trusted && !(f.newList && o.Config.TLS.Own()):
-		return nil
+		return tokenFacts{}
 	case parseErr != nil:
 		fmt.Fprintf(o.Progress, "warning: this node stays in cluster %s, and does not use the token: %v\n", node.Cluster, parseErr)
-		return nil
+		return tokenFacts{}
 	}
 	f.noFormerCA = id.Trusts(node.FirstCA) && o.Join.Secret.IsZero() // a node with a secret has joined whatever its token was
 	for _, address := range o.Members {
 		f.ask(ctx, address, node.Cluster, tok)
 	}
-	if f.foreign() {
-		return fmt.Errorf("the token is of another cluster: this node belongs to cluster %s, and nothing was changed.\n"+
-			"To join the other cluster, stop the daemon, remove %s and the .gatesync directory in each tree, and run this command again. "+
-			"The trees keep their files.\nTo stay, omit the token", node.Cluster, o.Config.DataDir)
-	}
-	if !f.trusted && !f.ownAccepts {
+	if !f.trusted && !f.ownAccepts && !f.foreign() {
 		fmt.Fprintf(o.Progress, "warning: the token is of another cluster or of a former CA; this node stays in cluster %s\n", node.Cluster)
 	}
-	return nil
+	return f
 }

@@ -24,16 +24,19 @@ func Resume(ctx context.Context, o Options) error {
 	if datadir.ReadJSON(d.ListPath(), &saved) == nil {
 		former = saved
 	}
-	if err := refuseForeignToken(ctx, o, former); err != nil {
+	f, err := readCloneFacts(ctx, o, former)
+	if err != nil {
+		return err
+	}
+	f.token = readTokenFacts(ctx, o, f.newList)
+	node, _ := d.ReadNode() // the daemon reports a failure
+	if err := f.refusal(o, node.Cluster); err != nil {
 		return err
 	}
 	if len(o.Members) == 0 || slices.Equal(saved, o.Members) {
 		return nil
 	}
-	if err := refuseClone(ctx, o, former); err != nil {
-		return err
-	}
-	err := followList(ctx, o, former)
+	err = followList(ctx, o, former)
 	if err == nil {
 		err = saveList(d, o.Members)
 	}
@@ -55,39 +58,37 @@ func saveList(d datadir.Dir, members []string) error {
 	return os.Lchown(d.ListPath(), int(node.Uid), int(node.Gid))
 }
 
-// refuseClone returns an error if neither the list nor the secret is that of the node's cluster.
-func refuseClone(ctx context.Context, o Options, former []string) error {
-	if o.Join.Secret.IsZero() || overlap(former, o.Members) {
-		return nil
+// readCloneFacts compares the list with the former one. If it is new, it compares it and the secret with the log.
+func readCloneFacts(ctx context.Context, o Options, former []string) (cloneFacts, error) {
+	f := cloneFacts{newList: len(o.Members) > 0 && !overlap(former, o.Members)}
+	if !f.newList || o.Join.Secret.IsZero() {
+		return f, nil
 	}
 	d := datadir.Dir(o.Config.DataDir)
 	lock, err := d.Lock()
 	if err != nil {
-		return nil // the daemon runs already, or reports the cause
+		return f, nil // the daemon runs already, or reports the cause
 	}
 	defer lock.Close()
 	log, err := raftstore.Replay(d.Raft(), 0, 0, func(raftstore.Tailing) {})
 	if err != nil {
-		return nil // the daemon reports or replaces a damaged log
+		return f, nil // the daemon reports or replaces a damaged log
 	}
 	id, _, _ := log.Machine.Cluster()
 	given, err := o.Join.Secret.Verifier(id)
 	if err != nil {
-		return err
+		return f, err
 	}
 	secrets := log.Machine.Secrets().GetSecrets()
 	if len(secrets) == 0 || slices.ContainsFunc(secrets, func(s *pb.StoredSecret) bool { return bytes.Equal(s.GetJoinKey(), given.JoinKey) }) {
-		return nil
+		return f, nil
 	}
 	known := slices.Clone(former)
 	for _, m := range log.Machine.Members() {
 		known = append(known, m.Address)
 	}
-	if overlap(spellings(ctx, known), spellings(ctx, o.Members)) {
-		return nil
-	}
-	return fmt.Errorf("%s belongs to cluster %s, which has neither the list %s nor this secret. "+
-		cloneAdvice+" or the former secret", string(d), id, strings.Join(o.Members, ","))
+	f.otherSecret, f.listsMember = true, overlap(spellings(ctx, known), spellings(ctx, o.Members))
+	return f, nil
 }
 
 func overlap(a, b []string) bool {
