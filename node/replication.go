@@ -45,7 +45,7 @@ func (n *replication) open() {
 	n.upkeep = n.newUpkeep()
 	n.scrubber = &content.Scrubber{Blobs: n.blobs, Every: n.cfg.Scrub.Std(), Logger: n.logger}
 	n.voterControl.Lacks = n.keeper.LacksBlobs
-	n.lockRuns = &locks.Runs{DataDir: n.cfg.DataDir, Self: string(n.file.Node), Log: n.log, Settle: n.settleTrees, Logger: n.logger}
+	n.lockRuns = &locks.Runs{DataDir: n.cfg.DataDir, Self: string(n.file.Node), Log: n.clusterLog(), Settle: n.settleTrees, Logger: n.logger}
 	n.lockRuns.Load()
 	n.supervisors = tree.NewGroup(tree.Node{
 		Fixed: n.cfg, File: n.file, Record: n.record, Ahead: n.ahead, Apart: n.apart, BootID: n.opts.Host.BootID(), DryRun: n.opts.DryRun,
@@ -79,7 +79,7 @@ func (n *replication) start(s *stages) error {
 	s.run("states of the trees", time.Second, n.trees.Observe)
 	s.run("early staging", time.Second, func(ctx context.Context) error { return n.trees.StageEarly(ctx, n.blobs.Arrivals()) }).flushes()
 	s.run("ignored paths", time.Second, n.untrackIgnored)
-	s.run("expiry of locks", time.Second, func(ctx context.Context) error { return locks.Expire(ctx, n.log) })
+	s.run("expiry of locks", time.Second, func(ctx context.Context) error { return locks.Expire(ctx, n.clusterLog()) })
 	s.run("lost locks", time.Second, n.lockRuns.Run)
 	s.run("held deletions", time.Second, n.deletions.Run)
 	s.run("summaries of the trees", time.Second, n.trees.KeepSummaries)

@@ -66,7 +66,7 @@ var level = map[string]int{
 	"node/datadir":                  5,
 	"node/trees":                    5,
 	"node/ready":                    5,
-	"node/internal/locks":           5,
+	"node/internal/locks":           6,
 	"node/why":                      5,
 	"node/peers":                    6,
 	"node/certificates":             6,

@@ -2,7 +2,6 @@ package locks
 
 import (
 	"context"
-	"encoding/json"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -10,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/deploy"
 	"github.com/gatesync/gatesync/internal/policy/lease"
 	"github.com/gatesync/gatesync/internal/policy/logformat"
 	"github.com/gatesync/gatesync/manifest"
+	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -47,7 +46,7 @@ func (r *Runs) Load() {
 	entries, _ := os.ReadDir(dir) // the first run makes it
 	for _, e := range entries {
 		var found run
-		if content, err := os.ReadFile(filepath.Join(dir, e.Name())); err == nil && json.Unmarshal(content, &found) == nil {
+		if datadir.ReadJSON(filepath.Join(dir, e.Name()), &found) == nil {
 			r.all.Store(found.Holder, found)
 		}
 	}
@@ -75,8 +74,7 @@ func (r *Runs) save(begun run) error {
 	if err := os.MkdirAll(filepath.Join(r.DataDir, lease.RunsDir), 0o700); err != nil {
 		return err
 	}
-	content, _ := json.Marshal(begun) // strings and a number cannot fail
-	return atomicfile.Replace(lease.RunFile(r.DataDir, begun.Holder), content, 0o600, nil)
+	return datadir.WriteJSON(lease.RunFile(r.DataDir, begun.Holder), begun)
 }
 
 func (r *Runs) forget(holder string) {
