@@ -56,8 +56,6 @@ const (
 	lockUsed      fact = "lock used"
 	harmWritten   fact = "harmful change made"
 	typoWritten   fact = "typo made in place"
-	checkLacks    fact = "a node with a check lacks a large file"
-	interrupted   fact = "a machine or a link has failed"
 	largeWritten  fact = "large file written"
 )
 
@@ -151,9 +149,6 @@ func (o *oracle) begin(n *vcluster.Node, fault fact) {
 	defer o.lock()()
 	o.note(n, fault)
 	o.of(n).faults[fault] = true
-	if fault != farLink && fault != noGateway && fault != noDirectory {
-		o.facts[interrupted] = true
-	}
 }
 
 func (o *oracle) end(n *vcluster.Node, faults ...fact) {

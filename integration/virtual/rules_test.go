@@ -62,9 +62,6 @@ func (o *oracle) look(n *vcluster.Node, ready bool) {
 	o.counts["ready answers"]++
 	o.checkInstalled(n, files)
 	if behind := o.ledger.lacking(files, now.Add(-maxLag)); len(behind) > 0 && !o.excusesLag(n) {
-		if o.c.Kind() != vcluster.Plain && o.lacksLargeFile(files) {
-			o.facts[checkLacks] = true
-		}
 		o.reportLack(ruleCurrent, n, behind)
 	}
 }
@@ -101,11 +98,6 @@ func (o *oracle) checkSpread() {
 			o.report(ruleBad, fmt.Sprintf("%d gateways run %s", len(serving), w))
 		}
 	}
-}
-
-// lacksLargeFile reports whether another node has had a large file that some files lack.
-func (o *oracle) lacksLargeFile(files vcluster.Files) bool {
-	return len(o.ledger.where(func(w *write) bool { return len(w.content) > largeSize && files[w.file] != w.content })) > 0
 }
 
 func (o *oracle) record(w *write) {

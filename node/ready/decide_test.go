@@ -13,9 +13,9 @@ func TestVoteWaitIsBoundedAndHappensOnce(t *testing.T) {
 	due := healthyFacts()
 	due.VotesDue = true
 	waiting, _ := ready.Decide(second(0), ready.State{}, due)
-	for at, want := range map[int]int{59: 1, 60: 0} {
-		if _, v := ready.Decide(second(at), waiting, due); len(v.Unready) != want {
-			t.Errorf("after %d s: %q", at, v.Unready)
+	for at, want := range map[time.Duration]int{time.Minute - 1: 1, time.Minute: 0} {
+		if _, v := ready.Decide(second(0).Add(at), waiting, due); len(v.Unready) != want {
+			t.Errorf("after %s: %q", at, v.Unready)
 		}
 	}
 	served, _ := ready.Decide(second(1), waiting, healthyFacts())
