@@ -1,8 +1,10 @@
 package syncer
 
 import (
+	"errors"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -14,9 +16,13 @@ func TestNoncesThatWereRemoved(t *testing.T) {
 		m := newSharedTree(t)
 		m.a.write("f", "x")
 		m.follow(1)
-		if err := os.RemoveAll(m.a.root + "/.gatesync"); err != nil {
-			t.Fatal(err)
-		}
+		m.a.until("the directory is removed", func() bool {
+			err := os.RemoveAll(m.a.root + "/.gatesync")
+			if !errors.Is(err, syscall.ENOTEMPTY) { // a node has written into it meanwhile
+				must(t, err)
+			}
+			return err == nil
+		})
 		m.a.write("g", "y")
 		m.follow(2)
 		m.a.beat()
