@@ -58,11 +58,16 @@ func (s *Store) checkFormat() error {
 // writeFormat replaces the file "format" and flushes it.
 func (s *Store) writeFormat(format string) error {
 	path := filepath.Join(s.dir, "format")
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	return s.writeLine(path, path+".new", os.O_TRUNC, format)
+}
+
+// writeLine replaces a file of one line through the file temp, which it creates with flag, and flushes it.
+func (s *Store) writeLine(path, temp string, flag int, line string) error {
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|flag, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(format + "\n")
+	_, err = f.WriteString(line + "\n")
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}

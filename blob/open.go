@@ -140,18 +140,7 @@ func (s *Store) readID() error {
 		return err
 	}
 	s.id = cluster.NewStoreID()
-	f, err := os.OpenFile(filepath.Join(s.dir, "tmp", "id"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(s.id + "\n")
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := s.disk.rename(f.Name(), path); err != nil {
-		return err
-	}
-	return s.disk.syncDir(s.dir)
+	return s.writeLine(path, filepath.Join(s.dir, "tmp", "id"), os.O_EXCL, s.id)
 }
 
 // readPacks reads all packs, oldest first, so that the newer of two copies is used. The

@@ -13,6 +13,8 @@ import (
 
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 )
 
 // DB is an open file. Safe for concurrent use.
@@ -103,11 +105,7 @@ func create(file string, buckets []string) error {
 	if err := os.Rename(beside, file); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(file))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return atomicfile.SyncDir(filepath.Dir(file))
 }
 
 // Path returns the path of the file.

@@ -7,8 +7,9 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/gatesync/gatesync/manifest"
 	"golang.org/x/sys/unix"
+
+	"github.com/gatesync/gatesync/manifest"
 )
 
 // Another file system can be mounted inside a tree, on a directory or on a single file. The
@@ -159,10 +160,5 @@ func mountPoint(err error) error {
 
 // syncNames flushes the names in a directory that was opened with O_PATH.
 func syncNames(dirfd int) error {
-	fd, err := openat(dirfd, ".", unix.O_RDONLY|unix.O_DIRECTORY, 0)
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd)
-	return fsync(fd)
+	return withDir(dirfd, ".", 0, fsync)
 }

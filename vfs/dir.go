@@ -255,11 +255,7 @@ func readlinkat(dirfd int, name string) (string, error) {
 
 // fsync flushes fd and continues after a signal.
 func fsync(fd int) error {
-	for {
-		if err := unix.Fsync(fd); !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
+	return RetryEINTR(func() error { return unix.Fsync(fd) })
 }
 
 // stagedName returns ErrName if name is not a single element.
@@ -269,4 +265,14 @@ func stagedName(name string) error {
 		return ErrName
 	}
 	return nil
+}
+
+// withDir calls fn with a new readable descriptor of a directory, which it opens with additional flags.
+func withDir(dirfd int, name string, flags int, fn func(fd int) error) error {
+	fd, err := openat(dirfd, name, unix.O_RDONLY|unix.O_DIRECTORY|flags, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd) //nolint:errcheck // a directory has no unwritten data
+	return fn(fd)
 }

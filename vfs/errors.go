@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -49,9 +50,7 @@ func pathError(op, path string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if path == "" {
-		path = "."
-	}
+	path = cmp.Or(path, ".")
 	return &fs.PathError{Op: op, Path: path, Err: err}
 }
 

@@ -17,21 +17,11 @@ func (r *Root) beside(op, name string, fn func(parts int) error) error {
 	}
 	if r.stage.inside != nil { // this node's own part may not exist now
 		return r.inMarkerDir(op, stagingName, func(dirfd int) error {
-			parts, err := openat(dirfd, stagingName, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
-			if err != nil {
-				return err
-			}
-			defer unix.Close(parts) //nolint:errcheck // a directory has no unwritten data
-			return fn(parts)
+			return withDir(dirfd, stagingName, unix.O_NOFOLLOW, fn)
 		})
 	}
 	return pathError(op, name, r.stage.do(func(fd int) error {
-		parts, err := openat(fd, "..", unix.O_RDONLY|unix.O_DIRECTORY, 0)
-		if err != nil {
-			return err
-		}
-		defer unix.Close(parts)
-		return fn(parts)
+		return withDir(fd, "..", 0, fn)
 	}))
 }
 
@@ -90,12 +80,7 @@ func (r *Root) partOf(op, node, name string, fn func(part int) error) error {
 		return pathError(op, node, err)
 	}
 	return r.beside(op, name, func(parts int) error {
-		fd, err := openat(parts, node, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
-		if err != nil {
-			return err
-		}
-		defer unix.Close(fd)
-		return fn(fd)
+		return withDir(parts, node, unix.O_NOFOLLOW, fn)
 	})
 }
 
