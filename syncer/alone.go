@@ -8,6 +8,7 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // strandedInterval is how often a running proposal asks whether it is worth waiting for.
@@ -27,10 +28,8 @@ func (s *Syncer) untilStranded(ctx context.Context) (attempt context.Context, st
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for {
-			select {
-			case <-attempt.Done():
+			if wait.For(attempt, strandedInterval) != nil {
 				return
-			case <-time.After(strandedInterval):
 			}
 			if s.stranded() {
 				cancel()

@@ -1,6 +1,7 @@
 package syncer
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -100,9 +101,7 @@ func (c *Config) setDefaults() {
 	if c.Phase == nil {
 		c.Phase = func() loop.LogPhase { return loop.LogPhase{Unread: !c.Log.CaughtUp()} }
 	}
-	if c.ScanInterval == 0 {
-		c.ScanInterval = time.Minute
-	}
+	c.ScanInterval = cmp.Or(c.ScanInterval, time.Minute)
 	if c.Loop.Settle == 0 {
 		set := c.Loop
 		c.Loop = loop.DefaultConfig(c.Self, c.Tree)

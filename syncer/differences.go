@@ -16,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Difference is one path on which disk and log differ, and what would resolve
@@ -227,10 +228,8 @@ func (s *Syncer) survey(
 		}
 	}
 	for _, v := range resting {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(time.Until(v.rested)):
+		if err := wait.For(ctx, time.Until(v.rested)); err != nil {
+			return err
 		}
 		look(&v)
 		if err := tell(v); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/gatesync/gatesync/pulse"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -26,7 +27,6 @@ type lookers struct {
 	few   []loop.LookAt
 	many  []loop.LookAt
 	big   []loop.LookAt
-	inUse int
 	small chan struct{} // tokens: few or many is not empty
 	large chan struct{}
 	pace  readPacer
@@ -53,10 +53,7 @@ func (l *lookers) add(paths []loop.LookAt) {
 }
 
 func sendToken(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default: // enough lookers are awake
-	}
+	wait.Signal(ch).Send() // if it is full, enough lookers are awake
 }
 
 // take returns the next paths to look at.
@@ -79,7 +76,6 @@ func (l *lookers) take(big bool) []loop.LookAt {
 	if len(*from) == 0 {
 		*from = nil
 	}
-	l.inUse += n
 	return out
 }
 
@@ -89,12 +85,6 @@ func (l *lookers) toBig(at loop.LookAt) {
 	l.big = append(l.big, at)
 	l.mu.Unlock()
 	sendToken(l.large)
-}
-
-func (l *lookers) finished(n int) {
-	l.mu.Lock()
-	l.inUse -= n
-	l.mu.Unlock()
 }
 
 // run runs the pool until ctx ends.
@@ -131,7 +121,6 @@ func (l *lookers) work(ctx context.Context, tokens <-chan struct{}, big bool) {
 			}
 			pulse.Busy(ctx, pulse.Long)
 			l.chunk(ctx, paths, big)
-			l.finished(len(paths))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package syncer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,9 +103,7 @@ func newMountDetector(s *Syncer) *mountDetector {
 			return name
 		},
 	}
-	if p.view.storage == "" {
-		p.view.storage = StorageAuto
-	}
+	p.view.storage = cmp.Or(p.view.storage, StorageAuto)
 	return p
 }
 

@@ -1,6 +1,7 @@
 package syncer
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -31,11 +32,7 @@ func (c *readPacer) wait(p manifest.Path, size int64, now time.Time) time.Durati
 	cost := min(time.Duration(float64(size)/paceBytes*float64(time.Second)), maxReadPause)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for q, at := range c.paid {
-		if !at.After(now) {
-			delete(c.paid, q)
-		}
-	}
+	maps.DeleteFunc(c.paid, func(q manifest.Path, at time.Time) bool { return !at.After(now) })
 	at, again := c.paid[p]
 	if !again {
 		at = now

@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Rescan scans the whole tree and waits for the end of the scan. The loop then
@@ -89,10 +90,8 @@ func (s *Syncer) until(ctx context.Context, ok func(*loop.Loop) bool) error {
 		}
 		// With work on many paths the question itself takes the loop's time. The
 		// pause limits it to a fifth of that time.
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(4 * time.Since(start)):
+		if err := wait.For(ctx, 4*time.Since(start)); err != nil {
+			return err
 		}
 		select {
 		case <-ctx.Done():

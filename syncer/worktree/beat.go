@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -115,9 +116,7 @@ func (k *rootKeeper) Free() int64 { return k.free.Load() }
 // expects, nil if it is. since is the oldest generation that belongs to the node,
 // and 0 means only the present one.
 func CheckMarker(content []byte, cluster, tree string, generation, since uint64) error {
-	if since == 0 {
-		since = generation
-	}
+	since = cmp.Or(since, generation)
 	_, err := inspectMarker(content, Marker{Cluster: cluster, Tree: tree, Generation: generation}, since)
 	if errors.Is(err, errEarlierIncarnation) {
 		return nil

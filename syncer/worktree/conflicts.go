@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Conflict is content that was in the tree and lost against a committed revision.
@@ -199,10 +200,8 @@ func (t *Tree) settledLook(ctx context.Context, root vfs.FS, p manifest.Path) (l
 		default:
 			return obs, fmt.Errorf("%q: %s", p, obs.Why)
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, minQuarantineDelay) != nil {
 			return obs, fmt.Errorf("%q: %s: %w", p, obs.Why, ctx.Err())
-		case <-time.After(minQuarantineDelay):
 		}
 	}
 }

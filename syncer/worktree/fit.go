@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -78,8 +79,6 @@ func (t *Tree) HasDir(p manifest.Path) bool {
 }
 
 func (t *Tree) fitMode(mode, usual uint32) uint32 {
-	if mode == 0 {
-		mode = usual
-	}
+	mode = cmp.Or(mode, usual)
 	return mode & t.cfg.ModeMask & 0o777
 }

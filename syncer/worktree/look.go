@@ -13,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // racyWindow is the time after a change of an inode in which a further write may
@@ -347,10 +348,8 @@ func (t *Tree) lease(ctx context.Context, f vfs.File) (vfs.Lease, error) {
 		if !errors.Is(err, vfs.ErrWriter) {
 			break
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(d):
+		if err := wait.For(ctx, d); err != nil {
+			return nil, err
 		}
 		l, err = f.Lease()
 	}

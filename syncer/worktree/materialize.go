@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -381,9 +382,7 @@ func (t *Tree) persistPlan(rec Job) error {
 // So if the author's is not a later second than old, the mtime of the version before,
 // newMTime returns the second after that. An author of 0 is unknown.
 func newMTime(author, old int64, now time.Time) int64 {
-	if author == 0 {
-		author = now.UnixNano()
-	}
+	author = cmp.Or(author, now.UnixNano())
 	if second := int64(time.Second); old != 0 && author/second <= old/second {
 		return old + second
 	}

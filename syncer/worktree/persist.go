@@ -164,10 +164,8 @@ func (p *persister) commit(ctx context.Context, jobs []Job) error {
 		if said != err.Error() {
 			p.logger.Error("cannot write the tree's records; trying again", "file", p.records.file, "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, persistRetryInterval) != nil {
 			return err
-		case <-time.After(persistRetryInterval):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Surveyed is one path of a target, with its entry on disk and the entry after
@@ -93,10 +94,8 @@ func (t *Target) restedLook(ctx context.Context, root vfs.FS, at loop.LookAt, si
 		if obs.Result != loop.Busy || waited > t.busyTimeout && (obs.Rest == 0 || waited > loop.QuietPeriod) {
 			return obs, nil
 		}
-		select {
-		case <-ctx.Done():
-			return obs, ctx.Err()
-		case <-time.After(minQuarantineDelay):
+		if err := wait.For(ctx, minQuarantineDelay); err != nil {
+			return obs, err
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // Target is a Tree that receives pushes. The caller decides what changes. One
@@ -259,10 +260,8 @@ func (t *Target) Settle(ctx context.Context) {
 		if len(later) == 0 {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, minQuarantineDelay) != nil {
 			return
-		case <-time.After(minQuarantineDelay):
 		}
 	}
 }

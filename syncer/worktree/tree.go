@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,9 +107,7 @@ func (c *Config) SetDefaults() {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.ModeMask == 0 {
-		c.ModeMask = DefaultModeMask
-	}
+	c.ModeMask = cmp.Or(c.ModeMask, DefaultModeMask)
 	if c.Since == 0 || c.Since > c.Generation {
 		c.Since = c.Generation
 	}
