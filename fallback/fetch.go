@@ -342,10 +342,7 @@ func (f *fetch) pick(peer cluster.NodeID) (taken []*fetchItem) {
 // giveUp reports the unfinished blobs when the caller's context has ended.
 func (f *fetch) giveUp(why error) {
 	f.mu.Lock()
-	var rest []*fetchItem
-	for it := range f.unfinished {
-		rest = append(rest, it)
-	}
+	rest := slices.Collect(maps.Keys(f.unfinished))
 	f.mu.Unlock()
 	for _, it := range rest {
 		f.finish(it, cmp.Or(why, it.err))

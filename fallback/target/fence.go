@@ -15,7 +15,9 @@ import (
 
 	"github.com/gatesync/gatesync/internal/base/periodic"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -152,7 +154,7 @@ func staleError(newest, m pusherMark) error {
 // enter lets the pusher of a cluster in, and watches its session. A dry run leaves no
 // mark and ends no other session.
 func (f fence) enter(ctx context.Context, l *link, hello *pb.PushHello) (guarded context.Context, stop func(), err error) {
-	m := pusherMark{hello.GetIncarnation(), hello.GetEpoch(), newSessionID(), hello.GetTarget()}
+	m := pusherMark{hello.GetIncarnation(), hello.GetEpoch(), transport.NewNonce(), hello.GetTarget()}
 	if hello.GetDryRun() {
 		return ctx, func() {}, f.check(hello.GetCluster(), m, hello.GetTargets())
 	}
@@ -192,10 +194,8 @@ func retryFor(ctx context.Context, timeout time.Duration, try func() error, temp
 		if err == nil || !temporary(err) || time.Since(start) >= timeout {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, retryInterval) != nil {
 			return context.Cause(ctx)
-		case <-time.After(retryInterval):
 		}
 	}
 }

@@ -39,7 +39,7 @@ func (d *planner) judgeDeletions(leaving []*worktree.Surveyed) []*worktree.Surve
 	}
 	for _, v := range lost {
 		if v.Entry.IsDir() {
-			d.keepParents(v.Path)
+			keepParents(d.keptDirs, v.Path)
 		} else {
 			d.hold(v, whyMass)
 		}

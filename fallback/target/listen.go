@@ -17,6 +17,7 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -108,10 +109,8 @@ func (r *Receiver) Listen(ctx context.Context, ln net.Listener, id *transport.Id
 				return err
 			}
 			r.cfg.Log.Warn("cannot accept a connection", "err", err)
-			select {
-			case <-ctx.Done():
+			if wait.For(ctx, time.Second) != nil { // probably there are no file descriptors left
 				return nil
-			case <-time.After(time.Second): // probably there are no file descriptors left
 			}
 			continue
 		}

@@ -119,16 +119,9 @@ type planner struct {
 	heldFiles map[manifest.Path]bool   // files that the guard keeps from becoming directories or empty
 }
 
-// keepParents notes that an entry stays, and with it all directories above it.
-func (d *planner) keepParents(path manifest.Path) {
-	for dir := path.Dir(); dir != "" && !d.keptDirs[dir]; dir = dir.Dir() {
-		d.keptDirs[dir] = true
-	}
-}
-
 func (d *planner) hold(v *worktree.Surveyed, why string) {
 	d.plan.lines = append(d.plan.lines, Line{v.Path, WhatHeld, why, v.Entry.Size})
-	d.keepParents(v.Path)
+	keepParents(d.keptDirs, v.Path)
 }
 
 // survey reads the state of the tree.
@@ -138,10 +131,10 @@ func (d *planner) survey() {
 		switch {
 		case v.Result == loop.Seen && v.Entry.IsDir() && v.Why != "":
 			d.blocked[v.Path] = "its directory cannot be listed: " + v.Why
-			d.keepParents(v.Path)
+			keepParents(d.keptDirs, v.Path)
 			d.keptDirs[v.Path] = true
 		case v.Result != loop.Seen && v.Result != loop.Gone:
-			d.keepParents(v.Path)
+			keepParents(d.keptDirs, v.Path)
 		}
 	}
 }
@@ -173,7 +166,7 @@ func (d *planner) removable() (list []*worktree.Surveyed) {
 		switch {
 		case !d.gone[v.Path] || v.Result == loop.Gone:
 		case d.policy == DeleteNo || d.spared[v.Path]:
-			d.keepParents(v.Path)
+			keepParents(d.keptDirs, v.Path)
 		case !v.Entry.IsDir() && d.mustHold(v):
 			d.hold(v, whyUnknown)
 		default:
@@ -238,13 +231,7 @@ func (d *planner) place(i int, w want) {
 
 // dropKeptDirs removes the steps that would delete directories that keep an entry.
 func dropKeptDirs(steps []loop.Step, retained map[manifest.Path]bool) []loop.Step {
-	out := steps[:0]
-	for _, st := range steps {
-		if !retained[st.Path] {
-			out = append(out, st)
-		}
-	}
-	return out
+	return slices.DeleteFunc(steps, func(st loop.Step) bool { return retained[st.Path] })
 }
 
 // conflictReason returns why the old content is saved as a conflict, or "" if an earlier push has
@@ -291,4 +278,11 @@ func verb(st loop.Step) string {
 		return WhatAdd
 	}
 	return WhatChange
+}
+
+// keepParents notes that an entry stays, and with it all directories above it.
+func keepParents(kept map[manifest.Path]bool, path manifest.Path) {
+	for dir := path.Dir(); dir != "" && !kept[dir]; dir = dir.Dir() {
+		kept[dir] = true
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -179,11 +180,7 @@ func (x *treeReceiver) checkRootDigest(m *pb.PushTree) error {
 	if root := x.wantedRoot(); string(root[:]) != string(m.GetRootDigest()) {
 		return fmt.Errorf("%w: the trees still differ after the comparison; push again", ErrProtocol)
 	}
-	for p := range x.gone {
-		if manifest.AtOrUnderAny(p, x.skip) {
-			delete(x.gone, p)
-		}
-	}
+	maps.DeleteFunc(x.gone, func(p manifest.Path, _ bool) bool { return manifest.AtOrUnderAny(p, x.skip) })
 	x.report.Unchanged = uint64(len(x.listed) - len(x.gone))
 	for _, w := range x.wants {
 		delete(x.gone, w.path) // it is not deleted but changed

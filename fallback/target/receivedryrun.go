@@ -18,7 +18,7 @@ func (x *treeReceiver) predict(p plan) {
 			steps = append(steps, st)
 		case x.keptDirs[st.Path] && st.New.Entry.Absent():
 		case x.keptDirs[st.Path] || x.t.HasIgnored(st.Path):
-			x.keepParents(st.Path)
+			keepParents(x.keptDirs, st.Path)
 			p.lines = append(p.lines, Line{st.Path, WhatHeld, whyIgnoredInside, 0})
 		default:
 			steps = append(steps, st)

@@ -2,9 +2,7 @@ package target
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/subtle"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -257,12 +255,6 @@ func (r *Receiver) openDataDir() (err error) {
 	}
 	r.lock, r.blobs = lock, blobs
 	return nil
-}
-
-func newSessionID() string {
-	b := make([]byte, 8)
-	_, _ = rand.Read(b) // never fails (crypto/rand)
-	return hex.EncodeToString(b)
 }
 
 // tidy removes content that is in place in a tree. The content of conflicts stays.

@@ -14,6 +14,7 @@ import (
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/syncer/worktree"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -268,23 +269,21 @@ func (x *treeReceiver) apply(ctx context.Context, p plan) (deleted int, err erro
 			case res.Busy() && try < maxBusyTries:
 				again = append(again, st)
 			case res.Outcome == loop.StepLeft:
-				x.keepParents(res.Path)
+				keepParents(x.keptDirs, res.Path)
 				x.line(Line{res.Path, WhatHeld, whyIgnoredInside, 0})
 			default:
 				why := "not done"
 				if res.Err != nil {
 					why = res.Err.Error()
 				}
-				x.keepParents(res.Path)
+				keepParents(x.keptDirs, res.Path)
 				x.line(Line{res.Path, WhatFailed, why, st.New.Entry.Size})
 			}
 		}
 		steps = x.lookAgain(ctx, again)
 		if len(again) > 0 {
-			select {
-			case <-ctx.Done():
-				return deleted, ctx.Err()
-			case <-time.After(time.Duration(try+1) * 100 * time.Millisecond):
+			if err := wait.For(ctx, time.Duration(try+1)*100*time.Millisecond); err != nil {
+				return deleted, err
 			}
 		}
 	}
@@ -315,14 +314,6 @@ func (x *treeReceiver) keepDisplaced(ctx context.Context, steps []loop.Step) []l
 		}
 	}
 	return out
-}
-
-// keepParents notes that an entry was not deleted, and so the directories above it
-// stay.
-func (x *treeReceiver) keepParents(p manifest.Path) {
-	for dir := p.Dir(); dir != "" && !x.keptDirs[dir]; dir = dir.Dir() {
-		x.keptDirs[dir] = true
-	}
 }
 
 // lookAgain makes new steps for paths that had changed since the first look. Their present

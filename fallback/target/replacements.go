@@ -39,7 +39,7 @@ func (x *treeReceiver) keepReplaced(steps []loop.Step) []loop.Step {
 	kept := loss.Related(old, fresh)
 	for _, f := range old {
 		if by, stays := kept[f.Path]; stays {
-			x.keepParents(f.Path)
+			keepParents(x.keptDirs, f.Path)
 			x.line(Line{f.Path, WhatFailed, "stays until " + text.Path(string(by)) + " can be written", 0})
 		}
 	}

@@ -112,10 +112,7 @@ func (k *targetPusher) run() {
 			k.answered.Store(requests)
 		}
 		pulse.Idle(loop)
-		select {
-		case <-k.ctx.Done():
-		case <-time.After(rest):
-		}
+		_ = wait.For(k.ctx, rest)
 	}
 }
 
