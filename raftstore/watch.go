@@ -44,9 +44,6 @@ func (w *watchers) notifyOf(changeset bool) {
 		if changeset && !files {
 			continue
 		}
-		select {
-		case ch <- struct{}{}:
-		default: // it was woken already
-		}
+		nudge(ch)
 	}
 }

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"crypto/x509"
+	"slices"
 	"sync"
 	"time"
 
@@ -55,12 +56,7 @@ func (a *admittedConns) add(c *peerConn, proto string) {
 func (a *admittedConns) remove(key admittedKey, c *peerConn) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	kept := a.of[key][:0:0]
-	for _, o := range a.of[key] {
-		if o != c {
-			kept = append(kept, o)
-		}
-	}
+	kept := slices.DeleteFunc(slices.Clone(a.of[key]), func(o *peerConn) bool { return o == c })
 	if a.of[key] = kept; len(kept) == 0 {
 		delete(a.of, key)
 	}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -127,10 +128,7 @@ type PeerMismatchError struct {
 }
 
 func (e *PeerMismatchError) Error() string {
-	have := string(e.Have)
-	if have == "" {
-		have = "a node whose certificate names no known member"
-	}
+	have := cmp.Or(string(e.Have), "a node whose certificate names no known member")
 	return fmt.Sprintf("wanted node %s at %s, but %s answered: the address is out of date and is relearned when that node announces itself", e.Want, e.Addr, have)
 }
 

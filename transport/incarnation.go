@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -48,12 +49,9 @@ func lifeProven(clusterID string, in cluster.Incarnation, proof string, cas []*x
 	if err != nil || len(sig) == 0 {
 		return false
 	}
-	for _, ca := range cas {
-		if ca.IsCA && ca.CheckSignature(x509.ECDSAWithSHA256, lifeText(clusterID, in), sig) == nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(cas, func(ca *x509.Certificate) bool {
+		return ca.IsCA && ca.CheckSignature(x509.ECDSAWithSHA256, lifeText(clusterID, in), sig) == nil
+	})
 }
 
 // Callers send the proof as one more name in ALPN, beside their instance.

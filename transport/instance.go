@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
@@ -106,10 +107,7 @@ type TwinError struct {
 }
 
 func (e *TwinError) Error() string {
-	where := e.Other
-	if where == "" {
-		where = "an unknown address"
-	}
+	where := cmp.Or(e.Other, "an unknown address")
 	if e.Alive {
 		return fmt.Sprintf("another daemon with this node's identity runs at %s (says %s): this data directory or that one is a copy, and only one may run. The one that was there first goes on. Remove this copy; for a further node join it with a new data directory", where, e.Addr)
 	}

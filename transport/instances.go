@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -72,11 +74,7 @@ func (i *Instances) Export() map[cluster.NodeID]Known {
 func (i *Instances) Forget(keep func(cluster.NodeID) bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	for id := range i.known {
-		if !keep(id) {
-			delete(i.known, id)
-		}
-	}
+	maps.DeleteFunc(i.known, func(id cluster.NodeID, _ *memberRuns) bool { return !keep(id) })
 }
 
 // Reached stores the term and index that a member has reported.
@@ -174,9 +172,7 @@ func (i *Instances) contest(r *memberRuns, nonce string) (v verdict, cut []net.C
 		return verdictOK, nil
 	}
 	if r.contester != nonce {
-		for c := range r.open {
-			cut = append(cut, c)
-		}
+		cut = slices.AppendSeq(cut, maps.Keys(r.open))
 		r.contester, r.contested = nonce, i.now()
 		return verdictWait, cut
 	}

@@ -2,6 +2,8 @@ package transport
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -34,11 +36,7 @@ func (l *liveConns) remove(c *peerConn) {
 func (l *liveConns) list() []*peerConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := make([]*peerConn, 0, len(l.all))
-	for c := range l.all {
-		out = append(out, c)
-	}
-	return out
+	return slices.Collect(maps.Keys(l.all))
 }
 
 // stands judges an open connection by the present members and CAs. It returns nil

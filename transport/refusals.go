@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -85,11 +86,7 @@ func (r *Refusals) due(key refusalKey) (times int) {
 }
 
 func (r *Refusals) forgetOld(now time.Time) {
-	for k, c := range r.known {
-		if now.Sub(c.told) >= refusalLogInterval {
-			delete(r.known, k)
-		}
-	}
+	maps.DeleteFunc(r.known, func(k refusalKey, c *refusalCount) bool { return now.Sub(c.told) >= refusalLogInterval })
 }
 
 // refusalRecorder records each call that failed through a mistake of the caller. It

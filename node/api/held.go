@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -78,12 +78,7 @@ func heldChange(n loop.Note) string {
 }
 
 func sortedPaths(notes map[manifest.Path]loop.Note) []manifest.Path {
-	out := make([]manifest.Path, 0, len(notes))
-	for p := range notes {
-		out = append(out, p)
-	}
-	sort.Slice(out, func(i, j int) bool { return manifest.Compare(out[i], out[j]) < 0 })
-	return out
+	return slices.SortedFunc(maps.Keys(notes), manifest.Compare)
 }
 
 // Resolve carries out an operator's decision on held changes.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -29,10 +30,7 @@ func (s *localService) Log(req *pb.LogRequest, stream grpc.ServerStreamingServer
 	if err != nil {
 		return err
 	}
-	limit := int(req.GetLimit())
-	if limit == 0 {
-		limit = maxLogRevisions
-	}
+	limit := cmp.Or(int(req.GetLimit()), maxLogRevisions)
 	read := limit
 	if len(under) > 0 || req.GetSinceNs() != 0 {
 		read = math.MaxInt

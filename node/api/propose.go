@@ -18,6 +18,7 @@ import (
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -353,10 +354,8 @@ func (p *proposal) commit(ctx context.Context) (manifest.Result, error) {
 		if !isCode(err, machine.CodeReceipts) {
 			return res, err
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, firstReceiptDelay) != nil {
 			return res, err
-		case <-time.After(firstReceiptDelay):
 		}
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/node/datadir"
 )
@@ -108,10 +108,7 @@ func (s *SSHTargets) moveToSettings() error {
 		}
 	}
 	s.ownFile = false
-	if err := os.Remove(s.dir.SSHTargetsPath()); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return atomicfile.Remove(s.dir.SSHTargetsPath())
 }
 
 // add allows a target that an operator adds on this node.

@@ -217,12 +217,9 @@ func (s *localService) treesOf(id cluster.NodeID) []*pb.TreeState {
 }
 
 func named(m cluster.Member, names []string) bool {
-	for _, n := range names {
-		if n == m.Name || n == string(m.ID) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(names, func(n string) bool {
+		return n == m.Name || n == string(m.ID)
+	})
 }
 
 // waitOne waits until the hooks of a member have a result for a revision, and returns its trees as of

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -155,9 +156,7 @@ func (f *NodeFile) ContinueInto(to cluster.Incarnation) {
 	f.Incarnation, f.FollowerAt = to, 0
 	for i := range f.Trees {
 		if t := &f.Trees[i]; !t.New {
-			if t.KeepFrom == 0 {
-				t.KeepFrom = t.Generation
-			}
+			t.KeepFrom = cmp.Or(t.KeepFrom, t.Generation)
 			t.Generation = max(t.Generation, uint64(to))
 		}
 	}

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,10 +26,7 @@ func (e *RootError) Error() string { return fmt.Sprintf("tree %s: %s %s", e.Tree
 func CompileIgnores(cfg config.Config) (map[string]*manifest.Ignore, error) {
 	all := map[string]*manifest.Ignore{}
 	for _, t := range cfg.Trees {
-		preset := t.Preset
-		if preset == "" {
-			preset = "plain"
-		}
+		preset := cmp.Or(t.Preset, "plain")
 		ig, err := manifest.NewIgnore(preset, t.Ignore)
 		if err != nil {
 			return nil, fmt.Errorf("tree %s: %w", t.Name, err)

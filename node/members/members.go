@@ -132,13 +132,7 @@ func (m *Members) Others() []cluster.Member {
 	if !cluster.Contains(all, m.self) {
 		all = m.book.Members()
 	}
-	out := all[:0:0]
-	for _, o := range all {
-		if o.ID != m.self {
-			out = append(out, o)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(all), func(o cluster.Member) bool { return o.ID == m.self })
 }
 
 // OtherIDs lists the ids of Others.

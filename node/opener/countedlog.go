@@ -2,6 +2,7 @@ package opener
 
 import (
 	"context"
+	"maps"
 	"strings"
 	"sync"
 
@@ -45,8 +46,6 @@ func (c *CountedLog) Totals() map[string]uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := make(map[string]uint64, len(c.counts))
-	for k, v := range c.counts {
-		out[k] = v
-	}
+	maps.Copy(out, c.counts)
 	return out
 }

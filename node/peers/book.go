@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"sync"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -66,11 +67,7 @@ func OpenBook(path string, logger *slog.Logger) *Book {
 	if b.entries == nil {
 		b.entries = map[cluster.NodeID]bookEntry{}
 	}
-	for id, e := range b.entries {
-		if id == "" || e.Address == "" {
-			delete(b.entries, id)
-		}
-	}
+	maps.DeleteFunc(b.entries, func(id cluster.NodeID, e bookEntry) bool { return id == "" || e.Address == "" })
 	return b
 }
 

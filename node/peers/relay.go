@@ -2,6 +2,7 @@ package peers
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -203,9 +204,5 @@ func (p *Heartbeats) lastBelow(id cluster.NodeID, h Heard) (Heard, bool) {
 
 // forgetBelow drops nodes that are no members any more. The caller holds the lock.
 func (p *Heartbeats) forgetBelow() {
-	for id := range p.below {
-		if !p.cfg.Topology.IsMember(id) {
-			delete(p.below, id)
-		}
-	}
+	maps.DeleteFunc(p.below, func(id cluster.NodeID, _ relayedState) bool { return !p.cfg.Topology.IsMember(id) })
 }

@@ -340,10 +340,7 @@ func (r *Report) dataStatus() status.DataStatus {
 }
 
 func preset(name string) string {
-	if name == "" {
-		return "plain"
-	}
-	return name
+	return cmp.Or(name, "plain")
 }
 
 // raftState is this node's part in Raft right now.

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -144,9 +145,7 @@ func OutcomeErr(o *pb.Outcome) error {
 		return nil
 	}
 	e := &OutcomeError{Code: Code(o.GetCode()), Message: o.GetMessage()}
-	if e.Message == "" {
-		e.Message = e.Code.String()
-	}
+	e.Message = cmp.Or(e.Message, e.Code.String())
 	return e
 }
 

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -97,13 +99,7 @@ func (s *state) bufferedBytes() (n int) {
 // dropParts deletes the partial changesets for which gone reports true. It
 // replaces the slice, because a frozen snapshot may hold the old one.
 func (s *state) dropParts(gone func(*partialChangeset) bool) {
-	var kept []*partialChangeset
-	for _, p := range s.parts {
-		if !gone(p) {
-			kept = append(kept, p)
-		}
-	}
-	s.parts = kept
+	s.parts = slices.DeleteFunc(slices.Clone(s.parts), gone)
 }
 
 // merge joins the changes of all parts into one changeset. All other fields come

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"maps"
+
 	gproto "google.golang.org/protobuf/proto"
 
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -56,10 +58,6 @@ func (s *state) remember(node string, seq uint64, o *pb.Outcome) {
 		return
 	}
 	ses.newest = seq
-	for old := range ses.outcomes {
-		if ses.stale(old) {
-			delete(ses.outcomes, old)
-		}
-	}
+	maps.DeleteFunc(ses.outcomes, func(old uint64, _ *pb.Outcome) bool { return ses.stale(old) })
 	s.dropParts(func(p *partialChangeset) bool { return p.id.Node == node && ses.stale(p.id.Seq) })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/raftstore/machine"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // agree waits until the cluster knows a tree, and returns the values for the marker of its
@@ -54,10 +55,8 @@ func (n *Node) agree(ctx context.Context, name, preset, path string) (datadir.Tr
 					"to have it again, add it to gatesync.yaml of another member first", "tree", name)
 			}
 			n.Logger.Debug("cannot add the tree to the cluster yet", "tree", name, "err", err)
-			select {
-			case <-ctx.Done():
-				return mine, ctx.Err()
-			case <-time.After(agreePause(err)):
+			if err := wait.For(ctx, agreePause(err)); err != nil {
+				return mine, err
 			}
 		}
 	}
