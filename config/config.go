@@ -208,8 +208,5 @@ func Path(dataDir string) string { return filepath.Join(dataDir, fileName) }
 // Address returns the address that other nodes dial. Its port may be 0, which
 // stands for the port that the daemon gets when it starts.
 func (c Config) Address() string {
-	if c.Advertise != "" {
-		return c.Advertise
-	}
-	return c.Listen
+	return cmp.Or(c.Advertise, c.Listen)
 }

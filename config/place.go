@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -70,11 +71,6 @@ func (e *FileError) Error() string { return joined([]string{e.Place.String(), e.
 
 // joined puts a colon between the parts that are not empty.
 func joined(parts []string) string {
-	var out []string
-	for _, p := range parts {
-		if p != "" {
-			out = append(out, p)
-		}
-	}
+	out := slices.DeleteFunc(slices.Clone(parts), func(p string) bool { return p == "" })
 	return strings.Join(out, ": ")
 }

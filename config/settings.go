@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -118,9 +119,7 @@ func Changed(before, after []Setting) (keys []string) {
 		}
 		delete(values, s.Key)
 	}
-	for key := range values {
-		keys = append(keys, key)
-	}
+	keys = slices.AppendSeq(keys, maps.Keys(values))
 	slices.Sort(keys)
 	return keys
 }

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -47,9 +48,7 @@ type ignoreRule struct {
 // NewIgnore compiles the patterns of a preset ("" is "plain") and further ones,
 // which may except what the preset ignores.
 func NewIgnore(preset string, patterns []string) (*Ignore, error) {
-	if preset == "" {
-		preset = "plain"
-	}
+	preset = cmp.Or(preset, "plain")
 	base, ok := presets()[preset]
 	if !ok {
 		return nil, fmt.Errorf("unknown preset %q: use one of %s", preset, strings.Join(Presets(), ", "))

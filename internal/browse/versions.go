@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -46,9 +47,7 @@ func (b Browser) File(tree string, p manifest.Path, from manifest.Revision) (Fil
 	}
 	var f File
 	f.Node, _ = v.Manifest.Get(p)
-	if from == 0 {
-		from = f.Node.Revision
-	}
+	from = cmp.Or(from, f.Node.Revision)
 	for {
 		version, ok := b.Version(tree, p, from)
 		if !ok {

@@ -1,6 +1,7 @@
 package fsuser
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,10 +29,7 @@ type User struct {
 
 // String returns the name, or else the number.
 func (u User) String() string {
-	if u.Name != "" {
-		return u.Name
-	}
-	return strconv.Itoa(u.UID)
+	return cmp.Or(u.Name, strconv.Itoa(u.UID))
 }
 
 // Self returns the user of this process.

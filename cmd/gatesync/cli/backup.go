@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatesync/gatesync/backup"
 	"github.com/gatesync/gatesync/config"
+	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/local"
@@ -147,11 +148,7 @@ func (a *app) backupTo(ctx context.Context, file string, force bool) (sum backup
 	if err := os.Rename(f.Name(), file); err != nil {
 		return sum, err
 	}
-	dir, err := os.Open(filepath.Dir(file))
-	if err != nil {
-		return sum, err
-	}
-	return sum, errors.Join(dir.Sync(), dir.Close())
+	return sum, atomicfile.SyncDir(filepath.Dir(file))
 }
 
 // mayWrite refuses to replace a file without --force.

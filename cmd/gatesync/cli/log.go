@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -222,14 +223,7 @@ func authorNode(c manifest.Commit, names map[string]string) (id, name string) {
 	if name, id, ok := strings.Cut(c.ID.Node, " ("); ok {
 		return strings.TrimSuffix(id, ")"), name
 	}
-	return c.ID.Node, nameOr(names, c.ID.Node)
-}
-
-func nameOr(names map[string]string, id string) string {
-	if n := names[id]; n != "" {
-		return n
-	}
-	return id
+	return c.ID.Node, cmp.Or(names[c.ID.Node], c.ID.Node)
 }
 
 // jsonCommit is the JSON of a revision.

@@ -107,10 +107,7 @@ func (s presetSwitch) changes() bool { return s.From != s.To || len(s.Patterns) 
 
 // newPresetSwitch compares the rules over the files that are in the tree now. cluster has the cluster's rules.
 func newPresetSwitch(t config.Tree, to string, cluster config.Tree) (presetSwitch, error) {
-	from := t.Preset
-	if from == "" {
-		from = "plain"
-	}
+	from := cmp.Or(t.Preset, "plain")
 	s := presetSwitch{Tree: t.Name, From: from, To: to, Ignored: []jsonPath{}, Kept: []jsonPath{}}
 	s.Patterns = manifest.Additions(to, t.Ignore)
 	if from == "plain" {

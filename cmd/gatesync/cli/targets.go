@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -179,9 +180,7 @@ func writeTargets(w io.Writer, list []status.TargetStatus, now time.Time) {
 		if t.Since != nil {
 			state += " for " + text.Duration(max(0, now.Sub(*t.Since)).Round(time.Second))
 		}
-		if pusher == "" {
-			pusher = "-"
-		}
+		pusher = cmp.Or(pusher, "-")
 		rows = append(rows, []string{t.Name, pusher, state, text.Count(t.Revision), text.Count(t.Held), t.Address})
 	}
 	table(w, rows)

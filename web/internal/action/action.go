@@ -1,6 +1,7 @@
 package action
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -100,9 +101,7 @@ func (p Planner) Confirm(ctx context.Context, r Request, previewed string) (Plan
 
 // connect returns the daemon of a node, and the node's name. An empty name means this node.
 func (p Planner) connect(node string) (client.Client, string, error) {
-	if node == "" {
-		node = p.Self
-	}
+	node = cmp.Or(node, p.Self)
 	c, err := p.Daemon(node)
 	return client.Client{LocalClient: c, Notice: func(string) {}}, node, err
 }

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
+	"github.com/gatesync/gatesync/internal/base/text"
 )
 
 // escape matches a field of --out-format, with its width and its letter.
@@ -103,7 +104,7 @@ func size(n int64, units int) string {
 		unit++
 	}
 	if unit == 0 {
-		return commas(max(n, 0))
+		return text.Count(max(n, 0))
 	}
 	return fmt.Sprintf("%.2f%c", value, " KMGTPE"[unit])
 }
@@ -115,23 +116,15 @@ func byKind(t transfer.Totals) string {
 	var kinds []string
 	for i, n := range []int64{t.Files, t.Dirs, t.Links, t.Others} {
 		if n > 0 {
-			kinds = append(kinds, []string{"reg", "dir", "link", "special"}[i]+": "+commas(n))
+			kinds = append(kinds, []string{"reg", "dir", "link", "special"}[i]+": "+text.Count(n))
 		}
 	}
-	return commas(count(t)) + choose(len(kinds) > 0, " ("+strings.Join(kinds, ", ")+")", "")
-}
-
-func commas(n int64) string {
-	s := strconv.FormatInt(n, 10)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
+	return text.Count(count(t)) + choose(len(kinds) > 0, " ("+strings.Join(kinds, ", ")+")", "")
 }
 
 func decimal(f float64) string {
 	hundredths := int64(f*100 + 0.5)
-	return fmt.Sprintf("%s.%02d", commas(hundredths/100), hundredths%100)
+	return fmt.Sprintf("%s.%02d", text.Count(hundredths/100), hundredths%100)
 }
 
 // display writes control characters and invalid bytes as rsync does, so that each name is one line of plain text.

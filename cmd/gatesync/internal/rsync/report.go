@@ -10,6 +10,7 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/rsync/transfer"
 	"github.com/gatesync/gatesync/fallback/target"
+	"github.com/gatesync/gatesync/internal/base/text"
 )
 
 // maxHeldShown is how many held files a run names unless it lists its changes.
@@ -142,7 +143,7 @@ func (r *report) finish() error {
 	sent, received, total := size(r.traffic.Sent, r.units), size(r.traffic.Received, r.units), size(r.all.Size, r.units)
 	if r.info["stats"] > 1 {
 		r.notice("\nNumber of files: %s\nNumber of created files: %s", byKind(r.all), byKind(r.created))
-		r.notice("Number of deleted files: %s\nNumber of regular files transferred: %s", byKind(r.deleted), commas(r.written.Files))
+		r.notice("Number of deleted files: %s\nNumber of regular files transferred: %s", byKind(r.deleted), text.Count(r.written.Files))
 		r.notice("Total file size: %s bytes\nTotal transferred file size: %s bytes", total, size(r.written.Size, r.units))
 		r.notice("Total bytes sent: %s\nTotal bytes received: %s", sent, received)
 	}
