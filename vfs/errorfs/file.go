@@ -1,6 +1,7 @@
 package errorfs
 
 import (
+	"cmp"
 	"errors"
 	"os"
 
@@ -10,34 +11,26 @@ import (
 
 // Open implements vfs.FS.
 func (f *FS) Open(p manifest.Path) (vfs.File, error) {
-	if err := f.inject.Op("Open", string(p)); err != nil {
-		return nil, err
-	}
-	below, err := f.FS.Open(p)
-	if err != nil {
-		return nil, err
-	}
-	return &file{below, f.inject, string(p)}, nil
+	return f.open("Open", string(p), func() (vfs.File, error) { return f.FS.Open(p) })
 }
 
 // OpenStaged implements vfs.FS.
 func (f *FS) OpenStaged(name string) (vfs.File, error) {
-	if err := f.inject.Op("OpenStaged", name); err != nil {
-		return nil, err
-	}
-	below, err := f.FS.OpenStaged(name)
+	return f.open("OpenStaged", name, func() (vfs.File, error) { return f.FS.OpenStaged(name) })
+}
+
+// open opens a file whose operations pass the injector, too.
+func (f *FS) open(op, path string, run func() (vfs.File, error)) (vfs.File, error) {
+	below, err := ask(f.inject, op, path, run)
 	if err != nil {
 		return nil, err
 	}
-	return &file{below, f.inject, name}, nil
+	return &file{below, f.inject, path}, nil
 }
 
 // Create implements vfs.FS.
 func (f *FS) Create(name string, mode uint32) (vfs.WFile, error) {
-	if err := f.inject.Op("Create", name); err != nil {
-		return nil, err
-	}
-	below, err := f.FS.Create(name, mode)
+	below, err := ask(f.inject, "Create", name, func() (vfs.WFile, error) { return f.FS.Create(name, mode) })
 	if err != nil {
 		return nil, err
 	}
@@ -46,10 +39,7 @@ func (f *FS) Create(name string, mode uint32) (vfs.WFile, error) {
 
 // Adopt implements vfs.FS.
 func (f *FS) Adopt(name string, mode uint32, file string) (vfs.WFile, error) {
-	if err := f.inject.Op("Adopt", name); err != nil {
-		return nil, err
-	}
-	below, err := f.FS.Adopt(name, mode, file)
+	below, err := ask(f.inject, "Adopt", name, func() (vfs.WFile, error) { return f.FS.Adopt(name, mode, file) })
 	if err != nil {
 		return nil, err
 	}
@@ -74,24 +64,15 @@ func (f *file) Read(b []byte) (int, error) {
 }
 
 func (f *file) ReadAt(b []byte, off int64) (int, error) {
-	if err := f.inject.Op(FileReadAt, f.path); err != nil {
-		return 0, err
-	}
-	return f.File.ReadAt(b, off)
+	return ask(f.inject, FileReadAt, f.path, func() (int, error) { return f.File.ReadAt(b, off) })
 }
 
 func (f *file) Stat() (vfs.Stat, error) {
-	if err := f.inject.Op(FileStat, f.path); err != nil {
-		return vfs.Stat{}, err
-	}
-	return f.File.Stat()
+	return ask(f.inject, FileStat, f.path, f.File.Stat)
 }
 
 func (f *file) Lease() (vfs.Lease, error) {
-	if err := f.inject.Op(FileLease, f.path); err != nil {
-		return nil, err
-	}
-	below, err := f.File.Lease()
+	below, err := ask(f.inject, FileLease, f.path, f.File.Lease)
 	if err != nil {
 		return nil, err
 	}
@@ -99,26 +80,16 @@ func (f *file) Lease() (vfs.Lease, error) {
 }
 
 func (f *file) CloneTo(to *os.File) error {
-	if err := f.inject.Op(FileClone, f.path); err != nil {
-		return err
-	}
-	return f.File.CloneTo(to)
+	return do(f.inject, FileClone, f.path, func() error { return f.File.CloneTo(to) })
 }
 
 func (f *file) Sync() error {
-	if err := f.inject.Op(FileSync, f.path); err != nil {
-		return err
-	}
-	return f.File.Sync()
+	return do(f.inject, FileSync, f.path, f.File.Sync)
 }
 
 // Close closes in any case: an error of close leaves no descriptor behind.
 func (f *file) Close() error {
-	injected := f.inject.Op(FileClose, f.path)
-	if err := f.File.Close(); injected == nil {
-		return err
-	}
-	return injected
+	return cmp.Or(f.inject.Op(FileClose, f.path), f.File.Close())
 }
 
 type wfile struct {
@@ -140,47 +111,28 @@ func (w *wfile) Write(b []byte) (int, error) {
 }
 
 func (w *wfile) Clone(from *os.File) error {
-	if err := w.inject.Op(WFileClone, w.name); err != nil {
-		return err
-	}
-	return w.WFile.Clone(from)
+	return do(w.inject, WFileClone, w.name, func() error { return w.WFile.Clone(from) })
 }
 
 func (w *wfile) Sync() error {
-	if err := w.inject.Op(WFileSync, w.name); err != nil {
-		return err
-	}
-	return w.WFile.Sync()
+	return do(w.inject, WFileSync, w.name, w.WFile.Sync)
 }
 
 func (w *wfile) Chmod(mode uint32) error {
-	if err := w.inject.Op(WFileChmod, w.name); err != nil {
-		return err
-	}
-	return w.WFile.Chmod(mode)
+	return do(w.inject, WFileChmod, w.name, func() error { return w.WFile.Chmod(mode) })
 }
 
 func (w *wfile) Chtimes(mtime int64) error {
-	if err := w.inject.Op(WFileTimes, w.name); err != nil {
-		return err
-	}
-	return w.WFile.Chtimes(mtime)
+	return do(w.inject, WFileTimes, w.name, func() error { return w.WFile.Chtimes(mtime) })
 }
 
 func (w *wfile) Stat() (vfs.Stat, error) {
-	if err := w.inject.Op(WFileStat, w.name); err != nil {
-		return vfs.Stat{}, err
-	}
-	return w.WFile.Stat()
+	return ask(w.inject, WFileStat, w.name, w.WFile.Stat)
 }
 
 // Close closes in any case.
 func (w *wfile) Close() error {
-	injected := w.inject.Op(WFileClose, w.name)
-	if err := w.WFile.Close(); injected == nil {
-		return err
-	}
-	return injected
+	return cmp.Or(w.inject.Op(WFileClose, w.name), w.WFile.Close())
 }
 
 type lease struct {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 )
 
 // The names of the operations: those of vfs.FS are called as its methods are.
@@ -55,9 +56,9 @@ func On(op, path string, err error) Injector {
 // Nth asks i at the nth operation of that name, counted from 1, and at no
 // other. The empty name counts them all.
 func Nth(op string, n int, i Injector) Injector {
-	var c counter
+	var calls atomic.Int64
 	return Func(func(o, p string) error {
-		if (op == "" || o == op) && c.next() == n {
+		if (op == "" || o == op) && int(calls.Add(1)) == n {
 			return i.Op(o, p)
 		}
 		return nil
@@ -98,9 +99,9 @@ var ErrCrashed = errors.New("errorfs: crashed")
 // Crash fails the nth operation, counted from 1 over all names, and every later one. So nothing
 // more reaches the disk, as if the process had died.
 func Crash(n int) Injector {
-	var c counter
+	var calls atomic.Int64
 	return Func(func(string, string) error {
-		if c.next() >= n {
+		if int(calls.Add(1)) >= n {
 			return ErrCrashed
 		}
 		return nil
@@ -117,18 +118,6 @@ func Chain(all ...Injector) Injector {
 		}
 		return nil
 	})
-}
-
-type counter struct {
-	mu sync.Mutex
-	n  int
-}
-
-func (c *counter) next() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.n++
-	return c.n
 }
 
 // Hanging is an Injector that blocks, as a dead mount does.

@@ -6,32 +6,20 @@ var _ vfs.Labeler = (*FS)(nil)
 
 // Identity implements vfs.Labeler.
 func (f *FS) Identity() (vfs.RootIdentity, error) {
-	if err := f.inject.Op("Identity", ""); err != nil {
-		return vfs.RootIdentity{}, err
-	}
-	return vfs.LabelerOf(f.FS).Identity()
+	return ask(f.inject, "Identity", "", vfs.LabelerOf(f.FS).Identity)
 }
 
 // ReadLabel implements vfs.Labeler.
 func (f *FS) ReadLabel() (vfs.Label, error) {
-	if err := f.inject.Op("ReadLabel", ""); err != nil {
-		return vfs.Label{}, err
-	}
-	return vfs.LabelerOf(f.FS).ReadLabel()
+	return ask(f.inject, "ReadLabel", "", vfs.LabelerOf(f.FS).ReadLabel)
 }
 
 // WriteLabel implements vfs.Labeler.
 func (f *FS) WriteLabel(l vfs.Label) error {
-	if err := f.inject.Op("WriteLabel", ""); err != nil {
-		return err
-	}
-	return vfs.LabelerOf(f.FS).WriteLabel(l)
+	return do(f.inject, "WriteLabel", "", func() error { return vfs.LabelerOf(f.FS).WriteLabel(l) })
 }
 
 // RemoveMarker implements vfs.Labeler.
 func (f *FS) RemoveMarker() error {
-	if err := f.inject.Op("RemoveMarker", ""); err != nil {
-		return err
-	}
-	return vfs.LabelerOf(f.FS).RemoveMarker()
+	return do(f.inject, "RemoveMarker", "", vfs.LabelerOf(f.FS).RemoveMarker)
 }

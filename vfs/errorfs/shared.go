@@ -7,92 +7,55 @@ import (
 
 // OpenFresh implements vfs.FS.
 func (f *FS) OpenFresh(p manifest.Path) (vfs.File, error) {
-	if err := f.inject.Op("OpenFresh", string(p)); err != nil {
-		return nil, err
-	}
-	g, err := f.FS.OpenFresh(p)
-	if err != nil {
-		return nil, err
-	}
-	return &file{g, f.inject, string(p)}, nil
+	return f.open("OpenFresh", string(p), func() (vfs.File, error) { return f.FS.OpenFresh(p) })
 }
 
 // Refresh implements vfs.FS.
 func (f *FS) Refresh(p manifest.Path) error {
-	if err := f.inject.Op("Refresh", string(p)); err != nil {
-		return err
-	}
-	return f.FS.Refresh(p)
+	return do(f.inject, "Refresh", string(p), func() error { return f.FS.Refresh(p) })
 }
 
 // ReadNote implements vfs.FS.
 func (f *FS) ReadNote(name string) ([]byte, error) {
-	if err := f.inject.Op("ReadNote", name); err != nil {
-		return nil, err
-	}
-	return f.FS.ReadNote(name)
+	return ask(f.inject, "ReadNote", name, func() ([]byte, error) { return f.FS.ReadNote(name) })
 }
 
 // WriteNote implements vfs.FS.
 func (f *FS) WriteNote(name string, content []byte) error {
-	if err := f.inject.Op("WriteNote", name); err != nil {
-		return err
-	}
-	return f.FS.WriteNote(name, content)
+	return do(f.inject, "WriteNote", name, func() error { return f.FS.WriteNote(name, content) })
 }
 
 // ListNotes implements vfs.FS.
 func (f *FS) ListNotes(prefix string) ([]string, error) {
-	if err := f.inject.Op("ListNotes", prefix); err != nil {
-		return nil, err
-	}
-	return f.FS.ListNotes(prefix)
+	return ask(f.inject, "ListNotes", prefix, func() ([]string, error) { return f.FS.ListNotes(prefix) })
 }
 
 // Nudge implements vfs.FS.
 func (f *FS) Nudge(p manifest.Path) error {
-	if err := f.inject.Op("Nudge", string(p)); err != nil {
-		return err
-	}
-	return f.FS.Nudge(p)
+	return do(f.inject, "Nudge", string(p), func() error { return f.FS.Nudge(p) })
 }
 
 // RemoveNote implements vfs.FS.
 func (f *FS) RemoveNote(name string) error {
-	if err := f.inject.Op("RemoveNote", name); err != nil {
-		return err
-	}
-	return f.FS.RemoveNote(name)
+	return do(f.inject, "RemoveNote", name, func() error { return f.FS.RemoveNote(name) })
 }
 
 // Stagers implements vfs.FS.
 func (f *FS) Stagers() ([]string, error) {
-	if err := f.inject.Op("Stagers", ""); err != nil {
-		return nil, err
-	}
-	return f.FS.Stagers()
+	return ask(f.inject, "Stagers", "", f.FS.Stagers)
 }
 
 // StagedBy implements vfs.FS.
 func (f *FS) StagedBy(node string) ([]string, error) {
-	if err := f.inject.Op("StagedBy", node); err != nil {
-		return nil, err
-	}
-	return f.FS.StagedBy(node)
+	return ask(f.inject, "StagedBy", node, func() ([]string, error) { return f.FS.StagedBy(node) })
 }
 
 // TakeOver implements vfs.FS.
 func (f *FS) TakeOver(node, name, as string) error {
-	if err := f.inject.Op("TakeOver", name); err != nil {
-		return err
-	}
-	return f.FS.TakeOver(node, name, as)
+	return do(f.inject, "TakeOver", name, func() error { return f.FS.TakeOver(node, name, as) })
 }
 
 // DropStager implements vfs.FS.
 func (f *FS) DropStager(node string) error {
-	if err := f.inject.Op("DropStager", node); err != nil {
-		return err
-	}
-	return f.FS.DropStager(node)
+	return do(f.inject, "DropStager", node, func() error { return f.FS.DropStager(node) })
 }
