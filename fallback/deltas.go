@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gatesync/gatesync/delta"
@@ -66,7 +67,7 @@ type deltaCache struct {
 	disk      int64
 	most      struct{ memory, disk int64 }
 	expire    *time.Timer
-	retainers int // calls of Spread that have made deltas and not yet sent all of them
+	retainers atomic.Int64 // calls of Spread that have made deltas and not yet sent all of them; none expires meanwhile
 	closed    bool
 }
 
@@ -79,6 +80,15 @@ type cachedDelta struct {
 	data        *spool // set once done is closed; nil: send the content whole
 	users       int    // guarded by deltas.mu
 	dropped     bool   // removed from the cache; guarded by deltas.mu
+}
+
+func (m *cachedDelta) finished() bool {
+	select {
+	case <-m.done:
+		return true
+	default:
+		return false
+	}
 }
 
 func newDeltaCache(store Store) *deltaCache {
@@ -149,22 +159,12 @@ func (d *deltaCache) ready(ctx context.Context, ref manifest.BlobRef, base manif
 		return d.get(ctx, ref, base)
 	}
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	m := d.cache[deltaKey{ref.Digest, base}]
-	ready := false
-	if m != nil {
-		select {
-		case <-m.done:
-			ready = m.data != nil
-		default:
-		}
-	}
-	if ready {
-		m.users++
-	}
-	d.mu.Unlock()
-	if !ready {
+	if m == nil || !m.finished() || m.data == nil {
 		return nil
 	}
+	m.users++
 	return m
 }
 
@@ -297,9 +297,7 @@ func (d *deltaCache) count(m *cachedDelta, sign int64) {
 // forget removes a finished delta from the cache. Its current users can still read it.
 // mu is held.
 func (d *deltaCache) forget(m *cachedDelta) {
-	select {
-	case <-m.done:
-	default:
+	if !m.finished() {
 		return
 	}
 	delete(d.cache, m.kin)
@@ -327,29 +325,14 @@ func (d *deltaCache) release(m *cachedDelta) {
 	d.closeUnused(m)
 }
 
-// retain keeps finished deltas in the cache, as far as there is room, until endRetain.
-func (d *deltaCache) retain() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.retainers++
-}
-
-func (d *deltaCache) endRetain() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.retainers--
-}
-
 func (d *deltaCache) forgetAll() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.retainers > 0 && !d.closed {
+	if d.retainers.Load() > 0 && !d.closed {
 		d.expire.Reset(cacheTTL)
 		return
 	}
-	for e := d.recent.Front(); e != nil; {
-		m := e.Value.(*cachedDelta)
-		e = e.Next()
+	for _, m := range d.cache {
 		d.forget(m)
 	}
 	if len(d.cache) > 0 && !d.closed {

@@ -75,14 +75,14 @@ func TestDeltasStayWhileTheirSpreadRuns(t *testing.T) {
 	e := edit(5<<20, 9)
 	old := store.add(e.old)
 	store.add(e.content)
-	d.retain()
+	d.retainers.Add(1)
 	d.release(d.get(t.Context(), e.ref, old.Digest))
 	d.forgetAll()
 	m := d.ready(t.Context(), e.ref, old.Digest)
 	if d.release(m); m == nil {
 		t.Fatal("forgotten")
 	}
-	d.endRetain()
+	d.retainers.Add(-1)
 	d.forgetAll()
 	if d.ready(t.Context(), e.ref, old.Digest) != nil {
 		t.Fatal("kept for nobody")

@@ -96,20 +96,13 @@ func (a *incomingBlobs) match(ref manifest.BlobRef) *incomingBlob {
 // wait returns when the blob is here or will not come, when its stream has made no
 // progress for the given time, or when ctx ends.
 func (v *incomingBlob) wait(ctx context.Context, quiet time.Duration) {
-	t := time.NewTimer(quiet - v.activity.idleFor()) // the time before this call counts, too
-	defer t.Stop()
-	for {
+	for v.activity.idleFor() < quiet { // the time before this call counts, too
 		select {
 		case <-v.done:
 			return
 		case <-ctx.Done():
 			return
-		case <-t.C:
-			left := quiet - v.activity.idleFor()
-			if left <= 0 {
-				return
-			}
-			t.Reset(left)
+		case <-time.After(quiet - v.activity.idleFor()):
 		}
 	}
 }

@@ -81,15 +81,13 @@ func (p *Push) lane(key laneKey) *lane {
 		l = &lane{push: p, key: key, in: make(chan *batch)}
 		p.lanes[key] = l
 		if !p.closed {
-			p.wg.Add(1)
-			go l.run()
+			p.wg.Go(l.run)
 		}
 	}
 	return l
 }
 
 func (l *lane) run() {
-	defer l.push.wg.Done()
 	for {
 		select {
 		case b := <-l.in:
@@ -135,8 +133,8 @@ func (l *lane) session(first *batch) (err error) {
 			l.push.noteCapabilities(l.key.peer, capabilities{})
 		}
 		s.cancel(err)
-		s.dog.stop()
 		<-received
+		s.dog.stop()
 		s.cut.close()
 		for _, b := range s.open {
 			b.answer(batchResult{err: err})

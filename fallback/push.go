@@ -78,6 +78,8 @@ type Push struct {
 	share    Share      // nil: none
 	early    EarlyStore // nil: no blob travels before its digest is known
 
+	sendingEarly sync.Map // has the nodes to which such a blob is under way, one at a time, because that fills the line
+
 	ctx    context.Context // until Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -86,8 +88,7 @@ type Push struct {
 	closed       bool
 	lanes        map[laneKey]*lane
 	transfers    map[cluster.NodeID]int // running ones, per node
-	sendingEarly map[cluster.NodeID]bool
-	openStreams  map[callKey]int // that peers have opened to this node
+	openStreams  map[callKey]int        // that peers have opened to this node
 	capabilities map[cluster.NodeID]capabilities
 }
 
@@ -109,7 +110,6 @@ func NewPush(self cluster.NodeID, store Store, peers Peers, logger *slog.Logger)
 		self: self, store: store, peers: peers, logger: logger, limits: defaultLimits(),
 		limiter: newSendLimiter(0), deltas: newDeltaCache(store), capabilities: map[cluster.NodeID]capabilities{},
 		lanes: map[laneKey]*lane{}, transfers: map[cluster.NodeID]int{}, openStreams: map[callKey]int{},
-		sendingEarly: map[cluster.NodeID]bool{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
@@ -270,18 +270,17 @@ func (t *traffic) carried(pieces []*pb.Piece, packed []byte) {
 
 // arrived counts a blob that was sent completely.
 func (t *traffic) arrived(bytes int64, delta bool) {
-	t.all.add(1, bytes, 0)
+	t.all.add(bytes)
 	if delta {
-		t.deltas.add(1, bytes, 0)
+		t.deltas.add(bytes)
 	}
 }
 
 func (t *traffic) read() Traffic { return Traffic{t.all.read(), t.deltas.read()} }
 
-func (m *movedCounter) add(blobs, bytes, wire int64) {
-	m.blobs.Add(blobs)
+func (m *movedCounter) add(bytes int64) {
+	m.blobs.Add(1)
 	m.bytes.Add(bytes)
-	m.wire.Add(wire)
 }
 
 func (m *movedCounter) read() Moved {

@@ -356,13 +356,8 @@ func (r *receiver) flush() {
 		case <-r.ctx.Done():
 			return
 		}
-		for more := true; more; {
-			select {
-			case id := <-r.ended:
-				ids = append(ids, id)
-			default:
-				more = false
-			}
+		for len(r.ended) > 0 { // no other goroutine receives from it
+			ids = append(ids, <-r.ended)
 		}
 		begun := time.Now()
 		r.flushing.Store(&begun)

@@ -2,6 +2,7 @@ package fallback
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/gatesync/gatesync/delta"
 	"github.com/gatesync/gatesync/manifest"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // wholeNeededError reports that a blob arrived as a delta or a remainder whose base is missing or
@@ -150,21 +152,14 @@ type slowReader struct {
 }
 
 func (t *blobReceiver) keepAliveUntilRead(r io.Reader) slowReader {
-	done, ended := make(chan struct{}), make(chan struct{})
-	go func() { // ends with stop
-		defer close(ended)
-		tick := time.NewTicker(t.push.limits.switchTimeout / 3)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				t.keepAlive()
-			case <-done:
-				return
-			}
+	ctx, cancel := context.WithCancel(context.Background())
+	var sending sync.WaitGroup
+	sending.Go(func() { // ends with stop
+		for wait.For(ctx, t.push.limits.switchTimeout/3) == nil {
+			t.keepAlive()
 		}
-	}()
-	return slowReader{r, sync.OnceFunc(func() { close(done); <-ended })}
+	})
+	return slowReader{r, sync.OnceFunc(func() { cancel(); sending.Wait() })}
 }
 
 // Read implements io.Reader.

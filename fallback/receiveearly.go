@@ -18,10 +18,6 @@ var errUnwanted = errors.New("the blob is not needed")
 // PushEarly implements pb.ContentServer.
 func (s *server) PushEarly(stream pb.Content_PushEarlyServer) error {
 	p := s.push
-	if !p.enter() {
-		return statusOf(ErrClosed)
-	}
-	defer p.wg.Done()
 	_, leave, err := p.admit(stream.Context(), true)
 	if err != nil {
 		return err

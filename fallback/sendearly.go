@@ -47,31 +47,16 @@ func (p *Push) sendEarlyToAll(a *blob.Arrival, nodes []cluster.NodeID) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	for _, peer := range nodes {
-		if !p.beginEarly(peer) {
+		if _, busy := p.sendingEarly.LoadOrStore(peer, true); busy {
 			continue
 		}
 		sending.Go(func() {
-			defer p.endEarly(peer)
+			defer p.sendingEarly.Delete(peer)
 			if err := p.sendEarly(a, peer); err != nil {
 				p.logger.Debug("a large file is sent after it was read", "peer", string(peer), "error", err)
 			}
 		})
 	}
-}
-
-// beginEarly allows one early transfer to a peer at a time, because that fills the line.
-func (p *Push) beginEarly(peer cluster.NodeID) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	busy := p.sendingEarly[peer]
-	p.sendingEarly[peer] = true
-	return !busy
-}
-
-func (p *Push) endEarly(peer cluster.NodeID) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.sendingEarly, peer)
 }
 
 func (p *Push) sendEarly(a *blob.Arrival, peer cluster.NodeID) error {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/gatesync/gatesync/wait"
 )
 
 // sendLimiter limits the content that a node sends to all others together. Safe for concurrent
@@ -48,15 +50,11 @@ func (p sendLimiter) wait(ctx context.Context, n int, alive func()) error {
 		if left <= 0 {
 			return nil
 		}
-		t := time.NewTimer(min(left, limiterKeepaliveInterval))
-		select {
-		case <-t.C:
-			alive()
-		case <-ctx.Done():
-			t.Stop()
+		if wait.For(ctx, min(left, limiterKeepaliveInterval)) != nil {
 			turn.Cancel()
 			return context.Cause(ctx)
 		}
+		alive()
 	}
 }
 

@@ -26,10 +26,6 @@ type server struct {
 // Push implements pb.ContentServer.
 func (s *server) Push(stream grpc.BidiStreamingServer[pb.PushRequest, pb.PushResponse]) error {
 	p := s.push
-	if !p.enter() {
-		return statusOf(ErrClosed)
-	}
-	defer p.wg.Done()
 	peer, leave, err := p.admit(stream.Context(), true)
 	if err != nil {
 		return err
@@ -42,10 +38,6 @@ func (s *server) Push(stream grpc.BidiStreamingServer[pb.PushRequest, pb.PushRes
 // another, and gives up a caller that does not read.
 func (s *server) Fetch(stream grpc.BidiStreamingServer[pb.FetchRequest, pb.FetchResponse]) error {
 	p := s.push
-	if !p.enter() {
-		return statusOf(ErrClosed)
-	}
-	defer p.wg.Done()
 	_, leave, err := p.admit(stream.Context(), false)
 	if err != nil {
 		return err

@@ -3,7 +3,7 @@ package fallback
 import (
 	"context"
 	"io"
-	"sync"
+	"sync/atomic"
 
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
@@ -14,9 +14,8 @@ type shareUpload struct {
 	share   Share
 	readers map[cluster.NodeID]bool // nodes that are offered parcels
 
-	mu      sync.Mutex
-	parcels []string // to be released
-	unread  bool     // some node has not read everything
+	parcels []string    // to be released; only run writes it
+	unread  atomic.Bool // some node has not read everything
 }
 
 // newShareUpload decides which batches go through the share. It returns nil if none do.
@@ -66,9 +65,7 @@ func (l *shareUpload) run(ctx context.Context, plan []laneBatches, open func(man
 			if !failed {
 				name, err := l.share.Put(ctx, b.refs, open)
 				if failed = err != nil; !failed {
-					l.mu.Lock()
 					l.parcels = append(l.parcels, name)
-					l.mu.Unlock()
 					b.parcel = name
 				}
 			}
@@ -80,26 +77,12 @@ func (l *shareUpload) run(ctx context.Context, plan []laneBatches, open func(man
 // offersTo reports whether a peer is offered parcels.
 func (l *shareUpload) offersTo(peer cluster.NodeID) bool { return l != nil && l.readers[peer] }
 
-// markUnread notes that a peer has not read everything.
-func (l *shareUpload) markUnread() {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.unread = true
-}
-
 // release gives the parcels up. By now all offers are answered and run has returned.
 func (l *shareUpload) release() {
 	if l == nil {
 		return
 	}
-	l.mu.Lock()
-	names, short := l.parcels, l.unread
-	l.parcels = nil
-	l.mu.Unlock()
-	for _, name := range names {
-		l.share.Release(name, !short)
+	for _, name := range l.parcels {
+		l.share.Release(name, !l.unread.Load())
 	}
 }

@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -59,22 +60,12 @@ func (s *spool) spill() error {
 	return nil
 }
 
-// ReadAt implements io.ReaderAt.
-func (s *spool) ReadAt(b []byte, off int64) (int, error) {
-	if s.file != nil {
-		return s.file.ReadAt(b, off)
+func (s *spool) reader() io.Reader {
+	if s.file == nil {
+		return bytes.NewReader(s.mem)
 	}
-	if off >= int64(len(s.mem)) {
-		return 0, io.EOF
-	}
-	n := copy(b, s.mem[off:])
-	if n < len(b) {
-		return n, io.EOF
-	}
-	return n, nil
+	return io.NewSectionReader(s.file, 0, s.size)
 }
-
-func (s *spool) reader() io.Reader { return io.NewSectionReader(s, 0, s.size) }
 
 // Close closes the file.
 func (s *spool) Close() error {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/manifest"
 )
@@ -73,10 +75,10 @@ func (s *spreadCall) start(nodes []cluster.NodeID) {
 	if s.upload != nil && !s.spawn(func() { s.upload.run(s.ctx, s.plan, p.open) }) {
 		s.cancel() // the Push is closed, so nothing will be written; do not wait for it
 	}
-	if hasLargeDeltas(s.plan) && len(nodes) > 0 {
+	if batches := largeDeltaBatches(s.plan); len(batches) > 0 && len(nodes) > 0 {
 		s.retainsDeltas = true
-		p.deltas.retain()
-		if !s.spawn(func() { p.makeLargeDeltas(s.ctx, s.plan) }) {
+		p.deltas.retainers.Add(1)
+		if !s.spawn(func() { p.makeLargeDeltas(s.ctx, batches) }) {
 			s.cancel()
 		}
 	}
@@ -84,8 +86,8 @@ func (s *spreadCall) start(nodes []cluster.NodeID) {
 	for _, node := range nodes {
 		s.runFor(node, func() (string, error) {
 			store, err := p.sendTo(s.ctx, node, s.plan, s.upload)
-			if err != nil {
-				s.upload.markUnread()
+			if err != nil && s.upload != nil {
+				s.upload.unread.Store(true)
 			}
 			return store, err
 		})
@@ -120,7 +122,7 @@ func (s *spreadCall) goroutineEnded() {
 		s.cancel()
 		s.upload.release()
 		if s.retainsDeltas {
-			s.push.deltas.endRetain()
+			s.push.deltas.retainers.Add(-1)
 		}
 	}
 }
@@ -250,31 +252,26 @@ func planLanes(refs []manifest.BlobRef, bases manifest.Bases) []laneBatches {
 	return plan
 }
 
-// hasLargeDeltas reports whether a plan has deltas that take time to make.
-func hasLargeDeltas(plan []laneBatches) bool {
+// largeDeltaBatches returns the batches that wait until their deltas are made.
+func largeDeltaBatches(plan []laneBatches) (batches []*plannedBatch) {
 	for _, part := range plan {
 		for _, b := range part.batches {
 			if part.class == large && len(b.bases) > 0 {
-				return true
+				batches = append(batches, b)
 			}
 		}
 	}
-	return false
+	return batches
 }
 
 // makeLargeDeltas makes them before their batches are offered, once for all peers, so
 // that no stream has to wait for one.
-func (p *Push) makeLargeDeltas(ctx context.Context, plan []laneBatches) {
-	for _, part := range plan {
-		for _, b := range part.batches {
-			if part.class != large || len(b.bases) == 0 {
-				continue
-			}
-			for _, ref := range b.refs {
-				p.deltas.release(p.deltas.get(ctx, ref, b.bases[ref.Digest]))
-			}
-			close(b.ready)
+func (p *Push) makeLargeDeltas(ctx context.Context, batches []*plannedBatch) {
+	for _, b := range batches {
+		for _, ref := range b.refs {
+			p.deltas.release(p.deltas.get(ctx, ref, b.bases[ref.Digest]))
 		}
+		close(b.ready)
 	}
 }
 
@@ -299,30 +296,21 @@ func (p *Push) sendTo(ctx context.Context, peer cluster.NodeID, plan []laneBatch
 		return "", err
 	}
 	defer p.endTransfer(peer)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // the first failure ends the other lanes
-	results := make(chan batchResult, len(plan))
-	for _, part := range plan {
-		go func() { // ends with ctx; each result is awaited below
-			store, err := p.sendBatches(ctx, laneKey{peer, part.class}, part.batches, upload.offersTo(peer))
-			results <- batchResult{store, err}
-		}()
+	lanes, ctx := errgroup.WithContext(ctx) // the first failure ends the other lanes
+	stores := make([]string, len(plan))
+	for i, part := range plan {
+		lanes.Go(func() (err error) {
+			stores[i], err = p.sendBatches(ctx, laneKey{peer, part.class}, part.batches, upload.offersTo(peer))
+			return err
+		})
 	}
-	for range plan {
-		o := <-results
-		if err == nil && o.err == nil && store != "" && store != o.store {
-			o.err = errReplaced
-		}
-		if o.err != nil {
-			if err == nil {
-				err = o.err
-				p.stats.failed.Add(1)
-			}
-			cancel()
-		}
-		store = o.store
+	if err = lanes.Wait(); err == nil && len(slices.Compact(stores)) > 1 {
+		err = errReplaced
 	}
-	return store, err
+	if err != nil {
+		p.stats.failed.Add(1)
+	}
+	return stores[0], err
 }
 
 // sendBatches sends batches through one lane, which accepts as many at a time as it may

@@ -1,6 +1,7 @@
 package blocks
 
 import (
+	"cmp"
 	"errors"
 	"io"
 )
@@ -19,20 +20,16 @@ func Between(old io.ReaderAt, oldLength int64, next io.ReaderAt, length int64) (
 	g := copyExtender{old: old, next: next, oldLength: oldLength, was: make([]byte, list.size), is: make([]byte, list.size)}
 	end := int64(0) // of the last copy in the new version
 	for i := range copies {
-		if i > 0 {
-			if err := g.after(&copies[i-1], copies[i].New); err != nil {
-				return nil, false, err
-			}
-			end = copies[i-1].New + copies[i-1].Length
+		c, next := &copies[i], length
+		if i+1 < len(copies) {
+			next = copies[i+1].New
 		}
-		if err := g.before(&copies[i], end); err != nil {
+		if err := cmp.Or(g.before(c, end), g.after(c, next)); err != nil {
 			return nil, false, err
 		}
+		end = c.New + c.Length
 	}
-	if n := len(copies); n > 0 {
-		err = g.after(&copies[n-1], length)
-	}
-	return copies, true, err
+	return copies, true, nil
 }
 
 // copyExtender extends copies over the equal bytes beside them, which are fewer than a block has.

@@ -3,6 +3,7 @@ package share
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"strings"
 	"time"
@@ -50,10 +51,7 @@ func (s *Share) removeUnused() {
 func (s *Share) collect() error {
 	s.mu.Lock()
 	dir, nonce := s.dir, s.nonce
-	keep := map[string]bool{}
-	for name := range s.parcels {
-		keep[name] = true
-	}
+	keep := maps.Clone(s.parcels)
 	s.mu.Unlock()
 	if dir == nil {
 		return nil
@@ -68,7 +66,7 @@ func (s *Share) collect() error {
 		if err != nil {
 			return 0, err
 		}
-		removed, err := collectOld(dir, blobsDir, fi.ModTime(), limits.LeftoverAge, func(name string) bool { return keep[name] })
+		removed, err := collectOld(dir, blobsDir, fi.ModTime(), limits.LeftoverAge, func(name string) bool { return keep[name] != nil })
 		if err != nil {
 			return removed, err
 		}
@@ -90,7 +88,7 @@ func (s *Share) collect() error {
 
 // collectOld removes the files that are older than age, except those that keep names.
 func collectOld(dir *os.Root, name string, now time.Time, age time.Duration, keep func(string) bool) (removed int, err error) {
-	entries, err := list(dir, name)
+	entries, err := fs.ReadDir(dir.FS(), name)
 	if err != nil {
 		return 0, err
 	}

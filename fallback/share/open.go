@@ -181,7 +181,7 @@ func (s *Share) register(top *os.Root, nonce string) (dir *os.Root, err error) {
 			_ = dir.Close()
 		}
 	}()
-	old, err := list(dir, nodesDir)
+	old, err := fs.ReadDir(dir.FS(), nodesDir)
 	if err != nil {
 		return nil, err
 	}
@@ -194,16 +194,6 @@ func (s *Share) register(top *os.Root, nonce string) (dir *os.Root, err error) {
 }
 
 func nonceFile(id cluster.NodeID, nonce string) string { return string(id) + "." + nonce }
-
-// list reads a directory. Entries that vanish meanwhile are left out.
-func list(dir *os.Root, name string) ([]os.DirEntry, error) {
-	f, err := dir.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return f.ReadDir(-1)
-}
 
 // readSmall reads a small file.
 func readSmall(dir *os.Root, name string) ([]byte, error) {

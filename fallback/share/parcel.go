@@ -175,28 +175,20 @@ func copyBlob(w io.Writer, ref manifest.BlobRef, open func(manifest.Digest) (io.
 		return &storeError{err}
 	}
 	defer r.Close()
-	own := &storeReader{r: r}
-	n, err := io.CopyBuffer(struct{ io.Writer }{w}, own, make([]byte, 64<<10))
+	n, err := io.CopyBuffer(struct{ io.Writer }{w}, storeReader{r}, make([]byte, 64<<10))
 	if err == nil && n != ref.Size {
-		own.err = fmt.Errorf("the stored blob %s has %d bytes, not %d", ref.Digest.Short(), n, ref.Size)
-	}
-	if own.err != nil {
-		return &storeError{own.err}
+		return &storeError{fmt.Errorf("the stored blob %s has %d bytes, not %d", ref.Digest.Short(), n, ref.Size)}
 	}
 	return err
 }
 
-// storeReader remembers an error of the blob store, to tell it from an error of the
-// share.
-type storeReader struct {
-	r   io.Reader
-	err error
-}
+// storeReader marks the errors of r as those of the store.
+type storeReader struct{ r io.Reader }
 
-func (o *storeReader) Read(b []byte) (int, error) {
+func (o storeReader) Read(b []byte) (int, error) {
 	n, err := o.r.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
-		o.err = err
+		err = &storeError{err}
 	}
 	return n, err
 }
@@ -320,8 +312,8 @@ func (s *Share) Read(ctx context.Context, refs []manifest.BlobRef, needed func(m
 	defer func() { _ = s.gate.Close("close", f.Close) }()
 	r := &parcelReader{share: s, ctx: ctx, f: f, began: time.Now(), progress: progress}
 	for _, ref := range refs {
+		r.pos, r.end = r.end, r.end+ref.Size
 		if needed(ref.Digest) {
-			r.remaining = ref.Size
 			err := put(ref, r)
 			switch {
 			case r.err != nil:
@@ -333,7 +325,6 @@ func (s *Share) Read(ctx context.Context, refs []manifest.BlobRef, needed func(m
 			}
 			s.read.add(1, ref.Size)
 		}
-		r.seek(ref.Size)
 	}
 	s.mu.Lock()
 	s.failures = 0
@@ -378,35 +369,25 @@ type parcelReader struct {
 	began    time.Time
 	progress func()
 
-	start     int64 // of the current blob in the file
-	off       int64 // bytes of it that were read
-	remaining int64
-	buf       []byte // read ahead
-	bufStart  int64  // where buf begins in the file
-	total     int64
-	err       error // of the share, not of the blob store
-}
-
-// seek moves on to the next blob.
-func (r *parcelReader) seek(size int64) {
-	r.start += size
-	r.off, r.remaining = 0, 0
+	pos, end int64  // of the unread part of the current blob in the file
+	buf      []byte // read ahead
+	bufStart int64  // where buf begins in the file
+	total    int64
+	err      error // of the share, not of the blob store
 }
 
 // Read implements io.Reader. It ends at the end of the current blob.
 func (r *parcelReader) Read(b []byte) (int, error) {
-	if r.remaining == 0 {
+	if r.pos == r.end {
 		return 0, io.EOF
 	}
-	pos := r.start + r.off
-	if pos < r.bufStart || pos >= r.bufStart+int64(len(r.buf)) {
-		if r.err = r.fill(pos); r.err != nil {
+	if r.pos >= r.bufStart+int64(len(r.buf)) {
+		if r.err = r.fill(r.pos); r.err != nil {
 			return 0, r.err
 		}
 	}
-	n := copy(b[:min(int64(len(b)), r.remaining)], r.buf[pos-r.bufStart:])
-	r.off += int64(n)
-	r.remaining -= int64(n)
+	n := copy(b[:min(int64(len(b)), r.end-r.pos)], r.buf[r.pos-r.bufStart:])
+	r.pos += int64(n)
 	return n, nil
 }
 
