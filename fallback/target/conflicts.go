@@ -27,24 +27,23 @@ func IsTarget(dataDir string) bool {
 	return err == nil
 }
 
-// conflictStore is the data directory of a target. It does not take the lock, which a receiver that
-// listens has all the time. The records of a tree have a lock of their own.
-type conflictStore struct{ dataDir string }
-
-func (k *conflictStore) records(tree string) string {
-	return filepath.Join(k.dataDir, "trees", tree, "records")
+// recordsFile returns where a target keeps the records of a tree.
+func recordsFile(dataDir, tree string) string {
+	return filepath.Join(dataDir, "trees", tree, "records")
 }
 
-func (k *conflictStore) list() (list []KeptItem, err error) {
-	dirs, err := os.ReadDir(filepath.Join(k.dataDir, "trees"))
+// listKept does not take the lock of the data directory, which a receiver that listens has all the
+// time. The records of a tree have a lock of their own.
+func listKept(dataDir string) (list []KeptItem, err error) {
+	dirs, err := os.ReadDir(filepath.Join(dataDir, "trees"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
 	for _, d := range dirs {
-		if _, err := os.Lstat(k.records(d.Name())); errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Lstat(recordsFile(dataDir, d.Name())); errors.Is(err, os.ErrNotExist) {
 			continue
 		}
-		conflicts, err := worktree.ConflictsIn(k.records(d.Name()))
+		conflicts, err := worktree.ConflictsIn(recordsFile(dataDir, d.Name()))
 		if err != nil {
 			return nil, fmt.Errorf("tree %s: %w; if a push is running, try again when it has ended", d.Name(), err)
 		}
@@ -55,9 +54,9 @@ func (k *conflictStore) list() (list []KeptItem, err error) {
 	return list, nil
 }
 
-// item finds a conflict by its id.
-func (k *conflictStore) item(id string) (KeptItem, error) {
-	list, err := k.list()
+// findKept finds a conflict by its id.
+func findKept(dataDir, id string) (KeptItem, error) {
+	list, err := listKept(dataDir)
 	if err != nil {
 		return KeptItem{}, err
 	}
@@ -70,7 +69,7 @@ func (k *conflictStore) item(id string) (KeptItem, error) {
 
 // Kept lists the conflicts of a target. It fails while a push is running.
 func Kept(dataDir string) (list []KeptItem, err error) {
-	if list, err = (&conflictStore{dataDir}).list(); err != nil {
+	if list, err = listKept(dataDir); err != nil {
 		return nil, err
 	}
 	files, err := saved.Store(dataDir).List()
@@ -92,7 +91,7 @@ func KeptContent(dataDir, id string, w io.Writer) error {
 		_, err = io.Copy(w, f)
 		return errors.Join(err, f.Close())
 	}
-	item, err := (&conflictStore{dataDir}).item(id)
+	item, err := findKept(dataDir, id)
 	if err != nil {
 		return err
 	}
@@ -140,10 +139,9 @@ func DropKept(dataDir, id string) error {
 	if store := saved.Store(dataDir); store.Has(id) {
 		return store.Drop(id)
 	}
-	k := &conflictStore{dataDir}
-	item, err := k.item(id)
+	item, err := findKept(dataDir, id)
 	if err != nil {
 		return err
 	}
-	return worktree.DropConflictIn(k.records(item.Tree), id)
+	return worktree.DropConflictIn(recordsFile(dataDir, item.Tree), id)
 }

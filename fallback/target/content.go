@@ -50,9 +50,7 @@ func (d *dataReader) Read(b []byte) (int, error) {
 				d.err, d.whyIncomplete = errVoid, printable(m.GetWhy())
 			}
 		default:
-			if d.err = refusal(kind, payload); d.err == nil {
-				d.err = fmt.Errorf("%w: a frame of kind %d within content", ErrProtocol, kind)
-			}
+			d.err = fmt.Errorf("%w: a frame of kind %d within content", ErrProtocol, kind)
 		}
 	}
 	n := copy(b, d.buf)

@@ -187,6 +187,7 @@ func (l *link) flush() error {
 }
 
 // next reads a frame. The payload is valid until the next call.
+// A refusal of the other end is returned as an error.
 func (l *link) next() (kind byte, payload []byte, err error) {
 	for {
 		var head [5]byte
@@ -203,7 +204,7 @@ func (l *link) next() (kind byte, payload []byte, err error) {
 			return 0, nil, l.explain(err)
 		}
 		if head[0] != frameHeartbeat {
-			return head[0], payload, nil
+			return head[0], payload, refusal(head[0], payload)
 		}
 		if note := bytes.Clone(payload); n > 0 {
 			l.note.Store(&note)
@@ -215,9 +216,6 @@ func (l *link) next() (kind byte, payload []byte, err error) {
 func (l *link) expect(kind byte, m proto.Message) error {
 	got, payload, err := l.next()
 	if err != nil {
-		return err
-	}
-	if err := refusal(got, payload); err != nil {
 		return err
 	}
 	if got != kind {

@@ -197,7 +197,7 @@ func (d *planner) remove(leaving []*worktree.Surveyed) {
 		}
 	}
 	// A held directory also keeps the directories above it.
-	d.plan.steps = dropKeptDirs(d.plan.steps, d.keptDirs)
+	d.plan.steps = slices.DeleteFunc(d.plan.steps, func(st loop.Step) bool { return d.keptDirs[st.Path] })
 }
 
 // place adds the step for a new or changed entry.
@@ -227,11 +227,6 @@ func (d *planner) place(i int, w want) {
 			d.plan.need = append(d.plan.need, i)
 		}
 	}
-}
-
-// dropKeptDirs removes the steps that would delete directories that keep an entry.
-func dropKeptDirs(steps []loop.Step, retained map[manifest.Path]bool) []loop.Step {
-	return slices.DeleteFunc(steps, func(st loop.Step) bool { return retained[st.Path] })
 }
 
 // conflictReason returns why the old content is saved as a conflict, or "" if an earlier push has

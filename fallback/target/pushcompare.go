@@ -88,9 +88,6 @@ func (x *treePush) compare(earlier *pushedSums) error {
 func (x *treePush) nextHave() (*pb.PushHave, error) {
 	for {
 		kind, payload, err := x.l.next()
-		if err == nil {
-			err = refusal(kind, payload)
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -108,9 +108,6 @@ func (x *treePush) readAnswers(q *requestQueue) error {
 		if err != nil {
 			return err
 		}
-		if err := refusal(kind, payload); err != nil {
-			return err
-		}
 		switch kind {
 		case frameNeed:
 			var m pb.PushNeed

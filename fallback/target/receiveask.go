@@ -165,11 +165,9 @@ func (f *contentReceiver) sign(i int) (*base, delta.Signature) {
 	}
 	b.Closer, b.files = open, len(open)
 	small := w.entry.Size <= delta.SmallLimit
-	if !small && len(open) == 1 && f.known[b.digest] {
-		b.Base = delta.Base{ReaderAt: from}
-		return b, delta.Signature{}
-	}
-	if small && f.x.hello.GetHistory() && size <= delta.DictLimit {
+	known := !small && len(open) == 1 && f.known[b.digest]
+	inHistory := small && f.x.hello.GetHistory() && size <= delta.DictLimit
+	if known || inHistory {
 		b.Base = delta.Base{ReaderAt: from}
 		return b, delta.Signature{} // the source probably has the old version
 	}

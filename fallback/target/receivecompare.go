@@ -97,10 +97,7 @@ func (x *treeReceiver) readWants() error {
 			return err
 		}
 		for _, g := range m.GetGone() {
-			if g > uint64(len(x.listed)) {
-				return fmt.Errorf("%w: an entry that was not listed", ErrProtocol)
-			}
-			if place += int(g); place < 0 || place >= len(x.listed) {
+			if place += int(g); g > uint64(len(x.listed)) || place < 0 || place >= len(x.listed) {
 				return fmt.Errorf("%w: an entry that was not listed", ErrProtocol)
 			}
 			x.gone[x.disk[x.listed[place]].Path] = true

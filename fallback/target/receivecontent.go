@@ -117,10 +117,7 @@ func (x *treeReceiver) fetch(ctx context.Context, p *plan) error {
 	})
 	err = cmp.Or(f.receiveAll(ctx), roomError(f.newDirs.Wait()), f.flushing.Wait())
 	f.mu.Lock()
-	f.ended = err
-	if f.ended == nil {
-		f.ended = io.EOF
-	}
+	f.ended = cmp.Or(err, io.EOF)
 	f.room.Broadcast()
 	f.mu.Unlock()
 	cancel(err)
@@ -169,9 +166,7 @@ func (f *contentReceiver) receiveAll(ctx context.Context) error {
 			}
 			err = f.closeWant(int(m.GetWant()), printable(m.GetWhy()))
 		default:
-			if err = refusal(kind, payload); err == nil {
-				err = fmt.Errorf("%w: a frame of kind %d where content was expected", ErrProtocol, kind)
-			}
+			err = fmt.Errorf("%w: a frame of kind %d where content was expected", ErrProtocol, kind)
 		}
 		if err != nil {
 			return err

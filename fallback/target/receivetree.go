@@ -147,10 +147,7 @@ func (x *treeReceiver) run(ctx context.Context, m *pb.PushTree, timeout time.Dur
 		return err
 	}
 	if same {
-		if !hello.GetDryRun() {
-			err = x.notePusher(stateFile)
-		}
-		if err != nil {
+		if err := x.notePusher(stateFile); err != nil {
 			return err
 		}
 		return x.finish(ctx)
@@ -229,7 +226,7 @@ func (x *treeReceiver) noteHold(p plan, stateFile string) error {
 // notePusher saves the revision of a cluster before the first change, so that an older pusher
 // is recognised from now on.
 func (x *treeReceiver) notePusher(stateFile string) error {
-	if x.hello.GetCluster() == "" {
+	if x.hello.GetCluster() == "" || x.hello.GetDryRun() {
 		return nil
 	}
 	return x.state.write(stateFile)

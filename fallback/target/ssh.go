@@ -106,14 +106,14 @@ func (t SSH) Dial(ctx context.Context, o SSHOptions) (*SSHConn, error) {
 	binary := cmp.Or(o.Binary, "gatesync")
 	remote := remoteCommand(binary, args)
 	if o.Shell {
-		remote = binary + " " + quoteAll(args)
+		remote = binary + " " + quoteAll(args, quote)
 	}
 	if len(o.Launcher) > 0 {
-		remote = quoteAll(slices.Concat(o.Launcher, args))
+		remote = quoteAll(slices.Concat(o.Launcher, args), quote)
 	}
 	line := t.CommandLine(o.Command, remote)
 	c := &SSHConn{host: t.Host, binary: binary, cmd: exec.CommandContext(ctx, line[0], line[1:]...)}
-	c.trial = readable(t.CommandLine(o.Command, "true"))
+	c.trial = quoteAll(t.CommandLine(o.Command, "true"), text.Quote)
 	var err error
 	if c.in, err = c.cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -217,13 +217,10 @@ func (c *SSHConn) explainExit(code int, err error) error {
 
 // tailBuffer keeps the end of what is written to it.
 type tailBuffer struct {
-	mu sync.Mutex
-	b  []byte
+	b []byte // read only after the command was waited for
 }
 
 func (t *tailBuffer) Write(b []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.b = append(t.b, b...)
 	if over := len(t.b) - 4096; over > 0 {
 		t.b = t.b[over:]
@@ -232,16 +229,5 @@ func (t *tailBuffer) Write(b []byte) (int, error) {
 }
 
 func (t *tailBuffer) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	return printable(string(t.b))
-}
-
-// readable writes a command line for a person to paste.
-func readable(line []string) string {
-	words := make([]string, len(line))
-	for i, word := range line {
-		words[i] = text.Quote(word)
-	}
-	return strings.Join(words, " ")
 }

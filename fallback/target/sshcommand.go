@@ -34,7 +34,7 @@ func (t SSH) CommandLine(ssh []string, command string) []string {
 // remoteCommand returns the shell command that runs a program with arguments. The program may have
 // several words, as in "sudo gatesync", and a word may begin with "~/". The shell expands nothing else.
 func remoteCommand(program string, args []string) string {
-	whole := quoteAll(append([]string{program}, args...))
+	whole := quoteAll(append([]string{program}, args...), quote)
 	words, err := config.CommandWords(program)
 	if err != nil {
 		return whole
@@ -44,14 +44,14 @@ func remoteCommand(program string, args []string) string {
 			words[i] = "~/" + quote(w[2:])
 		}
 	}
-	split := strings.Join(words, " ") + " " + quoteAll(args)
+	split := strings.Join(words, " ") + " " + quoteAll(args, quote)
 	if first, _, blank := strings.Cut(program, " "); blank && strings.Contains(first, "/") { // it may be one path with a blank
 		return "test -x " + quote(program) + " && exec " + whole + " || exec " + split
 	}
 	return split
 }
 
-func quoteAll(words []string) string {
+func quoteAll(words []string, quote func(string) string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {
 		quoted[i] = quote(w)

@@ -28,7 +28,7 @@ type targetPusher struct {
 	ctx    context.Context // of run
 	cancel context.CancelFunc
 	wake   wait.Signal
-	ended  chan struct{}
+	ended  atomic.Bool // run has returned
 
 	pushedRevision manifest.Revision // the target certainly has this revision
 	verified       time.Time
@@ -42,26 +42,13 @@ type targetPusher struct {
 }
 
 func newTargetPusher(ctx context.Context, u *Upkeep, t cluster.Target) *targetPusher {
-	k := &targetPusher{u: u, target: t, wake: wait.NewSignal(), ended: make(chan struct{})}
+	k := &targetPusher{u: u, target: t, wake: wait.NewSignal()}
 	k.ctx, k.cancel = context.WithCancel(ctx)
 	k.current = UpkeepState{Name: t.Name, Epoch: t.Epoch, State: StateWaiting, Since: time.Now()}
 	return k
 }
 
 func (k *targetPusher) hasSettings(t cluster.Target) bool { return reflect.DeepEqual(k.target, t) }
-
-func (k *targetPusher) hasEnded() bool {
-	select {
-	case <-k.ended:
-		return true
-	default:
-		return false
-	}
-}
-
-func (k *targetPusher) wakeUp() {
-	k.wake.Send()
-}
 
 func (k *targetPusher) state() UpkeepState {
 	k.mu.Lock()
@@ -82,7 +69,7 @@ func (k *targetPusher) setState(state string, change func(*UpkeepState)) {
 }
 
 func (k *targetPusher) run() {
-	defer close(k.ended)
+	defer k.ended.Store(true)
 	defer k.cancel()
 	loop, ended := pulse.Part(k.ctx, k.target.Name)
 	defer ended()

@@ -135,19 +135,19 @@ func (u *Upkeep) look(ctx context.Context, running *sync.WaitGroup) {
 	for name, k := range u.pushers {
 		if t, ok := mine[name]; !ok || !k.hasSettings(t) {
 			k.cancel() // the next pusher starts when this one has ended
-			if !ok && k.hasEnded() {
+			if !ok && k.ended.Load() {
 				delete(u.pushers, name)
 			}
 		}
 	}
 	for name, t := range mine {
 		k := u.pushers[name]
-		if k == nil || k.hasEnded() {
+		if k == nil || k.ended.Load() {
 			k = newTargetPusher(ctx, u, t)
 			u.pushers[name] = k
 			running.Go(k.run)
 		}
-		k.wakeUp()
+		k.wake.Send()
 	}
 }
 
@@ -165,7 +165,7 @@ func (u *Upkeep) States() []UpkeepState {
 	defer u.mu.Unlock()
 	out := make([]UpkeepState, 0, len(u.pushers))
 	for _, name := range slices.Sorted(maps.Keys(u.pushers)) {
-		if k := u.pushers[name]; !k.hasEnded() {
+		if k := u.pushers[name]; !k.ended.Load() {
 			out = append(out, k.state())
 		}
 	}
@@ -180,7 +180,7 @@ func (u *Upkeep) Compare(ctx context.Context, name string) error {
 	u.mu.Unlock()
 	if k != nil {
 		request := k.requested.Add(1)
-		for k.wakeUp(); !k.hasEnded(); {
+		for k.wake.Send(); !k.ended.Load(); {
 			if err := wait.For(ctx, compareInterval); err != nil || k.answered.Load() >= request {
 				return err
 			}
