@@ -21,17 +21,11 @@ func (t *Tree) Begin(ctx context.Context, marker string, from *manifest.Revision
 	if done := t.begun.Load(); done != nil && *done == marker {
 		return true
 	}
-	persisted := make(chan error, 1)
-	t.persister.add(Job{Marker: marker, firstCompared: from, done: func(err error) { persisted <- err }})
-	select {
-	case err := <-persisted:
-		if err == nil {
-			t.begun.Store(&marker)
-		}
-		return err == nil
-	case <-ctx.Done():
+	if t.persister.addAndWait(ctx, Job{Marker: marker, firstCompared: from}) != nil {
 		return false
 	}
+	t.begun.Store(&marker)
+	return true
 }
 
 // beginMeta adds to values from which revision on a joiner's disk is known. If

@@ -9,6 +9,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/sealed"
 	"github.com/gatesync/gatesync/syncer/loop"
+	"github.com/gatesync/gatesync/vfs"
 )
 
 // Copy is a Target for a directory that a node's tree may move to, or has left. It has the marker of
@@ -93,12 +94,7 @@ func (c *Copy) HandConflictsTo(t *Tree) ([]Conflict, error) {
 
 // RemoveNote removes a note that this node has left beside the tree.
 func (c *Copy) RemoveNote(name string) error {
-	g, done, err := c.tree.root.Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
-	return g.FS.RemoveNote(name)
+	return c.tree.root.use(func(root vfs.FS) error { return root.RemoveNote(name) })
 }
 
 // CopyRecords makes one record file describe the directory that another one describes, in one step. Both

@@ -1,6 +1,7 @@
 package worktree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -392,12 +393,8 @@ func (r *watchedReader) Space() int64 { return r.space }
 const leaseCheck = 1 << 20
 
 func (r *watchedReader) Read(b []byte) (int, error) {
-	if r.err != nil {
+	if r.err = cmp.Or(r.err, r.ctx.Err()); r.err != nil {
 		return 0, r.err
-	}
-	if err := r.ctx.Err(); err != nil {
-		r.err = err
-		return 0, err
 	}
 	if r.lease != nil && r.read >= leaseCheck {
 		r.read = 0
@@ -413,11 +410,8 @@ func (r *watchedReader) Read(b []byte) (int, error) {
 	r.left -= int64(n)
 	r.read += int64(n)
 	if errors.Is(err, io.EOF) {
-		r.err = errOvertaken // the file became shorter
-		return n, r.err
+		err = errOvertaken // the file became shorter
 	}
-	if err != nil {
-		r.err = err
-	}
+	r.err = err
 	return n, err
 }

@@ -159,9 +159,7 @@ func (k *rootKeeper) emptied(root vfs.FS) bool {
 // later, so after a crash or an error on the way the marker itself shows that the
 // records do not belong to it.
 func (k *rootKeeper) newMarker(root vfs.FS, first, older bool) (made string, err error) {
-	k.mu.Lock()
-	made = k.markerName
-	k.mu.Unlock()
+	made = k.Name()
 	switch {
 	case !first && made == "": // records of an older version: from now on they name a marker other than the new one
 		err = k.recordMarker("before")

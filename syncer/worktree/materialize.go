@@ -273,18 +273,10 @@ func (a *applier) finish() []loop.StepResult {
 			rec.droppedConflicts = append(rec.droppedConflicts, j.conflict)
 		}
 	}
-	persisted := make(chan error, 1)
-	rec.done = func(err error) { persisted <- err }
-	a.t.persister.add(rec)
-	select {
-	case err := <-persisted:
-		if err != nil {
-			return nil
-		}
-		return a.results()
-	case <-a.ctx.Done():
+	if a.t.persister.addAndWait(a.ctx, rec) != nil {
 		return nil
 	}
+	return a.results()
 }
 
 // cleanUp removes staged files that were not used. A displaced file, and a staged

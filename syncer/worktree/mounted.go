@@ -11,6 +11,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/syncer/loop"
 	"github.com/gatesync/gatesync/vfs"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // overwriting ends the staged name that marks an Overwrite which has begun.
@@ -96,9 +97,7 @@ func (a *applier) removeInVolume(j *stepJob, h *openedFile) error {
 		err = a.writable(j.step.Path, func() error { return a.fs.RemoveChecked(j.step.Path, st) })
 	}
 	if err != nil {
-		if h != nil {
-			h.release()
-		}
+		h.release()
 		return err
 	}
 	j.treeChanged, j.planDone = true, true
@@ -129,11 +128,9 @@ func (a *applier) keepLateEdit(j *stepJob, h *openedFile) {
 			lost.Size, lost.Digest, lost.MTime = ref.Size, ref.Digest, after.MTime
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, minQuarantineDelay) != nil {
 			a.t.logger.Error("a program still writes to a file that a change has replaced; that edit is lost", "path", j.step.Path, "err", err)
 			return
-		case <-time.After(minQuarantineDelay):
 		}
 	}
 	if lost.SameContent(j.step.Expect.Entry) || a.t.inHistory(j.step.Path, lost) {

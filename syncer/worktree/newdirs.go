@@ -188,12 +188,7 @@ func (n *NewDirs) Flush() error {
 	if len(n.dirs) == 0 {
 		return nil
 	}
-	g, done, err := n.t.root.Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
-	return g.FS.SyncFS()
+	return n.t.root.use(vfs.FS.SyncFS)
 }
 
 // fillFromStore writes the files whose content is in the blob store. Others stay incomplete, and their steps report why.

@@ -64,7 +64,20 @@ func (p *persister) add(j Job) {
 	p.queue = append(p.queue, j)
 	p.unsaved = append(p.unsaved, j.Notes...)
 	p.mu.Unlock()
-	p.wake()
+	p.ready.Send()
+}
+
+// addAndWait queues a job, and waits until it is on disk or ctx ends.
+func (p *persister) addAndWait(ctx context.Context, j Job) error {
+	persisted := make(chan error, 1)
+	j.done = func(err error) { persisted <- err }
+	p.add(j)
+	select {
+	case err := <-persisted:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // unsavedNotes returns the notes that the records may still lack, oldest first.
@@ -72,10 +85,6 @@ func (p *persister) unsavedNotes() []loop.Remember {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.unsaved)
-}
-
-func (p *persister) wake() {
-	p.ready.Send()
 }
 
 // run saves jobs until ctx ends, and then the ones that were added before.
@@ -176,12 +185,7 @@ func (p *persister) flushTree(jobs []Job) {
 	if !slices.ContainsFunc(jobs, func(j Job) bool { return j.Joined || j.Opened }) {
 		return
 	}
-	g, done, err := p.root.Borrow()
-	if err == nil {
-		defer done()
-		err = g.FS.SyncFS()
-	}
-	if err != nil {
+	if err := p.root.use(vfs.FS.SyncFS); err != nil {
 		p.logger.Warn("cannot flush the tree, so a power cut may bring back files that were removed from it", "err", err)
 	}
 }
@@ -208,11 +212,7 @@ func (p *persister) flush(ctx context.Context, jobs []Job) {
 	if len(files)+len(dirs) == 0 {
 		return
 	}
-	g, done, err := p.root.Borrow()
-	if err == nil {
-		defer done()
-		err = syncPaths(g.FS, files, dirs)
-	}
+	err := p.root.use(func(root vfs.FS) error { return syncPaths(root, files, dirs) })
 	for i := range jobs {
 		jobs[i].Updates = slices.DeleteFunc(jobs[i].Updates, func(u loop.Update) bool {
 			if !u.Flush {
@@ -266,12 +266,10 @@ func (p *persister) flushLate(ctx context.Context, u loop.Update, marker string)
 	p.lateFlushes[u.Path] = ticket
 	p.mu.Unlock()
 	p.slow.Go(func() {
-		g, done, err := p.root.Borrow()
-		if err == nil {
+		err := p.root.use(func(root vfs.FS) error {
 			files, dirs := map[manifest.Path]error{u.Path: nil}, map[manifest.Path]error{u.Path.Dir(): nil}
-			err = errors.Join(syncPaths(g.FS, files, dirs), files[u.Path], dirs[u.Path.Dir()])
-			done()
-		}
+			return errors.Join(syncPaths(root, files, dirs), files[u.Path], dirs[u.Path.Dir()])
+		})
 		if err != nil {
 			p.logger.Warn("cannot flush a file, so the next start compares it again", "path", u.Path, "err", err)
 		}
@@ -291,7 +289,7 @@ func (p *persister) flushLate(ctx context.Context, u loop.Update, marker string)
 			p.followed = 0
 		}
 		p.mu.Unlock()
-		p.wake()
+		p.ready.Send()
 	})
 }
 

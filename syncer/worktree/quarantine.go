@@ -115,12 +115,7 @@ func (t *Tree) RunQuarantine(ctx context.Context) {
 }
 
 func (t *Tree) judge(ctx context.Context, d displacedFile) error {
-	g, done, err := t.root.Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
-	return t.judgeIn(ctx, g.FS, d)
+	return t.root.use(func(root vfs.FS) error { return t.judgeIn(ctx, root, d) })
 }
 
 // judgeIn deals with a displaced file. If its content is not the expected one, it
@@ -147,18 +142,14 @@ func (t *Tree) judgeIn(ctx context.Context, root vfs.FS, d displacedFile) error 
 	if err != nil {
 		return err
 	}
-	rec := Job{}
 	if !lost.SameContent(d.expect) && !t.inHistory(d.path, lost) {
 		if err := t.cfg.Blobs.Flush(); err != nil {
 			return err
 		}
 		c := newConflict(d.path, lost, d.winner, "was edited while another node's change replaced it", t.cfg.Now())
-		rec.conflicts = append(rec.conflicts, c)
 		t.logger.Warn("a change replaced a file that was edited at that moment; the edit is saved as a copy",
 			"path", d.path, "conflict", c.ID)
-	}
-	if len(rec.conflicts) > 0 {
-		if err := t.records.db.Update(rec.write); err != nil {
+		if err := t.records.db.Update(Job{conflicts: []Conflict{c}}.write); err != nil {
 			return fmt.Errorf("record a conflict: %w", err)
 		}
 	}

@@ -258,11 +258,8 @@ func putAll(b *sealed.Bucket, values map[string][]byte) error {
 // forgetAll makes the disk unknown. It deletes all ancestors and sets a joiner's
 // state.
 func forgetAll(tx *sealed.Tx, aside bool) error {
-	anc := tx.Bucket(bucketAncestor)
-	if last := anc.Last(); last != nil {
-		if err := anc.DeleteRange(anc.First(), last); err != nil {
-			return err
-		}
+	if err := clearBucket(tx.Bucket(bucketAncestor)); err != nil {
+		return err
 	}
 	return putAll(tx.Bucket(bucketMeta), joinerMeta(aside))
 }

@@ -96,9 +96,7 @@ func (a *applier) takeOut(j *stepJob) (gone bool, err error) {
 		return err == nil, err
 	}
 	if err != nil {
-		if h != nil {
-			h.release()
-		}
+		h.release()
 		return false, err
 	}
 	j.treeChanged = true

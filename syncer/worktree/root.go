@@ -101,6 +101,16 @@ func (k *rootKeeper) Borrow() (g *OpenedRoot, done func(), err error) {
 	return k.lendLocked(k.current)
 }
 
+// use borrows the root while fn runs.
+func (k *rootKeeper) use(fn func(vfs.FS) error) error {
+	g, done, err := k.Borrow()
+	if err != nil {
+		return err
+	}
+	defer done()
+	return fn(g.FS)
+}
+
 func (k *rootKeeper) lendLocked(g *OpenedRoot) (*OpenedRoot, func(), error) {
 	g.users++
 	return g, func() {

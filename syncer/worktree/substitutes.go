@@ -33,12 +33,11 @@ type substitutes struct {
 
 func (s *substitutes) load(r *records) error {
 	return r.db.View(func(tx *sealed.Tx) error {
-		return tx.Bucket(bucketMeta).ForEach(func(key, value []byte) error {
-			if string(key) != metaSubstitutes {
-				return nil
-			}
-			return json.Unmarshal(value, &s.list)
-		})
+		value, err := tx.Bucket(bucketMeta).Get([]byte(metaSubstitutes))
+		if value == nil {
+			return err
+		}
+		return json.Unmarshal(value, &s.list)
 	})
 }
 

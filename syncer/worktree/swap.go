@@ -169,6 +169,9 @@ type openedFile struct {
 // release returns the lease and closes the file. It reports whether no program
 // has tried to write since the look. Without a lease it reports false.
 func (h *openedFile) release() (intact bool) {
+	if h == nil { // a symlink is not opened
+		return false
+	}
 	if h.lease != nil {
 		intact = h.lease.Release()
 	}
@@ -205,14 +208,10 @@ func (a *applier) openExpected(p manifest.Path, expect loop.Ancestor) (*openedFi
 		return nil, err
 	}
 	h := &openedFile{file: f}
-	if h.lease, err = a.t.lease(a.ctx, f); err != nil {
-		h.lease = nil
-		if !errors.Is(err, vfs.ErrNoLease) {
-			h.release()
-			return nil, err
-		}
+	if h.lease, err = a.t.lease(a.ctx, f); err == nil || errors.Is(err, vfs.ErrNoLease) {
+		h.st, err = f.Stat()
 	}
-	if h.st, err = f.Stat(); err == nil {
+	if err == nil {
 		err = a.checkExpected(h, expect)
 	}
 	if err != nil {
@@ -274,9 +273,7 @@ func (a *applier) replace(j *stepJob, st vfs.Stat) error {
 		return a.putInVolume(j, h)
 	}
 	if err != nil {
-		if h != nil {
-			h.release()
-		}
+		h.release()
 		return err
 	}
 	return a.judgeDisplaced(j, h, out)
@@ -331,15 +328,11 @@ func (a *applier) isExpected(j *stepJob, h *openedFile, st vfs.Stat, name string
 func (a *applier) judgeDisplaced(j *stepJob, h *openedFile, out string) error {
 	st, err := a.fs.StatStaged(out)
 	if err != nil {
-		if h != nil {
-			h.release()
-		}
+		h.release()
 		return fmt.Errorf("cannot look at what was displaced: %w", err)
 	}
 	if st.Kind == manifest.Dir {
-		if h != nil {
-			h.release()
-		}
+		h.release()
 		return a.swapBack(j)
 	}
 	j.treeChanged, j.leftTree = true, true

@@ -23,9 +23,7 @@ func (t *Tree) InheritFrom(ctx context.Context, root vfs.FS, id string, isCommit
 		}
 	}
 	if err == nil {
-		if err := root.DropStager(id); err != nil {
-			return err
-		}
+		return root.DropStager(id)
 	}
 	return nil
 }

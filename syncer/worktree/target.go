@@ -118,12 +118,7 @@ func (t *Target) ReadPushed() []byte {
 
 // WritePushed replaces the root's vfs.PushedList.
 func (t *Target) WritePushed(list func() []byte) error {
-	g, done, err := t.tree.root.Borrow()
-	if err != nil {
-		return err
-	}
-	defer done()
-	return vfs.PushedListOf(g.FS).WritePushed(list)
+	return t.tree.root.use(func(root vfs.FS) error { return vfs.PushedListOf(root).WritePushed(list) })
 }
 
 // Known returns how many entries the tree had after the last push.
@@ -153,11 +148,7 @@ func (t *Target) Open(p manifest.Path) (OldVersion, error) {
 		return nil, err
 	}
 	defer done()
-	f, err := g.FS.Open(p)
-	if err != nil {
-		return nil, err
-	}
-	return f, nil
+	return g.FS.Open(p)
 }
 
 // OldVersion is a file of the tree, open for reading.
@@ -233,14 +224,7 @@ func (t *Target) Agree(ctx context.Context, updates []loop.Update) error {
 	if len(updates) == 0 {
 		return nil
 	}
-	done := make(chan error, 1)
-	t.tree.persister.add(Job{Updates: updates, done: func(err error) { done <- err }})
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case err := <-done:
-		return err
-	}
+	return t.tree.persister.addAndWait(ctx, Job{Updates: updates})
 }
 
 // Settle judges displaced files to which a program may have written, until none
@@ -248,19 +232,14 @@ func (t *Target) Agree(ctx context.Context, updates []loop.Update) error {
 func (t *Target) Settle(ctx context.Context) {
 	for {
 		due, _ := t.tree.quarantine.due(time.Now().Add(time.Hour))
-		var later []displacedFile
+		settled := true
 		for _, d := range due {
-			if err := t.tree.judge(ctx, d); err != nil {
-				later = append(later, d)
+			if t.tree.judge(ctx, d) != nil {
+				t.tree.quarantine.add(d)
+				settled = false
 			}
 		}
-		for _, d := range later {
-			t.tree.quarantine.add(d)
-		}
-		if len(later) == 0 {
-			return
-		}
-		if wait.For(ctx, minQuarantineDelay) != nil {
+		if settled || wait.For(ctx, minQuarantineDelay) != nil {
 			return
 		}
 	}
