@@ -66,9 +66,9 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 		TimeNs: by.GetTimeNs(), Node: by.GetNode(), Version: by.GetVersion(), Rules: by.GetRules(),
 	}
 	w := writer{records.NewWriter(out, 1<<18)}
-	w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Header{Header: h}})
+	w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Header{Header: h}})
 	snapshot := bufio.NewWriterSize(writeFunc(func(b []byte) error {
-		return w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Snapshot{Snapshot: bytes.Clone(b)}})
+		return w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Snapshot{Snapshot: bytes.Clone(b)}})
 	}), chunkSize)
 	if _, err := frozen.WriteTo(snapshot); err != nil {
 		return s, err
@@ -98,7 +98,7 @@ func Write(ctx context.Context, out io.Writer, by *pb.BackupHeader, frozen *mach
 	}
 	n, digest := w.Sum()
 	t.Records, t.Digest = n, digest[:]
-	w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Trailer{Trailer: t}})
+	w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Trailer{Trailer: t}})
 	_, err = w.Finish()
 	return summary(h, t), err
 }
@@ -148,44 +148,28 @@ func wanted(m *machine.Machine, blobs Blobs) (present, past []manifest.BlobRef, 
 // writer writes the records of a backup. After the first error it writes nothing more.
 type writer struct{ *records.Writer }
 
-func (w writer) put(r *pb.BackupRecord) error { return w.Put(r) }
-
 func (w writer) blob(ref manifest.BlobRef, blobs Blobs) (err error) {
 	r, err := blobs.Open(ref.Digest)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	if err := w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Blob{Blob: &pb.BlobInfo{Digest: ref.Digest[:], Size: ref.Size}}}); err != nil {
+	if err := w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Blob{Blob: &pb.BlobInfo{Digest: ref.Digest[:], Size: ref.Size}}}); err != nil {
 		return err
 	}
-	buf := make([]byte, chunkSize)
-	for {
-		n, rerr := r.Read(buf)
-		if n > 0 {
-			if err := w.put(&pb.BackupRecord{Of: &pb.BackupRecord_Data{Data: buf[:n]}}); err != nil {
-				return err
-			}
-		}
-		if errors.Is(rerr, io.EOF) {
-			return nil // the reader has checked the digest
-		}
-		if rerr != nil {
-			return rerr
-		}
-	}
+	data := writeFunc(func(b []byte) error { return w.Put(&pb.BackupRecord{Of: &pb.BackupRecord_Data{Data: b}}) })
+	_, err = io.CopyBuffer(data, r, make([]byte, chunkSize)) // the reader checks the digest
+	return err
 }
 
 // writeFunc makes a function an io.Writer.
 type writeFunc func([]byte) error
 
 func (f writeFunc) Write(b []byte) (int, error) {
-	for rest := b; len(rest) > 0; {
-		n := min(len(rest), chunkSize)
-		if err := f(rest[:n]); err != nil {
+	for chunk := range slices.Chunk(b, chunkSize) {
+		if err := f(chunk); err != nil {
 			return 0, err
 		}
-		rest = rest[n:]
 	}
 	return len(b), nil
 }

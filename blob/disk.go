@@ -1,7 +1,6 @@
 package blob
 
 import (
-	"errors"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -45,10 +44,8 @@ func control(f *os.File, op string, fn func(fd int) error) error {
 	if err != nil {
 		return err
 	}
-	if cerr := raw.Control(func(fd uintptr) {
-		for err = fn(int(fd)); errors.Is(err, unix.EINTR); err = fn(int(fd)) {
-		}
-	}); cerr != nil {
+	retried := func(fd uintptr) { err = vfs.RetryEINTR(func() error { return fn(int(fd)) }) }
+	if cerr := raw.Control(retried); cerr != nil {
 		return cerr
 	}
 	if err != nil {

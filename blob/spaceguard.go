@@ -52,17 +52,13 @@ func (r *spaceGuard) take(n int64) error {
 	}
 	left := free - r.reserve - n
 	if left < max(r.reserve, n) {
-		r.signal()
+		r.low.Send()
 	}
 	if left < 0 {
 		return &RoomError{Dir: r.dir, Need: n, Free: free, Reserve: r.reserve}
 	}
 	r.granted, r.asked = min(left, grant), time.Now()
 	return nil
-}
-
-func (r *spaceGuard) signal() {
-	r.low.Send()
 }
 
 // Shortage is the number of bytes that must be freed on the disk of a store.
@@ -100,7 +96,7 @@ func (r *spaceGuard) explain(err error, n int64) error {
 	defer r.mu.Unlock()
 	r.granted = 0
 	r.largest = max(r.largest, n)
-	r.signal()
+	r.low.Send()
 	free, _ := r.free(r.dir) // for the text only
 	return &RoomError{Dir: r.dir, Need: n, Free: free, Reserve: r.reserve, Cause: err}
 }

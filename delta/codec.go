@@ -121,12 +121,10 @@ func (c *Codec) Restore(old, packed []byte, size int) ([]byte, error) {
 // Pack compresses content.
 func (c *Codec) Pack(content []byte) ([]byte, error) {
 	var out bytes.Buffer
-	w, err := c.packer(&out)
-	if err != nil {
-		return nil, err
-	}
-	_, err = w.Write(content)
-	err = errors.Join(err, w.Close())
+	err := c.withEncoder(&out, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
 	return out.Bytes(), err
 }
 
@@ -169,41 +167,29 @@ func readAll(r io.Reader, size int) ([]byte, error) {
 
 func malformed(err error) error { return fmt.Errorf("%w: %w", ErrMalformed, err) }
 
-// packer returns a writer that compresses. Its Close ends the stream and returns the
-// encoder to the pool.
-func (c *Codec) packer(w io.Writer) (*packer, error) {
+// withEncoder compresses what fn writes into w.
+func (c *Codec) withEncoder(w io.Writer, fn func(io.Writer) error) error {
 	e, err := c.plain.get()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	e.Reset(w)
-	return &packer{Encoder: e, from: &c.plain}, nil
-}
-
-type packer struct {
-	*zstd.Encoder
-	from *pool[*zstd.Encoder]
-}
-
-func (p *packer) Close() error {
-	err := p.Encoder.Close()
-	if err == nil {
-		p.from.Put(p.Encoder)
+	if err := fn(e); err != nil {
+		return err // the encoder is in an unknown state and is not used again
 	}
-	return err
+	if err := e.Close(); err != nil {
+		return err
+	}
+	c.plain.Put(e)
+	return nil
 }
 
 // PackTo compresses everything that r returns.
 func (c *Codec) PackTo(w io.Writer, r io.Reader) error {
-	p, err := c.packer(w)
-	if err != nil {
+	return c.withEncoder(w, func(w io.Writer) error {
+		_, err := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, make([]byte, 128<<10))
 		return err
-	}
-	_, err = io.CopyBuffer(struct{ io.Writer }{p}, struct{ io.Reader }{r}, make([]byte, 128<<10))
-	if err != nil {
-		return err // the encoder is in an unknown state and is not used again
-	}
-	return p.Close()
+	})
 }
 
 // UnpackTo reverses PackTo. The content must have size bytes.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // A delta is a list of tokens. Each begins with a uvarint, whose lowest bit is its kind:
@@ -21,17 +22,6 @@ import (
 // maxLiteral is about how many new bytes are in one token of large content.
 const maxLiteral = 256 << 10
 
-// lookup returns the position of each chunk of a signature.
-func (s Signature) lookup() map[sum]int {
-	m := make(map[sum]int, len(s.sums))
-	for i, c := range s.sums {
-		if _, ok := m[c]; !ok {
-			m[c] = i
-		}
-	}
-	return m
-}
-
 // tokens builds the tokens of a delta. It joins copies of consecutive chunks.
 type tokens struct {
 	sig     Signature
@@ -41,7 +31,13 @@ type tokens struct {
 	copyEnd int // the chunk after the last copy
 }
 
-func (s Signature) tokens() *tokens { return &tokens{sig: s, at: s.lookup()} }
+func (s Signature) tokens() *tokens {
+	at := make(map[sum]int, len(s.sums))
+	for i, c := range slices.Backward(s.sums) { // of equal chunks, the first one counts
+		at[c] = i
+	}
+	return &tokens{sig: s, at: at}
+}
 
 // match reports whether a chunk is in the old version. If so, it adds the chunk to the
 // current copy, or begins a new copy and appends the finished one to out.
@@ -116,14 +112,7 @@ func (c *Codec) Encode(sig Signature, content []byte) ([]byte, error) {
 
 // EncodeTo writes the delta for content of any size, which it reads from r.
 func (c *Codec) EncodeTo(w io.Writer, sig Signature, r io.Reader, size int64) error {
-	p, err := c.packer(w)
-	if err != nil {
-		return err
-	}
-	if err := c.writeTokens(p, sig, r, size); err != nil {
-		return err
-	}
-	return p.Close()
+	return c.withEncoder(w, func(w io.Writer) error { return c.writeTokens(w, sig, r, size) })
 }
 
 // writeTokens writes tokens that are followed by their new bytes.

@@ -36,14 +36,8 @@ func synapseRank(p Path) int {
 		"local-entries": 1, "endpoints": 2, "templates": 3, "sequences": 4,
 		"proxy-services": 6, "api": 7, "tasks": 8, "inbound-endpoints": 8,
 	}
-	for dir := string(p.Dir()); dir != ""; {
-		var name string
-		if i := strings.LastIndexByte(dir, '/'); i >= 0 {
-			dir, name = dir[:i], dir[i+1:]
-		} else {
-			dir, name = "", dir
-		}
-		if r := order[name]; r > 0 {
+	for dir := p.Dir(); dir != ""; dir = dir.Dir() {
+		if r := order[dir.Base()]; r > 0 {
 			return r
 		}
 	}

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -162,10 +163,7 @@ func Compare(a, b Path) int {
 		if b[i] == '/' {
 			return 1
 		}
-		if a[i] < b[i] {
-			return -1
-		}
-		return 1
+		return cmp.Compare(a[i], b[i])
 	}
 	return len(a) - len(b)
 }

@@ -61,7 +61,7 @@ func OpenReadOnly(file string, buckets ...string) (*DB, error) {
 }
 
 func openBolt(file string, readOnly bool) (bolt *bbolt.DB, err error) {
-	err = guarded(file, func() error {
+	err = Guard(file, func() error {
 		bolt, err = bbolt.Open(file, 0o600, &bbolt.Options{
 			// bbolt rebuilds the free list at each start. On disk nothing would verify it.
 			// As a map it stays fast after many deletions.
@@ -117,7 +117,7 @@ func (d *DB) Close() error {
 	if d.hurt.Load() != nil {
 		return nil
 	}
-	return guarded(d.file, d.bolt.Close)
+	return Guard(d.file, d.bolt.Close)
 }
 
 // View runs fn on one state of the file. The values that fn gets are valid until it returns. View returns
@@ -128,7 +128,7 @@ func (d *DB) View(fn func(*Tx) error) error {
 		return err
 	}
 	stumbled := true
-	err = guarded(d.file, func() error {
+	err = Guard(d.file, func() error {
 		err := fn(&Tx{file: d.file, bolt: tx})
 		err = errors.Join(err, tx.Rollback())
 		stumbled = false
@@ -149,7 +149,7 @@ func (d *DB) Update(fn func(*Tx) error) error {
 	if err != nil {
 		return err
 	}
-	err = guarded(d.file, func() error {
+	err = Guard(d.file, func() error {
 		err := update(&Tx{file: d.file, bolt: tx}, fn)
 		switch {
 		case err == nil:
@@ -174,7 +174,7 @@ func (d *DB) begin(writable bool) (tx *bbolt.Tx, err error) {
 	if hurt := d.hurt.Load(); hurt != nil {
 		return nil, *hurt
 	}
-	err = guarded(d.file, func() error {
+	err = Guard(d.file, func() error {
 		tx, err = d.bolt.Begin(writable)
 		return err
 	})
@@ -209,13 +209,9 @@ func (d *DB) CopyTo(file string) error {
 	return d.View(func(tx *Tx) error { return tx.bolt.CopyFile(file, 0o600) })
 }
 
-// Guard runs fn and turns its panics into a *DamagedError. It is for functions that use a bbolt file that
-// another package has opened.
-func Guard(file string, fn func() error) error { return guarded(file, fn) }
-
-// guarded turns the panics that bbolt causes on a damaged file into errors. This includes reading after
+// Guard turns the panics that bbolt causes on a damaged file into a *DamagedError. This includes reading after
 // the end of the memory map.
-func guarded(file string, fn func() error) (err error) {
+func Guard(file string, fn func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -84,7 +85,7 @@ func beneath(dirfd int, path string, flags int) (int, error) {
 func walkBeneath(dirfd int, path string, flags int) (int, error) {
 	at := dirfd
 	for {
-		name, rest, more := cut(path)
+		name, rest, more := strings.Cut(path, "/")
 		f := unix.O_PATH | unix.O_DIRECTORY
 		if !more {
 			f = flags
@@ -98,15 +99,6 @@ func walkBeneath(dirfd int, path string, flags int) (int, error) {
 		}
 		at, path = fd, rest
 	}
-}
-
-func cut(path string) (name, rest string, more bool) {
-	for i := range len(path) {
-		if path[i] == '/' {
-			return path[:i], path[i+1:], true
-		}
-	}
-	return path, "", false
 }
 
 // in calls fn with the descriptor of the parent of p and the last element of p. op is the

@@ -51,6 +51,7 @@ type Gate struct {
 	patience time.Duration
 	long     time.Duration
 	hurried  chan struct{}
+	hurry    sync.Once                   // closes hurried
 	before   func(op, path string) error // see Before
 
 	mu    sync.Mutex
@@ -58,7 +59,6 @@ type Gate struct {
 	mount int    // id of the mount, as of the last look; 0: unknown
 	stuck map[*gateCall]struct{}
 	owed  []func() error // closings that were refused; they run when the gate opens
-	ended bool
 }
 
 // gateCall is one running call.
@@ -91,10 +91,7 @@ func (g *Gate) Before(fn func(op, path string) error) { g.before = fn }
 
 // Mount returns the mount that the path is on, without touching the mount.
 func (g *Gate) Mount() (Mount, error) {
-	g.mu.Lock()
-	real := g.real
-	g.mu.Unlock()
-	return g.mountOf(real)
+	return g.mountOf(g.Real())
 }
 
 // Resolve follows the symlinks of the path, through the gate. After that Mount returns the mount of
@@ -128,12 +125,7 @@ func (g *Gate) Hurry() {
 	if g == nil {
 		return
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if !g.ended {
-		g.ended = true
-		close(g.hurried)
-	}
+	g.hurry.Do(func() { close(g.hurried) })
 }
 
 // Hung returns a *HungError for the oldest stuck call, or nil if none is stuck.

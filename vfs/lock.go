@@ -51,14 +51,11 @@ func (r *Root) Lock() error {
 }
 
 func flock(fd int) error {
-	for {
-		switch err := unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB); {
-		case err == nil:
-			return nil
-		case errors.Is(err, unix.EWOULDBLOCK):
-			return ErrLocked
-		case !errors.Is(err, unix.EINTR):
-			return fmt.Errorf("lock the tree: %w", err)
-		}
+	switch err := RetryEINTR(func() error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) }); {
+	case errors.Is(err, unix.EWOULDBLOCK):
+		return ErrLocked
+	case err != nil:
+		return fmt.Errorf("lock the tree: %w", err)
 	}
+	return nil
 }

@@ -28,13 +28,11 @@ func (r *Root) inMarkerDir(op, file string, fn func(dirfd int) error) error {
 
 // ReadMarker implements Marker.
 func (r *Root) ReadMarker() (content []byte, err error) {
-	return r.readInside(markerName)
+	return r.readInside(markerName, maxMarker)
 }
 
 // readInside reads a file in the .gatesync directory.
-func (r *Root) readInside(file string) ([]byte, error) { return r.readInsideUpTo(file, maxMarker) }
-
-func (r *Root) readInsideUpTo(file string, limit int64) (content []byte, err error) {
+func (r *Root) readInside(file string, limit int64) (content []byte, err error) {
 	err = r.inMarkerDir("read", file, func(dirfd int) error {
 		f, err := r.openFile(dirfd, file)
 		if err != nil {

@@ -36,7 +36,7 @@ func (noPushedList) ReadPushed() ([]byte, error)     { return nil, fs.ErrNotExis
 func (noPushedList) WritePushed(func() []byte) error { return nil }
 
 // ReadPushed implements PushedList.
-func (r *Root) ReadPushed() ([]byte, error) { return r.readInsideUpTo(pushedName, maxPushed) }
+func (r *Root) ReadPushed() ([]byte, error) { return r.readInside(pushedName, maxPushed) }
 
 // WritePushed implements PushedList.
 func (r *Root) WritePushed(list func() []byte) error {

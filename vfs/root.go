@@ -79,11 +79,10 @@ func OpenRoot(path string, o Options) (*Root, error) {
 	if r.root, err = openDir(abs); err != nil {
 		return nil, err
 	}
-	if err := r.root.do(func(fd int) error { return r.probeOpenat2(fd) }); err != nil {
-		_ = r.root.close()
-		return nil, pathError("open root", abs, err)
+	if err = r.root.do(r.probeOpenat2); err == nil {
+		r.real, err = filepath.EvalSymlinks(abs)
 	}
-	if r.real, err = filepath.EvalSymlinks(abs); err != nil {
+	if err != nil {
 		_ = r.root.close()
 		return nil, pathError("open root", abs, err)
 	}

@@ -37,7 +37,7 @@ func (r *Root) ReadNote(name string) ([]byte, error) {
 		return r.readSubmountNote(name)
 	}
 	if !r.notesInAttributes() {
-		return r.readInside(name)
+		return r.readInside(name, maxMarker)
 	}
 	var content []byte
 	err := r.root.do(func(fd int) (err error) { content, err = getAttribute(fd, noteAttribute+name); return err })

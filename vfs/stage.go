@@ -127,13 +127,8 @@ func (r *Root) RemoveStaged(name string) error {
 // ListStaged implements Stager.
 func (r *Root) ListStaged() (list []string, err error) {
 	err = r.stage.do(func(dirfd int) error {
-		fd, err := openat(dirfd, ".", unix.O_RDONLY|unix.O_DIRECTORY, 0) // with a read position of its own
-		if err != nil {
-			return err
-		}
-		defer unix.Close(fd)
-		list, err = names(fd)
-		return err
+		// The directory is opened again, for a read position of its own.
+		return withDir(dirfd, ".", 0, func(fd int) (err error) { list, err = names(fd); return err })
 	})
 	if r.stage.inside != nil && errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
