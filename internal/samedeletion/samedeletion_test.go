@@ -140,7 +140,7 @@ func TestLargeSetIsAnnouncedByItsDigestAndSentInParts(t *testing.T) {
 		keys[i] = KeyOf(manifest.Path(fmt.Sprint(i)), 1)
 	}
 	var w Watcher
-	w.announce("server", NewSet(keys))
+	w.announced.Store("server", NewSet(keys))
 	digest := w.Announce([]*pb.TreeState{{Name: "server"}})[0].GetDeletions()
 	var stream recordedStream
 	if err := w.Serve(&pb.HeldDeletionsRequest{Tree: "server", Digest: digest}, &stream); err != nil {

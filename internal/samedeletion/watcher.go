@@ -48,8 +48,7 @@ type Watcher struct {
 	}
 	Logger *slog.Logger
 
-	mu        sync.Mutex
-	announced map[string]*Set // by tree
+	announced sync.Map // the name of a tree to its *Set
 }
 
 // treeWatch is what Run remembers about one tree.
@@ -81,11 +80,11 @@ func (w *Watcher) watch(ctx context.Context, t *trees.Tree, tw *treeWatch) {
 	cancel()
 	view, known := w.Log.View(name)
 	if err != nil || !known || st.Location.Unknown {
-		w.announce(name, nil)
+		w.announced.Delete(name)
 		return
 	}
 	tw.own.observe(time.Now(), st.Loop, view.Manifest)
-	w.announce(name, tw.own.set)
+	w.announced.Store(name, tw.own.set)
 	if len(tw.own.noted) == 0 {
 		t.Syncer.ForgetReasons()
 	}
@@ -203,17 +202,8 @@ func reason(names []string, copies int) string {
 	return fmt.Sprintf("the same files were deleted on most nodes (%s; the tree has %d copies)", list, copies)
 }
 
-func (w *Watcher) announce(tree string, s *Set) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.announced == nil {
-		w.announced = map[string]*Set{}
-	}
-	w.announced[tree] = s
-}
-
 func (w *Watcher) announcedSet(tree string) *Set {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.announced[tree]
+	stored, _ := w.announced.Load(tree)
+	s, _ := stored.(*Set)
+	return s
 }

@@ -1,9 +1,9 @@
 package content
 
 import (
-	"encoding/hex"
 	"errors"
 	"io/fs"
+	"maps"
 	"sync"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -29,8 +29,7 @@ func OpenDropped(path string) (*Dropped, error) {
 		return d, nil // without it, old versions are fetched again where there is space
 	}
 	for name, size := range saved {
-		var digest manifest.Digest
-		if b, err := hex.DecodeString(name); err == nil && copy(digest[:], b) == len(digest) {
+		if digest, err := manifest.ParseDigest(name); err == nil {
 			d.sizes[digest] = size
 		}
 	}
@@ -41,7 +40,7 @@ func (d *Dropped) save() error {
 	d.mu.Lock()
 	saved := make(map[string]int64, len(d.sizes))
 	for digest, size := range d.sizes {
-		saved[hex.EncodeToString(digest[:])] = size
+		saved[digest.String()] = size
 	}
 	d.mu.Unlock()
 	return datadir.WriteJSON(d.path, saved)
@@ -76,13 +75,9 @@ func (d *Dropped) forget(digest manifest.Digest) {
 func (d *Dropped) keepOnly(past map[manifest.Digest]oldVersion) (some bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for digest := range d.sizes {
-		if _, ok := past[digest]; !ok {
-			delete(d.sizes, digest)
-			some = true
-		}
-	}
-	return some
+	before := len(d.sizes)
+	maps.DeleteFunc(d.sizes, func(digest manifest.Digest, _ int64) bool { _, ok := past[digest]; return !ok })
+	return len(d.sizes) < before
 }
 
 // Count returns how many old versions are dropped, and their size.

@@ -3,6 +3,7 @@ package content
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/cluster"
@@ -19,12 +20,6 @@ const (
 	firstParentDelay   = 50 * time.Millisecond
 	maxParentDelay     = 500 * time.Millisecond
 )
-
-// missingThere reports whether a node answered that it does not have a blob.
-func missingThere(err error) bool {
-	var missing *fallback.MissingError
-	return errors.As(err, &missing)
-}
 
 // fetchUp is Fetch on an observer. It asks the parent, which fetches the same content from
 // its own parent. Then it asks the nodes further up, and the members of Raft. So the load
@@ -64,7 +59,7 @@ func (c *Carrier) fetchFrom(ctx context.Context, blobs []manifest.BlobRef, bases
 			got[d] = true
 			done(d, nil)
 		}
-		coming = coming && (err == nil || missingThere(err))
+		coming = coming && (err == nil || errors.As(err, new(*fallback.MissingError)))
 	})
 	for _, ref := range blobs {
 		if !got[ref.Digest] {
@@ -80,10 +75,7 @@ func (c *Carrier) beyond() []cluster.NodeID {
 	_, path, _ := c.Upstream()
 	var from []cluster.NodeID
 	for _, m := range c.Members.Members() {
-		above := false
-		for _, id := range path {
-			above = above || id == string(m.ID)
-		}
+		above := slices.Contains(path, string(m.ID))
 		if m.ID != c.Self && (above || m.Role != cluster.Follower && c.Alive(m.ID)) {
 			from = append(from, m.ID)
 		}

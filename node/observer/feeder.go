@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -66,8 +67,8 @@ type Feeder struct {
 // childStream is the stream to one child.
 type childStream struct {
 	cancel context.CancelFunc
-	acked  uint64      // guarded by feeding.mu
-	news   wait.Signal // acked has grown
+	acked  atomic.Uint64 // only heed writes it
+	news   wait.Signal   // acked has grown
 }
 
 // Follow feeds one follower until either end has enough.
@@ -166,9 +167,7 @@ func (f *Feeder) heed(stream grpc.BidiStreamingServer[pb.FollowRequest, pb.Follo
 		if err != nil {
 			return
 		}
-		f.mu.Lock()
-		child.acked = max(child.acked, m.GetApplied())
-		f.mu.Unlock()
+		child.acked.Store(max(child.acked.Load(), m.GetApplied()))
 		child.news.Send()
 	}
 }
@@ -190,9 +189,7 @@ func (f *Feeder) send(
 		return err
 	}
 	for {
-		f.mu.Lock()
-		acked := child.acked
-		f.mu.Unlock()
+		acked := child.acked.Load()
 		ahead = slices.DeleteFunc(ahead, func(last uint64) bool { return last <= acked })
 		in := portions
 		if len(ahead) >= maxUnacknowledged {

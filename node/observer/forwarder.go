@@ -65,7 +65,7 @@ func (f *Forwarder) Pass(ctx context.Context, leader cluster.NodeID, req *pb.Pro
 	within, cancel := context.WithTimeout(ctx, directTimeout)
 	out, index, err := f.ask(within, leader, direct)
 	cancel()
-	if err == nil || leadsElsewhere(err) || ctx.Err() != nil {
+	if err == nil || errors.As(err, new(*cluster.NotLeaderError)) || ctx.Err() != nil {
 		return out, index, err
 	}
 	out, index, perr := f.ask(ctx, parent, onward)
@@ -75,12 +75,6 @@ func (f *Forwarder) Pass(ctx context.Context, leader cluster.NodeID, req *pb.Pro
 		return out, index, nil
 	}
 	return nil, 0, cluster.OutcomeUnknown(perr) // the first attempt may have got through
-}
-
-// leadsElsewhere reports whether a node answered that it does not lead.
-func leadsElsewhere(err error) bool {
-	var not *cluster.NotLeaderError
-	return errors.As(err, &not)
 }
 
 // parent returns the parent of this observer.

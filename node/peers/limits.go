@@ -21,14 +21,8 @@ const (
 
 // clean bounds a member's reported state and makes it printable.
 func clean(s *pb.NodeState) {
-	s.Lacks = s.GetLacks()[:min(len(s.GetLacks()), maxLacks)]
-	for i, what := range s.GetLacks() {
-		s.Lacks[i] = cluster.PlainText(what, maxLackText)
-	}
-	s.Stuck = s.GetStuck()[:min(len(s.GetStuck()), maxLacks)]
-	for i, what := range s.GetStuck() {
-		s.Stuck[i] = cluster.PlainText(what, maxLackText)
-	}
+	s.Lacks = plainTexts(s.GetLacks(), maxLacks, maxLackText)
+	s.Stuck = plainTexts(s.GetStuck(), maxLacks, maxLackText)
 	for _, t := range s.GetTrees() {
 		t.Name, t.HeldWhat = cluster.PlainText(t.GetName(), maxLackText), cluster.PlainText(t.GetHeldWhat(), maxLackText)
 		if h := t.GetHealth(); h != nil {
@@ -40,10 +34,7 @@ func clean(s *pb.NodeState) {
 		cleanRules(t.GetRules())
 		cleanHooks(t)
 	}
-	s.Voters = s.GetVoters()[:min(len(s.GetVoters()), maxVoters)]
-	for i, id := range s.GetVoters() {
-		s.Voters[i] = cluster.PlainText(id, maxDigest)
-	}
+	s.Voters = plainTexts(s.GetVoters(), maxVoters, maxDigest)
 	s.Unready = cluster.PlainText(s.GetUnready(), maxLackText)
 	s.Drained = s.GetDrained() || s.GetUnready() == olderDrained
 	s.Version = cluster.PlainText(s.GetVersion(), maxVersion)
@@ -54,16 +45,22 @@ func clean(s *pb.NodeState) {
 	}
 }
 
+// plainTexts keeps the first count texts, each as plain text of a bounded length.
+func plainTexts(texts []string, count, length int) []string {
+	texts = texts[:min(len(texts), count)]
+	for i, s := range texts {
+		texts[i] = cluster.PlainText(s, length)
+	}
+	return texts
+}
+
 // cleanRules makes the rules of a tree fit to be printed, and to be given to a joiner.
 func cleanRules(r *pb.TreeRules) {
 	if r == nil {
 		return
 	}
 	r.Preset = cluster.PlainText(r.GetPreset(), maxVersion)
-	r.Ignore = r.GetIgnore()[:min(len(r.GetIgnore()), maxPatterns)]
-	for i, pattern := range r.GetIgnore() {
-		r.Ignore[i] = cluster.PlainText(pattern, maxLackText)
-	}
+	r.Ignore = plainTexts(r.GetIgnore(), maxPatterns, maxLackText)
 }
 
 // cleanHooks does the same for the results of a tree's hooks.
@@ -71,10 +68,7 @@ func cleanHooks(t *pb.TreeState) {
 	t.Hooks = t.GetHooks()[:min(len(t.GetHooks()), maxHooks)]
 	for _, run := range t.GetHooks() {
 		run.Hook, run.Why = cluster.PlainText(run.GetHook(), maxVersion), cluster.PlainText(run.GetWhy(), maxLackText)
-		run.Output = run.GetOutput()[:min(len(run.GetOutput()), maxHookLines)]
-		for i, line := range run.GetOutput() {
-			run.Output[i] = cluster.PlainText(line, maxLackText)
-		}
+		run.Output = plainTexts(run.GetOutput(), maxHookLines, maxLackText)
 	}
 }
 
