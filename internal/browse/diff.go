@@ -48,13 +48,11 @@ func Compare(p manifest.Path, old, new history.Side) Diff {
 	}
 	out.Facts = append(d.Facts(), out.Facts...)
 	for _, m := range d.Members {
-		switch name := text.Name(m.Name); {
-		case m.Old < 0:
-			out.add(Line{Kind: "added", Text: fmt.Sprintf("%s (%s)", name, text.Size(m.New))})
-		case m.New < 0:
+		name := text.Name(m.Name)
+		if m.Old >= 0 {
 			out.add(Line{Kind: "removed", Text: fmt.Sprintf("%s (%s)", name, text.Size(m.Old))})
-		default:
-			out.add(Line{Kind: "removed", Text: fmt.Sprintf("%s (%s)", name, text.Size(m.Old))})
+		}
+		if m.New >= 0 {
 			out.add(Line{Kind: "added", Text: fmt.Sprintf("%s (%s)", name, text.Size(m.New))})
 		}
 	}

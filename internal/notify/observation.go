@@ -3,7 +3,6 @@ package notify
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/gatesync/gatesync/internal/policy/diagnosis"
 )
@@ -79,9 +78,7 @@ func (o observation) add(f diagnosis.Finding, reporter string) {
 	if s.Command != "" {
 		s.On = cmp.Or(s.On, reporter)
 	}
-	if len(s.Detail) > maxDetail {
-		s.Detail = strings.ToValidUTF8(s.Detail[:maxDetail], "") + "…"
-	}
+	s.Detail = shorten(s.Detail, maxDetail)
 	if _, known := o.present[s.key()]; !known {
 		o.present[s.key()] = s
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // replaceCATimeout bounds how long `remove --untrusted` waits for the members that
@@ -66,8 +67,6 @@ func onlyOfflineRemain(r *status.CAChange) bool {
 func (c Client) AwaitCA(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	var last *status.CAChange
 	for {
 		s, err := Status(ctx, c)
@@ -89,10 +88,7 @@ func (c Client) AwaitCA(ctx context.Context, timeout time.Duration) error {
 				strings.Join(now.Dead, ", ") +
 				", which is offline: start its daemon, or run `gatesync rotate-ca --finish` (it must then rejoin with `gatesync join … --again`)")
 		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
+		_ = wait.For(ctx, 200*time.Millisecond) // the next round reports the end of ctx
 	}
 }
 

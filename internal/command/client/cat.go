@@ -43,7 +43,7 @@ func (c Client) Cat(ctx context.Context, tree string, at history.Point, path str
 		if gone[e.Digest] {
 			return c.missingContentError(ctx, l)
 		}
-		return c.copyContent(ctx, e, w)
+		return c.CopyContent(ctx, &pb.ContentRequest{Digest: e.Digest[:]}, w)
 	}
 }
 

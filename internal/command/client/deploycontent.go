@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/gatesync/gatesync/internal/base/text"
@@ -49,9 +51,7 @@ func (c Client) AwaitContent(
 func (c Client) requireContent(ctx context.Context, tree string, content deploy.Content) (manifest.Revision, error) {
 	req := &pb.ReadTreeRequest{Tree: tree, Linearizable: true}
 	if len(content) <= maxNamedPaths {
-		for p := range content {
-			req.Paths = append(req.Paths, []byte(p))
-		}
+		req.Paths = pathBytes(slices.Collect(maps.Keys(content)))
 	}
 	now, err := c.read(ctx, req)
 	if err != nil {

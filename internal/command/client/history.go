@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/gatesync/gatesync/history"
@@ -32,12 +33,9 @@ func (c Client) Find(ctx context.Context, tree string, paths []string, at histor
 	if err != nil {
 		return Location{}, err
 	}
-	req := &pb.LocateRequest{Tree: tree, Revision: uint64(at.Revision)}
+	req := &pb.LocateRequest{Tree: tree, Paths: pathBytes(paths), Revision: uint64(at.Revision)}
 	if !at.Time.IsZero() {
 		req.TimeNs = at.Time.UnixNano()
-	}
-	for _, typed := range paths {
-		req.Paths = append(req.Paths, []byte(typed))
 	}
 	res, err := c.Locate(ctx, req)
 	if err != nil {
@@ -72,11 +70,7 @@ func (c Client) FindTree(ctx context.Context, tree string, paths []string, at hi
 
 // View reads a tree as of a revision, or only what exists at and below the paths.
 func (c Client) View(ctx context.Context, tree string, rev manifest.Revision, paths []manifest.Path) (*manifest.Manifest, error) {
-	req := &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Below: true}
-	for _, path := range paths {
-		req.Paths = append(req.Paths, []byte(path))
-	}
-	return c.read(ctx, req)
+	return c.read(ctx, &pb.ReadTreeRequest{Tree: tree, Revision: uint64(rev), Below: true, Paths: pathBytes(paths)})
 }
 
 func (c Client) read(ctx context.Context, req *pb.ReadTreeRequest) (*manifest.Manifest, error) {
@@ -106,15 +100,14 @@ const maxFetchBatch = 5000
 // fetch copies the content of entries to this node, and returns the digests that no member has.
 func (c Client) fetch(ctx context.Context, entries []manifest.Entry) (map[manifest.Digest]bool, error) {
 	gone := map[manifest.Digest]bool{}
-	req := &pb.FetchContentRequest{}
-	for i, e := range entries {
+	var blobs []*pb.BlobInfo
+	for _, e := range entries {
 		if e.HasContent() {
-			req.Blobs = append(req.Blobs, &pb.BlobInfo{Digest: e.Digest[:], Size: e.Size})
+			blobs = append(blobs, &pb.BlobInfo{Digest: e.Digest[:], Size: e.Size})
 		}
-		if len(req.Blobs) == 0 || len(req.Blobs) < maxFetchBatch && i < len(entries)-1 {
-			continue
-		}
-		res, err := c.FetchContent(ctx, req)
+	}
+	for batch := range slices.Chunk(blobs, maxFetchBatch) {
+		res, err := c.FetchContent(ctx, &pb.FetchContentRequest{Blobs: batch})
 		if err != nil {
 			return nil, err
 		}
@@ -125,7 +118,6 @@ func (c Client) fetch(ctx context.Context, entries []manifest.Entry) (map[manife
 			}
 			gone[d] = true
 		}
-		req.Blobs = nil
 	}
 	return gone, nil
 }
@@ -157,9 +149,9 @@ func lostContent(lost []manifest.Committed, rev manifest.Revision) string {
 	return fmt.Sprintf("no reachable member has the content of %s as of revision %d", what, rev)
 }
 
-// copyContent writes the content of an entry, which fetch has brought to this node.
-func (c Client) copyContent(ctx context.Context, e manifest.Entry, w io.Writer) error {
-	stream, err := c.Content(ctx, &pb.ContentRequest{Digest: e.Digest[:]})
+// CopyContent writes content that this node has.
+func (c Client) CopyContent(ctx context.Context, req *pb.ContentRequest, w io.Writer) error {
+	stream, err := c.Content(ctx, req)
 	return Each(stream, err, func(m *pb.ContentChunk) error {
 		_, err := w.Write(m.GetData())
 		return err
@@ -174,7 +166,7 @@ func (c Client) openSide(ctx context.Context, e manifest.Entry) (s history.Side,
 	s.Entry = e
 	if e.Size <= maxInMemorySize {
 		var b bytes.Buffer
-		err := c.copyContent(ctx, e, &b)
+		err := c.CopyContent(ctx, &pb.ContentRequest{Digest: e.Digest[:]}, &b)
 		s.Content = bytes.NewReader(b.Bytes())
 		return s, func() {}, err
 	}
@@ -184,7 +176,7 @@ func (c Client) openSide(ctx context.Context, e manifest.Entry) (s history.Side,
 	}
 	closeSide = func() { _ = f.Close() } // the file is deleted and is not read again
 	s.Content = f
-	return s, closeSide, errors.Join(os.Remove(f.Name()), c.copyContent(ctx, e, f))
+	return s, closeSide, errors.Join(os.Remove(f.Name()), c.CopyContent(ctx, &pb.ContentRequest{Digest: e.Digest[:]}, f))
 }
 
 // Difference is a compared path. Lost is set if no member has the content that the
@@ -239,4 +231,12 @@ func (c Client) compareOne(ctx context.Context, ch manifest.Committed, gone map[
 	}
 	d, err := history.Compare(ch.Path, sides[0], sides[1])
 	return Difference{d, lost}, err
+}
+
+// pathBytes returns paths as a request has them.
+func pathBytes[P ~string](paths []P) (all [][]byte) {
+	for _, p := range paths {
+		all = append(all, []byte(p))
+	}
+	return all
 }

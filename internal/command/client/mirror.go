@@ -12,13 +12,6 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// addMirror notes a directory that the arguments name.
-func (p *publisher) addMirror(dir sourceFile) {
-	if p.Delete {
-		p.mirrors = append(p.mirrors, dir)
-	}
-}
-
 // checkMirrors refuses a publish with --delete that names no directory, or one without files.
 func (p *publisher) checkMirrors() error {
 	if len(p.mirrors) == 0 {
@@ -39,14 +32,8 @@ func (p *publisher) checkMirrors() error {
 // clearFolder removes a path and everything below it from a manifest. The empty path is the root.
 func clearFolder(m *manifest.Manifest, dir manifest.Path) {
 	var below []manifest.Path
-	collect := func(p manifest.Path, _ manifest.Node) bool { below = append(below, p); return true }
-	if dir == "" {
-		m.All(collect)
-	} else {
-		m.Under(dir, collect)
-		below = append(below, dir)
-	}
-	for _, p := range below {
+	m.Under(dir, func(p manifest.Path, _ manifest.Node) bool { below = append(below, p); return true })
+	for _, p := range append(below, dir) {
 		m.Delete(p)
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
-	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -31,11 +30,9 @@ func (d OverviewSource) Conflicts(ctx context.Context) ([]*pb.Conflict, error) {
 
 // Latest implements overview.Source.
 func (d OverviewSource) Latest(ctx context.Context, limit int) (list []manifest.Commit, err error) {
-	stream, err := d.Log(ctx, &pb.LogRequest{Limit: uint32(limit), Paths: true})
-	err = Each(stream, err, func(m *pb.Commit) error {
-		c, err := proto.ToCommit(m)
+	err = Client{LocalClient: d.LocalClient}.Commits(ctx, &pb.LogRequest{Limit: uint32(limit), Paths: true}, func(c manifest.Commit) error {
 		list = append(list, c)
-		return err
+		return nil
 	})
 	return list, err
 }

@@ -39,7 +39,7 @@ type publisher struct {
 	in      Location // the tree, with the paths to delete
 	files   []sourceFile
 	skipped []sourceFile // the links out of the tree that this node has already
-	mirrors []sourceFile // the directories in which Delete applies
+	mirrors []sourceFile // the directories that the arguments name, in which Delete applies
 }
 
 // Publish prepares the edit that puts files and directories into a tree.
@@ -178,7 +178,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 			}
 			path := filepath.Join(p.To, rel)
 			if path == "." {
-				p.addMirror(sourceFile{name: file})
+				p.mirrors = append(p.mirrors, sourceFile{name: file})
 				return nil
 			}
 			at, err := manifest.ParsePath(path)
@@ -193,7 +193,7 @@ func (p *publisher) collect(args []string) ([]sourceFile, error) {
 				return nil
 			}
 			if file == name && d.IsDir() {
-				p.addMirror(sourceFile{path: at, name: file})
+				p.mirrors = append(p.mirrors, sourceFile{path: at, name: file})
 			}
 			info, err := d.Info()
 			found = append(found, sourceFile{path: at, name: file, info: info})
@@ -229,8 +229,10 @@ func (p *publisher) plan(ctx context.Context) ([]manifest.Committed, error) {
 	for _, path := range p.in.Paths {
 		clearFolder(want, path)
 	}
-	for _, dir := range p.mirrors {
-		clearFolder(want, dir.path)
+	if p.Delete {
+		for _, dir := range p.mirrors {
+			clearFolder(want, dir.path)
+		}
 	}
 	files := slices.Clone(p.files)
 	for _, f := range p.skipped {

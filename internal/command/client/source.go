@@ -13,7 +13,6 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -47,22 +46,7 @@ func NewSource(ctx context.Context, c pb.LocalClient, only []string, o *target.O
 
 // Tree implements target.Source.
 func (s *committedSource) Tree(ctx context.Context, name string) (*manifest.Manifest, []target.Line, error) {
-	m := manifest.New()
-	stream, err := s.c.ReadTree(ctx, &pb.ReadTreeRequest{Tree: name})
-	err = Each(stream, err, func(res *pb.ReadTreeResponse) error {
-		for _, n := range res.GetNodes() {
-			p, err := manifest.ParsePath(string(n.GetPath()))
-			if err != nil {
-				return err
-			}
-			node, err := proto.ToNode(n.GetNode())
-			if err != nil {
-				return err
-			}
-			m.Set(p, node)
-		}
-		return nil
-	})
+	m, err := Client{LocalClient: s.c}.read(ctx, &pb.ReadTreeRequest{Tree: name})
 	return m, nil, err
 }
 
@@ -112,9 +96,6 @@ func (r *contentReader) fill() error {
 		if m, r.err = r.stream.Recv(); r.err == nil {
 			r.buf = m.GetData()
 		}
-	}
-	if len(r.buf) > 0 {
-		return nil
 	}
 	return r.err
 }

@@ -103,22 +103,19 @@ func Run(ctx context.Context, c Command, output io.Writer) (Result, error) {
 // detachableWriter passes writes on until it is detached.
 type detachableWriter struct {
 	mu sync.Mutex
-	to io.Writer // nil drops the writes
+	to io.Writer
 }
 
 func (w *detachableWriter) Write(b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.to == nil {
-		return len(b), nil
-	}
 	return w.to.Write(b)
 }
 
 func (w *detachableWriter) detach() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.to = nil
+	w.to = io.Discard
 }
 
 // run prefers the launcher also for a plain command. Without it, the child changes its directory before
