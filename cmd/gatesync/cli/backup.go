@@ -18,7 +18,6 @@ import (
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/internal/command/client"
-	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -97,8 +96,7 @@ func (a *app) writeBackup(ctx context.Context, out io.Writer) error {
 			return err
 		})
 	})
-	var stopped *local.NotRunningError
-	if !errors.As(err, &stopped) {
+	if !notRunning(err) {
 		return err
 	}
 	cfg, err := a.load(nil)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"time"
@@ -13,13 +12,11 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/access"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/standby"
 	"github.com/gatesync/gatesync/internal/state/treestate"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -59,7 +56,7 @@ func (a *app) changeSettings(ctx context.Context, edit func() error) (s status.S
 		return s, false, fmt.Errorf("gatesync.yaml was changed, but the service was not: %w", err)
 	}
 	s, err = a.settings(ctx, true)
-	if off := new(local.NotRunningError); errors.As(err, &off) {
+	if notRunning(err) {
 		return s, false, errors.Join(a.forgetRemoved(left, after), makeDirectories(placed))
 	}
 	if err == nil {
@@ -131,15 +128,13 @@ func (a *app) checkUsable(ctx context.Context, trees []config.Tree) error {
 	if len(trees) == 0 {
 		return nil
 	}
-	return a.withLocal(ctx, func(c pb.LocalClient) error {
-		s, err := client.Status(ctx, c)
-		for _, t := range s.Trees {
-			if t.Root != "" && slices.ContainsFunc(trees, func(placed config.Tree) bool { return placed.Name == t.Name }) {
-				err = errors.Join(err, fmt.Errorf("tree %s: %s", t.Name, t.Root))
-			}
+	s, err := a.daemonStatus(ctx)
+	for _, t := range s.Trees {
+		if t.Root != "" && slices.ContainsFunc(trees, func(placed config.Tree) bool { return placed.Name == t.Name }) {
+			err = errors.Join(err, fmt.Errorf("tree %s: %s", t.Name, t.Root))
 		}
-		return err
-	})
+	}
+	return err
 }
 
 // concernsService reports whether changed keys may need other units for a running systemd service.
@@ -178,16 +173,8 @@ func (a *app) updateService(ctx context.Context, cfg config.Config, changed []st
 		return err
 	}
 	fmt.Fprintln(a.Stderr, "restarting the service, because systemd sets its rights at the start; the gateway is not affected")
-	for _, reload := range policy.Reloads {
-		fmt.Fprintf(a.Stderr, "the apply hook may run: systemctl %s\n", reload)
-	}
-	for _, name := range slices.Sorted(maps.Keys(policy.Switches)) {
-		fmt.Fprintf(a.Stderr, "the switch hook of tree %s runs as root: %s\n", name, policy.Switches[name])
-	}
-	if err := systemd.Install(ctx, layout); err != nil {
-		return err
-	}
-	if err := a.awaitDaemon(ctx); err != nil {
+	writePolicy(a.Stderr, policy)
+	if err := a.installService(ctx, layout); err != nil {
 		return err
 	}
 	a.awaitUsable(ctx, placed)

@@ -24,10 +24,15 @@ func (o *commitFlags) flags(cmd *cobra.Command) {
 	fl := cmd.Flags()
 	fl.BoolVar(&o.DryRun, "dry-run", false, "only list what would change; the check does not run")
 	fl.BoolVar(&o.NoCheck, "no-check", false, "skip the check hook on all nodes, and record that in the log")
+	fl.StringVar(&o.Wait, "wait", "live", "which nodes to wait for: live, all (including offline nodes), none")
+	o.forLog(cmd, "time limit for the commit, and again for the wait")
+}
+
+func (o *commitFlags) forLog(cmd *cobra.Command, timeoutUsage string) {
+	fl := cmd.Flags()
 	fl.StringVarP(&o.Message, "message", "m", "", "message to record in the log")
 	fl.StringVar(&o.Author, "author", "", "author to record in the log (default: the login name)")
-	fl.StringVar(&o.Wait, "wait", "live", "which nodes to wait for: live, all (including offline nodes), none")
-	durationVar(fl, &o.Timeout, "timeout", "time limit for the commit, and again for the wait")
+	durationVar(fl, &o.Timeout, "timeout", timeoutUsage)
 }
 
 func (o *commitFlags) check(cmd *cobra.Command) error {

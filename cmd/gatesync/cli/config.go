@@ -15,7 +15,6 @@ import (
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
@@ -108,12 +107,11 @@ func (a *app) settings(ctx context.Context, reload bool) (s status.Settings, err
 		}
 		return json.Unmarshal(res.GetJson(), &s)
 	})
-	var off *local.NotRunningError
 	old := grpcstatus.Code(err) == codes.Unimplemented
 	if old && reload {
 		return s, fmt.Errorf("the daemon has an older version, which cannot reload its settings: restart it (`%s`)", restartDaemon)
 	}
-	if reload || !old && !errors.As(err, &off) {
+	if reload || !old && !notRunning(err) {
 		return s, err
 	}
 	_, s.InForce, err = config.Explain(a.dataDir, config.Source{Environ: a.Environ})
@@ -148,12 +146,8 @@ number. Without FILE, check the settings file of this node.`,
 		if err != nil {
 			return err
 		}
-		if a.json {
-			return a.printJSON(list(all))
-		}
-		set := slices.DeleteFunc(all, func(s config.Setting) bool { return s.From == config.FromDefault })
-		fmt.Fprintf(a.Stdout, "%s is valid; it sets %s\n", text.Path(file), text.Plural(len(set), "key"))
-		return nil
+		set := slices.DeleteFunc(slices.Clone(all), func(s config.Setting) bool { return s.From == config.FromDefault })
+		return a.printResult(list(all), "%s is valid; it sets %s\n", text.Path(file), text.Plural(len(set), "key"))
 	}
 	return a.jsonFlag(cmd)
 }

@@ -33,11 +33,7 @@ value of http_token is never shown.`,
 			if slices.Contains(s.Waiting, setting.Key) {
 				fmt.Fprintln(a.Stderr, "gatesync.yaml has another value, which is not in effect yet: see `gatesync config`")
 			}
-			if a.json {
-				return a.printJSON(setting)
-			}
-			fmt.Fprintln(a.Stdout, setting.Value)
-			return nil
+			return a.printResult(setting, "%s\n", setting.Value)
 		})
 	}
 	return a.jsonFlag(cmd)

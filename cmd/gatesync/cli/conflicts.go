@@ -11,7 +11,6 @@ import (
 
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/policy/repair"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -58,13 +57,8 @@ was saved.`,
 				return a.printContent(func(w io.Writer) error { return target.KeptContent(a.dataDir, args[0], w) })
 			}
 			return a.onNodes(cmd.Context(), on, a.readOwnNode, func(ctx context.Context, a *app, c pb.LocalClient) error {
-				stream, err := c.Content(ctx, &pb.ContentRequest{Conflict: args[0]})
-				return a.adviseUnknownConflict(a.printContent(func(w io.Writer) error {
-					return client.Each(stream, err, func(m *pb.ContentChunk) error {
-						_, err := w.Write(m.GetData())
-						return err
-					})
-				}))
+				req := &pb.ContentRequest{Conflict: args[0]}
+				return a.adviseUnknownConflict(a.printContent(func(w io.Writer) error { return a.client(c).CopyContent(ctx, req, w) }))
 			})
 		},
 	}

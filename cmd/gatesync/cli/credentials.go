@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/smallfile"
-	"github.com/gatesync/gatesync/node/datadir"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/transport"
 	"github.com/gatesync/gatesync/wait"
@@ -91,24 +89,6 @@ func putSecret(ctx context.Context, c pb.LocalClient, secret transport.Secret) (
 	}
 	v, err := secret.Verifier(now.GetClusterId())
 	return &pb.PutSecret{JoinKey: v.JoinKey, MemberKey: v.MemberKey}, err
-}
-
-// tendCredentials works beside the daemon of up until stop is called. It offers the secret to
-// the cluster, and keeps the token file valid.
-func (a *app) tendCredentials(ctx context.Context, f *upFlags) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { a.offerSecret(ctx, f.secret) })
-	if f.tokenFile != "" {
-		node, _ := datadir.Dir(a.dataDir).ReadNode() // the start of the daemon reports a failure
-		running.Go(func() {
-			a.keepTokenFile(ctx, tokenFile{path: f.tokenFile, create: len(f.members) == 0 || !node.Joiner})
-		})
-	}
-	return func() {
-		cancel()
-		running.Wait()
-	}
 }
 
 // warnOfSecret reports a secret that does not work. That stops no member, because only new nodes need it.

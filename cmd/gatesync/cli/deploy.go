@@ -32,13 +32,6 @@ func newDeployFlags(cmd *cobra.Command) *deployFlags {
 	return f
 }
 
-func (f *deployFlags) forLog(cmd *cobra.Command, timeoutUsage string) {
-	fl := cmd.Flags()
-	fl.StringVarP(&f.Message, "message", "m", "", "message to record in the log")
-	fl.StringVar(&f.Author, "author", "", "author to record in the log (default: the login name)")
-	durationVar(fl, &f.Timeout, "timeout", timeoutUsage)
-}
-
 func (f *deployFlags) forCommit(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.guard, "guard", false, "commit nothing if more files are lost than the deletion guard allows")
 	cmd.Flags().StringVar(&f.Wait, "wait", "live", "which nodes to wait for: live, all (including offline nodes), none")

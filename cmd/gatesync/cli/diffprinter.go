@@ -100,7 +100,7 @@ func (o *diffPrinter) line(s, colour string) {
 	_ = o.w.WriteByte('\n')
 }
 
-// jsonEntry is the JSON of an entry before a change.
+// jsonEntry is the JSON of an entry.
 type jsonEntry struct {
 	Kind   string `json:"kind"`
 	Size   int64  `json:"size"`

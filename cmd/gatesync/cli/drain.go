@@ -109,11 +109,7 @@ func (a *app) drain(ctx context.Context, c pb.LocalClient, req *pb.DrainRequest)
 }
 
 func (a *app) showDrain(state, message string) error {
-	if a.json {
-		return a.printJSON(map[string]string{"state": state})
-	}
-	fmt.Fprintln(a.Stdout, message)
-	return nil
+	return a.printResult(map[string]string{"state": state}, "%s\n", message)
 }
 
 // remoteStopTimeout is how long the daemon of another node may take to stop after a drain.

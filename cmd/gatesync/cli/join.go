@@ -88,14 +88,14 @@ member's place. A member that answers is never replaced.`,
 		if err := f.readGateways(cmd, a); err != nil {
 			return err
 		}
+		via, err := config.MemberAddress(args[0])
+		if err != nil {
+			return usage(cmd, err)
+		}
 		if f.dryRun {
-			via, err := config.MemberAddress(args[0])
-			if err != nil {
-				return usage(cmd, err)
-			}
 			return a.dryJoin(cmd, &f, []string{via}, "")
 		}
-		made, err := a.join(cmd, &f, args[0])
+		made, err := a.join(cmd, &f, via)
 		if err == nil {
 			err = f.ownCreated(made)
 		}
@@ -121,11 +121,7 @@ member's place. A member that answers is never replaced.`,
 }
 
 // join makes the node of the data directory a member, through the member at an address.
-func (a *app) join(cmd *cobra.Command, f *joinFlags, address string) (made offline.Made, err error) {
-	via, err := config.MemberAddress(address)
-	if err != nil {
-		return made, usage(cmd, err)
-	}
+func (a *app) join(cmd *cobra.Command, f *joinFlags, via string) (made offline.Made, err error) {
 	o := offline.JoinOptions{
 		Via: via, Token: cmp.Or(config.Typed(f.token), a.env("TOKEN", "")),
 		Adopt: f.adopt, Again: f.again, Follower: f.observer, Version: a.Version,

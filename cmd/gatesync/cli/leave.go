@@ -51,14 +51,11 @@ For machines that never return, the setting "leave_on_stop" does the same on SIG
 		if err := a.awaitStop(cmd.Context()); err != nil {
 			return err
 		}
-		if a.json {
-			return a.printJSON(struct {
-				Left      bool   `json:"left"`
-				Conflicts uint64 `json:"conflicts"`
-			}{true, res.GetConflicts()})
-		}
-		fmt.Fprintln(a.Stdout, "this node has left the cluster, and the daemon has stopped")
-		return nil
+		facts := struct {
+			Left      bool   `json:"left"`
+			Conflicts uint64 `json:"conflicts"`
+		}{true, res.GetConflicts()}
+		return a.printResult(facts, "this node has left the cluster, and the daemon has stopped\n")
 	}
 	return a.jsonFlag(cmd)
 }

@@ -2,9 +2,11 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
 	"github.com/gatesync/gatesync/config"
@@ -14,6 +16,7 @@ import (
 	"github.com/gatesync/gatesync/internal/remote"
 	"github.com/gatesync/gatesync/node"
 	"github.com/gatesync/gatesync/node/local"
+	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -68,3 +71,22 @@ func (a *app) client(conn pb.LocalClient) client.Client {
 	}
 	return c
 }
+
+// onDaemon makes the RunE of a command that only talks to the running daemon.
+func (a *app) onDaemon(run func(context.Context, pb.LocalClient, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error { return run(cmd.Context(), c, args) })
+	}
+}
+
+// daemonStatus returns the status of the running daemon.
+func (a *app) daemonStatus(ctx context.Context) (s status.Status, err error) {
+	err = a.withLocal(ctx, func(c pb.LocalClient) error {
+		s, err = client.Status(ctx, c)
+		return err
+	})
+	return s, err
+}
+
+// notRunning reports whether err says that no daemon runs.
+func notRunning(err error) bool { return errors.As(err, new(*local.NotRunningError)) }

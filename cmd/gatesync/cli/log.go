@@ -256,12 +256,8 @@ func newJSONLogEntry(e client.LogEntry, names map[string]string) jsonCommit {
 
 type jsonChange struct {
 	jsonPath
-	What   string `json:"what"` // add, change, delete
-	Kind   string `json:"kind"`
-	Size   int64  `json:"size"`
-	Mode   string `json:"mode"`
-	Digest string `json:"digest,omitempty"`
-	Target string `json:"target,omitempty"`
+	What string `json:"what"` // add, change, delete
+	jsonEntry
 	// Only where the command compares files. changesEncoder adds "diff" for texts.
 	Old     *jsonEntry   `json:"old,omitempty"`
 	Skipped string       `json:"not_compared,omitempty"` // why
@@ -287,9 +283,6 @@ func newJSONChange(ch manifest.Committed) jsonChange {
 	if e.Absent() {
 		e = ch.Old.Entry
 	}
-	j := newJSONEntry(e)
-	return jsonChange{
-		jsonPath: newJSONPath([]byte(ch.Path)), What: map[string]string{"+": "add", "~": "change", "-": "delete"}[sign(ch)],
-		Kind: j.Kind, Size: j.Size, Mode: j.Mode, Digest: j.Digest, Target: j.Target,
-	}
+	what := map[string]string{"+": "add", "~": "change", "-": "delete"}[sign(ch)]
+	return jsonChange{jsonPath: newJSONPath([]byte(ch.Path)), What: what, jsonEntry: newJSONEntry(e)}
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -42,7 +41,7 @@ func (s *logStream) run(ctx context.Context) error {
 			return err
 		}
 		fmt.Fprintln(s.app.Stderr, "the daemon does not answer; waiting for it")
-		for back := false; !back; back = s.app.withLocal(ctx, func(pb.LocalClient) error { return nil }) == nil {
+		for back := false; !back; back = s.app.daemonAnswers(ctx) {
 			if wait.For(ctx, reconnectInterval) != nil {
 				return nil
 			}
@@ -54,9 +53,8 @@ func (s *logStream) run(ctx context.Context) error {
 func daemonLost(err error) bool {
 	var ended *local.EndedError
 	var hung *local.HungError
-	var off *local.NotRunningError
 	code := grpcstatus.Code(err)
-	return errors.As(err, &ended) || errors.As(err, &hung) || errors.As(err, &off) || code == codes.Unavailable || code == codes.Canceled
+	return errors.As(err, &ended) || errors.As(err, &hung) || notRunning(err) || code == codes.Unavailable || code == codes.Canceled
 }
 
 func (s *logStream) follow(ctx context.Context, c client.Client) error {
@@ -114,7 +112,5 @@ func (s *logStream) printLine(ctx context.Context, c client.Client, e client.Log
 			line.Changes = append(line.Changes, change{jsonChange: ch})
 		}
 	}
-	enc := json.NewEncoder(s.app.Stdout)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(line)
+	return s.app.printLine(line)
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/treelink"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/offline"
 	"github.com/gatesync/gatesync/proto"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -130,8 +129,7 @@ func (a *app) streamMaterialize(ctx context.Context, cfg config.Config, req *pb.
 		stream, err := c.Materialize(ctx, req)
 		return client.Each(stream, err, take)
 	})
-	var stopped *local.NotRunningError
-	if !errors.As(err, &stopped) {
+	if !notRunning(err) {
 		return err
 	}
 	return offline.Materialize(ctx, cfg, req, take)

@@ -9,9 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/node/status"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 func (a *app) membersCmd() *cobra.Command {
@@ -26,23 +24,21 @@ are marked "chosen"; the cluster assigns all other roles.`,
 		Args:    noArgs,
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			s, err := client.Status(cmd.Context(), c)
-			if err != nil {
-				return err
-			}
-			if a.json {
-				return a.printJSON(s.Members)
-			}
-			rows := [][]string{{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED", "CONTENT", "VERSION", "ID"}}
-			for _, m := range s.Members {
-				rows = append(rows, append(memberRow(s, m, time.Now()), contentCell(m), m.Version, m.ID))
-			}
-			table(a.Stdout, rows)
-			writeChosenNote(a.Stdout, s.Members)
-			fmt.Fprintf(a.Stdout, "\nquorum %s\n", quorumLine(s))
-			return nil
-		})
+		s, err := a.daemonStatus(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if a.json {
+			return a.printJSON(s.Members)
+		}
+		rows := [][]string{{"MEMBER", "ROLE", "ADDRESS", "ALIVE", "APPLIED", "CONTENT", "VERSION", "ID"}}
+		for _, m := range s.Members {
+			rows = append(rows, append(memberRow(s, m, time.Now()), contentCell(m), m.Version, m.ID))
+		}
+		table(a.Stdout, rows)
+		writeChosenNote(a.Stdout, s.Members)
+		fmt.Fprintf(a.Stdout, "\nquorum %s\n", quorumLine(s))
+		return nil
 	}
 	return a.jsonFlag(cmd)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"slices"
 	"syscall"
@@ -48,18 +49,27 @@ func (e noDaemonError) Unwrap() error { return e.error }
 // readNode calls fn with the daemon. Without one it runs the node, and leaves the trees as they are.
 func (a *app) readNode(ctx context.Context, need node.ClusterNeed, fn nodeFunc) error {
 	use := nodeUse{VisitOptions: node.VisitOptions{ReadOnly: true, Cluster: need}, turnTimeout: turnTimeout}
-	var output spool
-	err := a.withNode(ctx, use, fn, func(ctx context.Context, c pb.LocalClient) error {
+	// A file keeps the output until the node is closed. Otherwise a pager or a full pipe
+	// would keep the daemon and other commands waiting.
+	var spool *os.File
+	err := a.withNode(ctx, use, fn, func(ctx context.Context, c pb.LocalClient) (err error) {
 		if stdout := a.Stdout; !isTerminal(stdout) {
-			if err := output.open(a.dataDir); err != nil {
+			if spool, err = os.CreateTemp(a.dataDir, ".output-"); err != nil {
+				return fmt.Errorf("buffer the output: %w", err)
+			}
+			if err := os.Remove(spool.Name()); err != nil {
 				return err
 			}
-			a.Stdout = escapingWriter{output.file}
+			a.Stdout = escapingWriter{spool}
 			defer func() { a.Stdout = stdout }()
 		}
 		return fn(ctx, c)
 	})
-	return cmp.Or(output.flush(unescaped(a.Stdout)), err)
+	if spool == nil {
+		return err
+	}
+	_, copyErr := io.Copy(unescaped(a.Stdout), io.NewSectionReader(spool, 0, math.MaxInt64))
+	return cmp.Or(errors.Join(copyErr, spool.Close()), err)
 }
 
 // changeNode calls fn with the daemon. Without one it runs the node, and ends with a resync, so that
@@ -94,7 +104,7 @@ func (a *app) editNode(ctx context.Context, dryRun bool, fn nodeFunc) error {
 // withNode calls withDaemon if a daemon runs or is starting. Otherwise it runs the node in this
 // process, and calls without.
 func (a *app) withNode(ctx context.Context, use nodeUse, withDaemon, without nodeFunc) error {
-	askDaemon := func() error { return a.withLocal(ctx, func(c pb.LocalClient) error { return withDaemon(ctx, c) }) }
+	askDaemon := func() error { return a.runningNode(ctx, withDaemon) }
 	if !local.Absent(ctx, a.dataDir) || config.Missing(a.dataDir) != nil {
 		return askDaemon()
 	}
@@ -216,27 +226,4 @@ func (a *app) becomeNodeUser(refuseService bool) error {
 		return fmt.Errorf("cannot switch to %s, who owns %s: %w; run the command as that user", u, a.dataDir, err)
 	}
 	return nil
-}
-
-// spool keeps the output of a command until the node is closed. Otherwise a pager or a full pipe
-// would keep the daemon and other commands waiting. The zero value is empty.
-type spool struct{ file *os.File }
-
-func (s *spool) open(dir string) (err error) {
-	if s.file, err = os.CreateTemp(dir, ".output-"); err != nil {
-		return fmt.Errorf("buffer the output: %w", err)
-	}
-	return os.Remove(s.file.Name())
-}
-
-// flush copies the output to w, and closes the spool.
-func (s *spool) flush(w io.Writer) error {
-	if s.file == nil {
-		return nil
-	}
-	_, err := s.file.Seek(0, io.SeekStart)
-	if err == nil {
-		_, err = io.Copy(w, s.file)
-	}
-	return errors.Join(err, s.file.Close())
 }

@@ -63,12 +63,11 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 	cfg.LeaveOnStop = f.leaveOnStop
 	cfg.Zone = cmp.Or(f.zone, a.env("ZONE", ""))
 	cfg.WritePolicy, cfg.Edits, cfg.GatewayRole = f.write, f.edits, f.gatewayRole
+	var err error
 	if cfg.Share != "" {
-		abs, err := filepath.Abs(cfg.Share)
-		if err != nil {
+		if cfg.Share, err = filepath.Abs(cfg.Share); err != nil {
 			return cfg, err
 		}
-		cfg.Share = abs
 	}
 	cfg.HTTPUnset = !cmd.Flags().Changed("http") && a.env("HTTP", "") == ""
 	a.fromEnvironment(cmd, &cfg)
@@ -92,7 +91,6 @@ func (f *nodeFlags) config(cmd *cobra.Command, a *app) (config.Config, error) {
 		}
 		cfg.Trees = append(cfg.Trees, t)
 	}
-	var err error
 	if cfg.Trees, err = f.findGateways(cmd, a, cfg.Trees); err != nil {
 		return cfg, err
 	}

@@ -78,11 +78,7 @@ notify. The daemon tries once, and the command fails if the message is not accep
 			if _, err := c.Test(cmd.Context(), &pb.NotifyTestRequest{}); err != nil {
 				return err
 			}
-			if a.json {
-				return a.printJSON(map[string]bool{"delivered": true})
-			}
-			fmt.Fprintln(a.Stdout, "the receiver has accepted the test message")
-			return nil
+			return a.printResult(map[string]bool{"delivered": true}, "the receiver has accepted the test message\n")
 		})
 	}
 	return a.jsonFlag(cmd)

@@ -100,11 +100,5 @@ func (a *app) closePage(ctx context.Context, daemon pb.PageClient) error {
 	if err != nil {
 		return err
 	}
-	if a.json {
-		return a.printJSON(struct {
-			Revoked uint32 `json:"revoked"`
-		}{res.GetEnded()})
-	}
-	fmt.Fprintf(a.Stdout, "revoked %s\n", text.Plural(int(res.GetEnded()), "link"))
-	return nil
+	return a.printResult(map[string]uint32{"revoked": res.GetEnded()}, "revoked %s\n", text.Plural(int(res.GetEnded()), "link"))
 }

@@ -21,6 +21,15 @@ func (a *app) printJSON(v any) error {
 	return enc.Encode(v)
 }
 
+// printResult prints the result of a command: facts with --json, and otherwise the formatted text.
+func (a *app) printResult(facts any, format string, args ...any) error {
+	if a.json {
+		return a.printJSON(facts)
+	}
+	fmt.Fprintf(a.Stdout, format, args...)
+	return nil
+}
+
 // printLine prints one document on one line, as part of a stream.
 func (a *app) printLine(v any) error {
 	enc := json.NewEncoder(a.Stdout)

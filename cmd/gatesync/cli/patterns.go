@@ -133,10 +133,7 @@ func (a *app) memberRoots(ctx context.Context, members []status.MemberStatus, tr
 
 // treePathOn returns the path of a tree on a node, or "" if the node lacks it or does not answer.
 func treePathOn(ctx context.Context, node pb.LocalClient, tree string) string {
-	s, err := client.Status(ctx, node)
-	if err != nil {
-		return ""
-	}
+	s, _ := client.Status(ctx, node) // without an answer there are no trees
 	for _, t := range s.Trees {
 		if t.Name == tree {
 			return t.Path

@@ -18,8 +18,9 @@ import (
 
 // progress shows how far a command is in each tree, how fast it goes and how long it will
 // take. It draws bars on a terminal, and otherwise prints a line every few seconds, as text
-// or as JSON. Only one goroutine may use it.
+// or as JSON. It is safe for concurrent use.
 type progress struct {
+	mu    sync.Mutex
 	w     io.Writer
 	what  string
 	json  bool
@@ -82,6 +83,8 @@ func (p *progress) show(x *pb.Progress) {
 
 // set displays the latest figures of one kind of work in a tree. A new kind restarts the meter.
 func (p *progress) set(what, tree string, done, total work.Amount, wire int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	now := p.now()
 	t, ok := p.trees[tree]
 	if !ok {
@@ -141,6 +144,8 @@ func (t *treeProgress) end() {
 
 // end completes the bars, and restores the terminal.
 func (p *progress) end() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for _, t := range p.trees {
 		t.end()
 	}

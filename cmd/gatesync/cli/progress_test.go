@@ -58,9 +58,9 @@ func TestProgressOnATerminalEnds(t *testing.T) {
 	}
 
 	tty, text = terminal(t)
-	q := (&app{Program: Program{Stderr: tty}}).newPushProgress()
+	q := (&app{Program: Program{Stderr: tty}}).newProgress("push")
 	for _, phase := range []string{"look", "send", "apply"} {
-		q.show(target.Progress{Tree: "tenants", Phase: phase, Done: 1, Total: 5, Bytes: 1 << 20, Of: 5 << 20, Wire: 1000})
+		q.showPush(target.Progress{Tree: "tenants", Phase: phase, Done: 1, Total: 5, Bytes: 1 << 20, Of: 5 << 20, Wire: 1000})
 	}
 	requireReturns(t, func() { q.end() })
 	if got := text(); !strings.Contains(got, "send content (tenants)") {
@@ -108,11 +108,11 @@ func TestPushProgressInLines(t *testing.T) {
 	} {
 		var out strings.Builder
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-		p := (&app{Program: Program{Stderr: &out}, json: asJSON}).newPushProgress()
-		p.bars.now = func() time.Time { return now }
-		p.show(target.Progress{Tree: "server", Phase: "look", Done: 1000})
+		p := (&app{Program: Program{Stderr: &out}, json: asJSON}).newProgress("push")
+		p.now = func() time.Time { return now }
+		p.showPush(target.Progress{Tree: "server", Phase: "look", Done: 1000})
 		for i := range int64(5) {
-			p.show(target.Progress{Tree: "server", Phase: "send", Done: i, Total: 10, Bytes: 100 * i, Of: 1000, Wire: 50})
+			p.showPush(target.Progress{Tree: "server", Phase: "send", Done: i, Total: 10, Bytes: 100 * i, Of: 1000, Wire: 50})
 			now = now.Add(time.Second)
 		}
 		p.end()

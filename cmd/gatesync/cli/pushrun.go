@@ -67,9 +67,9 @@ func (a *app) pushAll(cmd *cobra.Command, pushes []*targetPush, quiet bool) erro
 func (a *app) pushOne(ctx context.Context, p *targetPush, showProgress bool) {
 	begun := time.Now()
 	if showProgress {
-		bar := a.newPushProgress()
+		bar := a.newProgress("push")
 		defer bar.end()
-		p.options.Push.Progress = bar.show
+		p.options.Push.Progress = bar.showPush
 	}
 	p.done, p.err = push.Run(ctx, p.options)
 	p.took = time.Since(begun)

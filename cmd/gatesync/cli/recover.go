@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 
 	"github.com/gatesync/gatesync/internal/base/text"
 	"github.com/gatesync/gatesync/node/offline"
@@ -93,12 +92,7 @@ do not start lost nodes where they reach each other but not this one.
 
 // confirm has the person at the terminal type the name of the node.
 func (a *app) confirm(name string) error {
-	in, ok := a.Stdin.(*os.File)
-	if ok {
-		_, err := unix.IoctlGetTermios(int(in.Fd()), unix.TCGETS)
-		ok = err == nil
-	}
-	if !ok {
+	if in, ok := a.Stdin.(*os.File); !ok || !isTerminal(in) {
 		return errors.New("cannot ask for confirmation without a terminal: confirm with --yes")
 	}
 	fmt.Fprintf(a.Stderr, "\ntype the name of this node (%s) to continue: ", name)

@@ -34,35 +34,29 @@ some content.`,
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the cluster cannot commit afterwards")
 	cmd.Flags().BoolVar(&untrusted, "untrusted", false, "also replace the CA and revoke the join secret, because the node may be compromised")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "say what would happen, and fail if the removal would be refused")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			req := &pb.RemoveNodeRequest{Node: args[0], Force: force, Untrusted: untrusted}
-			if dryRun {
-				return a.previewRemoval(cmd.Context(), c, req)
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, args []string) error {
+		req := &pb.RemoveNodeRequest{Node: args[0], Force: force, Untrusted: untrusted}
+		if dryRun {
+			return a.previewRemoval(ctx, c, req)
+		}
+		res, err := c.RemoveNode(ctx, req)
+		if err != nil {
+			return err
+		}
+		if open := res.GetOpenTokens(); open > 0 {
+			fmt.Fprintf(a.Stderr, "%s created earlier can still be used, because members with an older version cannot revoke them: "+
+				"`gatesync token list` shows when they expire\n", text.Plural(int(open), "join token"))
+		}
+		if res.GetSecretRevoked() {
+			fmt.Fprintln(a.Stderr, "the join secret is revoked, so new nodes need another:", newSecretAdvice)
+		}
+		if untrusted {
+			if err := a.client(c).ReplaceCA(ctx); err != nil {
+				return fmt.Errorf("%s is removed, but its copy of the CA key is still valid: %w", args[0], err)
 			}
-			res, err := c.RemoveNode(cmd.Context(), req)
-			if err != nil {
-				return err
-			}
-			if open := res.GetOpenTokens(); open > 0 {
-				fmt.Fprintf(a.Stderr, "%s created earlier can still be used, because members with an older version cannot revoke them: "+
-					"`gatesync token list` shows when they expire\n", text.Plural(int(open), "join token"))
-			}
-			if res.GetSecretRevoked() {
-				fmt.Fprintln(a.Stderr, "the join secret is revoked, so new nodes need another:", newSecretAdvice)
-			}
-			if untrusted {
-				if err := a.client(c).ReplaceCA(cmd.Context()); err != nil {
-					return fmt.Errorf("%s is removed, but its copy of the CA key is still valid: %w", args[0], err)
-				}
-			}
-			if a.json {
-				return a.printJSON(map[string]string{"removed": res.GetId()})
-			}
-			fmt.Fprintf(a.Stdout, "removed %s (%s)\n", args[0], res.GetId())
-			return nil
-		})
-	}
+		}
+		return a.printResult(map[string]string{"removed": res.GetId()}, "removed %s (%s)\n", args[0], res.GetId())
+	})
 	return a.jsonFlag(cmd)
 }
 

@@ -90,19 +90,12 @@ then fails; --wait waits until that has ended, and --wait=5m for five minutes.`,
 			return fmt.Errorf("the resync has not ended within %s%s; run it again to continue", timeout, why)
 		}
 		if err != nil {
-			return endedError{err}
+			return &advisedError{text.WithoutRetry(err.Error()), err} // no daemon continues this command
 		}
 		return r.finish()
 	}
 	return a.jsonFlag(cmd)
 }
-
-// endedError is an error of a command that no daemon may continue.
-type endedError struct{ error }
-
-func (e endedError) Error() string { return text.WithoutRetry(e.error.Error()) }
-
-func (e endedError) Unwrap() error { return e.error }
 
 // resyncTurnTimeout is how long a resync without --wait waits for another command. It is enough for one
 // that only reads.

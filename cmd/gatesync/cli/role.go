@@ -63,11 +63,7 @@ func (a *app) roleCmd(cmd *cobra.Command, role, done, forced string) *cobra.Comm
 			if err != nil {
 				return err
 			}
-			if a.json {
-				return a.printJSON(map[string]string{"id": res.GetId(), "chosen": chosen})
-			}
-			fmt.Fprintf(a.Stdout, "%s (%s)\n", said, res.GetId())
-			return nil
+			return a.printResult(map[string]string{"id": res.GetId(), "chosen": chosen}, "%s (%s)\n", said, res.GetId())
 		})
 	}
 	return a.jsonFlag(cmd)
@@ -93,11 +89,8 @@ transfers leadership when it stops.`,
 			if err != nil {
 				return err
 			}
-			if a.json {
-				return a.printJSON(map[string]string{"leader": res.GetId(), "name": res.GetName()})
-			}
-			fmt.Fprintf(a.Stdout, "%s is the leader (%s)\n", res.GetName(), res.GetId())
-			return nil
+			return a.printResult(map[string]string{"leader": res.GetId(), "name": res.GetName()},
+				"%s is the leader (%s)\n", res.GetName(), res.GetId())
 		})
 	}
 	return a.jsonFlag(cmd)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatesync/gatesync/history"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
@@ -36,7 +38,7 @@ Ignored paths are not touched.
 	cmd.Flags().StringVar(&tree, "tree", "", "the tree (needed if there are several)")
 	how.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		at, err := parsePoint(args[0])
+		at, err := history.ParsePoint(args[0], time.Now())
 		if err != nil {
 			return usage(cmd, err)
 		}

@@ -83,11 +83,8 @@ func (o rolloutAction) run(ctx context.Context, daemon client.Client) error {
 
 // print reports what was done. revision is the one that took the change back.
 func (o rolloutAction) print(r status.RolloutStatus, revision uint64, format string) error {
-	if o.app.json {
-		return o.app.printJSON(map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": o.action, "revision": revision})
-	}
-	fmt.Fprintf(o.app.Stdout, format+"\n", revisionsOf(r))
-	return nil
+	return o.app.printResult(map[string]any{"tree": r.Tree, "from": r.From, "to": r.To, "action": o.action, "revision": revision},
+		format+"\n", revisionsOf(r))
 }
 
 // oneRollout returns the rollout that a command means.

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"fmt"
+	"context"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,27 +32,22 @@ reloads them.`,
 	}
 	cmd.Flags().BoolVar(&finish, "finish", false, "remove the old CA without waiting for offline members")
 	durationVar(cmd.Flags(), &timeout, "timeout", "how long to wait for the rotation; 0 does not wait")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.RotateCA(cmd.Context(), &pb.RotateCARequest{Finish: finish})
-			if err != nil {
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, _ []string) error {
+		res, err := c.RotateCA(ctx, &pb.RotateCARequest{Finish: finish})
+		if err != nil {
+			return err
+		}
+		if timeout > 0 {
+			if err := a.client(c).AwaitCA(ctx, timeout); err != nil {
 				return err
 			}
-			if timeout > 0 {
-				if err := a.client(c).AwaitCA(cmd.Context(), timeout); err != nil {
-					return err
-				}
-			}
-			if a.json {
-				return a.printJSON(map[string]string{"from": res.GetFrom(), "to": res.GetTo()})
-			}
-			done := "the CA is replaced"
-			if timeout <= 0 {
-				done = "the CA is being replaced"
-			}
-			fmt.Fprintf(a.Stdout, "%s\n  old: %s\n  new: %s\n", done, res.GetFrom(), res.GetTo())
-			return nil
-		})
-	}
+		}
+		done := "the CA is replaced"
+		if timeout <= 0 {
+			done = "the CA is being replaced"
+		}
+		return a.printResult(map[string]string{"from": res.GetFrom(), "to": res.GetTo()},
+			"%s\n  old: %s\n  new: %s\n", done, res.GetFrom(), res.GetTo())
+	})
 	return a.jsonFlag(cmd)
 }

@@ -41,10 +41,6 @@ is new and the seeds lead only to another cluster.`,
   GATESYNC_LOG_LEVEL=debug gatesync run --http 127.0.0.1:9000`,
 		Args: noArgs,
 	}
-	keys := map[string]string{ // flag → key
-		"listen": "listen", "advertise": "advertise", "http": "http", "share": "share",
-		"scan-interval": "scan_interval", "log-level": "log.level", "log-format": "log.format",
-	}
 	cmd.Flags().String("listen", "", "address to listen on for all traffic between nodes")
 	cmd.Flags().String("advertise", "", "address that other nodes connect to")
 	cmd.Flags().StringSliceVar(&seeds, "seed", nil, "HOST:PORT of any member, if all known addresses have changed (repeatable)")
@@ -58,8 +54,8 @@ is new and the seeds lead only to another cluster.`,
 			return err
 		}
 		flags := map[string]string{}
-		for flag, key := range keys {
-			if f := cmd.Flags().Lookup(flag); f.Changed {
+		for _, key := range []string{"listen", "advertise", "http", "share", "scan_interval", "log.level", "log.format"} {
+			if f := cmd.Flag(strings.NewReplacer(".", "-", "_", "-").Replace(key)); f.Changed {
 				flags[key] = f.Value.String()
 			}
 		}
@@ -134,11 +130,7 @@ func (a *app) asDaemon(cmd *cobra.Command) *cobra.Command {
 		if a.daemon.notifier != nil {
 			// By default, Go exits with 2 after a panic or the watchdog's SIGABRT, and the unit takes that for wrong usage.
 			debug.SetTraceback("crash")
-			ctx, stop := context.WithCancel(cmd.Context())
-			var notifying sync.WaitGroup
-			notifying.Go(func() { a.daemon.notifier.Run(ctx) })
-			defer notifying.Wait()
-			defer stop()
+			defer inBackground(cmd.Context(), a.daemon.notifier.Run)()
 		}
 		return run(cmd, args)
 	}
@@ -199,4 +191,15 @@ func (a *app) logger(l config.Log, level *slog.LevelVar) *slog.Logger {
 		return slog.New(slog.NewJSONHandler(a.Stderr, opts))
 	}
 	return slog.New(slog.NewTextHandler(a.Stderr, opts))
+}
+
+// inBackground starts a task. stop ends its context and waits for it.
+func inBackground(ctx context.Context, task func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { task(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }

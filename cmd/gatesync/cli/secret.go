@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -32,11 +33,9 @@ Without a subcommand, show whether the cluster has a secret.`,
 		Example: "  gatesync secret",
 		Args:    noArgs,
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return a.printSecretStatus(c.SecretStatus(cmd.Context(), &pb.SecretStatusRequest{}))
-		})
-	}
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, _ []string) error {
+		return a.printSecretStatus(c.SecretStatus(ctx, &pb.SecretStatusRequest{}))
+	})
 	cmd.AddCommand(a.secretNewCmd(), a.secretRotateCmd(), a.secretRevokeCmd())
 	return a.jsonFlag(cmd)
 }
@@ -120,11 +119,9 @@ members. ` + "`gatesync remove --untrusted`" + ` does this too.`,
 		Example: "  gatesync secret revoke",
 		Args:    noArgs,
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			return a.printSecretStatus(c.RevokeSecret(cmd.Context(), &pb.RevokeSecrets{}))
-		})
-	}
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, _ []string) error {
+		return a.printSecretStatus(c.RevokeSecret(ctx, &pb.RevokeSecrets{}))
+	})
 	return a.jsonFlag(cmd)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
@@ -13,12 +14,10 @@ import (
 
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/systemd"
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/internal/hook/hookservice"
 	"github.com/gatesync/gatesync/internal/relocate"
 	"github.com/gatesync/gatesync/node/datadir"
 	"github.com/gatesync/gatesync/node/status"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 	"github.com/gatesync/gatesync/wait"
 )
 
@@ -44,18 +43,10 @@ func (a *app) startService(cmd *cobra.Command, f *upFlags) error {
 		return a.tryDaemon(ctx)
 	}
 	provisional, _ := a.readProvisional() // the daemon reports a damaged file
-	if err := systemd.Install(ctx, layout); err != nil {
+	if err := a.installService(ctx, layout); err != nil {
 		return err
 	}
-	if err := a.awaitDaemon(ctx); err != nil {
-		return err
-	}
-	for _, reload := range policy.Reloads {
-		fmt.Fprintf(a.Stdout, "the apply hook may run: systemctl %s\n", reload)
-	}
-	for _, name := range slices.Sorted(maps.Keys(policy.Switches)) {
-		fmt.Fprintf(a.Stdout, "the switch hook of tree %s runs as root: %s\n", name, policy.Switches[name])
-	}
+	writePolicy(a.Stdout, policy)
 	offer, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
 	if a.offerSecret(offer, f.secret); offer.Err() != nil {
@@ -135,15 +126,9 @@ func (a *app) serviceIsCurrent(ctx context.Context, layout systemd.Layout) bool 
 	if !datadir.Dir(a.dataDir).LockedAfter(config.Path(a.dataDir)) || !systemd.RunsWith(ctx, layout) {
 		return false
 	}
-	current := false
-	err := a.withLocal(ctx, func(c pb.LocalClient) error {
-		s, err := client.Status(ctx, c)
-		if err == nil {
-			current = s.Node.Version == a.Version && !slices.ContainsFunc(s.Trees, func(t status.TreeStatus) bool { return t.RootReadOnly })
-		}
-		return err
-	})
-	return err == nil && current
+	s, err := a.daemonStatus(ctx)
+	return err == nil && s.Node.Version == a.Version &&
+		!slices.ContainsFunc(s.Trees, func(t status.TreeStatus) bool { return t.RootReadOnly })
 }
 
 // checkService refuses --service where it cannot work, before a node is made.
@@ -176,11 +161,7 @@ func (a *app) awaitDaemon(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, serviceStartTimeout)
 	defer cancel()
 	for {
-		err := a.withLocal(ctx, func(c pb.LocalClient) error {
-			_, err := client.Status(ctx, c)
-			return err
-		})
-		if err == nil {
+		if _, err := a.daemonStatus(ctx); err == nil {
 			return nil
 		}
 		if err := systemd.StartFailure(ctx); err != nil {
@@ -189,5 +170,23 @@ func (a *app) awaitDaemon(ctx context.Context) error {
 		if wait.For(ctx, 200*time.Millisecond) != nil {
 			return errors.New("the service is running but does not answer yet: see `journalctl -u gatesync`")
 		}
+	}
+}
+
+// installService starts or restarts the service with a layout, and waits until its daemon answers.
+func (a *app) installService(ctx context.Context, layout systemd.Layout) error {
+	if err := systemd.Install(ctx, layout); err != nil {
+		return err
+	}
+	return a.awaitDaemon(ctx)
+}
+
+// writePolicy says what the hooks of the service may do as root.
+func writePolicy(w io.Writer, policy hookservice.Policy) {
+	for _, reload := range policy.Reloads {
+		fmt.Fprintf(w, "the apply hook may run: systemctl %s\n", reload)
+	}
+	for _, name := range slices.Sorted(maps.Keys(policy.Switches)) {
+		fmt.Fprintf(w, "the switch hook of tree %s runs as root: %s\n", name, policy.Switches[name])
 	}
 }

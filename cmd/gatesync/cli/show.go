@@ -34,7 +34,7 @@ or before it.
 		Args: someArgs("REV"),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		at, err := parsePoint(args[0])
+		at, err := history.ParsePoint(args[0], time.Now())
 		if err != nil {
 			return usage(cmd, err)
 		}
@@ -134,7 +134,7 @@ are shown. The exit code is 3 if anything differs.`,
 		if held {
 			return a.diffHeld(cmd.Context(), on, tree, args)
 		}
-		from, to, err := parseRange(args[0])
+		from, to, err := history.ParseRange(args[0], time.Now())
 		if err != nil {
 			return usage(cmd, err)
 		}
@@ -184,11 +184,4 @@ func (a *app) printDiff(ctx context.Context, c client.Client, head any, changes 
 		return silent(errDifferences)
 	}
 	return nil
-}
-
-// parsePoint reads a revision or a time that was typed.
-func parsePoint(typed string) (history.Point, error) { return history.ParsePoint(typed, time.Now()) }
-
-func parseRange(typed string) (from, to history.Point, err error) {
-	return history.ParseRange(typed, time.Now())
 }

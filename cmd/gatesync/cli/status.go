@@ -234,16 +234,10 @@ func writeTrees(w io.Writer, s status.Status) {
 	}
 	table(w, trees)
 	for _, t := range s.Trees {
-		if line := locationLine(t); line != "" {
-			fmt.Fprintln(w, line)
-		}
-		for _, line := range []string{diagnosis.Operation(t), diagnosis.Gateway(t), diagnosis.Standby(t)} {
+		for _, line := range []string{locationLine(t), diagnosis.Operation(t), diagnosis.Gateway(t), diagnosis.Standby(t), directionLine(t)} {
 			if line != "" {
 				fmt.Fprintf(w, "%s: %s\n", t.Name, line)
 			}
-		}
-		if line := directionLine(t); line != "" {
-			fmt.Fprintln(w, line)
 		}
 	}
 }
@@ -254,13 +248,13 @@ func locationLine(t status.TreeStatus) string {
 	const steward = "steward (the node that applies the cluster's changes)"
 	switch {
 	case t.StorageWhy != "":
-		return t.Name + ": nothing is replicated yet: " + t.StorageWhy
+		return "nothing is replicated yet: " + t.StorageWhy
 	case t.Storage != "direct":
 		return ""
 	case t.Steward == "":
-		return t.Name + ": other nodes have the same directory; at the moment it has no " + steward
+		return "other nodes have the same directory; at the moment it has no " + steward
 	}
-	return fmt.Sprintf("%s: other nodes have the same directory; %s is its %s", t.Name, t.Steward, steward)
+	return fmt.Sprintf("other nodes have the same directory; %s is its %s", t.Steward, steward)
 }
 
 // proxyLine names the members that are reached through an HTTP proxy. It returns ""
@@ -284,7 +278,7 @@ func directionLine(t status.TreeStatus) string {
 	if t.Write != "never" {
 		return ""
 	}
-	line := fmt.Sprintf("%s: read-only (write: never, edits: %s)", t.Name, t.Edits)
+	line := fmt.Sprintf("read-only (write: never, edits: %s)", t.Edits)
 	if t.Repaired > 0 {
 		line += fmt.Sprintf("; %s undone since the start, see `gatesync conflicts`", text.Plural(t.Repaired, "edit"))
 	}

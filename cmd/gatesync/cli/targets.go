@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +16,6 @@ import (
 	"github.com/gatesync/gatesync/cmd/gatesync/internal/push"
 	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
@@ -79,11 +79,8 @@ that they can take over.`,
 			if _, err := c.AddTarget(cmd.Context(), &pb.AddTargetRequest{Target: machine.FromTarget(t)}); err != nil {
 				return err
 			}
-			if a.json {
-				return a.printJSON(map[string]string{"name": t.Name, "address": t.Address})
-			}
-			fmt.Fprintf(a.Stdout, "the cluster now keeps %s (%s) up to date; `gatesync targets list` shows its state\n", t.Name, t.Address)
-			return nil
+			return a.printResult(map[string]string{"name": t.Name, "address": t.Address},
+				"the cluster now keeps %s (%s) up to date; `gatesync targets list` shows its state\n", t.Name, t.Address)
 		})
 	}
 	return a.jsonFlag(cmd)
@@ -151,36 +148,33 @@ func (a *app) targetsListCmd() *cobra.Command {
 }
 
 func (a *app) listTargets(cmd *cobra.Command) error {
-	return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-		s, err := client.Status(cmd.Context(), c)
-		if err != nil {
-			return err
-		}
-		if a.json {
-			return a.printJSON(s.Targets)
-		}
-		if len(s.Targets) == 0 {
-			fmt.Fprintln(a.Stdout, "no targets: add one with `gatesync targets add`")
-			return nil
-		}
-		writeTargets(a.Stdout, s.Targets, time.Now())
-		for _, t := range s.Targets {
-			if t.Error != "" {
-				fmt.Fprintf(a.Stdout, "%s: %s\n", t.Name, t.Error)
-			}
-		}
+	s, err := a.daemonStatus(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(s.Targets)
+	}
+	if len(s.Targets) == 0 {
+		fmt.Fprintln(a.Stdout, "no targets: add one with `gatesync targets add`")
 		return nil
-	})
+	}
+	writeTargets(a.Stdout, s.Targets, time.Now())
+	for _, t := range s.Targets {
+		if t.Error != "" {
+			fmt.Fprintf(a.Stdout, "%s: %s\n", t.Name, t.Error)
+		}
+	}
+	return nil
 }
 
 func writeTargets(w io.Writer, list []status.TargetStatus, now time.Time) {
 	rows := [][]string{{"TARGET", "PUSHER", "STATE", "REVISION", "HELD", "ADDRESS"}}
 	for _, t := range list {
-		state, pusher := t.State, t.Pusher
+		state, pusher := t.State, cmp.Or(t.Pusher, "-")
 		if t.Since != nil {
 			state += " for " + text.Duration(max(0, now.Sub(*t.Since)).Round(time.Second))
 		}
-		pusher = cmp.Or(pusher, "-")
 		rows = append(rows, []string{t.Name, pusher, state, text.Count(t.Revision), text.Count(t.Held), t.Address})
 	}
 	table(w, rows)
@@ -195,17 +189,11 @@ target stay in place, and none is left half-written.`,
 		Example: "  gatesync targets remove gw9",
 		Args:    exactArgs("NAME"),
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			if _, err := c.RemoveTarget(cmd.Context(), &pb.RemoveTargetRequest{Name: args[0]}); err != nil {
-				return err
-			}
-			if a.json {
-				return a.printJSON(map[string]string{"removed": args[0]})
-			}
-			fmt.Fprintf(a.Stdout, "removed %s\n", args[0])
-			return nil
-		})
-	}
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, args []string) error {
+		if _, err := c.RemoveTarget(ctx, &pb.RemoveTargetRequest{Name: args[0]}); err != nil {
+			return err
+		}
+		return a.printResult(map[string]string{"removed": args[0]}, "removed %s\n", args[0])
+	})
 	return a.jsonFlag(cmd)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -19,27 +20,26 @@ be printed again.`,
 		Example: "  gatesync token list",
 		Args:    noArgs,
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			res, err := c.Tokens(cmd.Context(), &pb.TokensRequest{})
-			if err != nil {
-				return err
-			}
-			if a.json {
-				return a.printJSON(tokensJSON(res.GetTokens()))
-			}
-			if len(res.GetTokens()) == 0 {
-				fmt.Fprintln(a.Stderr, "there are no valid join tokens")
-				return nil
-			}
-			rows := [][]string{{"TOKEN", "EXPIRES", "USES LEFT", "USED BY"}}
-			for _, t := range res.GetTokens() {
-				rows = append(rows, []string{t.GetId(), stamp(t.GetExpiresNs()), fmt.Sprint(int(t.GetUses()) - len(t.GetUsedBy())), strings.Join(t.GetUsedBy(), ", ")})
-			}
-			table(a.Stdout, rows)
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, _ []string) error {
+		res, err := c.Tokens(ctx, &pb.TokensRequest{})
+		if err != nil {
+			return err
+		}
+		if a.json {
+			return a.printJSON(tokensJSON(res.GetTokens()))
+		}
+		if len(res.GetTokens()) == 0 {
+			fmt.Fprintln(a.Stderr, "there are no valid join tokens")
 			return nil
-		})
-	}
+		}
+		rows := [][]string{{"TOKEN", "EXPIRES", "USES LEFT", "USED BY"}}
+		for _, t := range res.GetTokens() {
+			left := int(t.GetUses()) - len(t.GetUsedBy())
+			rows = append(rows, []string{t.GetId(), stamp(t.GetExpiresNs()), fmt.Sprint(left), strings.Join(t.GetUsedBy(), ", ")})
+		}
+		table(a.Stdout, rows)
+		return nil
+	})
 	return a.jsonFlag(cmd)
 }
 
@@ -67,17 +67,11 @@ func (a *app) tokenRevokeCmd() *cobra.Command {
 		Example: "  gatesync token revoke 3f9c2a71",
 		Args:    exactArgs("ID"),
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-			if _, err := c.RevokeToken(cmd.Context(), &pb.RevokeTokenRequest{Id: args[0]}); err != nil {
-				return err
-			}
-			if a.json {
-				return a.printJSON(map[string]string{"revoked": args[0]})
-			}
-			fmt.Fprintf(a.Stdout, "revoked %s\n", args[0])
-			return nil
-		})
-	}
+	cmd.RunE = a.onDaemon(func(ctx context.Context, c pb.LocalClient, args []string) error {
+		if _, err := c.RevokeToken(ctx, &pb.RevokeTokenRequest{Id: args[0]}); err != nil {
+			return err
+		}
+		return a.printResult(map[string]string{"revoked": args[0]}, "revoked %s\n", args[0])
+	})
 	return a.jsonFlag(cmd)
 }

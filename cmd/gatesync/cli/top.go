@@ -26,13 +26,11 @@ Use the arrow keys to scroll and q to quit. Without a terminal, top prints once.
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.json {
-				return a.withLocal(cmd.Context(), func(c pb.LocalClient) error {
-					s, err := client.Status(cmd.Context(), c)
-					if err != nil {
-						return err
-					}
-					return a.showStatus(s)
-				})
+				s, err := a.daemonStatus(cmd.Context())
+				if err != nil {
+					return err
+				}
+				return a.showStatus(s)
 			}
 			gatherer := &overview.Gatherer{}
 			source := func(ctx context.Context) (o *overview.Overview, err error) {

@@ -12,11 +12,8 @@ import (
 	"github.com/gatesync/gatesync/cluster"
 	"github.com/gatesync/gatesync/config"
 	"github.com/gatesync/gatesync/internal/base/text"
-	"github.com/gatesync/gatesync/internal/command/client"
 	"github.com/gatesync/gatesync/manifest"
-	"github.com/gatesync/gatesync/node/local"
 	"github.com/gatesync/gatesync/node/status"
-	pb "github.com/gatesync/gatesync/proto/gatesync/v1"
 )
 
 // listedTree is a tree in the output of `trees`. Path is empty if only other nodes have the tree.
@@ -190,17 +187,14 @@ A tree with saved copies is refused, because the node would not keep their conte
 
 // checkNoConflicts returns an error if a running daemon has saved conflicts in a tree.
 func (a *app) checkNoConflicts(ctx context.Context, tree string) error {
-	err := a.withLocal(ctx, func(c pb.LocalClient) error {
-		s, err := client.Status(ctx, c)
-		for _, t := range s.Trees {
-			if t.Name == tree && t.Conflicts > 0 {
-				return fmt.Errorf("tree %s has %s on this node: restore or drop what `gatesync conflicts` lists, or add --force",
-					tree, text.SavedCopies(t.Conflicts))
-			}
+	s, err := a.daemonStatus(ctx)
+	for _, t := range s.Trees {
+		if t.Name == tree && t.Conflicts > 0 {
+			return fmt.Errorf("tree %s has %s on this node: restore or drop what `gatesync conflicts` lists, or add --force",
+				tree, text.SavedCopies(t.Conflicts))
 		}
-		return err
-	})
-	if off := new(local.NotRunningError); errors.As(err, &off) {
+	}
+	if notRunning(err) {
 		fmt.Fprintln(a.Stderr, "no daemon runs, so the tree was not checked for saved copies")
 		return nil
 	}

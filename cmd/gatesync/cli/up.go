@@ -137,7 +137,12 @@ the file. The others wait for that file, and all keep its token valid.`,
 			return a.tryDaemon(cmd.Context())
 		}
 		a.daemon.trial = f.added || f.startsNow && len(f.plans) > 0
-		defer a.tendCredentials(cmd.Context(), &f)()
+		defer inBackground(cmd.Context(), func(ctx context.Context) { a.offerSecret(ctx, f.secret) })()
+		if f.tokenFile != "" {
+			self, _ := datadir.Dir(a.dataDir).ReadNode() // the start of the daemon reports a failure
+			file := tokenFile{path: f.tokenFile, create: len(f.members) == 0 || !self.Joiner}
+			defer inBackground(cmd.Context(), func(ctx context.Context) { a.keepTokenFile(ctx, file) })()
+		}
 		return a.serve(cmd, a.seedFlags(&f), f.credential)
 	}
 	return cmd

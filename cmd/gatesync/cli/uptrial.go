@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"strings"
-	"sync"
 	"syscall"
 
 	"google.golang.org/grpc/codes"
@@ -57,11 +56,7 @@ func (a *app) withSetup(supervise superviseFunc, logger *slog.Logger) superviseF
 			finish(ctx)
 			return nil
 		}
-		ctx, stop := context.WithCancel(ctx)
-		var trying sync.WaitGroup
-		trying.Go(func() { finish(ctx) })
-		defer trying.Wait()
-		defer stop()
+		defer inBackground(ctx, finish)()
 		return supervise(ctx, stuck)
 	}
 }

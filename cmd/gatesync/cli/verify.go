@@ -83,22 +83,19 @@ func (r *verifyReport) take(ev *pb.VerifyEvent) error {
 
 // finish prints the summary. Its error determines the exit code.
 func (r *verifyReport) finish() error {
-	if r.app.json {
-		if err := r.app.printJSON(struct {
-			Revision uint64      `json:"revision"`
-			Current  bool        `json:"current"` // there was a quorum: the cluster had no newer revision
-			Bytes    uint64      `json:"bytes"`
-			Drifts   []jsonDrift `json:"drifts"`
-		}{r.summary.GetRevision(), !r.summary.GetPast(), r.summary.GetBytes(), r.drifts}); err != nil {
-			return err
-		}
-	} else {
-		drift := "no drift"
-		if n := len(r.drifts); n > 0 {
-			drift = "drift of " + text.Plural(n, "path")
-		}
-		fmt.Fprintf(r.app.Stdout, "%s of content verified, %s at revision %s\n",
-			text.Size(r.summary.GetBytes()), drift, text.Count(r.summary.GetRevision()))
+	facts := struct {
+		Revision uint64      `json:"revision"`
+		Current  bool        `json:"current"` // there was a quorum: the cluster had no newer revision
+		Bytes    uint64      `json:"bytes"`
+		Drifts   []jsonDrift `json:"drifts"`
+	}{r.summary.GetRevision(), !r.summary.GetPast(), r.summary.GetBytes(), r.drifts}
+	drift := "no drift"
+	if n := len(r.drifts); n > 0 {
+		drift = "drift of " + text.Plural(n, "path")
+	}
+	if err := r.app.printResult(facts, "%s of content verified, %s at revision %s\n",
+		text.Size(r.summary.GetBytes()), drift, text.Count(r.summary.GetRevision())); err != nil {
+		return err
 	}
 	switch {
 	case len(r.drifts) > 0:

@@ -13,11 +13,8 @@ func (a *app) versionCmd() *cobra.Command {
 		Example: "  gatesync version --json",
 	}
 	cmd.RunE = func(*cobra.Command, []string) error {
-		if a.json {
-			return a.printJSON(map[string]string{"version": a.Version, "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH})
-		}
-		fmt.Fprint(a.Stdout, versionLine(a.Version))
-		return nil
+		return a.printResult(map[string]string{"version": a.Version, "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH},
+			"%s", versionLine(a.Version))
 	}
 	return a.jsonFlag(cmd)
 }
