@@ -76,19 +76,14 @@ func (l Launcher) script(digest []byte, size int64) string {
 
 // machines returns the outputs of `uname -m` on the hosts that run programs of a Go architecture.
 func machines(arch string) string {
-	switch arch {
-	case "amd64":
-		return "x86_64"
-	case "arm64":
-		return "aarch64 arm64"
-	case "386":
-		return "i386 i486 i586 i686 x86_64"
-	case "arm":
-		return "armv6l armv7l armv8l"
-	case "loong64":
-		return "loongarch64"
+	known := map[string]string{
+		"amd64":   "x86_64",
+		"arm64":   "aarch64 arm64",
+		"386":     "i386 i486 i586 i686 x86_64",
+		"arm":     "armv6l armv7l armv8l",
+		"loong64": "loongarch64",
 	}
-	return arch
+	return cmp.Or(known[arch], arch)
 }
 
 // Start talks to Command until gatesync runs, and uploads the program if the host has no intact copy.

@@ -20,6 +20,7 @@ import (
 	"github.com/gatesync/gatesync/manifest"
 	"github.com/gatesync/gatesync/node/status"
 	"github.com/gatesync/gatesync/testkit/gen"
+	"github.com/gatesync/gatesync/wait"
 )
 
 // demo is a cluster of real processes of this program.
@@ -237,17 +238,13 @@ func (d *demo) awaitFile(ctx context.Context, path string, want []byte, nodes ..
 func (d *demo) poll(ctx context.Context, interval time.Duration, ok func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	for {
 		err := ok()
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, interval) != nil {
 			return fmt.Errorf("%w: %w", err, ctx.Err())
-		case <-tick.C:
 		}
 	}
 }
@@ -285,17 +282,15 @@ func (d *demo) cleanUp() error {
 		if n.daemon == nil {
 			continue
 		}
-		timer := time.NewTimer(stepTimeout)
 		select {
 		case <-n.ended:
 			if code := n.daemon.ProcessState.ExitCode(); code != 0 {
 				errs = append(errs, fmt.Errorf("the daemon of %s ended with exit code %d", n.name, code))
 			}
-		case <-timer.C:
+		case <-time.After(stepTimeout):
 			errs = append(errs, fmt.Errorf("the daemon of %s did not end in time", n.name))
 			n.kill()
 		}
-		timer.Stop()
 	}
 	return errors.Join(append(errs, os.RemoveAll(d.dir))...)
 }

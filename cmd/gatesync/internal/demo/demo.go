@@ -157,15 +157,14 @@ func (d *demo) killOne(ctx context.Context) error {
 	for i := 10; i < MinFiles; i++ {
 		f := gen.Config(d.params, i)
 		n := d.nodes[i%2]
-		switch {
-		case i%5 == 0:
-			if err := os.Remove(n.file(f.Path)); err != nil {
-				return err
-			}
-		default:
-			if err := n.write(f.Path, gen.Edit(f, 2).Data); err != nil {
-				return err
-			}
+		var err error
+		if i%5 == 0 {
+			err = os.Remove(n.file(f.Path))
+		} else {
+			err = n.write(f.Path, gen.Edit(f, 2).Data)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	if err := d.nodes[0].write("new/while-gw3-was-down.xml", []byte("<new/>\n")); err != nil {

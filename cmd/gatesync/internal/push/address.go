@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -116,9 +117,5 @@ func SplitRemote(s string) (t target.SSH, ok bool, err error) {
 
 // isScheme reports whether a host name is more likely the start of a URL.
 func isScheme(host string) bool {
-	switch host {
-	case "rsync", "scp", "sftp", "http", "https", "file":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"rsync", "scp", "sftp", "http", "https", "file"}, host)
 }

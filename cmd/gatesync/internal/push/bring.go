@@ -37,10 +37,10 @@ func (o Options) bringRoute(so target.SSHOptions) (dialer, error) {
 		process, err := launcher.Start(ctx, conn)
 		switch {
 		case err == nil && process.Path == "":
-			return connection{process.Stream, conn.Explain}, nil
+			return connection{stream: process.Stream, end: conn.Explain}, nil
 		case err == nil:
 			program := shellLine(slices.Concat(prefix, []string{process.Path}))
-			return connection{broughtStream{process.Stream, program}, conn.Explain}, nil
+			return connection{stream: process.Stream, end: conn.Explain, brought: program}, nil
 		case errors.Is(err, agent.ErrNoShell):
 			err = conn.Explain(&target.NoTargetError{Err: io.ErrUnexpectedEOF})
 			if len(prefix) > 0 {
@@ -50,19 +50,4 @@ func (o Options) bringRoute(so target.SSHOptions) (dialer, error) {
 		}
 		return connection{}, fmt.Errorf("cannot bring the program to %s: %w", o.To.SSH.Host, conn.Explain(err))
 	}, nil
-}
-
-// broughtStream leads to a brought program that stays on the host.
-type broughtStream struct {
-	io.ReadWriteCloser
-	program string // the shell words that run it
-}
-
-// nameBroughtProgram lets the advice after a push use the brought copy, because the host has no other.
-func nameBroughtProgram(done []target.Summary, conn connection) {
-	if brought, ok := conn.stream.(broughtStream); ok {
-		for i := range done {
-			done[i].Program = brought.program
-		}
-	}
 }

@@ -30,6 +30,5 @@ func (o Options) RunCopy(ctx context.Context, use func(stream io.ReadWriteCloser
 	if err != nil {
 		return err
 	}
-	brought, _ := conn.stream.(broughtStream)
-	return conn.end(use(conn.stream, brought.program))
+	return conn.end(use(conn.stream, conn.brought))
 }

@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"time"
@@ -84,7 +85,9 @@ func Run(ctx context.Context, o Options) ([]target.Summary, error) {
 		return nil, err
 	}
 	done, err := target.Push(ctx, conn.stream, src, o.Push)
-	nameBroughtProgram(done, conn)
+	for i := range done { // the advice after a push uses a brought copy, because the host has no other
+		done[i].Program = cmp.Or(conn.brought, done[i].Program)
+	}
 	if err = conn.end(err); err == nil && after != nil {
 		err = after.finish(ctx, done)
 	}

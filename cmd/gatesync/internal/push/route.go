@@ -20,8 +20,9 @@ import (
 
 // connection is an open stream to a target.
 type connection struct {
-	stream io.ReadWriteCloser
-	end    func(error) error // waits for the other end, and adds details to the error of the push
+	stream  io.ReadWriteCloser
+	end     func(error) error // waits for the other end, and adds details to the error of the push
+	brought string            // the shell words that run a brought program which stays on the host
 }
 
 // dialer connects to a target.
@@ -43,7 +44,7 @@ func (o *Options) route() (dialer, error) {
 	}
 	return func(ctx context.Context) (connection, error) {
 		stream, err := transport.DialTarget(ctx, o.To.Listener, o.Token)
-		return connection{stream, func(err error) error { return err }}, err
+		return connection{stream: stream, end: func(err error) error { return err }}, err
 	}, nil
 }
 
@@ -83,7 +84,7 @@ func (o *Options) start(so target.SSHOptions) (dialer, error) {
 		if err != nil {
 			return connection{}, err
 		}
-		return connection{conn, conn.Explain}, nil
+		return connection{stream: conn, end: conn.Explain}, nil
 	}, nil
 }
 
@@ -118,7 +119,7 @@ func (o *Options) localRoute() (dialer, error) {
 		here, there := net.Pipe()
 		var serving sync.WaitGroup
 		serving.Go(func() { _ = receiver.Serve(ctx, there) }) // the push has the same error
-		return connection{here, func(err error) error {
+		return connection{stream: here, end: func(err error) error {
 			_ = here.Close()
 			serving.Wait()
 			return errors.Join(err, receiver.Close())

@@ -5,17 +5,11 @@ import (
 	"time"
 
 	"github.com/gatesync/gatesync/config"
-	"github.com/gatesync/gatesync/fallback/target"
 	"github.com/gatesync/gatesync/manifest"
 )
 
-// OpenView opens a folder for a source that omits or alters some of its entries. view describes how,
-// and each view of a folder has its own cache.
-func OpenView(dir, view string) (*target.Folder, error) {
-	return target.OpenFolder(dir, CacheFile(dir, view))
-}
-
 // CacheFile returns a file in the user's cache for a view of a folder, or "". It expires when it is not used.
+// view describes how a source omits or alters entries of the folder.
 func CacheFile(dir, view string) string {
 	file := digestsOf(dir)
 	if file != "" {

@@ -63,7 +63,7 @@ func (c *Command) openSource(operands []operand, l layout, umask uint32) (s *sou
 		}
 		// The cache of a folder also holds the root digest of the tree, which depends on all of these.
 		view := fmt.Sprintf("rsync %q %q %q %v %v %v %o", patterns, p.at, p.files, c.Links, c.Perms, c.Chmod, umask)
-		if p.folder, err = push.OpenView(p.dir, view); err != nil {
+		if p.folder, err = target.OpenFolder(p.dir, push.CacheFile(p.dir, view)); err != nil {
 			return s, err
 		}
 		p.folder.Omit(func(path manifest.Path, mode uint32) bool { return p.omits(path, mode, c.Links) })

@@ -3,8 +3,6 @@ package systemd
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -87,11 +85,8 @@ func unitUser(ctx context.Context) (fsuser.User, error) {
 
 // SetUser makes the unit run as another user. It stops the service, whose files are about to change their owner.
 func SetUser(ctx context.Context, name string) error {
-	if err := os.MkdirAll(filepath.Dir(AccountFile), 0o755); err != nil {
-		return err
-	}
 	text := "# Written by `gatesync up --service`, because only this user can write to the trees on NFS.\n[Service]\nUser=" + name + "\n"
-	if err := os.WriteFile(AccountFile, []byte(text), 0o644); err != nil {
+	if err := writeUnitFile(AccountFile, []byte(text)); err != nil {
 		return err
 	}
 	if _, err := Systemctl(ctx, "daemon-reload"); err != nil {

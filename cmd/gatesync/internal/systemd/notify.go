@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/gatesync/gatesync/wait"
 )
 
 const (
@@ -57,17 +59,11 @@ func NewNotifier(environ []string) *Notifier {
 // Run extends the time for the start until Ready is called, and feeds the watchdog from then on.
 // When ctx ends it announces the stop.
 func (n *Notifier) Run(ctx context.Context) {
-	tick := time.NewTicker(n.interval)
-	defer tick.Stop()
-	for {
+	n.report("")
+	for wait.For(ctx, n.interval) == nil {
 		n.report("")
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			n.send("STOPPING=1\nSTATUS=stopping")
-			return
-		}
 	}
+	n.send("STOPPING=1\nSTATUS=stopping")
 }
 
 // Ready announces that the daemon answers. The watchdog is fed only while stuck returns nothing.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"syscall"
 
@@ -56,10 +55,7 @@ func (p Places) Save() error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(placesFile), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(placesFile, append(text, '\n'), 0o644)
+	return writeUnitFile(placesFile, append(text, '\n'))
 }
 
 // MakePlace creates a missing directory for a tree, with the owner and the mode of the tree's directory.

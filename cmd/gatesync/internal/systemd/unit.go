@@ -12,11 +12,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
-	"github.com/gatesync/gatesync/internal/base/account"
+	"github.com/gatesync/gatesync/internal/fsuser"
 )
 
 const (
@@ -73,20 +72,15 @@ func User(ctx context.Context) (string, error) {
 
 // HandOver gives a data directory to a user, unless its node is the user's already.
 func HandOver(dir, name string) error {
-	u, err := account.Lookup(name)
+	u, err := fsuser.Lookup(name)
 	if err != nil {
-		return err
-	}
-	uid, uidErr := strconv.Atoi(u.Uid)
-	gid, gidErr := strconv.Atoi(u.Gid)
-	if err := errors.Join(uidErr, gidErr); err != nil {
 		return err
 	}
 	info, err := os.Stat(filepath.Join(dir, "node.json"))
 	if err != nil {
 		return err
 	}
-	if owner, ok := info.Sys().(*syscall.Stat_t); ok && int(owner.Uid) == uid {
+	if owner, ok := info.Sys().(*syscall.Stat_t); ok && int(owner.Uid) == u.UID {
 		return nil
 	}
 	dir = locate(dir).Real
@@ -95,12 +89,12 @@ func HandOver(dir, name string) error {
 		if err != nil || path == last {
 			return err
 		}
-		return os.Lchown(path, uid, gid)
+		return os.Lchown(path, u.UID, u.GID)
 	})
 	if err != nil {
 		return err
 	}
-	return os.Lchown(last, uid, gid)
+	return os.Lchown(last, u.UID, u.GID)
 }
 
 // Program returns the path of gatesync in the installed unit.
@@ -154,17 +148,7 @@ func Install(ctx context.Context, l Layout) error {
 		return err
 	}
 	for name, content := range files {
-		path := filepath.Join(unitDir, name)
-		if content == nil {
-			if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-			continue
-		}
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(path, content, 0o644); err != nil {
+		if err := writeUnitFile(filepath.Join(unitDir, name), content); err != nil {
 			return err
 		}
 	}
@@ -199,4 +183,18 @@ func StartFailure(ctx context.Context) error {
 func journal(ctx context.Context, args ...string) string {
 	out, _ := exec.CommandContext(ctx, "journalctl", append(args, "--unit="+Unit, "--output=cat", "--quiet")...).Output()
 	return string(bytes.TrimSpace(out))
+}
+
+// writeUnitFile writes a file with the directories above it. A nil content removes the file.
+func writeUnitFile(path string, content []byte) error {
+	if content == nil {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, content, 0o644)
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,11 +20,8 @@ type screen struct {
 	colours bool
 	top     int // the first line that is shown
 
-	keys     chan byte
-	reading  chan struct{} // closed when no key is read any more; nil if none ever was
-	stop     context.CancelFunc
-	terminal *unix.Termios // as it was
-	in       int
+	keys        chan byte
+	stopReading func() // restores the keyboard; nil if no key is read
 }
 
 const (
@@ -54,11 +52,14 @@ func (s *screen) readKeys(fd int, quit func()) {
 	if unix.IoctlSetTermios(fd, unix.TCSETS, &now) != nil {
 		return
 	}
-	s.terminal, s.in, s.reading = before, fd, make(chan struct{})
 	ctx, stop := context.WithCancel(context.Background())
-	s.stop = stop
-	go func() {
-		defer close(s.reading)
+	var reading sync.WaitGroup
+	s.stopReading = func() {
+		stop()
+		reading.Wait()
+		_ = unix.IoctlSetTermios(fd, unix.TCSETS, before)
+	}
+	reading.Go(func() {
 		key := make([]byte, 8)
 		for ctx.Err() == nil {
 			n, err := unix.Read(fd, key)
@@ -75,14 +76,12 @@ func (s *screen) readKeys(fd int, quit func()) {
 			default:
 			}
 		}
-	}()
+	})
 }
 
 func (s *screen) close() {
-	if s.reading != nil {
-		s.stop()
-		<-s.reading
-		_ = unix.IoctlSetTermios(s.in, unix.TCSETS, s.terminal)
+	if s.stopReading != nil {
+		s.stopReading()
 	}
 	_, _ = s.out.WriteString(leaveScreen)
 }

@@ -49,8 +49,7 @@ func Watch(ctx context.Context, source Source, keyboard io.Reader, terminal *os.
 	}
 	defer s.close()
 	s.colours = colours
-	tick := time.NewTicker(refreshInterval)
-	defer tick.Stop()
+	tick := time.Tick(refreshInterval)
 	for {
 		o, err := source.read(ctx)
 		var stopped *local.NotRunningError
@@ -64,7 +63,7 @@ func Watch(ctx context.Context, source Source, keyboard io.Reader, terminal *os.
 		default:
 			return err
 		}
-		if err := s.show(ctx, tick.C); err != nil || ctx.Err() != nil {
+		if err := s.show(ctx, tick); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
