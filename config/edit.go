@@ -2,6 +2,7 @@ package config
 
 import (
 	"os"
+	"path/filepath"
 	"syscall"
 
 	"github.com/gatesync/gatesync/internal/base/atomicfile"
@@ -9,8 +10,12 @@ import (
 )
 
 // editFile replaces a file, so that a crash leaves the old or the new one. It keeps the mode, and
-// also the owner if this process runs as root. The caller must resolve symbolic links in path.
+// also the owner if this process runs as root. It follows symbolic links.
 func editFile(path string, edit func([]byte) ([]byte, error)) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
 	info, err := os.Stat(path)
 	if err != nil {
 		return err

@@ -85,16 +85,10 @@ func checkHooks(f *valueErrors, key string, h Hooks) {
 			f.bad(key+"reload_on", pattern, "is not a pattern relative to the tree: write it like local/*.conf")
 		}
 	}
-	if h.HealthAfter < 0 {
-		f.bad(key+"health_after", h.HealthAfter.String(), "is negative")
-	}
+	f.duration(key+"health_after", h.HealthAfter)
 	if h.HealthEvery != 0 && h.HealthEvery.Std() < time.Second {
 		f.bad(key+"health_every", h.HealthEvery.String(), "is below one second: write it like 5s")
 	}
-	if h.Timeout < 0 {
-		f.bad(key+"timeout", h.Timeout.String(), "is negative")
-	}
-	if h.HealthWithin < 0 {
-		f.bad(key+"health_within", h.HealthWithin.String(), "is negative")
-	}
+	f.duration(key+"timeout", h.Timeout)
+	f.duration(key+"health_within", h.HealthWithin)
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -73,10 +74,7 @@ func Explain(dataDir string, src Source) (Config, []Setting, error) {
 		return Config{}, nil, fmt.Errorf("read the settings: %w: run the command with sudo, or as the daemon's user", err)
 	}
 	if err != nil {
-		if missing := Missing(dataDir); missing != nil {
-			return Config{}, nil, missing
-		}
-		return Config{}, nil, fmt.Errorf("read the settings: %w", err)
+		return Config{}, nil, cmp.Or(Missing(dataDir), fmt.Errorf("read the settings: %w", err))
 	}
 	return Check(b, file, dataDir, src)
 }
@@ -153,9 +151,8 @@ func (c *Config) set(l leaf, typed string, from Place, at keyPlaces) (err error)
 // locate adds to each *ValueError of a validation the place that set the value.
 func (p keyPlaces) locate(err error) error {
 	return eachError(err, func(err error) error {
-		var v *ValueError
-		if errors.As(err, &v) {
-			return &ValueError{Place: p.of(v.Key), Key: v.Key, Value: v.Value, Reason: v.Reason}
+		if v, ok := errors.AsType[*ValueError](err); ok {
+			return located(v, p.of(v.Key), v.Key)
 		}
 		return err
 	})

@@ -96,9 +96,7 @@ func checkRollout(f *valueErrors, key string, r Rollout) {
 	if _, _, ok := parseStep(r.Step); !ok {
 		f.bad(key+"step", r.Step, "is neither a number of nodes nor a share of them: write it like 25%")
 	}
-	if r.HealthFor < 0 {
-		f.bad(key+"health_for", r.HealthFor.String(), "is negative")
-	}
+	f.duration(key+"health_for", r.HealthFor)
 	if r.OnFailure != "" && r.OnFailure != OnFailureRollback && r.OnFailure != OnFailurePause {
 		f.bad(key+"on_failure", r.OnFailure, "is neither "+OnFailureRollback+" nor "+OnFailurePause)
 	}

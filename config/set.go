@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,21 +40,14 @@ func Unset(dataDir, key string) error {
 
 // Restore puts an earlier text of the settings file back, to undo an edit.
 func Restore(dataDir string, text []byte) error {
-	file, err := filepath.EvalSymlinks(Path(dataDir))
-	if err != nil {
-		return err
-	}
-	return editFile(file, func([]byte) ([]byte, error) { return text, nil })
+	return editFile(Path(dataDir), func([]byte) ([]byte, error) { return text, nil })
 }
 
 // editSettings replaces the settings file of a data directory, if the new text is valid.
 func editSettings(dataDir string, edit func([]byte) ([]byte, error)) error {
 	file, err := filepath.EvalSymlinks(Path(dataDir))
 	if err != nil {
-		if missing := Missing(dataDir); missing != nil {
-			return missing
-		}
-		return err
+		return cmp.Or(Missing(dataDir), err)
 	}
 	return editFile(file, func(old []byte) ([]byte, error) {
 		text, err := edit(old)
@@ -71,8 +65,12 @@ type keyRef struct {
 	tree int // index in Config.Trees, or -1
 }
 
-// findKey looks up a key as `gatesync config` lists it.
-func (c Config) findKey(key string) (keyRef, error) {
+// findKey reads a settings file, and looks up a key as `gatesync config` lists it.
+func findKey(file []byte, key string) (Config, keyRef, error) {
+	c, err := Parse(file)
+	if err != nil {
+		return c, keyRef{}, err
+	}
 	refs, known := map[string]keyRef{}, []string{}
 	for _, l := range leaves(reflect.TypeFor[Config](), "", nil) {
 		refs[l.key], known = keyRef{l, -1}, append(known, l.key)
@@ -84,9 +82,9 @@ func (c Config) findKey(key string) (keyRef, error) {
 		}
 	}
 	if ref, ok := refs[key]; ok {
-		return ref, nil
+		return c, ref, nil
 	}
-	return keyRef{}, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
+	return c, keyRef{}, &UnknownKeyError{Key: key, Nearest: nearest(key, known, "")}
 }
 
 // LookUp returns the setting with this key, or an *UnknownKeyError.
@@ -123,11 +121,7 @@ var errRename = errors.New("a tree has the same name on all nodes and cannot be 
 
 // withValue returns the text of a settings file with another value for one key.
 func withValue(file []byte, key, value string) ([]byte, error) {
-	want, err := Parse(file)
-	if err != nil {
-		return nil, err
-	}
-	ref, err := want.findKey(key)
+	want, ref, err := findKey(file, key)
 	if err != nil {
 		return nil, err
 	}
@@ -178,11 +172,7 @@ func withField(file []byte, want Config, ref keyRef, key string) (out []byte, er
 
 // withoutKey returns the text of a settings file without one key.
 func withoutKey(file []byte, key string) ([]byte, error) {
-	want, err := Parse(file)
-	if err != nil {
-		return nil, err
-	}
-	ref, err := want.findKey(key)
+	want, ref, err := findKey(file, key)
 	if err != nil {
 		return nil, err
 	}

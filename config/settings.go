@@ -28,15 +28,12 @@ const secretKey = "http_token"
 // settings lists all keys in the order of the settings file.
 func (c Config) settings(at keyPlaces) (list []Setting) {
 	usual := Default()
-	text := func(key string, v reflect.Value) (value, raw string) {
-		if raw = shown(v); isSecret(key, raw) {
-			return hiddenValue, raw
-		}
-		return raw, raw
-	}
 	for _, l := range leaves(reflect.TypeOf(c), "", nil) {
 		s := Setting{Key: l.key, Default: shown(reflect.ValueOf(usual).FieldByIndex(l.index)), From: at.origin(l.key)}
-		s.Value, s.raw = text(l.key, reflect.ValueOf(c).FieldByIndex(l.index))
+		s.raw = shown(reflect.ValueOf(c).FieldByIndex(l.index))
+		if s.Value = s.raw; isSecret(s.Key, s.raw) {
+			s.Value = hiddenValue
+		}
 		list = append(list, s)
 	}
 	for i, t := range c.Trees {
@@ -45,7 +42,8 @@ func (c Config) settings(at keyPlaces) (list []Setting) {
 			if l.key == "standby_after" && t.Standby != "" {
 				s.Default, t.StandbyAfter = Duration(DefaultStandbyAfter).String(), Duration(t.StandbyDelay())
 			}
-			s.Value, s.raw = text(s.Key, reflect.ValueOf(t).FieldByIndex(l.index))
+			s.raw = shown(reflect.ValueOf(t).FieldByIndex(l.index))
+			s.Value = s.raw
 			list = append(list, s)
 		}
 	}

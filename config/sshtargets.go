@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -20,10 +19,7 @@ const SSHTargetsFormat = 3
 // and creates the key if it is missing. Everything else in the file stays as it is. If
 // the file cannot be changed, the error says what to add by hand.
 func AddSSHTargets(dataDir string, entries []string) error {
-	file, err := filepath.EvalSymlinks(Path(dataDir))
-	if err == nil {
-		err = editFile(file, func(text []byte) ([]byte, error) { return withSSHTargets(text, entries) })
-	}
+	err := editFile(Path(dataDir), func(text []byte) ([]byte, error) { return withSSHTargets(text, entries) })
 	if err != nil {
 		return fmt.Errorf("%s cannot be changed (%w); add this to it by hand: %s: [%s]", Path(dataDir), err, sshTargetsKey, strings.Join(quoteAll(entries), ", "))
 	}

@@ -15,19 +15,7 @@ func (t Tree) StandbyDelay() time.Duration { return cmp.Or(t.StandbyAfter.Std(),
 
 // StandbySettings returns the link and the standby settings that are set, as lines of a settings file.
 func (t Tree) StandbySettings() (lines []string) {
-	if t.Link != "" {
-		lines = append(lines, "link: "+quote(t.Link))
-	}
-	if t.Standby != "" {
-		lines = append(lines, "standby: "+quote(t.Standby))
-	}
-	if t.StandbyAfter != 0 {
-		lines = append(lines, "standby_after: "+t.StandbyAfter.String())
-	}
-	if t.StandbyReturn != 0 {
-		lines = append(lines, "standby_return: "+t.StandbyReturn.String())
-	}
-	return lines
+	return settingLines(t, "link", "standby", "standby_after", "standby_return")
 }
 
 // checkStandby checks the link and the standby settings of the i-th tree. It compares paths as text,

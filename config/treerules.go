@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,10 +13,7 @@ import (
 // patterns to what the tree ignores. Everything else in the file stays as it is. If the
 // file cannot be changed, the error says what to write by hand.
 func SetPreset(dataDir, tree, preset string, ignore []string) error {
-	file, err := filepath.EvalSymlinks(Path(dataDir))
-	if err == nil {
-		err = editFile(file, func(text []byte) ([]byte, error) { return withPreset(text, tree, preset, ignore) })
-	}
+	err := editFile(Path(dataDir), func(text []byte) ([]byte, error) { return withPreset(text, tree, preset, ignore) })
 	if err != nil {
 		byHand := "preset: " + preset
 		if len(ignore) > 0 {
@@ -47,24 +43,19 @@ func withPreset(file []byte, tree, preset string, ignore []string) ([]byte, erro
 		return nil, errUnusual
 	}
 	node := trees.Content[i]
-	lines := strings.Split(strings.TrimRight(text, "\r\n"), "\n")
-	indent := strings.Repeat(" ", node.Column-1)
-	old := want.Trees[i].Ignore
-	want.Trees[i].Preset, want.Trees[i].Ignore = preset, append(slices.Clone(old), ignore...)
-	if len(ignore) > 0 { // first, because the lines above it keep their numbers
-		lines = withIgnore(lines, node, indent, old, ignore)
+	if len(ignore) > 0 {
+		lines := strings.Split(strings.TrimRight(text, "\r\n"), "\n")
+		lines = withIgnore(lines, node, strings.Repeat(" ", node.Column-1), want.Trees[i].Ignore, ignore)
+		file = []byte(strings.Join(lines, "\n") + "\n")
 	}
-	lines = withLine(lines, node, "preset", indent, "preset: "+quote(preset))
-
-	out := []byte(strings.Join(lines, "\n") + "\n")
-	got, err := Parse(out)
-	if err != nil {
-		return nil, err
+	want.Trees[i].Preset, want.Trees[i].Ignore = preset, slices.Concat(want.Trees[i].Ignore, ignore)
+	file, err = rewrite(file, want, "", func(e *editor, doc *yaml.Node) {
+		e.set(keyRef{tree: i}.group(doc), []string{"preset"}, quote(preset))
+	})
+	if errors.Is(err, errUnusual) {
+		return nil, errUnusual // SetPreset says what to write by hand
 	}
-	if len(got.Trees) != len(want.Trees) || got.Trees[i].Preset != preset || !slices.Equal(got.Trees[i].Ignore, want.Trees[i].Ignore) {
-		return nil, errUnusual
-	}
-	return out, nil
+	return file, err
 }
 
 var errUnusual = errors.New("its form is unusual")
@@ -80,18 +71,4 @@ func withIgnore(lines []string, tree *yaml.Node, indent string, old, ignore []st
 		return slices.Insert(lines, lastLine(value), items(ignore, strings.Repeat(" ", value.Column-1)))
 	}
 	return slices.Replace(lines, key.Line-1, max(key.Line, lastLine(value)), indent+"ignore:\n"+items(append(slices.Clone(old), ignore...), indent+"  "))
-}
-
-// withLine replaces the line of a key, or adds it below the first line of the tree. It keeps the
-// text before the key, and a comment behind the value.
-func withLine(lines []string, tree *yaml.Node, name, indent, line string) []string {
-	key, value := find(tree, name)
-	if key == nil {
-		return slices.Insert(lines, tree.Line, indent+line)
-	}
-	if value.LineComment != "" {
-		line += "   " + value.LineComment
-	}
-	lines[key.Line-1] = lines[key.Line-1][:key.Column-1] + line
-	return lines
 }

@@ -1,24 +1,23 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/gatesync/gatesync/internal/policy/setting"
+)
 
 // Settings returns the hooks that are set, as lines of a settings file.
-func (h Hooks) Settings() (lines []string) {
-	for _, s := range [][2]string{
-		{"check", h.Check}, {"apply", h.Apply}, {"health", h.Health}, {"switch", h.Switch}, {"pid_file", h.PIDFile},
-		{"shared_with", h.SharedWith}, {"reload_on", h.ReloadOn},
-	} {
-		if s[1] != "" {
-			lines = append(lines, s[0]+": "+quote(s[1]))
+func (h Hooks) Settings() []string {
+	return settingLines(h, "check", "apply", "health", "switch", "pid_file", "shared_with", "reload_on",
+		"health_after", "health_within", "health_every", "timeout", "privileged")
+}
+
+// settingLines returns those keys of a group that are set, as lines of a settings file.
+func settingLines[G Hooks | Tree](group G, keys ...string) (lines []string) {
+	for _, key := range keys {
+		if value := setting.Field(&group, key); !value.IsZero() {
+			lines = append(lines, key+": "+inYAML(value, quote))
 		}
-	}
-	for i, d := range []Duration{h.HealthAfter, h.HealthWithin, h.HealthEvery, h.Timeout} {
-		if d != 0 {
-			lines = append(lines, []string{"health_after", "health_within", "health_every", "timeout"}[i]+": "+d.String())
-		}
-	}
-	if h.Privileged {
-		lines = append(lines, "privileged: true")
 	}
 	return lines
 }
@@ -30,9 +29,7 @@ func (t Tree) Settings() []string {
 		lines = append(lines, "ignore:")
 		lines = append(lines, strings.Split(items(t.Ignore, "  "), "\n")...)
 	}
-	if t.Owner != "" {
-		lines = append(lines, "owner: "+quote(t.Owner))
-	}
+	lines = append(lines, settingLines(t, "owner")...)
 	lines = append(lines, t.StandbySettings()...)
 	for i, line := range t.Hooks.Settings() {
 		if i == 0 {

@@ -52,6 +52,18 @@ func (f *valueErrors) word(key, value string) {
 	}
 }
 
+func (f *valueErrors) optionalWord(key, value string) {
+	if value != "" {
+		f.word(key, value)
+	}
+}
+
+func (f *valueErrors) duration(key string, d Duration) {
+	if d < 0 {
+		f.bad(key, d.String(), "is negative")
+	}
+}
+
 func (f *valueErrors) address(key, value string) {
 	if why := badAddress(value); why != "" {
 		f.bad(key, value, why)
@@ -110,12 +122,8 @@ func (c Config) checkTree(f *valueErrors, i int) {
 	if !namePattern.MatchString(t.Name) {
 		f.bad(key+"name", t.Name, "is no tree name: letters, digits, '.', '_' and '-', at most 63")
 	}
-	if t.Storage != "" {
-		f.word(key+"storage", t.Storage)
-	}
-	if t.Preset != "" {
-		f.word(key+"preset", t.Preset)
-	}
+	f.optionalWord(key+"storage", t.Storage)
+	f.optionalWord(key+"preset", t.Preset)
 	if _, _, err := ParseOwner(t.Owner); err != nil {
 		f.bad(key+"owner", t.Owner, "cannot be used: "+err.Error())
 	}
@@ -153,21 +161,13 @@ func (c Config) checkTree(f *valueErrors, i int) {
 // checkDirection refuses unknown words, and write: never in a directory that
 // other nodes share, because those nodes propose the edits that are made there.
 func (c Config) checkDirection(f *valueErrors) {
-	known := func(key, write, edits string) {
-		if write != "" {
-			f.word(key+"write", write)
-		}
-		if edits != "" {
-			f.word(key+"edits", edits)
-		}
-	}
-	known("", c.WritePolicy, c.Edits)
-	if c.GatewayRole != "" {
-		f.word("gateway_role", c.GatewayRole)
-	}
+	f.optionalWord("write", c.WritePolicy)
+	f.optionalWord("edits", c.Edits)
+	f.optionalWord("gateway_role", c.GatewayRole)
 	for i, t := range c.Trees {
 		key := fmt.Sprintf("trees[%d].", i)
-		known(key, t.Write, t.Edits)
+		f.optionalWord(key+"write", t.Write)
+		f.optionalWord(key+"edits", t.Edits)
 		if write, _ := c.Direction(t); write == "never" && t.Storage == "direct" {
 			f.bad(key+"write", write, "cannot be kept with storage: direct: other nodes have the same directory and propose what is edited in it")
 		}
@@ -208,9 +208,7 @@ func (c Config) checkCluster(f *valueErrors) {
 	if r := c.ForgetAfter.Std(); r != 0 && r < 5*time.Second {
 		f.bad("forget_after", c.ForgetAfter.String(), "is not 0 (never) and less than five seconds: an answer may be late for that long")
 	}
-	if c.History.Keep < 0 {
-		f.bad("history.keep", c.History.Keep.String(), "is negative")
-	}
+	f.duration("history.keep", c.History.Keep)
 	if c.History.Revisions < 1 {
 		f.bad("history.revisions", "0", "is less than 1")
 	}
