@@ -72,5 +72,3 @@ func dataRoom(s *checkBuilder, d Data) {
 		s.warn(d.Path, "delete files there, or use a filesystem with more inodes", "the inodes are nearly used up: %d more files can be created", d.FreeFiles)
 	}
 }
-
-// size formats a number of bytes for people.

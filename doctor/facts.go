@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -257,10 +258,8 @@ type Trial struct {
 // Failed returns the first of the steps that failed. It reports whether one did.
 func (t Trial) Failed(ops ...string) (Step, bool) {
 	for _, s := range t.Steps {
-		for _, op := range ops {
-			if s.Op == op && s.Err != "" {
-				return s, true
-			}
+		if s.Err != "" && slices.Contains(ops, s.Op) {
+			return s, true
 		}
 	}
 	return Step{}, false

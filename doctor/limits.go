@@ -13,14 +13,12 @@ const (
 )
 
 func checkLimits(s *checkBuilder, f Facts) {
-	dirs, part := 0, false
+	dirs, atLeast := 0, ""
 	for _, t := range f.Trees {
 		dirs += t.Dirs + 1
-		part = part || t.DirsPart
-	}
-	atLeast := ""
-	if part {
-		atLeast = "at least "
+		if t.DirsPart {
+			atLeast = "at least "
+		}
 	}
 	l := f.Limits
 	if need := int64(dirs + spareWatches); l.Watches > 0 && l.Watches < need {

@@ -23,12 +23,10 @@ func within[T any](d time.Duration, fn func() (T, error)) (T, error) {
 		v, err := fn()
 		ch <- result{v, err}
 	}()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case r := <-ch:
 		return r.v, r.err
-	case <-timer.C:
+	case <-time.After(d):
 		var none T
 		return none, errHung
 	}

@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -37,10 +36,7 @@ func (m Machine) Limits(pid int) doctor.Limits {
 }
 
 func (m Machine) sysctl(name string) int64 {
-	b, err := m.read("sys/fs/inotify/" + name)
-	if err != nil {
-		return 0
-	}
+	b, _ := m.read("sys/fs/inotify/" + name) // an unknown limit is 0
 	return int64(number(strings.TrimSpace(string(b))))
 }
 
@@ -53,12 +49,8 @@ func limit(s string) int64 {
 
 // Owner returns the user of a process, 0 when there is no such process.
 func (m Machine) Owner(pid int) uint32 {
-	fi, err := os.Stat(m.path(strconv.Itoa(pid)))
-	if err != nil {
-		return 0
-	}
-	st, ok := fi.Sys().(*syscall.Stat_t)
-	if !ok {
+	var st syscall.Stat_t
+	if syscall.Stat(m.path(strconv.Itoa(pid)), &st) != nil {
 		return 0
 	}
 	return st.Uid

@@ -1,8 +1,6 @@
 package probe
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"fmt"
 	"os"
@@ -55,11 +53,9 @@ func parseMountinfo(b []byte) (mounts []doctor.Mount) {
 			continue
 		}
 		options := map[string]string{}
-		for _, list := range []string{m.Own, m.Opts} {
-			for _, opt := range strings.Split(list, ",") {
-				if k, v, _ := strings.Cut(opt, "="); k != "" {
-					options[k] = vfs.UnescapeMount(v)
-				}
+		for opt := range strings.SplitSeq(m.Own+","+m.Opts, ",") {
+			if k, v, _ := strings.Cut(opt, "="); k != "" {
+				options[k] = vfs.UnescapeMount(v)
 			}
 		}
 		mounts = append(mounts, doctor.Mount{Point: m.Point, Type: m.Type, Source: m.Source, Options: options})
@@ -73,17 +69,10 @@ func parseMountstats(b []byte) map[string]*doctor.MountStats {
 	var cur *doctor.MountStats
 	var waited uint64
 	perOp := false
-	end := func() {
-		if cur != nil && cur.Calls > 0 {
-			cur.Wait = time.Duration(waited/cur.Calls) * time.Millisecond
-		}
-	}
-	lines := bufio.NewScanner(bytes.NewReader(b))
-	for lines.Scan() {
-		f := strings.Fields(lines.Text())
+	for line := range strings.Lines(string(b)) {
+		f := strings.Fields(line)
 		switch {
 		case len(f) > 4 && f[0] == "device":
-			end()
 			cur, waited, perOp = &doctor.MountStats{}, 0, false
 			out[vfs.UnescapeMount(f[4])] = cur
 		case cur == nil || len(f) < 2:
@@ -99,9 +88,11 @@ func parseMountstats(b []byte) map[string]*doctor.MountStats {
 			cur.Resent += sent - min(sent, ops)
 			cur.Timeouts += number(f[3])
 			waited += number(f[8])
+			if cur.Calls > 0 {
+				cur.Wait = time.Duration(waited/cur.Calls) * time.Millisecond
+			}
 		}
 	}
-	end()
 	return out
 }
 

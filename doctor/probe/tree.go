@@ -79,30 +79,32 @@ func (m Machine) Visit(ask Asked) *Visit {
 			ask.UID = t.As.UID
 		}
 	}
-	// Each step fills a value of its own, because a step that hangs may go on later.
-	looked := &look{}
-	if !step("looking at it", func() error { return looked.at(ask.Path) }) {
+	// The steps fill a copy, because a step that hangs may go on later.
+	looked := *t
+	if !step("looking at it", func() error { return lookAt(&looked) }) {
 		return v
 	}
-	t.Real, t.Mode, t.UID, t.GID, t.Beside = looked.real, looked.mode, looked.uid, looked.gid, looked.beside
-	t.Free, t.Size = looked.free, looked.size
+	*t = looked
 	t.Mount, t.Inner = mountOf(mounts, t.Real), inside(mounts, t.Real)
-	listed := &listing{limit: v.limit / 2}
-	if !step("listing it", func() error { return listed.of(t.Real) }) {
+	if !step("listing it", func() error { return countDirs(&looked, v.limit/2) }) {
 		return v
 	}
-	t.Dirs, t.DirsPart = listed.dirs, listed.part
-	var lacks []string
-	if ask.Preset == "wso2" && !step("listing it", func() error { lacks = missingProductDirs(t.Real); return nil }) {
+	t.Dirs, t.DirsPart = looked.Dirs, looked.DirsPart
+	if ask.Preset == "wso2" && !step("listing it", func() error { looked.Lacks = missingProductDirs(t.Real); return nil }) {
 		return v
 	}
-	var unpacked string
-	if ask.Ignore != nil && !step("listing it", func() error { unpacked = replicatedUnpackedDir(t.Real, ask.Ignore); return nil }) {
+	if ask.Ignore != nil && !step("listing it", func() error { looked.Unpacked = replicatedUnpackedDir(t.Real, ask.Ignore); return nil }) {
 		return v
 	}
-	t.Lacks, t.Unpacked = lacks, unpacked
+	t.Lacks, t.Unpacked = looked.Lacks, looked.Unpacked
 	var marker []byte
-	if !step("reading its marker", func() (err error) { marker, err = readMarker(t.Real); return err }) {
+	readMarker := func() (err error) {
+		if marker, err = vfs.MarkerOf(t.Real); errors.Is(err, fs.ErrNotExist) {
+			marker, err = nil, nil
+		}
+		return err
+	}
+	if !step("reading its marker", readMarker) {
 		return v
 	}
 	if t.Marker.There = marker != nil; t.Marker.There {
@@ -125,37 +127,29 @@ func (v *Visit) run(fn func() error) error {
 	return err
 }
 
-type look struct {
-	real     string
-	mode     doctor.Perm
-	uid, gid uint32
-	beside   bool
-	free     int64
-	size     int64 // of the filesystem; 0 when it does not say
-}
-
-func (l *look) at(path string) (err error) {
-	if l.real, err = filepath.EvalSymlinks(path); err != nil {
+// lookAt adds the facts about the directory itself and its filesystem.
+func lookAt(t *doctor.Tree) (err error) {
+	if t.Real, err = filepath.EvalSymlinks(t.Path); err != nil {
 		return err
 	}
 	var st, up unix.Stat_t
-	if err := unix.Stat(l.real, &st); err != nil {
-		return &os.PathError{Op: "stat", Path: l.real, Err: err}
+	if err := unix.Stat(t.Real, &st); err != nil {
+		return &os.PathError{Op: "stat", Path: t.Real, Err: err}
 	}
 	if st.Mode&unix.S_IFMT != unix.S_IFDIR {
-		return fmt.Errorf("%s is not a directory", l.real)
+		return fmt.Errorf("%s is not a directory", t.Real)
 	}
-	l.mode, l.uid, l.gid = modeOf(st), st.Uid, st.Gid
+	t.Mode, t.UID, t.GID = modeOf(st), st.Uid, st.Gid
 	var fs unix.Statfs_t
-	if err := unix.Statfs(l.real, &fs); err == nil {
-		l.free, l.size = int64(fs.Bavail)*fs.Bsize, int64(fs.Blocks)*fs.Bsize
+	if err := unix.Statfs(t.Real, &fs); err == nil {
+		t.Free, t.Size = int64(fs.Bavail)*fs.Bsize, int64(fs.Blocks)*fs.Bsize
 	}
-	parent := filepath.Dir(l.real)
-	if err := unix.Stat(parent, &up); err != nil || l.real == "/" || up.Dev != st.Dev {
+	parent := filepath.Dir(t.Real)
+	if err := unix.Stat(parent, &up); err != nil || t.Real == "/" || up.Dev != st.Dev {
 		return nil
 	}
-	made := filepath.Join(parent, manifest.MarkerDir+"-"+filepath.Base(l.real))
-	l.beside = writable(made) || writable(parent)
+	made := filepath.Join(parent, manifest.MarkerDir+"-"+filepath.Base(t.Real))
+	t.Beside = writable(made) || writable(parent)
 	return nil
 }
 
@@ -165,38 +159,24 @@ func writable(dir string) bool {
 	return oldkernel.Access(dir, unix.W_OK) == nil
 }
 
-type listing struct {
-	limit time.Duration
-	dirs  int
-	part  bool
-}
-
-// of counts directories until the time limit.
-func (l *listing) of(root string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), l.limit)
+// countDirs counts directories until the time limit.
+func countDirs(t *doctor.Tree, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	return filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
+	return filepath.WalkDir(t.Real, func(path string, e fs.DirEntry, err error) error {
 		switch {
 		case ctx.Err() != nil:
-			l.part = true
+			t.DirsPart = true
 			return filepath.SkipAll
-		case err != nil && path == root:
+		case err != nil && path == t.Real:
 			return err
 		case err != nil: // it was deleted meanwhile, or belongs to another user
 			return nil
-		case e.IsDir() && path != root:
-			l.dirs++
+		case e.IsDir() && path != t.Real:
+			t.Dirs++
 		}
 		return nil
 	})
-}
-
-func readMarker(root string) ([]byte, error) {
-	b, err := vfs.MarkerOf(root)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return b, err
 }
 
 // Close removes what the visit has created in the tree.
