@@ -46,13 +46,8 @@ const maxDetail = 1000
 
 // ownFindings returns the problems and warnings that a member reports to the sender. The sender judges
 // the quorum and the other members itself.
-func ownFindings(all []diagnosis.Finding) (own []diagnosis.Finding) {
-	for _, f := range all {
-		if isOwn(f) && f.Severity != diagnosis.Note {
-			own = append(own, f)
-		}
-	}
-	return own
+func ownFindings(all []diagnosis.Finding) []diagnosis.Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f diagnosis.Finding) bool { return !isOwn(f) || f.Severity == diagnosis.Note })
 }
 
 func isOwn(f diagnosis.Finding) bool {

@@ -2,6 +2,7 @@ package page
 
 import (
 	"bytes"
+	"cmp"
 	"html/template"
 	"net/http"
 	"strings"
@@ -63,9 +64,7 @@ func (p *Page) Layout(w http.ResponseWriter, r *http.Request, s Screen) {
 		return
 	}
 	p.setHeaders(w)
-	if s.Code != 0 {
-		w.WriteHeader(s.Code)
-	}
+	w.WriteHeader(cmp.Or(s.Code, http.StatusOK))
 	_, _ = w.Write(whole.Bytes()) // fails when the client has left
 }
 

@@ -21,6 +21,9 @@ func public[T any](report T) (out T) {
 	return out
 }
 
+// publicAnswer is public for the results of a call.
+func publicAnswer[T any](report T, err error) (T, error) { return public(report), err }
+
 func copyPublic(to, from reflect.Value, field string) {
 	switch kind := from.Kind(); {
 	case kind == reflect.String && field == "Output" && from.Len() > 0:
@@ -51,26 +54,22 @@ type publicNode struct{ overview.Source }
 
 // Status implements the Source.
 func (s publicNode) Status(ctx context.Context) (status.Status, error) {
-	v, err := s.Source.Status(ctx)
-	return public(v), err
+	return publicAnswer(s.Source.Status(ctx))
 }
 
 // Held implements the Source.
 func (s publicNode) Held(ctx context.Context) ([]*pb.HeldItem, error) {
-	v, err := s.Source.Held(ctx)
-	return public(v), err
+	return publicAnswer(s.Source.Held(ctx))
 }
 
 // Conflicts implements the Source.
 func (s publicNode) Conflicts(ctx context.Context) ([]*pb.Conflict, error) {
-	v, err := s.Source.Conflicts(ctx)
-	return public(v), err
+	return publicAnswer(s.Source.Conflicts(ctx))
 }
 
 // Latest implements the Source.
 func (s publicNode) Latest(ctx context.Context, limit int) ([]manifest.Commit, error) {
-	v, err := s.Source.Latest(ctx, limit)
-	return public(v), err
+	return publicAnswer(s.Source.Latest(ctx, limit))
 }
 
 // publicCluster is the cluster as a visitor without a session sees it.
@@ -86,18 +85,15 @@ func (s publicCluster) History(tree string, from manifest.Revision, limit int) [
 
 // Held implements the Source.
 func (s publicCluster) Held(ctx context.Context, node string) ([]*pb.HeldItem, error) {
-	v, err := s.Source.Held(ctx, node)
-	return public(v), err
+	return publicAnswer(s.Source.Held(ctx, node))
 }
 
 // Conflicts implements the Source.
 func (s publicCluster) Conflicts(ctx context.Context, node string) ([]*pb.Conflict, error) {
-	v, err := s.Source.Conflicts(ctx, node)
-	return public(v), err
+	return publicAnswer(s.Source.Conflicts(ctx, node))
 }
 
 // Why implements the Source.
 func (s publicCluster) Why(ctx context.Context, tree string, p manifest.Path) (why.Report, error) {
-	v, err := s.Source.Why(ctx, tree, p)
-	return public(v), err
+	return publicAnswer(s.Source.Why(ctx, tree, p))
 }

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // for the templates
 	"errors"
@@ -99,10 +100,7 @@ type visit struct {
 
 // NodeName returns the name of a node, or its id if it is no longer a member.
 func (v *visit) NodeName(id string) string {
-	if name, ok := v.names[id]; ok {
-		return name
-	}
-	return id
+	return cmp.Or(v.names[id], id)
 }
 
 // path reads a parameter that is a path, or empty.

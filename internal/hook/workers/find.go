@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,13 +34,8 @@ func (t target) find(proc procFS, dir string) (process, bool) {
 	if t.unit == "" && !t.byName && (!t.direct || t.pid != 0) {
 		return process{}, false
 	}
-	var found []process
-	for _, p := range proc.allProcesses() {
-		inContainer := func() bool { return len(p.status("NSpid")) > 1 }
-		if t.accepts(p) && !inContainer() && t.describes(p) {
-			found = append(found, p)
-		}
-	}
+	inContainer := func(p process) bool { return len(p.status("NSpid")) > 1 }
+	found := slices.DeleteFunc(proc.allProcesses(), func(p process) bool { return !t.accepts(p) || inContainer(p) || !t.describes(p) })
 	if len(found) != 1 {
 		return process{}, false
 	}

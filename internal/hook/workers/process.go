@@ -2,6 +2,7 @@ package workers
 
 import (
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -96,17 +97,12 @@ func (p process) gateway() string {
 	return ""
 }
 
-func (p process) children() (list []process) {
+func (p process) children() []process {
 	candidates := p.proc.readProcesses(strings.Fields(p.proc.file(p.pid, "task/"+strconv.Itoa(p.pid)+"/children")))
 	if len(candidates) == 0 { // not every kernel has that file
 		candidates = p.proc.allProcesses()
 	}
-	for _, c := range candidates {
-		if c.parent == p.pid {
-			list = append(list, c)
-		}
-	}
-	return list
+	return slices.DeleteFunc(candidates, func(c process) bool { return c.parent != p.pid })
 }
 
 // handles reports whether the process has a handler for a signal, and does not block it.

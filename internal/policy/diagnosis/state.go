@@ -17,62 +17,46 @@ type State struct {
 // Current is the label of a member or a tree whose gateway runs the newest revision.
 const Current = "current"
 
-// label returns the words that replace "current" while a finding lasts. It returns "" for
+// labels has the words that replace "current" while a finding lasts. It lacks the
 // findings that do not keep a gateway from running the cluster's files.
-func label(c Code) string {
-	switch c {
-	case NotReady, MemberNotReady:
-		return "not ready"
-	case ReadyDespiteHold, MemberReadyDespiteHold:
-		return "serves, lacks files"
-	case Diverged, MemberDiverged:
-		return "diverged"
-	case Removed:
-		return "removed"
-	case Stuck, MemberStuck:
-		return "stuck"
-	case DataDisk, TreeDiskFull:
-		return "disk problem"
-	case LeaderUnreachable, MemberNoLeader:
-		return "hears no leader"
-	case MemberTree:
-		return "needs attention"
-	case PathsHeld, MemberHeld:
-		return "waits for a decision"
-	case ContentUnavailable:
-		return "lacks content"
-	case TreeUnusable:
-		return "cannot be used"
-	case StandbyActive, StandbyMountBack:
-		return "on standby copy"
-	case TreeOnHold:
-		return "pinned"
-	case TreeDeploying:
-		return "deploying"
-	case PathsFailing:
-		return "cannot replicate"
-	case PathsRejected:
-		return "files rejected"
-	case EditsReadOnly:
-		return "edited locally"
-	case EditsRefused, RevisionRefused:
-		return "check failed"
-	case EditsUntried:
-		return "edits wait"
-	case ApplyWaits:
-		return "not loaded"
-	case ApplyFailed:
-		return "apply failed"
-	case HealthFailed:
-		return "unhealthy"
-	}
-	return ""
+var labels = map[Code]string{
+	NotReady:               "not ready",
+	MemberNotReady:         "not ready",
+	ReadyDespiteHold:       "serves, lacks files",
+	MemberReadyDespiteHold: "serves, lacks files",
+	Diverged:               "diverged",
+	MemberDiverged:         "diverged",
+	Removed:                "removed",
+	Stuck:                  "stuck",
+	MemberStuck:            "stuck",
+	DataDisk:               "disk problem",
+	TreeDiskFull:           "disk problem",
+	LeaderUnreachable:      "hears no leader",
+	MemberNoLeader:         "hears no leader",
+	MemberTree:             "needs attention",
+	PathsHeld:              "waits for a decision",
+	MemberHeld:             "waits for a decision",
+	ContentUnavailable:     "lacks content",
+	TreeUnusable:           "cannot be used",
+	StandbyActive:          "on standby copy",
+	StandbyMountBack:       "on standby copy",
+	TreeOnHold:             "pinned",
+	TreeDeploying:          "deploying",
+	PathsFailing:           "cannot replicate",
+	PathsRejected:          "files rejected",
+	EditsReadOnly:          "edited locally",
+	EditsRefused:           "check failed",
+	RevisionRefused:        "check failed",
+	EditsUntried:           "edits wait",
+	ApplyWaits:             "not loaded",
+	ApplyFailed:            "apply failed",
+	HealthFailed:           "unhealthy",
 }
 
 // firstState returns the state of the most urgent finding that matches and has a label.
 func firstState(findings []Finding, matches func(Finding) bool) (State, bool) {
 	for _, f := range findings {
-		if l := label(f.Code); l != "" && matches(f) {
+		if l := labels[f.Code]; l != "" && matches(f) {
 			return State{f.Severity, l}, true
 		}
 	}
@@ -91,7 +75,7 @@ func MemberState(s status.Status, findings []Finding, m status.MemberStatus, now
 	case !m.Alive:
 		return State{Problem, "down"}
 	case self && len(s.Unready) > 0 && found:
-		return State{state.Severity, label(NotReady)}
+		return State{state.Severity, labels[NotReady]}
 	case found:
 		return state
 	case s.Node.Role == RoleRemoved: // its view of the others is old
