@@ -44,6 +44,13 @@ func newSequence(stable *disk, floor uint64) (*sequence, error) {
 	return &sequence{stable: stable, next: next, reserved: next, open: make(map[uint64]struct{})}, nil
 }
 
+// skipTo continues after a number that the log has, because a restored disk has forgotten it.
+func (q *sequence) skipTo(used uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.next = max(q.next, used+1)
+}
+
 // take returns the next sequence. It waits while too many proposals are open. The
 // caller must release the sequence when the proposal has ended.
 func (q *sequence) take(ctx context.Context) (uint64, error) {
@@ -70,7 +77,7 @@ func (q *sequence) tryTake() (uint64, error) {
 			return 0, nil
 		}
 	}
-	if q.next == q.reserved {
+	if q.next >= q.reserved {
 		if err := q.stable.SetUint64(seqKey, q.next+seqRange); err != nil {
 			return 0, fmt.Errorf("reserve sequences: %w", err)
 		}

@@ -415,6 +415,17 @@ func TestALoneCommitReachesFollowersAtOnce(t *testing.T) {
 	})
 }
 
+func TestSequencesOfARestoredDiskAreNotReused(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t)
+	s := c.found(1)[0]
+	c.mkdir(s, "a")
+	s.sequence.next = 1
+	if c.mkdir(s, "b"); !hasPath(s, "b") {
+		t.Error("the proposal has got the answer of an earlier one")
+	}
+}
+
 func TestSequencesAreNeverReused(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)

@@ -26,6 +26,7 @@ import (
 // independent). An Atomic one may be as large as MaxBuffered.
 func (s *Store) Propose(ctx context.Context, c manifest.Changeset) (manifest.Result, error) {
 	if c.ID.Seq == 0 {
+		s.sequence.skipTo(s.machine.NewestSequence(string(s.cfg.ID)))
 		seq, err := s.sequence.take(ctx)
 		if s.isClosing() {
 			err = ErrClosed // and so the disk may be gone

@@ -61,3 +61,13 @@ func (s *state) remember(node string, seq uint64, o *pb.Outcome) {
 	maps.DeleteFunc(ses.outcomes, func(old uint64, _ *pb.Outcome) bool { return ses.stale(old) })
 	s.dropParts(func(p *partialChangeset) bool { return p.id.Node == node && ses.stale(p.id.Seq) })
 }
+
+// NewestSequence returns the highest number that a proposal of a node has had, or 0.
+func (m *Machine) NewestSequence(node string) uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if ses, ok := m.sessions[node]; ok {
+		return ses.newest
+	}
+	return 0
+}
