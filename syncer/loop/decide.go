@@ -78,7 +78,7 @@ func (l *Loop) decide(w *work) {
 	if l.location.sharedAt(w.path) && l.handleSharedDifference(w, verdict, f.sides) {
 		return
 	}
-	if verdict == manifest.Materialize && (l.ownCommitReverted(w, f.sides) || l.deletedKeptFile(w, &f)) {
+	if l.hadCommitted(w, f.sides) || verdict == manifest.Materialize && (l.ownCommitReverted(w, f.sides) || l.deletedKeptFile(w, &f)) {
 		l.recordOwnCommit(w, f.committed)
 		return
 	}
@@ -245,6 +245,7 @@ func (l *Loop) setAncestor(w *work, a *Ancestor) {
 			l.volumes.add(w.path)
 		}
 		l.gap.agreed(*a)
+		delete(l.unconfirmed.found, w.path)
 		rev = a.Revision
 	}
 	for len(w.news.chain) > 0 && w.news.chain[0].revision <= rev {

@@ -279,6 +279,7 @@ func (l *Loop) takeObservation(w *work, obs Observation) {
 	l.enter(w, known)
 	w.obs = &obs
 	l.refusals.looked(w.obs)
+	l.noteUnknown(w)
 	if w.proposal.sinceEvent && !w.proposal.entry.Satisfies(obs.Entry) {
 		w.evidence.here = false // another program has written this, not the one whose edit was proposed
 	}

@@ -134,7 +134,7 @@ func New(cfg Config, st State) *Loop {
 		refusals: newRefusals(st.Notes), repairs: newRepairs(), firstImport: newFirstImport(cfg, st),
 		readOnly: readOnlyEdits{mode: cfg.Edits, leftover: st.Closed}, earlier: earlierRules{all: st.EarlierRules},
 	}
-	l.unconfirmed = unconfirmed{kept: map[manifest.Path]manifest.Entry{}, ruled: pathSet{}}
+	l.unconfirmed = unconfirmed{kept: map[manifest.Path]manifest.Entry{}, found: map[manifest.Path]manifest.Entry{}, ruled: pathSet{}}
 	if l.anc == nil {
 		l.anc = NewAncestorMap()
 	}

@@ -25,6 +25,7 @@ func (l *Loop) rootGone(why string) {
 // rootFound continues the work in a root that is back, or begins it in a new one.
 func (l *Loop) rootFound(ev RootBack) {
 	l.takeInstalled(ev)
+	clear(l.unconfirmed.found)
 	l.unconfirmed.foreign = ev.Unmarked || ev.Installed || l.unconfirmed.foreign && !ev.Fresh
 	if !l.root.lost() && !ev.Fresh {
 		return

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/gatesync/gatesync/manifest"
@@ -29,6 +30,7 @@ type unconfirmed struct {
 	phase   LogPhase
 	foreign bool                             // the root came without files of this cluster
 	kept    map[manifest.Path]manifest.Entry // what the disk had at each of them
+	found   map[manifest.Path]manifest.Entry // files that the records do not know, as this run has first seen them
 	ruled   pathSet                          // an operator has decided about these paths, so they do not wait
 }
 
@@ -37,10 +39,31 @@ func (l *Loop) reviewKept() {
 	u := &l.unconfirmed
 	if l.view.Revision >= u.phase.Revision {
 		u.phase.Newest = nil
+		if !u.phase.Unread && !u.phase.Alone {
+			maps.DeleteFunc(u.found, func(p manifest.Path, e manifest.Entry) bool { return !l.view.Manifest.Entry(p).Same(e) })
+		}
 	}
 	for p := range u.kept {
 		l.ready.add(p)
 	}
+}
+
+// noteUnknown remembers a file that may turn out to be a revision which the log has yet to show.
+func (l *Loop) noteUnknown(w *work) {
+	u, e := &l.unconfirmed, w.obs.Entry
+	if !u.phase.Unread && !u.phase.Alone || !w.seen() || !e.IsLeaf() || l.root.joiner() || l.location.sharedAt(w.path) {
+		return
+	}
+	if a, _ := l.anc.Get(w.path); u.found[w.path].Absent() && !a.Entry.Same(e) {
+		u.found[w.path] = e
+	}
+}
+
+// hadCommitted reports whether this run has seen the committed file on the disk before the log had it.
+// What the disk has now is then an edit of that file. Equal content with another mtime may be a later write.
+func (l *Loop) hadCommitted(w *work, s sides) bool {
+	was, c := l.unconfirmed.found[w.path], s.committed.Entry
+	return was.IsLeaf() && was.Same(c) && was.MTime == c.MTime && !s.disk.Same(c) && l.rulings[w.path] != Restore
 }
 
 // endKeeping begins a new decision about a path. If a program has edited a waiting file in this run,
