@@ -69,11 +69,11 @@ func (a *app) settleHealth(ctx context.Context, logger *slog.Logger) error {
 		return err
 	}
 	return a.pollStatus(ctx, func(s status.Status) (bool, error) {
-		if triesChange(s) { // a hook that fits a bad change would vouch for it
+		if !s.CaughtUp || triesChange(s) { // a hook that fits a bad change would vouch for it
 			return false, nil
 		}
 		for _, t := range s.Trees {
-			if first, ok := hooks[t.Name]; ok && t.Release != nil && t.Release.Loaded > 0 && t.Release.Loaded >= t.Release.Placed {
+			if first, ok := hooks[t.Name]; ok && t.Unsent == 0 && t.Release != nil && t.Release.Loaded > 0 && t.Release.Loaded >= t.Release.Placed {
 				if err := a.replaceHealth(ctx, t.Name, first, logger); err != nil {
 					return false, err
 				}
