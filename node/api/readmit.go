@@ -74,7 +74,10 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 		return nil, cluster.ErrNotMember
 	}
 	if !ownPKI { // which knows a node by its name
-		m.Name = unusedName(m.GetName(), members)
+		if err := s.forgetSuccessor(ctx, m, members); err != nil {
+			return nil, retriable(err)
+		}
+		m.Name = unusedName(m.GetName(), log.Members())
 	}
 	m.JoinedNs = s.cfg.Join.Now().UnixNano()
 	if !m.GetFollower() && m.GetWish() == "" && s.join.follower(&pb.JoinRequest{NodeId: m.GetId()}) {
@@ -91,6 +94,23 @@ func (s *returnService) readmit(ctx context.Context, req *pb.ReturnRequest) (*pb
 		return nil, err
 	}
 	return &pb.ReturnResponse{Readmitted: true, Name: m.GetName()}, nil
+}
+
+// forgetSuccessor forgets a silent member without a vote that has both the name and the address of a returning node.
+// Their machine was restored from a snapshot that is older than its rebuild.
+func (s *returnService) forgetSuccessor(ctx context.Context, m *pb.Member, members []cluster.Member) error {
+	i := slices.IndexFunc(members, func(o cluster.Member) bool { return o.Name == m.GetName() && o.Address == m.GetAddress() })
+	if i < 0 || members[i].Role == cluster.Voter || s.cfg.Join.Peers == nil {
+		return nil
+	}
+	if is, err := s.join.presence(ctx, members[i], 0, true); is != silent {
+		return err
+	}
+	forget := &pb.ForgetMember{Id: string(members[i].ID)}
+	if _, err := s.cfg.Join.Log.Do(ctx, &pb.Command{Do: &pb.Command_ForgetMember{ForgetMember: forget}}); err != nil {
+		return err
+	}
+	return s.cfg.Join.Log.Barrier(ctx)
 }
 
 // unusedName returns wanted, with a number behind it if a member has that name.
